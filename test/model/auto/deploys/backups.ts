@@ -10,7 +10,8 @@ import type { BackupsConfig, BackupsInput, StoreEffect } from "../../../../src/a
 import { type BackupFacts, formatBackupName, seriesOf, tagOf } from "../../../../src/auto/decide/backup-name.ts";
 import type { LogPosition } from "../../../../src/auto/decide/types.ts";
 import { type FinalOutcome, msUntilKill, type StopTime } from "../../../../src/auto/hand-over/ending.ts";
-import { sortListing } from "../../../../src/auto/history/listing.ts";
+import { condensedListing } from "../../../../src/auto/history/condense.ts";
+import type { Listing } from "../../../../src/auto/history/listing.ts";
 import type { Core } from "./cores.ts";
 import type { Contents, Sender, StoredBackup } from "./store.ts";
 import { type Destination, type Disk, epochMs, pause, type Work, type World } from "./world.ts";
@@ -31,7 +32,7 @@ export class SimBackups {
   readonly #senders: Sender[] = [];
 
   constructor(world: World, destination: Destination, disk: Disk, step: (input: BackupsInput) => void) {
-    const { isAlone, everyMs, hasInterval, keep } = destination.plan;
+    const { isAlone, everyMs, hasInterval, keep, recentBytes } = destination.plan;
     const series = seriesOf("app", isAlone);
     const place = { location: "the bucket", commandTarget: "s3://bucket" };
     this.config = {
@@ -42,7 +43,7 @@ export class SimBackups {
       everyMs,
       hasInterval,
       keep,
-      recentBytes: 2 ** 30,
+      recentBytes,
       restore: true,
     };
     this.#world = world;
@@ -54,7 +55,8 @@ export class SimBackups {
   }
 
   get wallMs(): number {
-    return epochMs + this.#world.nowMs + this.#destination.plan.skewMs;
+    const { plan, store } = this.#destination;
+    return epochMs + this.#world.nowMs + store.skippedMs + plan.skewMs;
   }
 
   /** Ends the loop's requests. */
@@ -76,7 +78,7 @@ export class SimBackups {
       case "list":
         return store.list(this.#loop, (names) => {
           if (typeof names === "string") return step({ kind: "listFailed", failure: names });
-          step({ kind: "listed", listing: { ...sortListing(names, "app", this.config.isAlone), ownOlder: [] } });
+          step({ kind: "listed", listing: this.#listingOf(names) });
         });
       case "mark":
         return store.write(this.#loop, effect.name, null, (failure) => step({ ...effect, kind: "marked", failure }));
@@ -107,6 +109,9 @@ export class SimBackups {
         );
       }
       case "measure":
+        return store.read(this.#loop, effect.name, (backup) =>
+          step({ ...effect, kind: "measured", bytes: typeof backup === "string" ? null : 1 }),
+        );
       case "showNewest":
         return;
     }
@@ -171,6 +176,15 @@ export class SimBackups {
     return { line, generation, clusterId: core?.clusterId ?? "" };
   }
 
+  /** A short run gathers few files, so far fewer than usual are shown. */
+  #listingOf(names: readonly string[]): Listing {
+    const limit = this.#destination.store.plan.ignoresDeletions && { supersededMax: 3 };
+    for (const work = condensedListing(names, { ...this.config, ...limit }); ; ) {
+      const slice = work.next();
+      if (slice.done === true) return { ...slice.value, ownOlder: [] };
+    }
+  }
+
   #newSender(): Sender {
     const sender = { fleet: this.#world, isAborted: false };
     this.#senders.push(sender);
@@ -232,8 +246,10 @@ export class SimBackups {
     return { name, position, contents: this.#contents(core, cores.writesOf(leader), null) };
   }
 
-  #contents({ clusterId }: Core, writes: ReadonlySet<string>, finalOf: string | null): Contents {
-    return { clusterId, isAlone: this.#destination.plan.isAlone, writes, madeAtMs: this.#world.nowMs, finalOf };
+  #contents({ clusterId, lastConfiguration }: Core, writes: ReadonlySet<string>, finalOf: string | null): Contents {
+    const { isAlone, skewMs } = this.#destination.plan;
+    const times = { madeAtMs: this.#world.nowMs, wallMs: this.wallMs - skewMs };
+    return { clusterId, isAlone, writes, ...times, finalOf, voters: lastConfiguration.voters };
   }
 
   #fetch(name: string, onEnd: (failure: string | null) => void): void {

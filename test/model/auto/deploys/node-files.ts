@@ -25,7 +25,8 @@ export function noteFounding(
   restore: Restore,
   source: StoredBackup | null,
 ): void {
-  const decidedAtMs = restore.startMs - epochMs - (world.backups?.plan.skewMs ?? 0);
+  const decidedAtMs =
+    restore.startMs - epochMs - (world.backups?.plan.skewMs ?? 0) - (world.backups?.store.skippedMs ?? 0);
   world.backups?.witness.created(world, { clusterId, source, decidedAtMs, isRecovery: false });
 }
 

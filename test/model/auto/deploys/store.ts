@@ -11,8 +11,11 @@ export interface Contents {
   readonly isAlone: boolean;
   readonly writes: ReadonlySet<string>;
   readonly madeAtMs: number;
-  /** The node that has made it as a final backup. */
+  /** The same time by a wall clock without an error. */
+  readonly wallMs: number;
+  /** The node that has made it as a final backup, and that node's voters. */
   readonly finalOf: string | null;
+  readonly voters: readonly string[];
 }
 
 export interface StoredBackup extends Contents {
@@ -31,6 +34,8 @@ export interface StorePlan {
   readonly uploadMs: number;
   /** Whether it denies overwriting and deleting. */
   readonly isLocked: boolean;
+  /** Whether a deletion succeeds, and yet leaves the file. A replica of a bucket gathers files in the same way. */
+  readonly ignoresDeletions: boolean;
 }
 
 /** Stands for a process, or for the requests that one signal aborts. */
@@ -73,6 +78,10 @@ export class Store {
   readonly arrived: StoredBackup[] = [];
   /** The latest backup that each sender has started to upload. */
   readonly #uploads = new Map<Sender, Contents>();
+  /** The names of the backups that fail their verification. */
+  readonly damaged: Set<string> = new Set();
+  /** How far all wall clocks have jumped ahead. It lets hours pass in a short run. */
+  skippedMs = 0;
   readonly #episodes: Episode[] = [];
   readonly #random: Random;
   readonly #log: (line: string) => void;
@@ -140,7 +149,9 @@ export class Store {
       backup = this.files.get(name) ?? null;
       return null;
     };
-    this.#send(sender, false, apply, (failure) => reply(failure ?? backup ?? "there is no such file"));
+    this.#send(sender, false, apply, (failure) =>
+      reply(failure ?? (this.damaged.has(name) ? "it is damaged" : (backup ?? "there is no such file"))),
+    );
   }
 
   write(sender: Sender, name: string, contents: Contents | null, reply: Reply): void {
@@ -159,7 +170,8 @@ export class Store {
       if (this.plan.isLocked) return "access is denied";
       if (this.#nowMs < this.deletesFromMs) return "slow down";
       const backup = this.files.get(name) ?? null;
-      if (this.files.delete(name) && !name.endsWith(".alive")) this.#log(`the store no longer has ${name}`);
+      if (!this.plan.ignoresDeletions && this.files.delete(name) && !name.endsWith(".alive"))
+        this.#log(`the store no longer has ${name}`);
       if (backup !== null) onDeleted(backup);
       return null;
     };

@@ -36,6 +36,8 @@ export interface BackupPlan {
   readonly everyMs: number;
   readonly hasInterval: boolean;
   readonly keep: number;
+  /** Each backup takes one byte. */
+  readonly recentBytes: number;
   /** Whether `grace` is set. */
   readonly hasGrace: boolean;
   /** Whether the wall clocks of fleets differ, and the error of this fleet's. */

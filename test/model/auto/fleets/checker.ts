@@ -6,9 +6,11 @@
 
 import type { Core, Cores } from "../deploys/cores.ts";
 import type { Store, StoredBackup } from "../deploys/store.ts";
-import type { Creation, ProcessEnd, Witness, World } from "../deploys/world.ts";
+import { type Creation, epochMs, type ProcessEnd, type Witness, type World } from "../deploys/world.ts";
 import { checkEnd } from "./endings.ts";
 import { type Cluster, hasWarned, isUnmarked, type Ledger } from "./ledger.ts";
+import { ampleBytes } from "./plan.ts";
+import { brokenPromise } from "./recent-states.ts";
 
 /** How long a founding without complete final backups waits, less the time that an instance takes to notice. */
 const uploadWaitMs = 29_000;
@@ -89,6 +91,8 @@ export class Checker implements Witness {
     const { name, isAlone, finalOf } = backup;
     const remaining = this.#store.backups.filter((other) => other.isAlone === isAlone);
     const cluster = ledger.clusters.get(pruner.clusterId);
+    if (ledger.abandoned.has(name)) ledger.fail("a rollback is noticed", `${name} was pruned`);
+    if (cluster !== undefined) this.#checkRecentStates(world, cluster);
     for (const write of ledger.acknowledgedAmong(backup.writes)) {
       if (cluster === undefined || !ledger.has(cluster, write))
         ledger.fail("pruning loses nothing", `${name} has ${write}, which the cluster ${pruner.clusterId} lacks`);
@@ -98,12 +102,29 @@ export class Checker implements Witness {
     if (finalOf === null) return this.#checkHistory(world, backup, remaining);
     const stopped = this.#cores.known(finalOf);
     const isVoter = backup.clusterId === pruner.clusterId && pruner.state.configuration.voters.includes(finalOf);
+    // A node that is about to start has withdrawn its final backup, and saves another if it stops after all.
+    if (this.#store.files.has(`${name}.resumed`)) return;
     if (isVoter && stopped !== undefined && stopped.startedAtMs <= backup.madeAtMs)
       ledger.fail("evidence stays", `${name} was pruned, although its voter has not run since`);
   }
 
   ended(world: World, end: ProcessEnd): void {
     checkEnd(this.#ledger, this.#store, world, end);
+  }
+
+  /** Only a backup from before a rollback of its cluster may be marked as abandoned. */
+  checkAbandonedMarkers(): void {
+    for (const { name, clusterId, madeAtMs } of this.#store.arrived)
+      if (this.#store.files.has(`${name}.abandoned`) && madeAtMs > (this.#ledger.rolledBackAtMs.get(clusterId) ?? -1))
+        this.#ledger.fail("no rollback is imagined", `${name} is marked as abandoned`);
+  }
+
+  /** The first backup from before a rollback that no line names; undefined if there is none. */
+  unnamedRollback(): string | undefined {
+    const warnings = [...this.#ledger.warnings];
+    const isNamed = (name: string): boolean =>
+      this.#store.files.has(`${name}.abandoned`) && warnings.some((text) => text.includes(name));
+    return [...this.#ledger.abandoned].find((name) => !isNamed(name) && !this.#ledger.movedAway.has(name));
   }
 
   /** The first write that the only serving cluster lacks, and whose loss no line names; null if there is none. */
@@ -134,7 +155,8 @@ export class Checker implements Witness {
   #checkOrigin(world: World, cluster: Cluster, previous: Cluster): void {
     const ledger = this.#ledger;
     const isMissed = (write: string): boolean => ledger.has(previous, write) && !cluster.inherited.has(write);
-    for (const { name, writes, arrivedAtMs } of this.#store.backups)
+    const restorable = this.#store.backups.filter(({ name }) => !this.#store.files.has(`${name}.abandoned`));
+    for (const { name, writes, arrivedAtMs } of restorable)
       if (arrivedAtMs < cluster.foundedAtMs && ledger.acknowledgedAmong(writes).some(isMissed))
         ledger.fail("best backup", `${cluster.id} lacks writes of ${name}`);
     const waitedMs = cluster.foundedAtMs - (this.#listedAtMs.get(world)?.get(previous.id) ?? -Infinity);
@@ -147,11 +169,26 @@ export class Checker implements Witness {
   }
 
   /** The oldest periodic backup goes only if another reaches back `keep - 1` intervals. */
-  #checkHistory({ backups }: World, { name, madeAtMs }: StoredBackup, remaining: readonly StoredBackup[]): void {
+  #checkHistory({ backups }: World, { name, wallMs }: StoredBackup, remaining: readonly StoredBackup[]): void {
     const { keep = 1, everyMs = 0, hasSkew = true } = backups?.plan ?? {};
-    const reachMs = Math.max(madeAtMs, this.#nowMs - (keep - 1) * everyMs);
-    if (!hasSkew && !this.#ledger.hasForked && remaining.every((other) => other.madeAtMs > reachMs))
+    const reachMs = Math.max(wallMs, this.#wallMs - (keep - 1) * everyMs);
+    if (!hasSkew && !this.#ledger.hasForked && remaining.every((other) => other.wallMs > reachMs))
       this.#ledger.fail("restarts keep the history", `${name} was pruned, and all that remain are recent`);
+  }
+
+  #checkRecentStates({ backups }: World, cluster: Cluster): void {
+    const [ledger, store] = [this.#ledger, this.#store];
+    const { hasInterval = true, hasSkew, recentBytes } = backups?.plan ?? {};
+    if (hasInterval || hasSkew || recentBytes !== ampleBytes || ledger.hasForked) return;
+    const isIncluded = ({ isAlone, writes }: StoredBackup): boolean =>
+      isAlone === cluster.isAlone && ledger.acknowledgedAmong(writes).every((write) => ledger.has(cluster, write));
+    const isPruned = ({ name }: StoredBackup): boolean => !store.files.has(name) && !ledger.movedAway.has(name);
+    const problem = brokenPromise(store.arrived.filter(isIncluded), isPruned, this.#wallMs);
+    if (problem !== null) ledger.fail("recent states stay", problem);
+  }
+
+  get #wallMs(): number {
+    return epochMs + this.#nowMs + this.#store.skippedMs;
   }
 
   #acknowledged(clusterId: string, write: string): void {

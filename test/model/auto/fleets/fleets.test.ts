@@ -25,7 +25,7 @@ describe("simulated fleets on one destination", function () {
 
     it("lose writes, prune, fork and need the operator in some runs", () => {
       expect(results.flatMap(({ plan }) => plan.stories)).to.include.members([...storyNames]);
-      for (const kind of ["lost", "pruned", "forks", "recoveries", "choices"] as const)
+      for (const kind of ["lost", "pruned", "forks", "recoveries", "choices", "removals", "abandoned"] as const)
         expect(
           results.filter(({ counts }) => counts[kind] > 0),
           kind,

@@ -13,7 +13,10 @@ export type Invariant =
   | "no write is lost"
   | "pruning loses nothing"
   | "restarts keep the history"
+  | "recent states stay"
   | "evidence stays"
+  | "a rollback is noticed"
+  | "no rollback is imagined"
   | "a final backup is saved"
   | "a wait is covered"
   | "the last copy stays"
@@ -54,6 +57,12 @@ export class Ledger {
   readonly #warningsOf = new Map<string, Set<string>>();
   /** The warnings and errors of all instances. */
   readonly warnings: Set<string> = new Set();
+  /** The names of the backups that prove the loss of writes by a rollback of all disks. */
+  readonly abandoned: Set<string> = new Set();
+  /** When the disks of each cluster were last rolled back. */
+  readonly rolledBackAtMs: Map<string, number> = new Map();
+  /** The names of the backups that the operator has moved away. */
+  readonly movedAway: Set<string> = new Set();
   /** Whether the operator has chosen a cluster, or one has acknowledged a write after its successor. */
   hasForked = false;
   readonly #only: Invariant | undefined;

@@ -15,7 +15,7 @@ import type { Fleet } from "./fleet.ts";
 import type { Ledger } from "./ledger.ts";
 
 export class Operator {
-  readonly counts: Record<"recoveries" | "choices", number> = { recoveries: 0, choices: 0 };
+  readonly counts: Record<"recoveries" | "choices" | "removals", number> = { recoveries: 0, choices: 0, removals: 0 };
   readonly #store: Store;
   readonly #ledger: Ledger;
   readonly #random: Random;
@@ -32,7 +32,9 @@ export class Operator {
     const hosts = fleet.running.flatMap(({ instance }) => instance ?? []);
     const advice = hosts.map(({ lastWait }) => lastWait).join("\n");
     const choices = [...advice.matchAll(/`balsa backups choose (\w+)/g)].map(([, clusterId = ""]) => clusterId);
-    if (choices.length > 0) this.#choose(fleet, this.#random.pick(choices), advice);
+    const [, damaged] = /cannot restore (\S+) from the bucket: it is damaged/.exec(advice) ?? [];
+    if (damaged !== undefined) this.#moveAway(fleet, damaged);
+    else if (choices.length > 0) this.#choose(fleet, this.#random.pick(choices), advice);
     else if (advice.includes("balsa recover")) this.#recover(fleet, hosts);
     const advised = fleet.running.filter(({ instance }) => instance?.lastWait.includes("on an empty directory"));
     return advised.filter((process) => hasTooFewDisks(fleet, process));
@@ -44,6 +46,13 @@ export class Operator {
       const backup = parseBackupName(name);
       if (backup !== null) this.#store.add(dismissalMarker(seriesOf("app"), backup), null);
     }
+  }
+
+  #moveAway({ world }: Fleet, name: string): void {
+    world.log(`the operator moves ${name} away`);
+    this.#store.files.delete(name);
+    this.#ledger.movedAway.add(name);
+    this.counts.removals += 1;
   }
 
   #choose({ world }: Fleet, clusterId: string, advice: string): void {

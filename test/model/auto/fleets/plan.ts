@@ -24,6 +24,9 @@ export const storyNames = [
   "overlap",
   "race",
   "brokenStart",
+  "oldDisks",
+  "damage",
+  "hoursPass",
 ] as const;
 export type StoryName = (typeof storyNames)[number];
 
@@ -41,6 +44,8 @@ export interface FleetsPlan extends Plan, StorePlan, Omit<BackupPlan, "isAlone" 
   readonly listsStopping: boolean;
 }
 
+/** Holds all recent states. */
+export const ampleBytes = 1_000;
 const dayMs = 86_400_000;
 
 /** `given` replaces parts of what is drawn. */
@@ -77,6 +82,8 @@ export function drawFleetsPlan(random: Random, given: Partial<FleetsPlan> = {}):
     faults: chance(0.5) ? faults : [random.pick(faults)],
     faultRate: random.pick([0, 0, 0.3, 0.6]),
     stories: Array.from({ length: 1 + random.below(4) }, () => random.pick(possible)),
+    recentBytes: random.pick([0, 3, ampleBytes, ampleBytes, ampleBytes]),
+    ignoresDeletions: chance(0.15),
     ...given,
   };
 }

@@ -5,7 +5,7 @@
 
 import { type SeededBug, withBug } from "../deploys/planted.ts";
 import type { Invariant } from "./ledger.ts";
-import type { FleetsPlan } from "./plan.ts";
+import { ampleBytes, type FleetsPlan } from "./plan.ts";
 import { simulateFleets } from "./simulation.ts";
 
 export interface FleetsBug extends SeededBug {
@@ -16,12 +16,22 @@ export interface FleetsBug extends SeededBug {
 }
 
 const auto = "src/auto";
-const healthy = { faultRate: 0, isLocked: false, hasSkew: false, uploadMs: 100, dataMegabytes: 1 } as const;
+const healthy = {
+  faultRate: 0,
+  isLocked: false,
+  hasSkew: false,
+  uploadMs: 100,
+  dataMegabytes: 1,
+  ignoresDeletions: false,
+  recentBytes: 0,
+} as const;
 const one = { ...healthy, replicas: 1, hasFixedList: false, graceMs: 30_000 } as const;
 const three = { ...one, replicas: 3, expect: 3 } as const;
 const lateUploads = { faults: ["late"], faultRate: 1, graceMs: 60_000, endings: ["close"] } as const;
 /** A founding waits for a process that uploads, so a backup is late only if it arrives after the kill. */
 const orphanedUploads = { ...lateUploads, graceMs: 2_000 } as const;
+const eachMinute = { everyMs: 86_400_000, hasInterval: false, recentBytes: ampleBytes } as const;
+const often = { everyMs: 5_000, hasInterval: true, keep: 1 } as const;
 
 export const fleetsBugs: readonly FleetsBug[] = [
   {
@@ -31,7 +41,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: '""',
     only: "separate series",
     plan: { ...one, stories: ["laptop"] },
-    seed: 1,
+    seed: 2,
   },
   {
     name: "a single instance is replaced while it runs",
@@ -40,7 +50,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false",
     only: "no running cluster is replaced",
     plan: { ...one, hasFixedList: true, everyMs: 86_400_000, hasInterval: true, stories: ["overlap"] },
-    seed: 2,
+    seed: 3,
   },
   {
     name: "brief errors count as a lock",
@@ -58,7 +68,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "true",
     only: "no running cluster is replaced",
     plan: { ...one, bootMs: 2_000, stories: ["race"] },
-    seed: 87,
+    seed: 58,
   },
   {
     name: "a promoted standby saves no final backup",
@@ -67,7 +77,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "{ isHandedOver: isHandedOver || arguments[0].node?.isStandby === true, isCopy",
     only: "a final backup is saved",
     plan: { ...three, replicas: 6, standbys: 5, endings: ["signal"], stories: ["redeploy"] },
-    seed: 1,
+    seed: 13,
   },
   {
     name: "a failed upload is not repeated",
@@ -85,7 +95,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "",
     only: "the last copy stays",
     plan: { ...one, hasGrace: true, graceMs: 5_000, faults: ["down"], faultRate: 1, stories: ["redeploy"] },
-    seed: 6,
+    seed: 20,
   },
   {
     name: "an old directory resumes after a restore",
@@ -137,7 +147,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false",
     only: "uploads get their time",
     plan: { ...one, stories: ["changedSecret"] },
-    seed: 3,
+    seed: 8,
   },
   {
     name: "the final backup comes only after the whole wait",
@@ -146,7 +156,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "usualMs",
     only: "a final backup is saved",
     plan: { ...one, hasGrace: true, graceMs: 10_000, stories: ["stuckNewcomer"] },
-    seed: 4,
+    seed: 1,
   },
   {
     name: "no backup covers the wait for a successor",
@@ -155,7 +165,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false &&",
     only: "a wait is covered",
     plan: { ...one, hasGrace: false, graceMs: 10_000, stories: ["stuckNewcomer"] },
-    seed: 4,
+    seed: 1,
   },
   {
     name: "a repeated SIGTERM cancels the final backup",
@@ -182,7 +192,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false",
     only: "serves in the end",
     plan: { ...one, dataMegabytes: 250, graceMs: 2_000, stories: ["surge"] },
-    seed: 2,
+    seed: 1,
   },
   {
     name: "an unreachable store counts as empty",
@@ -191,7 +201,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "onListed(files, { names: [], otherSeries: [], older: [], ownOlder: [] }, step.nowMs)",
     only: "best backup",
     plan: { ...one, everyMs: 5_000, hasInterval: true, faults: ["down"], faultRate: 1, stories: ["redeploy"] },
-    seed: 4,
+    seed: 1,
   },
   {
     name: "a founding does not wait for uploads",
@@ -218,7 +228,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "",
     only: "no silent loss",
     plan: { ...one, uploadMs: 2_000, endings: ["close"], stories: ["restart"] },
-    seed: 2,
+    seed: 1,
   },
   {
     name: "a final backup counts that arrives after its node has started again",
@@ -227,7 +237,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "",
     only: "no silent loss",
     plan: { ...one, ...lateUploads, graceMs: 2_000, stories: ["restart"] },
-    seed: 19,
+    seed: 2,
   },
   {
     name: "final backups count after a later cluster has run",
@@ -236,16 +246,97 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "",
     only: "no silent loss",
     plan: { ...one, uploadMs: 2_000, endings: ["close"], stories: ["redeploy", "crashLoop"] },
-    seed: 12,
+    seed: 11,
   },
   {
     name: "pruning ignores the current voters",
     file: `${auto}/history/retention`,
-    text: "voters.includes(backup.final.node)",
+    text: "voters.includes(final.node)",
     replacement: "false",
     only: "evidence stays",
     plan: { ...three, everyMs: 5_000, hasInterval: true, stories: ["absentVoter"] },
     seed: 1,
+  },
+  {
+    name: "a rollback by a few writes goes unnoticed",
+    file: `${auto}/backups/rollback`,
+    text: "election !== null",
+    replacement: "false",
+    only: "a rollback is noticed",
+    plan: { ...one, stories: ["oldDisks"] },
+    seed: 1,
+  },
+  {
+    name: "a rollback goes unnoticed if the store responds late",
+    file: `${auto}/backups/rollback`,
+    text: "backup.timeMs < run.startedWallMs",
+    replacement: "false",
+    only: "a rollback is noticed",
+    plan: { ...one, stories: ["oldDisks"] },
+    seed: 2,
+  },
+  {
+    name: "a follower prunes before the leader has noticed a rollback",
+    file: `${auto}/backups/rollback`,
+    text: "voter.voters.length === 1",
+    replacement: "true",
+    only: "a rollback is noticed",
+    plan: { ...three, ...often, stories: ["oldDisks"] },
+    seed: 6,
+  },
+  {
+    name: "a peer's new backup is taken for a sign of a rollback",
+    file: `${auto}/backups/rollback`,
+    text: "backup.term < election.term || isEarlier(backup)",
+    replacement: "true",
+    only: "no rollback is imagined",
+    plan: { ...three, ...often, stories: ["absentVoter"] },
+    seed: 1,
+  },
+  {
+    name: "a founding prunes the recent states of earlier clusters",
+    file: `${auto}/history/retention`,
+    text: "recentStates(included,",
+    replacement: "recentStates(pruner.cluster.backups,",
+    only: "recent states stay",
+    plan: { ...one, ...eachMinute, stories: ["crashLoop"] },
+    seed: 2,
+  },
+  {
+    name: "the last two hours keep only one state an hour",
+    file: `${auto}/history/recent-states`,
+    text: "stepMs: 10 * minuteMs",
+    replacement: "stepMs: hourMs",
+    only: "recent states stay",
+    plan: { ...one, ...eachMinute, stories: ["hoursPass"] },
+    seed: 6,
+  },
+  {
+    name: "recent states end after two hours",
+    file: `${auto}/history/recent-states`,
+    text: "spanMs: 24 * hourMs",
+    replacement: "spanMs: 2 * hourMs",
+    only: "recent states stay",
+    plan: { ...one, ...eachMinute, stories: ["hoursPass"] },
+    seed: 2,
+  },
+  {
+    name: "a founding does not name its damaged backup",
+    file: `${auto}/backups/seeking`,
+    text: "fetch.failure = failure",
+    replacement: "fetch.failure = null",
+    only: "serves in the end",
+    plan: { ...one, stories: ["damage"] },
+    seed: 2,
+  },
+  {
+    name: "a shortened listing lacks the latest backup",
+    file: `${auto}/history/condense`,
+    text: "...[...latestOfPeriod.values()]",
+    replacement: "...[]",
+    only: "best backup",
+    plan: { ...one, ...often, ignoresDeletions: true, endings: ["kill"], stories: ["absentVoter", "redeploy"] },
+    seed: 2,
   },
 ];
 

@@ -23,7 +23,10 @@ export interface FleetsResult {
   /** The check that failed; null if none did. */
   readonly violation: string | null;
   readonly counts: Readonly<
-    Record<"writes" | "lost" | "clusters" | "pruned" | "forks" | "recoveries" | "choices", number>
+    Record<
+      "writes" | "lost" | "clusters" | "pruned" | "forks" | "recoveries" | "choices" | "removals" | "abandoned",
+      number
+    >
   >;
 }
 
@@ -50,6 +53,7 @@ export function simulateFleets(seed: number, options: FleetsOptions = {}): Fleet
     clusters: ledger.clusters.size,
     pruned: store.arrived.length - store.backups.length,
     forks: Number(ledger.hasForked),
+    abandoned: ledger.abandoned.size,
     ...operator.counts,
   };
   return { plan, violation, counts };
@@ -74,6 +78,7 @@ function* play(stage: Stage, plan: FleetsPlan, ledger: Ledger): Work<void> {
     stage.log(`the story ${name} begins`);
     stage.mayStartFault();
     yield* stories[name](stage);
+    stage.checker.checkAbandonedMarkers();
   }
   if (!(yield* serve())) return;
   store.heal();
@@ -87,6 +92,7 @@ function* play(stage: Stage, plan: FleetsPlan, ledger: Ledger): Work<void> {
     yield* stage.pause(waitedMs === 0 ? 500 : 5_000);
     const [leader] = (yield* serve()) ? cores.leaders : [];
     loss = leader === undefined ? null : stage.checker.unnamedLoss(leader);
+    stage.checker.checkAbandonedMarkers();
     if (loss === null) return;
   }
   ledger.fail("no silent loss", `no line names the loss of ${loss}`);

@@ -24,6 +24,7 @@ export class Stage {
   readonly random: Random;
   readonly cores: Cores = new Cores();
   readonly store: Store;
+  readonly ledger: Ledger;
   readonly checker: Checker;
   readonly operator: Operator;
   production: Fleet;
@@ -36,6 +37,7 @@ export class Stage {
 
   constructor(plan: FleetsPlan, random: Random, ledger: Ledger, log?: (line: string) => void) {
     this.random = random;
+    this.ledger = ledger;
     this.#plan = plan;
     this.log = (line) => log?.(`${this.nowMs} ${line}`);
     this.store = new Store(plan, random, this.log);

@@ -6,6 +6,7 @@
 import type { Disk, Work } from "../deploys/world.ts";
 import type { StoryName } from "./plan.ts";
 import type { Stage } from "./stage.ts";
+import { noteRollback, snapshotOf } from "./volumes.ts";
 
 type Story = (stage: Stage) => Work<void>;
 
@@ -154,5 +155,70 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     yield* stage.until(() => production.isServing || staging.isServing, 60_000);
     yield* stage.pause(stage.random.below(15_000));
     yield* stage.stop(staging);
+  },
+
+  /** All volumes return to a snapshot, which was taken while the cluster ran or was stopped. The store may be down. */
+  *oldDisks(stage) {
+    const { production, random, cores, store, ledger, checker } = stage;
+    const clusterId = cores.leaders.find(({ id }) =>
+      stage.voters().some(({ disk }) => disk.core?.id === id),
+    )?.clusterId;
+    const stopped = random.below(2) === 0 ? yield* stage.stop(production) : null;
+    const putBack = snapshotOf(stopped ?? production.running.map(({ disk }) => disk));
+    const writesBefore = cores.acknowledged.length;
+    stage.isBusy = false;
+    if (stopped !== null) production.start({ disks: stopped });
+    if (!(yield* stage.untilServing())) return;
+    stage.isBusy = true;
+    yield* stage.pause(random.pick([500, 500, 8_000, 65_000]));
+    stage.isBusy = random.below(2) === 0;
+    // An operator may have replaced the cluster meanwhile.
+    if (clusterId === undefined || ledger.ranked(false)[0]?.id !== clusterId) return;
+    yield* stage.stop(production);
+    // An upload that outlasts its process, and the return of the volumes too, can go unnoticed.
+    yield* stage.until(() => !store.hasRequestFrom(stage.nowMs), Infinity);
+    const disks = putBack();
+    const undone = cores.acknowledged.slice(writesBefore).map(({ write }) => write);
+    noteRollback(ledger, cores, { disks, undone, store });
+    ledger.rolledBackAtMs.set(clusterId, stage.nowMs);
+    if (random.below(2) === 0) store.startFault(random.pick(["down", "hung"] as const), random.pick([9_000, 25_000]));
+    stage.isBusy = random.below(4) > 0;
+    // The last instance may start late, and then be the only one that reaches the store.
+    production.start({ disks: disks.slice(1) });
+    yield* stage.pause(disks.length > 2 ? random.pick([0, 12_000]) : 0);
+    production.start({ disks: disks.slice(0, 1) });
+    if (!(yield* stage.untilServing())) return;
+    yield* stage.until(() => store.faultMsSince(stage.nowMs - 25_000) === 0, Infinity);
+    yield* stage.until(() => checker.unnamedRollback() === undefined, 65_000);
+    const unnamed = checker.unnamedRollback();
+    if (unnamed !== undefined) ledger.fail("a rollback is noticed", `no line names ${unnamed}`);
+    // The abandoned backups also have writes from before the snapshot, which no founding gets until the next backup.
+    yield* stage.pause(10_000);
+  },
+
+  /** All stop, and some of the latest backups turn out to be damaged. */
+  *damage(stage) {
+    const { production, random, store } = stage;
+    yield* stage.stop(production);
+    const backups = store.backups.filter(({ isAlone }) => !isAlone);
+    for (const { name } of backups.slice(-1 - random.below(4))) if (random.below(4) > 0) store.damaged.add(name);
+    production.start();
+  },
+
+  /** Minutes or hours pass between changes, restarts and deploys. */
+  *hoursPass(stage) {
+    const { production, random, store } = stage;
+    const minutesMax = random.pick([3, 20, 400]);
+    for (let rounds = 7; rounds > 0; rounds--) {
+      store.skippedMs += random.below(minutesMax * 60_000);
+      stage.isBusy = random.below(4) > 0;
+      const move = random.pick(["wait", "restart", "redeploy", "redeploy"] as const);
+      yield* stage.pause(move === "wait" ? 62_000 : random.below(3_000));
+      if (move === "wait") continue;
+      const disks = yield* stage.stop(production);
+      production.start(move === "restart" ? { disks } : {});
+      if (!(yield* stage.untilServing())) return;
+      yield* stage.pause(2_000);
+    }
   },
 };
