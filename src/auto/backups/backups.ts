@@ -62,7 +62,19 @@ export class Backups {
     const location = locationOf(this.#store);
     const commandTarget = typeof destination === "string" || location.startsWith("s3://") ? location : null;
     const series = seriesOf(name, isAlone);
-    this.config = { name, isAlone, series, location, commandTarget, everyMs, hasInterval, keep, recentBytes, restore, required };
+    this.config = {
+      name,
+      isAlone,
+      series,
+      location,
+      commandTarget,
+      everyMs,
+      hasInterval,
+      keep,
+      recentBytes,
+      restore,
+      required,
+    };
   }
 
   async start(): Promise<void> {

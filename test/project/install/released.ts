@@ -15,7 +15,11 @@ const folder = resolve(root, "..", "shared", "released");
 const releases = ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af"];
 
 const checks = [
-  { what: "data opens whole", script: "open.mjs", args: releases.map((release) => join(folder, release)) },
+  ...releases.map((release) => ({
+    what: `data of ${release} opens whole`,
+    script: "open.mjs",
+    args: [join(folder, release)],
+  })),
   { what: "programs compile and run", script: "program.mjs", args: releases },
   // The first release has no list of names.
   { what: "names still exist", script: "surface.mjs", args: releases.slice(1) },
