@@ -11,6 +11,7 @@ describe("the methods of an embedded node and cluster", () => {
   it("reject extra arguments", async () => {
     await using cluster = await startCluster({ nodes: 1 });
     await expectGuards(cluster.node("n1"), { ready: "warns", crash: 1, stall: 2, setCuts: 1, close: "ends" });
+    await cluster.restart("n1");
     // `cut` checks its link before the other arguments.
     const cut = cluster.cut.bind(cluster) as (...given: unknown[]) => Promise<void>;
     cluster.cut = (_link, ...extras) => cut({ from: "n1", to: "n1" }, ...extras);
