@@ -3,6 +3,7 @@
  * An app with a Socket.IO server and its own node. It imports only packages, so it also runs beside the installed one.
  */
 
+import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AutoOptions, auto } from "balsa";
 import { createAdapter } from "balsa/socket.io";
@@ -12,7 +13,8 @@ type Respond = (value: unknown) => void;
 
 const { port, options } = JSON.parse(process.argv[2] ?? "") as { port: number; options: AutoOptions };
 const { client } = await auto(options);
-const io = new Server(createServer().listen(port, "127.0.0.1"), { adapter: createAdapter(client) });
+const server = createServer();
+const io = new Server(server, { adapter: createAdapter(client) });
 const chat = io.of("/chat");
 
 chat.on("port", (respond: Respond) => respond(port));
@@ -31,4 +33,5 @@ chat.on("connection", (socket) => {
   handle("sockets", async () => (await chat.fetchSockets()).map(({ data }) => data));
   handle("ports", () => chat.serverSideEmitWithAck("port"));
 });
+await once(server.listen(port, "127.0.0.1"), "listening");
 process.stdout.write("ready\n");

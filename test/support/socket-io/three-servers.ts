@@ -11,6 +11,7 @@ import { expect } from "chai";
 import { io, type Socket } from "socket.io-client";
 import { Child } from "../../../scripts/stage/child.ts";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
+import { messageOf } from "../../../src/base/errors/caught.ts";
 import { until, untilTrue } from "../until.ts";
 
 export const serverPath: string = fileURLToPath(new URL("server.js", import.meta.url));
@@ -32,10 +33,15 @@ export async function runThreeServers(program: string): Promise<void> {
   );
   try {
     await untilTrue("three servers", () => instances.filter(isReady).length === 3, waitMsMax);
-    for (const { socket } of instances) socket.connect();
+    await Promise.all(instances.map(connect));
     await findLeader(instances);
     await checkFeatures(instances);
     await checkFailover(instances, await findLeader(instances));
+  } catch (cause) {
+    const outputs = instances.map(({ port, socket, child }) => {
+      return `port ${port}, connected: ${socket.connected}, exit code: ${child.process.exitCode}\n${child.output("both")}`;
+    });
+    throw new Error([messageOf(cause), ...outputs].join("\n"), { cause });
   } finally {
     for (const { socket, child } of instances) {
       socket.close();
@@ -61,6 +67,10 @@ function start(program: string, port: number, options: object): Instance {
 function isReady({ child }: Instance): boolean {
   expect(child.process.exitCode, String(child.output("both"))).to.equal(null);
   return String(child.output("stdout")).includes("ready");
+}
+
+function connect({ socket }: Instance): Promise<void> {
+  return new Promise((resolve, reject) => socket.once("connect", resolve).once("connect_error", reject).connect());
 }
 
 /** Waits until all three vote and know each other. */
