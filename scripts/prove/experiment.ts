@@ -22,6 +22,8 @@ export interface RunOptions {
   readonly keys?: number;
   /** How often every instance is replaced, or every key is written. */
   readonly rounds?: number;
+  /** The memory of a container. */
+  readonly mebibytes?: number;
 }
 
 export interface Experiment {

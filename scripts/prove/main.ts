@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run prove [-- NAME… --seconds N --keys N --rounds N]`: runs the experiments one after the other and says which claims hold.
+ * `npm run prove [-- NAME… OPTIONS]`: runs the experiments one after the other and says which claims hold.
  */
 
 import { pathToFileURL } from "node:url";
@@ -37,6 +37,7 @@ import { isolation } from "./load/isolation.ts";
 import { overload } from "./load/overload.ts";
 import { ranges } from "./load/ranges.ts";
 import { steady } from "./load/steady.ts";
+import { small } from "./small/small.ts";
 import { soak } from "./soak/soak.ts";
 
 export const experiments: readonly Experiment[] = [
@@ -67,6 +68,7 @@ export const experiments: readonly Experiment[] = [
   largeBackups,
   apps,
   limits,
+  small,
   soak,
 ];
 
@@ -100,15 +102,16 @@ async function prove(args: readonly string[]): Promise<number> {
 function usage(): string {
   const rows = experiments.map(({ name, claim }) => [name, claim]);
   const options =
-    "--seconds N: how long faults are injected; --keys N: how many keys there are; --rounds N: how many deploys or samples";
-  return `npm run prove [-- NAME… --seconds N --keys N --rounds N]\n${renderTable(rows)}  ${options}\n`;
+    "--seconds N: how long faults are injected; --keys N: how many keys there are; " +
+    "--rounds N: how many deploys or samples; --mebibytes N: the memory of a container";
+  return `npm run prove [-- NAME… --seconds N --keys N --rounds N --mebibytes N]\n${renderTable(rows)}  ${options}\n`;
 }
 
 /** An invalid option stays among the names, and is then reported as an unknown experiment. */
 function parse(args: readonly string[]): { readonly names: readonly string[]; readonly options: RunOptions } {
-  const options: { seconds?: number; keys?: number; rounds?: number } = {};
+  const options: { seconds?: number; keys?: number; rounds?: number; mebibytes?: number } = {};
   let names = args;
-  for (const name of ["seconds", "keys", "rounds"] as const) {
+  for (const name of ["seconds", "keys", "rounds", "mebibytes"] as const) {
     const at = names.indexOf(`--${name}`);
     const value = Number(names[at + 1]);
     if (at === -1 || !(value > 0)) continue;

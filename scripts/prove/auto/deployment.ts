@@ -39,6 +39,8 @@ export interface Behaviour {
   readonly onSigterm: "close" | "interrupt" | "die" | "exit" | "throw";
   /** Turns on backups, with `restore`. */
   readonly destination?: Destination;
+  /** Another app than app.ts, with further variables. */
+  readonly program?: { readonly path: string; readonly env: Readonly<Record<string, string>> };
 }
 
 const usualBehaviour: Behaviour = {
@@ -112,11 +114,11 @@ export class Deployment {
     const options = { name: "prove", peers: `dns:${serviceName}:${this.#port}`, secret: this.secret, data, http };
     const settings: AppSettings = { ...behaviour, name, dnsServer: this.#dns.address, options };
     const startedAt = performance.now();
-    const { destination } = behaviour;
+    const { destination, program } = behaviour;
     const awsVariables = destination?.kind === "url" ? s3VariablesOf(destination.config) : {};
-    const env = { ...awsVariables, APP_SETTINGS: JSON.stringify(settings) };
+    const env = { ...awsVariables, ...program?.env, APP_SETTINGS: JSON.stringify(settings) };
     const onLog = (line: string): void => this.#onLine(instance, line);
-    const child = this.#stage.spawn({ id: name, binary: appPath, args: [], env, onLog });
+    const child = this.#stage.spawn({ id: name, binary: program?.path ?? appPath, args: [], env, onLog });
     const ready = Promise.race([child.ready, sleep(readyMsMax, undefined, { background: true })]).then((result) => {
       if (result === undefined) throw new Error(`${name} is not ready after ${readyMsMax / 1_000} s`);
       this.log(`${name} is ready`);
