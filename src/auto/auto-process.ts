@@ -27,6 +27,7 @@ import { startExit } from "./hand-over/exit.ts";
 import { HeldFailures } from "./hand-over/held-failures.ts";
 import { type ExitHook, onProcessEnd } from "./hand-over/process-end.ts";
 import { startTakeOver } from "./hand-over/take-over.ts";
+import { skipPreloadsInTasks } from "./offline/task-thread.ts";
 import type { AutoInstance } from "./options.ts";
 import { LeaseFiles } from "./restart/lease-files.ts";
 import { startReleasing } from "./restart/release.ts";
@@ -59,6 +60,7 @@ export class AutoProcess implements ExitHook {
     this.onInterrupted = leaseFiles === null ? undefined : () => leaseFiles.markInterrupted();
     this.#leaseFiles = leaseFiles;
     this.#config = config;
+    if (config.options.preloads === false) skipPreloadsInTasks();
     this.#log = loggerOf(config.options.log);
     this.#runner = new InstanceRunner(config);
   }

@@ -109,6 +109,7 @@ export class RunningNode implements BalsaNode {
         origin: randomInt(1, 2 ** 47),
         seed: randomBytes(4).readUInt32BE(),
       }),
+      preloads: options.preloads,
       handlers: {
         keep: (realPath) => this.#levelHandles.acquire(realPath),
         release: (realPath) => this.#levelHandles.release(realPath),

@@ -17,9 +17,9 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
   const data = workerData as ThreadData;
   adoptLatch(new TerminationLatch(data.latch));
   const counters = new SharedCounters(data.counters);
-  const fail = (cause: unknown): void => endThread(data, cause);
-  process.on("uncaughtException", fail);
-  process.on("unhandledRejection", fail);
+  const fail = (cause: unknown): void => endThread(data, cause, false);
+  for (const event of ["uncaughtException", "unhandledRejection"])
+    process.on(event, (cause: unknown) => endThread(data, cause, true));
 
   const main = wrap<SupervisorControl>(data.supervisor);
   const supervisor = supervisorOf(main, counters, fail);
@@ -114,9 +114,9 @@ function portTo(data: ThreadData, peer: string): MessagePort {
 }
 
 /** Reports the failure and exits. No pending message of this thread is sent afterwards. */
-function endThread(data: ThreadData, cause: unknown): never {
+function endThread(data: ThreadData, cause: unknown, isUncaught: boolean): never {
   for (const port of Object.values(data.channels)) port.close();
-  const last: ThreadFailed = { kind: "failed", failure: failureOf(cause) };
+  const last: ThreadFailed = { kind: "failed", isUncaught, failure: failureOf(cause) };
   parentPort?.postMessage(last);
   process.exit(1);
 }

@@ -41,13 +41,25 @@ const processWide = /^--(?:env-file(?:-if-exists)?=|max-old-space-size=|watch(?:
 export function threadFlags(processFlags: readonly string[]): string[] | undefined {
   if (loadsOnlyTsx(processFlags)) return processFlags.filter((flag) => withoutValue.has(flag));
   if (!processFlags.some((flag) => nameOf(flag) === "--input-type")) return undefined;
-  const selected: string[] = [];
-  for (const [at, flag] of processFlags.entries()) {
-    const value = processFlags[at + 1];
-    if (withoutValue.has(flag) || (flag.includes("=") && withValue.has(nameOf(flag)))) selected.push(flag);
-    else if (withValue.has(flag) && value !== undefined) selected.push(flag, value);
-  }
-  return selected;
+  return passableFlags(processFlags).flatMap(({ words }) => words);
+}
+
+export interface Flag {
+  readonly name: string;
+  readonly value?: string;
+  /** As it was given. */
+  readonly words: readonly string[];
+}
+
+/** The flags that a thread accepts in an explicit list. */
+export function passableFlags(words: readonly string[]): Flag[] {
+  return words.flatMap((word, at): Flag[] => {
+    const [name, next] = [nameOf(word), words[at + 1]];
+    if (withoutValue.has(word)) return [{ name, words: [word] }];
+    if (!withValue.has(name)) return [];
+    if (name !== word) return [{ name, value: word.slice(name.length + 1), words: [word] }];
+    return next === undefined ? [] : [{ name, value: next, words: [word, next] }];
+  });
 }
 
 /**

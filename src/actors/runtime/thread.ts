@@ -74,6 +74,8 @@ export interface Failure {
 /** The last message of a thread that fails. */
 export interface ThreadFailed {
   readonly kind: "failed";
+  /** No code of the actor has caught the error, so it may come from a preload. */
+  readonly isUncaught: boolean;
   readonly failure: Failure;
 }
 

@@ -23,7 +23,7 @@ import {
   type PeerAddress,
   type RecoveryOrder,
 } from "./context.ts";
-import { threadFlags } from "./exec-argv.ts";
+import { threadOptions, withPreloads } from "./preloads.ts";
 import { createCounterMemory, SharedCounters } from "./shared-counters.ts";
 import { registerThread, terminateThread, terminateThreadNow } from "./terminate.ts";
 import {
@@ -49,6 +49,8 @@ export interface ThreadsOptions {
   /** Each actor's compiled entry file and configuration. */
   readonly actors: Readonly<Record<ActorName, { readonly entry: URL; readonly config: unknown }>>;
   readonly handlers: ThreadHandlers;
+  /** Default: true. */
+  readonly preloads?: boolean | undefined;
 }
 
 /** An actor ended without being stopped. */
@@ -257,9 +259,10 @@ export class Threads {
       control: control.port2,
       supervisor: supervisor.port2,
     };
+    const inherited = threadOptions(options.preloads ?? true);
     const worker = new Worker(entry, {
       name: `balsa-${name}`,
-      execArgv: threadFlags(process.execArgv),
+      ...inherited,
       workerData: data,
       transferList: [...Object.values(channels), control.port2, supervisor.port2],
     });
@@ -272,17 +275,18 @@ export class Threads {
       hasStarted = true;
     });
     let failure: Failure | undefined;
+    const unexplained = (cause: Failure): Failure => ({ ...cause, message: withPreloads(cause.message, inherited) });
     worker.on("message", (message: unknown) => {
-      if (isThreadFailed(message)) failure = message.failure;
+      if (isThreadFailed(message)) failure = message.isUncaught ? unexplained(message.failure) : message.failure;
     });
     worker.on("error", (error) => {
-      failure ??= failureOf(error);
+      failure ??= unexplained(failureOf(error));
     });
     const exited = new Promise<void>((resolve) => {
       worker.on("exit", (exitCode) => {
         resolve();
         const unknown = { name: "Error", message: `its thread exited with code ${exitCode}`, stack: "" };
-        if (!this.#stopping) this.#onEnd(new ActorEndedError(name, failure ?? unknown));
+        if (!this.#stopping) this.#onEnd(new ActorEndedError(name, failure ?? unexplained(unknown)));
       });
     });
     const remote = wrap<ThreadControl>(control.port1);

@@ -5,7 +5,7 @@
  */
 
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
-import { threadFlags } from "../../actors/runtime/exec-argv.ts";
+import { threadOptions, withPreloads } from "../../actors/runtime/preloads.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type LogLine } from "../../base/logger.ts";
 import { threadEntry } from "../../cluster/package-files.ts";
@@ -37,11 +37,18 @@ export type TaskMessage<Value> =
 /** A blocked main thread cannot learn that a thread has failed to load, or has died, except by its silence. */
 const startMsMax = 10_000;
 
+let loadsPreloads = true;
+
+/** For the rest of the process: its tasks serve every instance, and some run only when it exits. */
+export function skipPreloadsInTasks(): void {
+  loadsPreloads = false;
+}
+
 /** Resolves once the thread has ended. Drops the task's log lines. */
 export async function awaitTask<Value>(task: ThreadTask): Promise<TaskResult<Value>> {
   const { worker, port } = startThread(task);
   const result = await new Promise<TaskResult<Value>>((resolve) => {
-    worker.on("error", (cause) => resolve({ kind: "failed", reason: messageOf(cause) }));
+    worker.on("error", (cause) => resolve(ended(messageOf(cause))));
     port.on("message", (message: TaskMessage<Value>) => {
       if (message.kind === "done" || message.kind === "failed") resolve(message);
     });
@@ -70,13 +77,17 @@ export function pollTask<Value>(
       if (message.kind === "log") log(message.line);
       deadlineMs = performance.now() + silenceMsMax;
     }
-    return performance.now() < deadlineMs ? null : { kind: "failed", reason: "its thread does not respond" };
+    return performance.now() < deadlineMs ? null : ended("its thread does not respond");
   };
+}
+
+function ended(reason: string): TaskResult<never> {
+  return { kind: "failed", reason: withPreloads(reason, threadOptions(loadsPreloads)) };
 }
 
 function startThread({ thread, plan }: ThreadTask): { readonly worker: Worker; readonly port: MessagePort } {
   const { port1, port2 } = new MessageChannel();
   const workerData: TaskData<object> = { plan, dnsServers: programServers(), port: port2 };
-  const options = { name: `balsa-${thread}`, execArgv: threadFlags(process.execArgv), workerData };
+  const options = { name: `balsa-${thread}`, ...threadOptions(loadsPreloads), workerData };
   return { worker: new Worker(threadEntry(thread), { ...options, transferList: [port2] }), port: port1 };
 }

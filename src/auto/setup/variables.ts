@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import { parseAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { fileErrorReason, pathForMessage, quoted } from "../../base/errors/secret.ts";
+import { fileErrorReason, pathForMessage } from "../../base/errors/secret.ts";
 import { parseDurationMs } from "../../base/json/duration.ts";
 import { parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tokenTextIn } from "../../base/tls/token-file.ts";
@@ -15,10 +15,11 @@ import { isObject } from "../../client/call/response.ts";
 import { backupEveryMsMin } from "../../cluster/options/options.ts";
 import { intendedPath } from "../../cluster/options/user-path.ts";
 import {
-  parseBoolean,
   parseBytes,
   parseCount,
   parseList,
+  rejectVariable,
+  switchIn,
   type Variables,
   variableValue,
 } from "../../cluster/options/variables.ts";
@@ -76,25 +77,24 @@ function intervalIn(env: Variables): number | undefined {
   const text = variableValue(env["BALSA_BACKUP_EVERY"], "string");
   if (text === undefined) return undefined;
   const everyMs = parseDurationMs(text) ?? 0;
-  return everyMs >= backupEveryMsMin ? everyMs : reject("BALSA_BACKUP_EVERY", text, "a time of at least 1s, as 6h");
+  return everyMs >= backupEveryMsMin
+    ? everyMs
+    : rejectVariable("BALSA_BACKUP_EVERY", text, "a time of at least 1s, as 6h");
 }
 
 function keepIn(env: Variables): number | undefined {
   const text = variableValue(env["BALSA_BACKUP_KEEP"], "string");
   if (text === undefined) return undefined;
   const keep = parseCount(text) ?? 0;
-  return keep >= 1 ? keep : reject("BALSA_BACKUP_KEEP", text, "a whole number from 1");
+  return keep >= 1 ? keep : rejectVariable("BALSA_BACKUP_KEEP", text, "a whole number from 1");
 }
 
 function recentBytesIn(env: Variables): number | undefined {
   const text = variableValue(env["BALSA_BACKUP_RECENT_BYTES"], "string");
   if (text === undefined) return undefined;
-  return parseBytes(text) ?? reject("BALSA_BACKUP_RECENT_BYTES", text, "a number of bytes, as 0, 500MiB or 2GiB");
-}
-
-function switchIn(env: Variables, variable: string): boolean | undefined {
-  const text = variableValue(env[variable], "string");
-  return text === undefined ? undefined : (parseBoolean(text) ?? reject(variable, text, "true or false"));
+  return (
+    parseBytes(text) ?? rejectVariable("BALSA_BACKUP_RECENT_BYTES", text, "a number of bytes, as 0, 500MiB or 2GiB")
+  );
 }
 
 function peersIn(env: Variables): readonly string[] | undefined {
@@ -105,27 +105,30 @@ function peersIn(env: Variables): readonly string[] | undefined {
     peerSourceOf(peers);
     return peers;
   } catch {
-    return reject("BALSA_PEER", text, "host:port of every instance, separated by commas, or dns:host:port");
+    return rejectVariable("BALSA_PEER", text, "host:port of every instance, separated by commas, or dns:host:port");
   }
 }
 
 function expectIn(env: Variables): AutoSetup["expect"] {
   const text = variableValue(env["BALSA_EXPECT"], "string");
   if (text === undefined) return undefined;
-  return ([1, 3, 5] as const).find((count) => count === parseCount(text)) ?? reject("BALSA_EXPECT", text, "1, 3 or 5");
+  return (
+    ([1, 3, 5] as const).find((count) => count === parseCount(text)) ??
+    rejectVariable("BALSA_EXPECT", text, "1, 3 or 5")
+  );
 }
 
 function graceIn(env: Variables): number | undefined {
   const text = variableValue(env["BALSA_GRACE_PERIOD"], "string");
   if (text === undefined) return undefined;
   const graceMs = parseDurationMs(text) ?? 0;
-  return graceMs > 0 ? graceMs : reject("BALSA_GRACE_PERIOD", text, "a time above 0, as 30s");
+  return graceMs > 0 ? graceMs : rejectVariable("BALSA_GRACE_PERIOD", text, "a time above 0, as 30s");
 }
 
 function addressIn(env: Variables, variable: string): string | undefined {
   const text = variableValue(env[variable], "string");
   if (text === undefined || parseAddress(text) !== null) return text;
-  return reject(variable, text, "host:port, as 127.0.0.1:8091 or [::1]:8091");
+  return rejectVariable(variable, text, "host:port, as 127.0.0.1:8091 or [::1]:8091");
 }
 
 function pathIn(env: Variables, variable: string): string | undefined {
@@ -153,8 +156,4 @@ function parseSecretOf(source: string, text: string): readonly string[] {
   } catch (cause) {
     throw new StartError(messageOf(cause));
   }
-}
-
-function reject(variable: string, text: string, expected: string): never {
-  throw new StartError(`${variable} is ${quoted(text, 200)}, and has to be ${expected}`);
 }

@@ -76,6 +76,7 @@ const nodeExpectations: Expectations<StartOptions> = {
   tickMs: anInteger(tickMsMin, tickMsMax),
   electionTimeoutTicks: anInteger(electionTimeoutTicksMin, electionTimeoutTicksMax),
   leaseReads: aBoolean,
+  preloads: aBoolean,
   historyBytesMax: aNumber(0, Number.POSITIVE_INFINITY),
   snapshotLogBytes: aNumber(0, Number.POSITIVE_INFINITY),
   slowRequestMs: aNumber(0, Number.POSITIVE_INFINITY),

@@ -157,6 +157,11 @@ export interface NodeOptions {
   readonly snapshotLogBytes?: number;
   /** Requests that take this long are logged with the duration of each stage. 0 disables this. */
   readonly slowRequestMs: number;
+  /**
+   * Whether the node's threads load the modules of the process's `--require` and `--import`. Default: the variable
+   * `BALSA_PRELOADS`, or true.
+   */
+  readonly preloads?: boolean | undefined;
   /** Scheduled backups of the cluster, written by this node. Default: none. */
   readonly backups?: BackupPlan;
   readonly log: (line: LogLine) => void;

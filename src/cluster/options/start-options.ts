@@ -12,6 +12,7 @@ import { etcdListenOf } from "./addresses.ts";
 import { defaults, defaultValueBytesMax } from "./defaults.ts";
 import type { NodeOptions, StartOptions, TlsOptions } from "./options.ts";
 import { intendedPath, isLiteralPath, isUrl, unquote } from "./user-path.ts";
+import { switchIn } from "./variables.ts";
 
 /** Without `data`, creates a temporary directory that the node must remove. Undefined options count as omitted. */
 export async function completeOptions(
@@ -21,6 +22,7 @@ export async function completeOptions(
     Object.entries(startOptions).filter(([, value]) => value !== undefined),
   );
   const temporary = defined.data === undefined;
+  const preloads = defined.preloads ?? switchIn(process.env, "BALSA_PRELOADS");
   const options: NodeOptions = {
     id: "n1",
     http: "127.0.0.1:0",
@@ -35,6 +37,7 @@ export async function completeOptions(
     electionTimeoutTicks: defaults.electionTimeoutTicks,
     leaseReads: false,
     slowRequestMs: defaults.slowRequestMs,
+    ...(preloads !== undefined && { preloads }),
     ...defined,
     ...intendedPaths(defined),
     ...(defined.secret !== undefined && { tokens: "required" }),

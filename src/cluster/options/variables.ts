@@ -4,6 +4,8 @@
  */
 
 import { existsSync } from "node:fs";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { quoted } from "../../base/errors/secret.ts";
 import { unquote } from "./user-path.ts";
 
 export type Variables = Readonly<Record<string, string | undefined>>;
@@ -14,6 +16,16 @@ export function variableValue(text: string | undefined, type: string): string | 
   if (type === "path" || type === "destination") return unquote(text) === "" && !existsSync(text) ? undefined : text; // `intendedPath` unquotes it.
   const value = type === "list" ? unquote(text).split(",").map(unquote).join(",") : unquote(text);
   return value === "" ? undefined : value;
+}
+
+/** Undefined if the variable is unset or empty. Throws a StartError if it is invalid. */
+export function switchIn(env: Variables, variable: string): boolean | undefined {
+  const text = variableValue(env[variable], "string");
+  return text === undefined ? undefined : (parseBoolean(text) ?? rejectVariable(variable, text, "true or false"));
+}
+
+export function rejectVariable(variable: string, text: string, expected: string): never {
+  throw new StartError(`${variable} is ${quoted(text, 200)}, and has to be ${expected}`);
 }
 
 export function isText(input: unknown): input is string {

@@ -39,7 +39,7 @@ export async function runThreeServers(program: string): Promise<void> {
     await checkFailover(instances, await findLeader(instances));
   } catch (cause) {
     const outputs = instances.map(({ port, socket, child }) => {
-      return `port ${port}, connected: ${socket.connected}, exit code: ${child.process.exitCode}\n${child.output("both")}`;
+      return `port ${port}, connected: ${socket.connected}, exit code: ${child.process.exitCode}\n${String(child.output("both"))}`;
     });
     throw new Error([messageOf(cause), ...outputs].join("\n"), { cause });
   } finally {

@@ -14,6 +14,7 @@ export const secretVariable = "BALSA_SECRET";
 
 export const knownVariables: readonly string[] = [
   "BALSA_CONFIG",
+  "BALSA_PRELOADS",
   tokenVariable,
   secretVariable,
   ...everySetting.map(variableOf),

@@ -1,0 +1,65 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { Child } from "../../../scripts/stage/child.ts";
+import { endOf } from "../../support/cluster/program.ts";
+
+const library = new URL("../../../src/index.js", import.meta.url).href;
+const onThreads = {
+  throws: 'throw new Error("no agent");',
+  exits: "process.exit(3);",
+  "fails later": 'process.on("newListener", () => setImmediate(() => { throw new Error("no port"); }));',
+};
+
+describe("a preload that ends every thread", () => {
+  let directory: string;
+
+  before(async () => {
+    directory = await mkdtemp(join(tmpdir(), "balsa-preloads-"));
+    for (const [name, code] of Object.entries(onThreads))
+      await writeFile(join(directory, `${name}.cjs`), `if (!require("node:worker_threads").isMainThread) ${code}`);
+  });
+
+  after(async () => {
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  async function run(program: string, flags: string[], env = {}) {
+    const path = join(directory, "program.mjs");
+    await writeFile(path, `import { auto, startNode } from "${library}";\n${program}`);
+    const options = { cwd: directory, env: { ...process.env, ...env }, timeoutMs: 60_000 };
+    return await endOf(new Child(process.execPath, [...flags, path], options));
+  }
+
+  for (const name of Object.keys(onThreads)) {
+    it(`is named with the setting, if it ${name}`, async () => {
+      const preload = join(directory, `${name}.cjs`);
+      const { output } = await run("await startNode().catch((e) => console.log(e.message));", ["-r", preload]);
+      expect(output).to.contain(`-r ${preload}`).and.contain("preloads: false (BALSA_PRELOADS=false)");
+    });
+  }
+
+  it("is not loaded with preloads: false", async () => {
+    const program = "const node = await startNode({ preloads: false }); await node.ready(); await node.close();";
+    expect(await run(program, ["--require", join(directory, "throws.cjs")])).to.deep.equal({ code: 0, output: "" });
+  });
+
+  it("is not loaded with BALSA_PRELOADS=false, also while auto saves and restores a final backup", async () => {
+    const env = { NODE_OPTIONS: `--import ${JSON.stringify(join(directory, "throws.cjs"))}`, BALSA_PRELOADS: "false" };
+    const program = (data: string): string => `
+      const backups = { directory: "backups", restore: true };
+      const { client } = await auto({ name: "app", data: "${data}", backups, log: () => {} });
+      console.log(await client.getText("a"));
+      await client.put("a", "saved");
+      process.exit(0);`;
+    expect(await run(program("first"), [], env)).to.deep.equal({ code: 0, output: "undefined\n" });
+    expect(await run(program("second"), [], env)).to.deep.equal({ code: 0, output: "saved\n" });
+  });
+
+  it("does not hide an invalid BALSA_PRELOADS", async () => {
+    const { output } = await run("await startNode();", [], { BALSA_PRELOADS: "never" });
+    expect(output).to.contain('BALSA_PRELOADS is "never", and has to be true or false');
+  });
+});
