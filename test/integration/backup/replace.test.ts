@@ -285,6 +285,7 @@ describe("a restore with --replace", function () {
       [[...into, "--replace", "--prefix", "a/"], "--prefix cannot be used with --replace"],
       [[...into, "--replace", "--overwrite"], "--overwrite cannot be used with --replace"],
       [[...into, "--replace", "--with-tokens"], "--with-tokens cannot be used"],
+      [["--into", "", "--replace"], "--into is empty"],
       [[...into, "--replace", "--only", ""], "--only is empty"],
       [[...into, "--replace", "--only", "balsa/queue/"], "are never replaced"],
       [[...into, "--dry-run"], "--dry-run works only with --into and --replace"],

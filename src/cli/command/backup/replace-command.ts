@@ -36,6 +36,7 @@ export interface ReplaceRequest extends Scope {
 
 /** Throws a UsageError. */
 export function replaceRequestOf(into: string, flags: Flags): ReplaceRequest {
+  if (into === "") throw new UsageError("--into is empty: give the URL of a node of the cluster to change");
   const only = listFlag(flags, "only");
   // An unset variable in a script must not select every key.
   if (only.includes("")) throw new UsageError("--only is empty: leave it out to restore all keys");
