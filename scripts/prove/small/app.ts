@@ -26,7 +26,7 @@ process.once("SIGTERM", () => stopping.abort());
 const { BalsaClient } = (await import(entry)) as typeof library;
 const client = new BalsaClient({ endpoints: [options.http], secret: options.secret });
 const queue = client.queue<string>("mail");
-const worker = queue.work((_, job) => job.done([{ increment: { key: "count/items", by: 1 } }]));
+const worker = queue.work(() => client.increment("count/items"));
 process.stdout.write(`ready id=${name} http=${options.http} raft=-\n`);
 
 async function repeat(pauseMs: number, step: () => Promise<unknown>): Promise<void> {
