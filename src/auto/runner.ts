@@ -13,6 +13,7 @@ import { codeOf, messageOf } from "../base/errors/caught.ts";
 import { type Logger, loggerOf } from "../base/logger.ts";
 import { NodeCredentials } from "../cluster/host/node-credentials.ts";
 import { isTestRunner } from "../cluster/host/process.ts";
+import { requireSyncAllowed } from "../cluster/host/runtime.ts";
 import { exchangeJson } from "../cluster/join/http-exchange.ts";
 import { leaveMsMax } from "../cluster/options/defaults.ts";
 import type { NodeOptions } from "../cluster/options/options.ts";
@@ -416,6 +417,7 @@ export class InstanceRunner {
 /** Why this process cannot run a node; null if it can. It can still be a client of five voters. */
 function obstacleToNode(): StartError | null {
   try {
+    requireSyncAllowed();
     loadLevel();
     return null;
   } catch (cause) {

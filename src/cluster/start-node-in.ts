@@ -21,7 +21,7 @@ import { claimDirectory } from "./host/directory-claim.ts";
 import { newLocalToken } from "./host/local-access.ts";
 import { NodeCredentials } from "./host/node-credentials.ts";
 import { chooseBounds } from "./host/open-files.ts";
-import { requireSupportedByRuntime } from "./host/runtime.ts";
+import { requireSupportedByRuntime, requireSyncAllowed } from "./host/runtime.ts";
 import { removeDirectory } from "./host/temporary-directory.ts";
 import { renewVoteHold } from "./host/vote-hold.ts";
 import { identify } from "./join/identify.ts";
@@ -66,6 +66,7 @@ export async function startNodeIn(environment: NodeEnvironment, startOptions: St
   const { signal } = startOptions;
   signal?.throwIfAborted();
   requireSupportedByRuntime(startOptions);
+  requireSyncAllowed();
   requireNotActorThread();
   loadLevel(); // Throws before anything is created if the files or the database are missing.
   const { options, temporary } = await completeOptions(startOptions);

@@ -49,6 +49,7 @@ const foreignFlags = [
   "--ignore-scripts",
   "--allow-git",
   "--omit",
+  "--permission",
 ];
 /** The variables that `balsa lock` and `balsa watch` set for the commands that they run. */
 const variablesOfCommands = [

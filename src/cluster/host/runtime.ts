@@ -1,13 +1,20 @@
 /**
  * @module
- * What a node cannot do under Bun and Deno. Only what is known to fail is rejected (docs/learn/installation.md).
+ * What a node cannot do under Bun, Deno and the permission model of Node.js. Only what is known to fail is rejected
+ * (docs/learn/installation.md).
  */
 
+import { fdatasyncSync } from "node:fs";
 import { StartError } from "../../base/errors/balsa-error.ts";
+import { seeSymptom } from "../../base/errors/symptoms.ts";
+import { errorCode } from "../../storage/disk/files.ts";
 import { etcdListenOf } from "../options/addresses.ts";
 import type { StartOptions } from "../options/options.ts";
 
 type RuntimeOptions = Pick<StartOptions, "secret" | "tls" | "etcd">;
+
+/** A release of Node.js that allows the sync fails with EBADF. */
+const unusedDescriptor = 2 ** 31 - 1;
 
 /** Throws a StartError if this runtime cannot run a node with these options. Call it before the database is loaded. */
 export function requireSupportedByRuntime(
@@ -20,6 +27,20 @@ export function requireSupportedByRuntime(
   const fault = /^1\.[3-5]\./.test(bun ?? "") ? faultUnderBun(options) : undefined;
   if (fault === undefined) return;
   throw new StartError(`under Bun ${bun}, ${fault}. Start the node with Node.js (npx balsa serve), or omit the option`);
+}
+
+/** Throws a StartError if the permission model is on and forbids syncs, which no flag of Node.js allows. */
+export function requireSyncAllowed(): void {
+  if (!("permission" in process)) return;
+  try {
+    fdatasyncSync(unusedDescriptor);
+  } catch (cause) {
+    if (errorCode(cause) !== "ERR_ACCESS_DENIED") return;
+    throw new StartError(
+      "a node cannot run under --permission, because Node.js then forbids syncing files to disk. Remove that flag, or " +
+        `run npx balsa serve in another process and connect with balsa/client. ${seeSymptom.cannotStart}`,
+    );
+  }
 }
 
 function faultUnderBun(options: RuntimeOptions): string | undefined {

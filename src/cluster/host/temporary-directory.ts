@@ -7,13 +7,19 @@ import { rmSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { unwritableError } from "../../storage/directory/unwritable.ts";
+import { errorCode } from "../../storage/disk/files.ts";
 
 const removeOptions = { recursive: true, force: true, maxRetries: 3 };
 /** Each with a function that tells whether the directory has to stay. */
 const directories = new Map<string, () => boolean>();
 
+/** Throws a StartError if none can be created. */
 export async function temporaryDirectory(): Promise<string> {
-  const path = await mkdtemp(join(tmpdir(), "balsa-"));
+  const path = await mkdtemp(join(tmpdir(), "balsa-")).catch((cause: unknown) => {
+    const problem = `no temporary data directory can be created in ${tmpdir()}: ${errorCode(cause)}`;
+    throw unwritableError(problem, cause, "data, BALSA_DATA for auto, or TMPDIR");
+  });
   if (directories.size === 0) process.on("exit", removeAll);
   directories.set(path, () => false);
   return path;

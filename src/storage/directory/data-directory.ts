@@ -31,6 +31,7 @@ import {
 } from "../disk/files.ts";
 import { checksumOf, encodeWithChecksum } from "../log/checksum.ts";
 import { requireReadable } from "./readable.ts";
+import { unwritableError } from "./unwritable.ts";
 
 const identityVersion = 2;
 /** The identity's format version in a directory whose log is still in LevelDB. */
@@ -209,7 +210,7 @@ async function makeWritable(path: string): Promise<void> {
     await rm(probe);
   } catch (error) {
     const cause = error instanceof StorageError ? error.cause : error;
-    throw new StartError(`${path} is not writable: ${errorCode(cause)}`, { cause });
+    throw unwritableError(`${path} is not writable: ${errorCode(cause)}`, cause);
   }
 }
 

@@ -22,6 +22,7 @@ import { endIfHungUp, onStopSignal } from "../../../cluster/launch/stop-signal.t
 import { checkActor, checkCuts, checkDuration } from "../../../cluster/options/check-arguments.ts";
 import { leaveMsMax } from "../../../cluster/options/defaults.ts";
 import type { BalsaNode, NodeOptions } from "../../../cluster/options/options.ts";
+import { unwritableError } from "../../../storage/directory/unwritable.ts";
 import { readSettings } from "../args/config-file.ts";
 import type { Flags, Settings } from "../args/resolve.ts";
 import { secretOf } from "../args/secret-flags.ts";
@@ -270,7 +271,7 @@ function requireWritable(directory: NodeOptions["data"]): readonly string[] {
     return created;
   } catch (cause) {
     removeEmpty(created);
-    throw new StartError(`--data ${directory} cannot be written: ${messageOf(cause)}`, { cause });
+    throw unwritableError(`--data ${directory} cannot be written: ${messageOf(cause)}`, cause, "--data");
   }
 }
 
