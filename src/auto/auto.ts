@@ -14,7 +14,7 @@ import { completeSetup } from "./setup/complete.ts";
 const loadProcess = lazyImport(() => import("./auto-process.ts"));
 
 /**
- * Makes this process an instance of a cluster. All instances pass the same options: together they found the cluster,
+ * Makes this process an instance of a cluster. All instances pass the same options: together they form the cluster,
  * and later ones join it. Up to five vote, and the others are clients. Without `peers`, it reads `BALSA_PEER` and
  * the related variables. If there are none, it runs alone with its data in `.balsa`, except in production.
  *

@@ -49,7 +49,9 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
   requireObject("auto", options, '{ name: "shop", peers: "dns:shop.internal:8091" }');
   for (const option of ["id", "begin"]) {
     if (fieldsOf(options)[option] === undefined) continue;
-    throw new StartError(`auto does not take ${option}: each instance names its node, and founds or joins by itself`);
+    throw new StartError(
+      `auto does not take ${option}: each instance names its node, and forms or joins a cluster by itself`,
+    );
   }
   const {
     name,

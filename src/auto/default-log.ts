@@ -5,6 +5,7 @@
  */
 
 import { startBackgroundTimer } from "../base/async/timer.ts";
+import { seeSymptom } from "../base/errors/symptoms.ts";
 import { type LogLine } from "../base/logger.ts";
 import { alonePrefix } from "./setup/alone.ts";
 
@@ -39,7 +40,7 @@ export class DefaultLog {
 
   #endQuiet(): void {
     this.#phase = "waiting";
-    this.#write(`balsa: ${this.#waitsFor}`);
+    this.#write(`balsa: ${this.#waitsFor}. ${seeSymptom.waits}`);
   }
 }
 

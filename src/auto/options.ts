@@ -20,7 +20,7 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   readonly expect?: 1 | 3 | 5 | undefined;
   /** How long a voter may be silent before it is dropped, as `"30s"` (the default) or in milliseconds. */
   readonly dropAfter?: string | number | undefined;
-  /** `false` forbids founding a cluster. Default: true. */
+  /** `false` forbids creating a cluster. Default: true. */
   readonly found?: boolean | undefined;
   /** How many instances beside five voters hold a copy of the data, from 0 to 5. Default: 5. */
   readonly standbys?: number | undefined;

@@ -7,6 +7,7 @@
  */
 
 import type { ErrorCode } from "../../base/errors/codes.ts";
+import { seeSymptom } from "../../base/errors/symptoms.ts";
 import type { ReadGranted, ReadRejected } from "../protocol/ingress-raft.ts";
 import type { IngressContext } from "./context.ts";
 import { type Milestones, shuttingDown, Ticket } from "./request.ts";
@@ -250,7 +251,8 @@ export class ConfirmedReads implements Holder {
     read.settled = true;
     if (stopping) out.respond(read.ticket, shuttingDown, milestones);
     else if (read.behind) reject("TOO_STALE", behindDetail(read.minRevision, node.revision));
-    else if (node.leadership.leaderId === null) reject("NO_LEADER", "no leader confirmed the read in time");
+    else if (node.leadership.leaderId === null)
+      reject("NO_LEADER", `no leader confirmed the read in time. ${seeSymptom.noLeader}`);
     else reject("TIMEOUT", "the read was not confirmed, or not caught up with, in time");
   }
 

@@ -90,7 +90,7 @@ export function olderBackupObstacle({ location }: BackupsConfig, file: string): 
 export function lockedWarning({ location }: BackupsConfig): string {
   return (
     `${location} keeps taking files, and lets none be deleted. Until you allow deletions, this cluster saves no backup ` +
-    "each minute, and does not show that it still runs. A cluster that is founded elsewhere with this name and " +
+    "each minute, and does not show that it still runs. A cluster that is created elsewhere with this name and " +
     "destination then does not wait for it"
   );
 }

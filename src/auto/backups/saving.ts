@@ -5,6 +5,7 @@
  * neither skips nor adds one.
  */
 
+import { seeSymptom } from "../../base/errors/symptoms.ts";
 import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
 import { comparePositions } from "../decide/types.ts";
@@ -64,7 +65,7 @@ export function stepVoter(step: BackupsStep, voter: VoterView, isMarked: boolean
   if (!isMarked || member === null) return;
   ensureMarkers(step, Object.values(member.missing).flat());
   for (const backup of member.lacked.filter(({ name }) => !saving.reported.has(name)))
-    effects.push({ kind: "log", level: "error", message: lackedBackupError(config, backup) });
+    effects.push({ kind: "log", level: "error", message: `${lackedBackupError(config, backup)}. ${seeSymptom.alarm}` });
   saving.reported = new Set(member.lacked.map(({ name }) => name));
   saveIfDue(step, voter, member);
   limitRecentStates(step, member);

@@ -110,7 +110,7 @@ function obstacleTo(step: BackupsStep, { history, member }: Assessment): StartDe
   }
   const isRecent = (origin: string): boolean => nowMs - (state.files.seenAtMs.get(origin) ?? nowMs) < foundingMsMax;
   if (!member.foundings.some(isRecent)) return null;
-  return { kind: "wait", reason: `the backups in ${state.config.location} show that another cluster is being founded` };
+  return { kind: "wait", reason: `the backups in ${state.config.location} show that another cluster is being created` };
 }
 
 function reportUnconfirmed({ state, effects }: BackupsStep, assessment: Assessment | null): void {

@@ -168,7 +168,7 @@ function showsMajority(situation: Situation, { clusterId }: Settled): boolean {
 }
 
 function rejectExpect(expect: Expect, { options }: Situation): Action {
-  const message = `the cluster "${options.name}" was founded with expect ${expect}, not ${options.expect}`;
+  const message = `the cluster "${options.name}" was created with expect ${expect}, not ${options.expect}`;
   return { kind: "reject", message };
 }
 

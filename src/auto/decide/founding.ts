@@ -60,7 +60,7 @@ export function decideEmpty(situation: Situation): Action {
 
 function delayBy(peer: InstanceStatus, candidates: readonly Participant[]): string | null {
   if (peer.stage.kind === "promised") return "takes part in an unfinished founding";
-  if (peer.candidates === null) return "is not ready to found a cluster, and its log says why";
+  if (peer.candidates === null) return "is not ready to form a cluster, and its log says why";
   if (!sameIds(peer.candidates, candidates)) return "has a different list of peers";
   // A peer that has seen everyone's current round no longer responds to earlier proposals.
   const isCurrent = peer.candidates.every(({ round }, index) => round === candidates[index]?.round);

@@ -4,6 +4,7 @@
  */
 
 import { StartError } from "../../base/errors/balsa-error.ts";
+import { seeSymptom } from "../../base/errors/symptoms.ts";
 import { votersMax } from "../../raft/members/policy.ts";
 import { twinOf } from "../decide/copies.ts";
 import { decide } from "../decide/decide.ts";
@@ -152,7 +153,7 @@ function perform(step: Step, action: Doable): void {
 function watch(step: Step, situation: Situation): void {
   const { logs, node } = step.state;
   const alarm = twoClustersAlarmOf(step.state, situation);
-  if (isLineDue(logs.alarm, alarm, step.nowMs)) log(step, "error", `alarm: ${alarm}`);
+  if (isLineDue(logs.alarm, alarm, step.nowMs)) log(step, "error", `alarm: ${alarm}. ${seeSymptom.alarm}`);
   const error = versionError(situation);
   if (isLineDue(logs.version, error, step.nowMs)) log(step, "error", error);
   if (node?.observation.state !== "standby" || !node.observation.isShortOfSpace) return;

@@ -53,7 +53,7 @@ fences of the old one are not valid there. Without a terminal, --yes is required
 
 With --endpoints, it recovers a running instance of auto, and the other instances follow by themselves. Every listed
 address must respond, or be named with --dead. It needs the secret, or --data with that instance's directory.
-If no instance holds data, all give up their cluster and found a new one: from their backups, or else empty.
+If no instance holds data, all give up their cluster and create a new one: from their backups, or else empty.
 
 Examples:
   balsa recover --data ./data/n1

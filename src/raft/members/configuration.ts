@@ -120,7 +120,7 @@ function firstConfiguration(
   configuration: Configuration,
   { steps, level, policy }: ConfigurationChange,
 ): ChangeOutcome {
-  if (configuration.voters.length > 0) return invalid("the cluster is founded already");
+  if (configuration.voters.length > 0) return invalid("the cluster exists already");
   const draft = { ...draftOf(configuration), level: level ?? policyClusterVersion, policy };
   for (const step of steps) applyStep(draft, step);
   return draft.voters.size === 0 ? withoutVoters : { kind: "changed", configuration: configurationOf(draft, false) };

@@ -298,7 +298,7 @@ describe("instances of auto", () => {
     const cancellation = new AbortController();
     const options = { peers: instances.addresses(0), expect: 1, found: false, signal: cancellation.signal } as const;
     const waiting = instances.start(0, options);
-    await logged("`found: false` forbids founding");
+    await logged("`found: false` forbids creating");
     const statusOf = async (path: string): Promise<number> =>
       (await fetch(`http://${instances.address(0)}${path}`)).status;
     expect(await Promise.all(["/livez", "/readyz", "/key/a"].map(statusOf))).to.eql([200, 503, 503]);

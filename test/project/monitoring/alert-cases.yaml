@@ -15,6 +15,7 @@ tests:
           - exp_labels: { job: balsa, severity: warning, instance: n1 }
             exp_annotations:
               summary: "n1 does not respond. Start it, or replace the member."
+              runbook: 'docs/operate/symptoms.md, "A node cannot start"'
   - interval: 1m
     input_series:
       - series: 'balsa_leader_known{job="balsa-good",instance="n1"}'
@@ -28,6 +29,7 @@ tests:
           - exp_labels: { job: balsa, severity: critical, instance: n1 }
             exp_annotations:
               summary: "n1 has no leader. Start or reconnect a majority of the voters."
+              runbook: 'docs/operate/symptoms.md, "No leader"'
   - interval: 1m
     input_series:
       - series: 'balsa_terms_total{job="balsa-good",instance="n1"}'
@@ -41,6 +43,7 @@ tests:
           - exp_labels: { job: balsa, severity: warning, instance: n1 }
             exp_annotations:
               summary: "n1 loses its leader repeatedly. Check the network, the disks and the CPU load."
+              runbook: 'docs/operate/symptoms.md, "No leader"'
   - interval: 1m
     input_series:
       - series: 'balsa_voter_alarm{job="balsa-good",instance="n1",member="n3",kind="voter-stalled"}'
@@ -54,6 +57,7 @@ tests:
           - exp_labels: { job: balsa, severity: warning, instance: n1, member: n3, kind: voter-stalled }
             exp_annotations:
               summary: "n3 has the alarm voter-stalled. Repair or replace it before another voter fails."
+              runbook: 'docs/operate/symptoms.md, "An alarm"'
   - interval: 1m
     input_series:
       - series: 'balsa_state_hash_mismatch{job="balsa-good",instance="n1"}'
@@ -67,6 +71,7 @@ tests:
           - exp_labels: { job: balsa, severity: critical, instance: n1 }
             exp_annotations:
               summary: "The states of two members differ. `balsa status` names them."
+              runbook: 'docs/operate/symptoms.md, "An alarm"'
   - interval: 1m
     input_series:
       - series: 'balsa_repair_running{job="balsa-good",instance="n1",kind="resync"}'
@@ -93,6 +98,7 @@ tests:
           - exp_labels: { job: balsa, severity: warning, instance: n1 }
             exp_annotations:
               summary: "No key expires, because the clock of n1 is wrong. Set the clock."
+              runbook: 'docs/operate/symptoms.md, "An alarm"'
   - interval: 1m
     input_series:
       - series: 'balsa_storage_full{job="balsa-good",instance="n1"}'
@@ -106,6 +112,7 @@ tests:
           - exp_labels: { job: balsa, severity: critical }
             exp_annotations:
               summary: "The cluster rejects new data. Free disk space, or delete keys and compact."
+              runbook: 'docs/operate/symptoms.md, "STORAGE_FULL"'
   - interval: 1m
     input_series:
       - series: 'balsa_disk_available_bytes{job="balsa-good",instance="n1"}'
@@ -123,6 +130,7 @@ tests:
           - exp_labels: { job: balsa, severity: warning, instance: n1 }
             exp_annotations:
               summary: "The disk of n1 is nearly full. Free disk space, or delete keys and compact."
+              runbook: 'docs/operate/symptoms.md, "STORAGE_FULL"'
   - interval: 1m
     input_series:
       - series: 'balsa_log_sync_seconds_bucket{job="balsa-good",instance="n1",le="0.1"}'
@@ -234,6 +242,8 @@ tests:
           - exp_labels: { job: balsa, severity: critical, kind: two-clusters }
             exp_annotations:
               summary: "The cluster has the alarm two-clusters. `balsa status` says what to do."
+              runbook: 'docs/operate/symptoms.md, "An alarm"'
           - exp_labels: { job: balsa, severity: warning, kind: unrestored-backup }
             exp_annotations:
               summary: "The cluster has the alarm unrestored-backup. `balsa status` says what to do."
+              runbook: 'docs/operate/symptoms.md, "An alarm"'

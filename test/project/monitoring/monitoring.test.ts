@@ -22,6 +22,15 @@ describe("the alert rules", () => {
     expect(all(readFileSync(casesPath, "utf8"), /alertname: (\w+)/g)).to.have.members(all(alerts, /alert: (\w+)/g));
   });
 
+  it("name runbooks that exist", () => {
+    const headings = all(readFileSync(pathOf("docs/operate/symptoms.md"), "utf8").replaceAll("`", ""), /^## (.+)$/gm);
+    const named = all(alerts, /runbook: 'docs\/operate\/symptoms\.md, "(.+)"'/g);
+    expect(named)
+      .to.have.length(all(alerts, /(runbook):/g).length)
+      .and.include("No leader");
+    expect(headings).to.include.members(named);
+  });
+
   it("fire for their faults, and only then", async function () {
     try {
       await run("promtool", ["--version"]);

@@ -16,7 +16,10 @@ describe("auto without a log", () => {
     expect(lines.splice(0)).to.eql(["balsa: warning: text", "balsa: error: text"]);
     clock.tick(1);
     log(line("info", "waiting: second"));
-    expect(lines).to.eql(["balsa: waiting: first", "balsa: waiting: second"]);
+    expect(lines).to.eql([
+      'balsa: waiting: first. See docs/operate/symptoms.md, "auto waits"',
+      "balsa: waiting: second",
+    ]);
   });
 
   it("prints nothing about a start that ends in time", () => {

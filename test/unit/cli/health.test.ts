@@ -60,14 +60,16 @@ describe("the commands that inspect a cluster", () => {
       const { result, stdout, stderr } = await run("status", { endpoints: endpoints().slice(0, 1) });
       const fields = "id=n1 role=leader term=2 leader=n1 commitIndex=- appliedIndex=- revision=- version=-";
       expect([result, stdout]).to.deep.equal([0, `${endpoints()[0]} ${fields}\n`]);
-      expect(stderr).to.match(/^balsa: alarm state-mismatch \(n1, n2\): .*What to do: .*balsa member replace ID\n$/);
+      expect(stderr).to.match(
+        /^balsa: alarm state-mismatch \(n1, n2\): .*What to do: .*balsa member replace ID\. See \S+symptoms\.md, "An alarm"\n$/,
+      );
     });
 
     it("shows a table and the leader's alarms on a terminal, also if only a follower is named", async () => {
       alarms = [mismatch];
       const { stdout } = await run("status", { endpoints: endpoints().slice(1, 2) }, plain);
       expect(stdout).to.match(/^endpoint +id +role.*\n[- ]+\n\S+ +n2 +follower.*\n\nalarm state-mismatch \(n1, n2\)\n/);
-      expect(stdout).to.include("they differ\\u001b[2J\n  What to do: ");
+      expect(stdout).to.include("they differ\\u001b[2J\n  What to do: ").and.include('symptoms.md, "An alarm"');
     });
 
     it("asks the leader only where the members' addresses are known to be valid", () => {

@@ -13,6 +13,7 @@
  */
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
+import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import { votersMax } from "../../../raft/members/policy.ts";
 import type { ConfigurationStep } from "../../../raft/types.ts";
 import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-raft.ts";
@@ -260,7 +261,7 @@ export class Membership implements Holder {
     } else if (lastRejection === "overloaded") {
       this.#reject(pending, "OVERLOADED", "the leader is overloaded");
     } else if (this.#context.node.leadership.leaderId === null || !pending.isCaughtUp) {
-      this.#reject(pending, "NO_LEADER", "no leader confirmed the members in time");
+      this.#reject(pending, "NO_LEADER", `no leader confirmed the members in time. ${seeSymptom.noLeader}`);
     } else {
       this.#reject(pending, "TIMEOUT", "the change was not complete in time");
     }

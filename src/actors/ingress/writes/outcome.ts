@@ -5,6 +5,7 @@
  */
 
 import { errorKinds } from "../../../base/errors/codes.ts";
+import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import type { Result, Rejection as ResultRefusal } from "../../../kv/result.ts";
 import type { NodeView } from "../context.ts";
 import { type Outcome, type Rejection, rejection, shuttingDown } from "../request.ts";
@@ -21,7 +22,7 @@ export const removedMeanwhile: Rejection = rejection(
 );
 
 const timedOut = rejection("TIMEOUT", "the write was proposed, and its time ran out before it was applied here");
-const leaderless = rejection("NO_LEADER", "no leader accepted the write in time");
+const leaderless = rejection("NO_LEADER", `no leader accepted the write in time. ${seeSymptom.noLeader}`);
 const behindOthers = rejection("OVERLOADED", "the write waited behind others until its time ran out");
 
 /** Whether a rejection applies only to one copy of a write in the log. Another copy may have been executed before. */

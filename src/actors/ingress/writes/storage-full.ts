@@ -4,6 +4,7 @@
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
+import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import type { Operation } from "../../../kv/command.ts";
 import { operationsIn } from "../../../kv/ranges/transaction.ts";
 import type { TransactionOperation } from "../../../kv/transaction.ts";
@@ -64,7 +65,8 @@ export function addsData(operation: Operation | TransactionOperation): boolean {
 }
 
 export function storageFullDetail({ short }: SpaceChanged): string {
-  return `the disks of these members are nearly full: ${short.map(({ id }) => id).join(", ")}`;
+  const members = short.map(({ id }) => id).join(", ");
+  return `the disks of these members are nearly full: ${members}. ${seeSymptom.storageFull}`;
 }
 
 /** For `GET /status`: one alarm for all members that are short of space. */

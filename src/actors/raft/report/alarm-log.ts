@@ -3,6 +3,7 @@
  * Logs one line when an alarm is raised, and one when it is cleared.
  */
 
+import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import type { ClockAlarm, MemberHealth, SpaceChanged, StateMismatch } from "../../protocol/ingress-raft.ts";
 import { voterAlarms } from "../../protocol/status.ts";
 import type { Supervisor } from "../../runtime/context.ts";
@@ -30,7 +31,7 @@ export class AlarmLog {
       const [leader, member] = nodes;
       const message =
         `state hash mismatch at index ${index}: leader ${leader}, follower ${member}. One of them is wrong. ` +
-        "Nothing is stopped; docs/operate/operation.md says how to find out which and to replace it";
+        `Nothing is stopped. ${seeSymptom.alarm}`;
       this.#log("error", message, { leader, member, index });
     }
     if (!isLeader) return;
@@ -51,7 +52,7 @@ export class AlarmLog {
     for (const { kind, nodes, detail } of after) {
       const [member] = nodes;
       const isNew = !before.some((alarm) => alarm.kind === kind && alarm.nodes[0] === member);
-      if (isNew) this.#log("warn", detail, { alarm: kind, member });
+      if (isNew) this.#log("warn", `${detail}. ${seeSymptom.alarm}`, { alarm: kind, member });
     }
     // A former leader does not know whether the fault has ended.
     if (members.length === 0) return;
@@ -71,7 +72,7 @@ export class AlarmLog {
     const members = short.map(({ id }) => id).join(", ");
     const message =
       `new data is rejected with 507, because disks are nearly full: ${members}. ` +
-      "Free space there, or delete keys and compact";
+      `Free space there, or delete keys and compact. ${seeSymptom.storageFull}`;
     this.#log("warn", message, { members });
   }
 
@@ -79,7 +80,7 @@ export class AlarmLog {
   onClock(alarm: ClockAlarm | null, isLeader: boolean): void {
     if (alarm === this.#clockAlarm) return;
     this.#clockAlarm = alarm;
-    if (alarm !== null) this.#log("warn", alarm.detail, { alarm: alarm.kind });
+    if (alarm !== null) this.#log("warn", `${alarm.detail}. ${seeSymptom.alarm}`, { alarm: alarm.kind });
     else if (isLeader) this.#log("info", "the alarm clock-skew is cleared", { alarm: "clock-skew" });
   }
 }

@@ -26,7 +26,7 @@ export function forgettingNotice({ httpAddr, name, restores }: InstanceStatus): 
     ? "It starts from the latest backup, or empty if there is none. Writes that no backup has are lost"
     : "It STARTS EMPTY, because backups.restore is not set. All writes are lost";
   return (
-    `${httpAddr} holds no data. If no other instance holds any, all give up the cluster "${name}" and found a new one. ` +
+    `${httpAddr} holds no data. If no other instance holds any, all give up the cluster "${name}" and create a new one. ` +
     `${start}, also acknowledged ones.`
   );
 }
@@ -40,7 +40,7 @@ export async function awaitFounding(forgottenId: string, watch: FoundingWatch): 
     const { stage, node } = status;
     if (stage.kind === "settled" && stage.clusterId === forgottenId)
       throw new StartError(
-        "no cluster was founded: the old one has a leader again, and the instance has returned to it",
+        "no cluster was created: the old one has a leader again, and the instance has returned to it",
       );
     const waitsFor = await watch.waitsFor();
     if (stage.kind === "settled" && (node === null ? waitsFor === null : node.hasLeader)) return stage;

@@ -124,7 +124,7 @@ export const serveSettings: readonly Setting[] = [
     name: "auto",
     type: "string",
     placeholder: "name",
-    help: "found or join the cluster of this name with the instances of --peer; replaces --id, --bootstrap and --join",
+    help: "form or join the cluster of this name with the instances of --peer; replaces --id, --bootstrap and --join",
   },
   {
     name: "expect",
@@ -153,7 +153,7 @@ export const serveSettings: readonly Setting[] = [
     defaultText: "5",
     help: "with --auto: how many instances beside five voters hold a copy, 0 to 5",
   },
-  { name: "no-found", type: "boolean", help: "with --auto: only join, and never found a cluster" },
+  { name: "no-found", type: "boolean", help: "with --auto: only join, and never create a cluster" },
   {
     name: "no-heal",
     type: "boolean",

@@ -93,7 +93,7 @@ export function autoOptionsOf(
   const manual = ["id", "bootstrap", "join", "learner"].find((name) => isSet(settings, name));
   if (manual !== undefined)
     throw new UsageError(
-      `--${manual} cannot be used with --auto: each instance names its node, and founds or joins by itself`,
+      `--${manual} cannot be used with --auto: each instance names its node, and forms or joins a cluster by itself`,
     );
   if (!settings.has("peer"))
     throw new UsageError("--auto needs --peer: host:port of every instance, this one included, or dns:host:port");

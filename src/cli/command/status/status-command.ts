@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import type { ListedMember } from "../../../client/api/members.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { isTransient } from "../../../client/call/call.ts";
@@ -37,7 +38,7 @@ export async function runStatus(client: BalsaClient, flags: Flags): Promise<numb
       printNotice(gap);
     }
     // Scripts take each line of stdout for a node.
-    else for (const alarm of alarms) printNotice(`alarm ${lineOf(alarm)}`);
+    else for (const alarm of alarms) printNotice(`alarm ${lineOf(alarm)}. ${seeSymptom.alarm}`);
   }
   return responses.length > 0 ? 0 : 1;
 }
@@ -68,6 +69,7 @@ function printProblems(label: string, problems: readonly Problem[]): void {
     const title = paint(escapeLine(`${label} ${titleOf(problem)}`), "bad");
     writeOut(`\n${title}\n${lines.map((line) => `  ${escapeLine(line)}\n`).join("")}`);
   }
+  if (problems.length > 0) writeOut(`\n${label === "alarm" ? seeSymptom.alarm : "See docs/operate/symptoms.md"}\n`);
 }
 
 function lineOf(problem: Problem): string {

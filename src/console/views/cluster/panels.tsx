@@ -46,6 +46,7 @@ export function Alarms({ state }: { readonly state: ClusterState }): VNode {
           </p>
         </div>
       ))}
+      {alarms.length > 0 && <p class="muted small-text">See docs/operate/symptoms.md in the package.</p>}
     </Card>
   );
 }

@@ -44,7 +44,11 @@ describe("nearly full disks", () => {
     const { responses, toRaft } = stepper.step(raft({ kind: "spaceChanged", refusing: true, short }), stepper.put());
     expect(toRaft).to.deep.equal([]);
     expect(responses.map(({ outcome }) => outcome)).to.deep.equal([
-      { kind: "refused", code: "STORAGE_FULL", detail: "the disks of these members are nearly full: n2" },
+      {
+        kind: "refused",
+        code: "STORAGE_FULL",
+        detail: 'the disks of these members are nearly full: n2. See docs/operate/symptoms.md, "STORAGE_FULL"',
+      },
     ]);
   });
 
