@@ -1,6 +1,6 @@
 /**
  * @module
- * An example of docs/guides/embedding.md, word for word: a test compares them, and runs this one.
+ * Creates the first token as docs/guides/embedding.md, "Tokens" describes. A test runs it.
  */
 
 import assert from "node:assert/strict";
