@@ -10,10 +10,11 @@
 import { createHash } from "node:crypto";
 import { readdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { StartError } from "../../base/errors/balsa-error.ts";
+import { isError } from "../../base/errors/caught.ts";
 import { warnOnce } from "../../client/support/warn.ts";
 import { type Variables, variableValue } from "../../cluster/options/variables.ts";
 import { makeDataDirectory } from "../../storage/directory/data-directory.ts";
+import { unwritableError } from "../../storage/directory/unwritable.ts";
 import { errorCode, isAccessible, syncDirectory } from "../../storage/disk/files.ts";
 
 const testFolder = ".test";
@@ -36,7 +37,9 @@ export async function makeProjectDirectory(cwd: string, name: string, env: Varia
   if (isTest(env)) return join(folder, testFolder, folderNameOf(name));
   await makeDataDirectory(directory);
   await createFile(join(directory, developmentFile), "");
-  await syncDirectory(directory);
+  await syncDirectory(directory).catch((error: unknown) => {
+    throw isError(error) ? unwritableError(error.message, error.cause) : error;
+  });
   return directory;
 }
 
@@ -72,8 +75,7 @@ async function directoriesIn(folder: string): Promise<string[]> {
 /** Leaves an existing file as it is. */
 async function createFile(file: string, content: string): Promise<void> {
   await writeFile(file, content, { flag: "wx" }).catch((cause: unknown) => {
-    if (errorCode(cause) !== "EEXIST")
-      throw new StartError(`${file} cannot be written: ${errorCode(cause)}`, { cause });
+    if (errorCode(cause) !== "EEXIST") throw unwritableError(`${file} cannot be written: ${errorCode(cause)}`, cause);
   });
 }
 
