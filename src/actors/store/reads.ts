@@ -3,7 +3,7 @@
  * The store's tasks that only read rows. They are the same on LevelDB and in memory.
  */
 
-import { allocate } from "../../kv/rows/bytes.ts";
+import { copyOf, pieceBytesMax } from "../../kv/rows/bytes.ts";
 import { compareBytes, dueOfKey, historyKey, leaseScan, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import type { WantedRows } from "../../kv/rows/read-ahead.ts";
 import type { Row } from "../../kv/rows/row.ts";
@@ -22,7 +22,7 @@ export interface ReadableRows extends Pick<StateStorage, "read"> {
 const trimRowsMax = 256;
 const trimBytesMax = 4 * 1024 * 1024;
 /** The most bytes read at once from each range that a command needs. */
-const scanBytesMax = 16 * 1024 * 1024;
+const scanBytesMax = 2 * 1024 * 1024;
 
 /** Returns the input with the task's result. */
 export async function runRead(storage: ReadableRows, task: ReadTask): Promise<StoreInput> {
@@ -78,15 +78,11 @@ async function readDue(storage: ReadableRows, { range, leaseIds, time }: LeaseRe
 }
 
 /**
- * Copies a row into pooled memory. A large command holds 100 000 rows, and separate buffers would cost more in garbage
+ * Copies a small row into pooled memory. A large command holds 100 000 rows, and separate buffers would cost more in garbage
  * collection than all the work.
  */
 function packed({ key, value }: Row): Row {
-  const keyCopy = allocate(key.length);
-  const valueCopy = allocate(value.length);
-  keyCopy.set(key);
-  valueCopy.set(value);
-  return { key: keyCopy, value: valueCopy };
+  return { key: copyOf(key), value: value.length > pieceBytesMax ? value : copyOf(value) };
 }
 
 /** The scans that one ascending pass can read. The others are requested again when their commands run. */

@@ -269,12 +269,15 @@ function stagingOf(execution: Execution, draft: DraftedChanges, result: Result):
     if (change.kind === "put" && change.ttlMs === 0 && change.record.leaseId !== 0)
       puts.push({ key: change.key, value: change.record.value, leaseId: change.record.leaseId });
   const rejection = validateLeasedPuts(execution, puts);
-  return rejection === null ? () => stageDraft(execution, draft, result) : unchanged(rejection);
+  if (rejection !== null) return unchanged(rejection);
+  return () => {
+    execution.batch.expectChanges(draft.changedKeys, new Set(puts.map(({ leaseId }) => leaseId)));
+    return stageDraft(execution, draft, result);
+  };
 }
 
 function* stageDraft(execution: Execution, draft: DraftedChanges, result: Result): Steps<ExecutionOutcome> {
   const { batch, itemsPerStep, revision, time } = execution;
-  batch.expectChanges(draft.changedKeys);
   let ordinal = 0;
   for (const change of draft.changes) {
     if (change.kind === "delete") {

@@ -167,6 +167,20 @@ export class LeaseTable {
     if (lease.implicit && lease.keys === 1) this.#emptied.push(leaseId);
   }
 
+  /**
+   * Like `detach`, with far less memory. No further command may follow in the batch, and the current one may not attach
+   * a key to this lease.
+   */
+  detachFinally(leaseId: LeaseId, key: Uint8Array, bytes: number): void {
+    const lease = this.#existing(leaseId);
+    this.#rows.setFinal(attachmentKey(leaseId, key), null);
+    if (!lease.implicit || lease.keys > 1)
+      return this.#set(leaseId, { ...lease, keys: lease.keys - 1, bytes: lease.bytes - bytes });
+    this.count--;
+    this.#rows.setFinal(leaseKey(leaseId), null);
+    this.#rows.setFinal(dueKey(lease.renewedTime + lease.ttlMs, leaseId), null);
+  }
+
   /** Deletes only the attachment row, for a lease that this command removes. */
   dropAttachment(leaseId: LeaseId, key: Uint8Array): void {
     this.#rows.set(attachmentKey(leaseId, key), null);

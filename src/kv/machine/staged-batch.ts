@@ -22,8 +22,9 @@ import {
   keyOfCurrent,
   metaKey,
 } from "../rows/keys.ts";
+import type { LeaseId } from "../rows/lease-id.ts";
 import { addNumberedRow, encodeMeta, exchangeHash, type StateMeta } from "../rows/meta.ts";
-import { PackedRows } from "../rows/packed-rows.ts";
+import type { PackedRows } from "../rows/packed-rows.ts";
 import { isBefore, overlaid, type ReadAhead } from "../rows/read-ahead.ts";
 import {
   type Crc32,
@@ -81,8 +82,10 @@ export class StagedBatch {
   readonly #rows: RowChange[] = [];
   /** No further command follows in this batch, so keys deleted from now on need only their rows, not a staged entry. */
   #isLast = false;
-  /** The tombstones and index rows made while `#isLast` is set. */
-  readonly #packed = new PackedRows();
+  /** The tombstones, chunks and index rows made while `#isLast` is set. */
+  readonly #packed: PackedRows;
+  /** The leases that the current command attaches keys to. */
+  #joinedLeases: ReadonlySet<LeaseId> | undefined;
   #chunk: Change[] = [];
   #chunkBytes = 0;
   #chunkFirst: ChangePosition = { revision: 0, ordinal: 0 };
@@ -99,6 +102,7 @@ export class StagedBatch {
     this.#crc32 = crc32;
     this.queueHeads = queueHeads;
     this.rows = new StagedRows(reader, readAhead);
+    this.#packed = this.rows.packed;
     this.leases = new LeaseTable(this.rows, crc32, before.leases);
     this.#historyBytes = before.historyBytes;
     this.#historyFrom = before.historyFrom;
@@ -167,7 +171,8 @@ export class StagedBatch {
   }
 
   /** Announces that the current command will make this many changes and read no more keys. */
-  expectChanges(changes: number): void {
+  expectChanges(changes: number, joinedLeases?: ReadonlySet<LeaseId>): void {
+    this.#joinedLeases = joinedLeases;
     this.#isLast = this.#changes + changes >= this.#changesMax;
   }
 
@@ -175,7 +180,10 @@ export class StagedBatch {
   delete(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
     this.#delete(key, row, position, time);
     const leaseId = leaseIdOfRow(row);
-    if (leaseId !== 0) this.leases.detach(leaseId, key, leaseBytesOf(key, row.length));
+    if (leaseId === 0) return;
+    const bytes = leaseBytesOf(key, row.length);
+    if (this.#isLast && this.#joinedLeases?.has(leaseId) !== true) this.leases.detachFinally(leaseId, key, bytes);
+    else this.leases.detach(leaseId, key, bytes);
   }
 
   /** Records a deletion also if the key does not exist, so that its revision has a change. */
@@ -195,7 +203,8 @@ export class StagedBatch {
 
   #delete(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
     const expiresAt = expiresAtOfRow(row);
-    if (expiresAt !== undefined) this.rows.set(expiryKey(expiresAt, key), null);
+    if (expiresAt !== undefined && this.#isLast) this.rows.setFinal(expiryKey(expiresAt, key), null);
+    else if (expiresAt !== undefined) this.rows.set(expiryKey(expiresAt, key), null);
     const encoded = encodeDeleted(key, position.revision, this.#crc32);
     this.#setDeleted(key, encoded.row, position.revision);
     this.#recordChange({ key, after: encoded.row, before: row }, { removed: hashOfRow(row), added: 0 }, position, time);
@@ -319,8 +328,7 @@ export class StagedBatch {
       this.#crc32,
       this.chunkFormat,
     );
-    this.#rows.push({ key, value });
-    for (const row of indexRows) {
+    for (const row of [{ key, value }, ...indexRows]) {
       if (this.#isLast) this.#packed.add(row.key, row.value);
       else this.#rows.push(row);
     }
@@ -354,5 +362,9 @@ class JoinedRows implements RowChanges {
 
   *[Symbol.iterator](): Generator<RowChange> {
     for (const part of this.#parts) yield* part;
+  }
+
+  release(): void {
+    for (const part of this.#parts) part.release?.();
   }
 }

@@ -40,7 +40,7 @@ export type DraftedChange =
     }
   /** The transaction put the key before it deleted it, so the state may lack it. */
   | { readonly kind: "deleteAfterPut"; readonly key: Uint8Array }
-  /** The keys with their current rows. */
+  /** The keys with their current rows. They can be iterated only once. */
   | { readonly kind: "delete"; readonly rows: Iterable<Row> };
 
 export interface Draft {
@@ -194,14 +194,15 @@ class DraftBuilder {
   /** A transaction never puts a key that it deletes, so the state before it has all keys to delete. */
   *#deleteRange(range: KeyRange): Steps<number> {
     const { itemsPerStep } = this.#options;
-    const rows = new PackedRows();
+    const rows = new PackedRows<Row>();
     const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(remaining, "asc");
     yield* forEachRecord({ itemsPerStep, range, order: "asc", records }, ({ key, value: record }) => {
       this.#countDeleted(key, record);
       rows.add(key, record.row);
       return this.tooLarge === null;
     });
-    if (rows.length > 0) this.changes.push({ kind: "delete", rows });
+    if (this.tooLarge !== null) rows.release();
+    else if (rows.length > 0) this.changes.push({ kind: "delete", rows: rows.drain() });
     this.#deletedRanges.push(range);
     return rows.length;
   }

@@ -220,7 +220,7 @@ class RangeDraftBuilder {
   *#delete({ range, previous }: RangeDelete): Steps<RangeOperationResult> {
     const { deletedKeysMax, deletedBytesMax } = this.#execution.limits;
     const deleted = this.#deleted;
-    const rows = new PackedRows();
+    const rows = new PackedRows<Row>();
     const items: KeyItem[] = [];
     yield* this.#scan(range, ({ key, value: record }) => {
       deleted.keys++;
@@ -230,8 +230,9 @@ class RangeDraftBuilder {
       if (previous) items.push(this.#returned(itemOf(key, record, true)));
       return true;
     });
-    if (rows.length > 0) {
-      this.#changes.add({ kind: "delete", rows });
+    if (this.#exceeded !== null) rows.release();
+    else if (rows.length > 0) {
+      this.#changes.add({ kind: "delete", rows: rows.drain() });
       this.#deletedRanges.push(range);
     }
     const puts = yield* this.#putsIn(range);

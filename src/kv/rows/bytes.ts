@@ -13,7 +13,7 @@ export function isBytes(value: unknown): value is Uint8Array {
 
 const blockBytes = 65_536;
 /** A larger allocation gets its own buffer, so that it keeps no block alive. */
-const pieceBytesMax = 8_192;
+export const pieceBytesMax = 8_192;
 
 let block = new ArrayBuffer(blockBytes);
 let used = 0;
@@ -31,4 +31,11 @@ export function allocate(bytes: number): Uint8Array {
   const piece = new Uint8Array(block, used, bytes);
   used += bytes;
   return piece;
+}
+
+/** A copy in memory from `allocate`. */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = allocate(bytes.length);
+  copy.set(bytes);
+  return copy;
 }

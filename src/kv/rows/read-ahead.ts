@@ -39,7 +39,7 @@ interface LoadedScan {
 
 const firstReadRows = 256;
 /** The limit for a scan's first read. Each further read doubles the rows loaded. */
-const firstReadRowsMax = 8192;
+const firstReadRowsMax = 1024;
 
 export class ReadAhead {
   readonly #scans = new Map<string, LoadedScan>();

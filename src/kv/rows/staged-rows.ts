@@ -3,11 +3,15 @@
  * Staged changes to rows other than user keys (leases, sessions), so that a batch's commands see each other's changes.
  */
 
+import { chunkBytesTarget } from "./history.ts";
 import { keyName } from "./keys.ts";
+import { PackedRows } from "./packed-rows.ts";
 import { isBefore, type ReadAhead } from "./read-ahead.ts";
 import type { Row, RowChange, RowReader, Scan } from "./row.ts";
 
 export class StagedRows {
+  /** The changes from `setFinal` that `changes` lacks. The batch adds its chunks and tombstones. */
+  readonly packed: PackedRows = new PackedRows(2 * chunkBytesTarget);
   readonly #reader: RowReader;
   readonly #readAhead: ReadAhead;
   readonly #changes = new Map<string, RowChange>();
@@ -24,6 +28,12 @@ export class StagedRows {
 
   set(key: Uint8Array, value: Uint8Array | null): void {
     this.#changes.set(keyName(key), { key, value });
+  }
+
+  /** Like `set`, with far less memory, for a row that the batch neither reads nor sets again. */
+  setFinal(key: Uint8Array, value: Uint8Array | null): void {
+    if (this.#changes.size > 0 && this.#changes.has(keyName(key))) this.set(key, value);
+    else this.packed.add(key, value);
   }
 
   /** The rows as they were before the batch. Throws `RowsMissingError` on reaching rows that are not loaded. */

@@ -209,6 +209,8 @@ export class LevelStateStorage implements StateStorage, ReclaimableRows {
       this.#chain(batch, row);
       put++;
     }
+    // LevelDB is about to make a third copy.
+    rows.release?.();
     return (sync) => batch.write({ sync });
   }
 

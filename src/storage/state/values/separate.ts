@@ -4,6 +4,7 @@
  * current rows that its batch replaces, so these are not written again.
  */
 
+import { copyOf } from "../../../kv/rows/bytes.ts";
 import { changesOfChunk } from "../../../kv/rows/history.ts";
 import { compareBytes, keyName, keyOfCurrent, rowPrefixes } from "../../../kv/rows/keys.ts";
 import { RecordFormatError } from "../../../kv/rows/record.ts";
@@ -40,6 +41,7 @@ export function separate(
   rows: RowChanges,
   { level, files, ledger }: Separation,
 ): { readonly rows: RowChanges; readonly changes: OwnerChanges } | null {
+  /** Holds copies of keys, because it is read after the rows are released. */
   const changes = new OwnerChanges();
   /** The stubs of the current rows that the batch replaces, by the user's key. */
   const replaced = new Map<string, Stub>();
@@ -50,7 +52,7 @@ export function separate(
     if (!mayHoldValues(key)) continue;
     const old = ledger.mayOwn(key) ? stubAt(level, key) : null;
     if (old !== null) {
-      for (const { place } of old.pointers) changes.released.push({ owner: key, place });
+      for (const { place } of old.pointers) changes.released.push({ owner: copyOf(key), place });
       if (key[0] === rowPrefixes.current) replaced.set(keyName(keyOfCurrent(key)), old);
     }
     if (value === null || value.length < largeRecordBytes) continue;
@@ -64,7 +66,7 @@ export function separate(
   for (const { position, key, value, records } of large) {
     const pointers = records.map((each): Pointer => {
       const place = takeOver(replaced, each) ?? files.append(each.record.subarray(recordHeaderBytes));
-      changes.owned.push({ owner: key, place });
+      changes.owned.push({ owner: copyOf(key), place });
       return { at: each.record.byteOffset - value.byteOffset + recordHeaderBytes, place };
     });
     stubs.set(position, { key, value: encodeStub(key, stubOf(value, pointers)) });
@@ -102,6 +104,7 @@ function largeOldRecords(rowKey: Uint8Array, chunk: Uint8Array): readonly LargeR
 function withStubs(rows: RowChanges, stubs: ReadonlyMap<number, RowChange>, owners: readonly RowChange[]): RowChanges {
   return {
     length: rows.length + owners.length,
+    release: () => rows.release?.(),
     *[Symbol.iterator]() {
       let position = 0;
       for (const row of rows) yield stubs.get(position++) ?? row;

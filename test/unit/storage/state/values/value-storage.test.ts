@@ -21,6 +21,7 @@ import { ownerRange } from "../../../../../src/storage/state/values/stub.ts";
 import { valueFilePath } from "../../../../../src/storage/state/values/value-files.ts";
 import { StateGenerations } from "../../../../../src/storage/state-generations.ts";
 import { untilTrue } from "../../../../support/until.ts";
+import { command } from "../../../kv/support.ts";
 import {
   apply,
   bytes,
@@ -50,6 +51,20 @@ async function halfDead(): Promise<ValueState> {
 
 describe("a large value", () => {
   cleansUp();
+
+  it("passes to the history in a large deletion, whose rows are freed before LevelDB writes them", async () => {
+    const state = await ValueState.open();
+    const pairs = Array.from({ length: 9000 }, (_, at) => ({ key: bytes(`k${at}`), value: bytes("v") }));
+    await state.apply(command({ kind: "putAll", pairs }));
+    await state.apply(put("z", whole("z")));
+    const deletion = command({ kind: "deleteRange", range: { from: bytes("k"), to: null } });
+    const { rows, meta } = await apply(state.storage, state.meta, [deletion]);
+    expect(() => [...rows]).to.throw("after their release");
+    expect([meta.stateHash, state.storage.currentValueBytes]).to.deep.equal([0, 0]);
+    await state.reopen();
+    expect(state.storage.files.map(({ liveBytes }) => liveBytes)).to.include(fileBytes);
+    expect(state.bytesInFiles()).to.equal(fileBytes);
+  });
 
   it("is written once, although the history takes it over", async () => {
     const state = await ValueState.open();
