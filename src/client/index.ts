@@ -19,6 +19,7 @@ export type { Item, KeyHead } from "./api/item.ts";
 export type { Lease, Leases } from "./api/leases.ts";
 export type { Page } from "./api/listing.ts";
 export type { ListedMember, Member, MemberAddresses, MemberRole, Members, NewMember } from "./api/members.ts";
+export type { DeleteRangeOptions } from "./api/paged-deletion.ts";
 export type { Condition, DeleteOptions, PutOptions } from "./api/put.ts";
 export type { Snapshot, SnapshotOptions } from "./api/snapshot.ts";
 export type { Identity, TokenInfo, TokenRights, Tokens } from "./api/tokens.ts";

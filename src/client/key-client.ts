@@ -9,6 +9,7 @@ import { expiresOf, headOf, type Item, itemOf, type KeyHead, numberIn } from "./
 import { type DeleteResult, getItem, type KeyValue, type PutResult, undefinedIfMissing } from "./api/key-values.ts";
 import { Leases } from "./api/leases.ts";
 import { Listings, type Page } from "./api/listing.ts";
+import { type DeleteRangeOptions, PagedDeletion } from "./api/paged-deletion.ts";
 import { conditionHeaders, type DeleteOptions, incrementCall, type PutOptions, putCall } from "./api/put.ts";
 import {
   isReadOnly,
@@ -219,16 +220,18 @@ export class KeyClient {
   }
 
   /**
-   * Deletes a range of at most 100 000 keys and 64 MiB, in one atomic command.
+   * Deletes a range of at most 100 000 keys and 64 MiB, in one atomic command. With `atomic: false`, it deletes any
+   * number of keys in pages.
    *
    * @example
    * const { deleted } = await client.deleteRange({ prefix: "users/" });
    */
-  async deleteRange(range: KeyRange, options: WriteOptions = {}): Promise<DeleteResult> {
+  async deleteRange(range: KeyRange, options: DeleteRangeOptions = {}): Promise<DeleteResult> {
     checkArguments(arguments, 2, "deleteRange(range, options)");
     return await runCall("deleteRange", range, async () => {
       checkRange("deleteRange", range, { deletes: true });
       checkDeleteRangeOptions(options);
+      if (options.atomic === false) return await new PagedDeletion(this.#link, options).run(range);
       const call = { method: "DELETE", path: queryOf("/keys", rangePairs(range)) } as const;
       const fields = expectJson(await this.#link.write(call, options));
       return { deleted: numberIn(fields, "deleted"), revision: numberIn(fields, "revision") };

@@ -135,7 +135,7 @@ export class ClusterLink {
     throw new BalsaError("INTERNAL", "the node's response has no stream");
   }
 
-  /** Makes later writes wait, for a limited time, until a watch has started, so that it misses none of them. */
+  /** Makes later writes wait, for a limited time, until a watch or a paged deletion has its start revision. */
   delayWritesUntil(started: Promise<unknown>): void {
     const startedOrTimedOut = sleep(watchStartMsMax, undefined, {
       clock: this.clock,

@@ -183,6 +183,7 @@ const putAllNames: OptionNames = {
 };
 const deleteRangeNames: OptionNames = {
   ...writeNames,
+  known: [...write, "atomic"],
   rejected: rejectedWith(wholeRange, [
     ...[
       "limit",
@@ -239,8 +240,12 @@ export function checkPutAllOptions(options: WriteOptions): void {
   checkWriteOptions("putAll", options, putAllNames);
 }
 
-export function checkDeleteRangeOptions(options: WriteOptions): void {
+export function checkDeleteRangeOptions(options: WriteOptions & { readonly atomic?: unknown }): void {
   checkWriteOptions("deleteRange", options, deleteRangeNames);
+  const atomic = options.atomic ?? true;
+  if (typeof atomic !== "boolean") throw badRequest(`atomic is ${formatValue(atomic)}, and takes true or false`);
+  if (!atomic && options.idempotencyKey !== undefined)
+    throw badRequest("idempotencyKey identifies one write, and atomic: false makes many");
 }
 
 export function checkPutOptions(options: PutOptions): void {

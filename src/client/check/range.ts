@@ -78,7 +78,7 @@ function checkUnknown(
 }
 
 /** Compares by bytes, as the store orders keys. */
-function isBefore(one: Uint8Array, other: Uint8Array): boolean {
+export function isBefore(one: Uint8Array, other: Uint8Array): boolean {
   const differs = one.findIndex((byte, at) => byte !== other[at]);
   return differs < 0 ? one.length < other.length : (one[differs] ?? 0) < (other[differs] ?? -1);
 }

@@ -121,7 +121,7 @@ function tooLargeDetail({ what }: Extract<Result, { kind: "tooLarge" }>): string
   const { rangeResultBytesMax, scannedKeysMax, scannedBytesMax, keptBytesMax } = machineLimits;
   switch (what) {
     case "deletion":
-      return `it would delete more than ${deletedKeysMax} keys or ${deletedBytesMax} bytes in one command: delete smaller ranges`;
+      return `it would delete more than ${deletedKeysMax} keys or ${deletedBytesMax} bytes in one command: delete smaller ranges, or in pages with deleteRange(range, { atomic: false }) or balsa del --no-atomic`;
     case "answer":
       return `its response would be larger than ${resultBytesMax} bytes or ${resultKeysMax} keys: ask for fewer keys, or without their values`;
     case "rangeResults":

@@ -46,6 +46,15 @@ describe("the commands for ranges, transactions and leases", () => {
     expect((await run(["keys"])).out).to.equal("q/a\n");
   });
 
+  it("delete a prefix in pages with --no-atomic", async () => {
+    const pairs = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`p/${at}`, "v"]));
+    const { revision } = await node.client.putAll({ ...pairs, q: "v" });
+    expect((await run(["del", "p/", "--no-atomic"])).code).to.equal(2);
+    const { out } = await run(["del", "p/", "--prefix", "--no-atomic", "-o", "json"]);
+    expect(JSON.parse(out)).to.include({ deleted: 200, revision: revision + 2 });
+    expect((await run(["keys"])).out).to.equal("q\n");
+  });
+
   it("put under conditions, and exit 1 when they do not hold", async () => {
     expect((await run(["put", "c", "1", "--if-absent"])).code).to.equal(0);
     const rejected = await run(["put", "c", "2", "--if-absent"]);

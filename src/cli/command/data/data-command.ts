@@ -48,7 +48,7 @@ export async function runDataCommand(name: DataCommandName, args: readonly strin
       case "increment":
         return await increment(client, keyOf(args), args[1] ?? "1", flags);
       case "del":
-        return await del(client, args, flags);
+        return await del(client, args, flags, progress);
       case "keys":
         return await list(
           client,
@@ -112,13 +112,16 @@ async function increment(client: BalsaClient, key: string, argument: string, fla
   return 0;
 }
 
-async function del(client: BalsaClient, args: readonly string[], flags: Flags): Promise<number> {
+async function del(client: BalsaClient, args: readonly string[], flags: Flags, progress: Progress): Promise<number> {
+  const atomic = flags["atomic"] !== false;
+  if (!atomic && flags["prefix"] !== true) throw new UsageError("--no-atomic needs --prefix");
   const printDeleted = (key: string, result: DeleteResult): void =>
     printResult(outputOf(flags), String(result.deleted), { key, ...result }, ["key", "deleted", "revision"]);
   if (flags["prefix"] === true) {
     const prefix = args[0] ?? "";
     if (!(await confirmDelete(client, prefix, flags))) return 1;
-    printDeleted(prefix, await client.deleteRange({ prefix }));
+    if (!atomic) progress.text = "deleting in pages";
+    printDeleted(prefix, await client.deleteRange({ prefix }, { atomic }));
     return 0;
   }
   const condition = conditionOf(flags);

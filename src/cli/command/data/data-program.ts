@@ -71,7 +71,13 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
   del: {
     usage: "del <key>",
     description: "delete a key, and print how many were deleted",
-    options: [prefix("delete").conflicts(["ifPresent", "ifRevision"]), ifPresent, ifRevision, yesOption()],
+    options: [
+      prefix("delete").conflicts(["ifPresent", "ifRevision"]),
+      new Option("--no-atomic", "with --prefix: delete any number of keys, in pages"),
+      ifPresent,
+      ifRevision,
+      yesOption(),
+    ],
     example: "balsa del config/port\nbalsa del config/ --prefix",
   },
   keys: {

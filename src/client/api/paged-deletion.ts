@@ -1,0 +1,117 @@
+/**
+ * @module
+ * `deleteRange` with `atomic: false`: lists a page of keys, deletes them in a transaction if none has changed, and
+ * repeats. Each listing reads the current state, so a compaction does no harm.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { CallOptions, WriteOptions } from "../call/call.ts";
+import { type ClusterLink, expectJson } from "../call/cluster-link.ts";
+import type { KnownCluster } from "../call/known-cluster.ts";
+import { type KeyRange, rangePairs } from "../call/range.ts";
+import { isBefore } from "../check/range.ts";
+import { arrayIn, headOf, type KeyHead, numberIn } from "./item.ts";
+import type { DeleteResult } from "./key-values.ts";
+import { rangeAfter } from "./listing.ts";
+import { type Transaction, type TransactionResult, transactionRequest, transactionResultOf } from "./transaction.ts";
+
+export interface DeleteRangeOptions extends WriteOptions {
+  /**
+   * Default true. `false` deletes any number of keys in pages, and leaves those that are written after the call began.
+   * That needs read permission too, and takes no `idempotencyKey`. `timeoutMs` then limits each request.
+   */
+  readonly atomic?: boolean | undefined;
+}
+
+/** The limit on the operations of a transaction. */
+const pageKeysMax = 128;
+/** A listing does not report sizes. So a page that is rejected as too large shrinks by this factor. */
+const shrinkFactor = 8;
+/** The number of pages after which the full size is tried again. */
+const shrunkPagesMax = 64;
+
+export class PagedDeletion {
+  readonly #link: ClusterLink;
+  readonly #options: CallOptions;
+  /** Revisions can be compared only within the cluster that responded first. */
+  #cluster: KnownCluster | undefined;
+  #deleted = 0;
+  #revision = 0;
+  #pageKeys = pageKeysMax;
+  #pagesSinceShrinking = 0;
+
+  constructor(link: ClusterLink, { signal, timeoutMs }: CallOptions) {
+    this.#link = link;
+    this.#options = { signal, timeoutMs };
+  }
+
+  async run(range: KeyRange): Promise<DeleteResult> {
+    try {
+      await this.#deleteAll(range);
+      return { deleted: this.#deleted, revision: this.#revision };
+    } catch (cause) {
+      if (this.#deleted === 0 || !(cause instanceof BalsaError)) throw cause;
+      throw new BalsaError(cause.code, `${cause.message}; ${this.#deleted} keys were deleted before that`, "unknown");
+    }
+  }
+
+  async #deleteAll(range: KeyRange): Promise<void> {
+    // The last key ends the deletion, however fast others append keys.
+    const starting = this.#list(range, ["order=desc", "limit=1"]);
+    this.#link.delayWritesUntil(starting.catch(() => undefined));
+    const [last] = await starting;
+    const startRevision = this.#revision;
+    // This branch never runs, but is authorized. So a token that may write only a part of the range deletes nothing.
+    await this.#transact({ else: [{ delete: range }] });
+    if (last === undefined) return;
+    for (let remaining = range; ; ) {
+      const listed = await this.#list(remaining, [`limit=${this.#pageKeys}`]);
+      // A conflict means that a key is gone or too new, so the same page can conflict only once for each key.
+      if (!(await this.#deletePage(listed.filter(({ modRevision }) => modRevision <= startRevision)))) continue;
+      const reached = listed.at(-1);
+      if (reached === undefined || !isBefore(reached.key, last.key)) return;
+      remaining = rangeAfter(reached.key, range, "asc");
+      if (++this.#pagesSinceShrinking === shrunkPagesMax) this.#pageKeys = pageKeysMax;
+    }
+  }
+
+  /** Returns false if nothing was deleted, because a key has changed or the page is too large. */
+  async #deletePage(keys: readonly KeyHead[]): Promise<boolean> {
+    if (keys.length === 0) return true;
+    try {
+      const { succeeded } = await this.#transact({
+        if: keys.map(({ key, modRevision }) => ({ key, target: "modRevision", op: "=", operand: modRevision })),
+        then: keys.map(({ key }) => ({ delete: { key } })),
+      });
+      if (succeeded) this.#deleted += keys.length;
+      return succeeded;
+    } catch (cause) {
+      if (keys.length === 1 || !mayBeTooLarge(cause)) throw cause;
+      this.#pageKeys = Math.ceil(keys.length / shrinkFactor);
+      this.#pagesSinceShrinking = 0;
+      return false;
+    }
+  }
+
+  async #list(range: KeyRange, shape: readonly string[]): Promise<readonly KeyHead[]> {
+    const pairs = [...rangePairs(range), "values=false", ...shape];
+    const response = await this.#link.read("/keys", pairs, this.#options, { cluster: this.#cluster });
+    const fields = expectJson(response);
+    this.#cluster ??= this.#link.clusterOf(response);
+    this.#revision = numberIn(fields, "revision");
+    return arrayIn(fields, "items").map(headOf);
+  }
+
+  async #transact(transaction: Transaction): Promise<TransactionResult> {
+    const call = { ...transactionRequest(transaction), cluster: this.#cluster };
+    const result = transactionResultOf(expectJson(await this.#link.write(call, this.#options)));
+    this.#revision = result.revision;
+    return result;
+  }
+}
+
+/** The values of a page may exceed the limit of a deletion, and its keys that of a request's body. */
+function mayBeTooLarge(cause: unknown): boolean {
+  if (!(cause instanceof BalsaError) || cause.outcome !== "not-applied") return false;
+  return cause.code === "BAD_REQUEST" || cause.code === "VALUE_TOO_LARGE";
+}
