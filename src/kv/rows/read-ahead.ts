@@ -48,6 +48,8 @@ export class ReadAhead {
    * rows.
    */
   readonly #parentOfRest = new Map<string, string>();
+  /** The scans whose rows were dropped for that reason. They are read again only on request. */
+  readonly #passed = new Set<string>();
   /** The total over all scans. A command that scans far gets more rows per read. */
   #rowsRead = 0;
 
@@ -75,6 +77,7 @@ export class ReadAhead {
   wanted(missing: WantedRows, upcoming: readonly Scan[]): readonly WantedRows[] {
     const wanted = new Map<LoadedScan, WantedRows>([[this.#loadedOf(missing.scan), missing]]);
     for (const scan of upcoming) {
+      if (this.#passed.has(nameOf(scan))) continue;
       const loaded = this.#loadedOf(scan);
       if (!loaded.complete && loaded.rows.length === 0 && !wanted.has(loaded))
         wanted.set(loaded, this.#missing(scan, loaded));
@@ -85,6 +88,7 @@ export class ReadAhead {
   clear(): void {
     this.#scans.clear();
     this.#parentOfRest.clear();
+    this.#passed.clear();
     this.#rowsRead = 0;
   }
 
@@ -104,7 +108,8 @@ export class ReadAhead {
     const name = nameOf(scan);
     let loaded = this.#scans.get(name);
     if (loaded === undefined) {
-      this.#scans.delete(this.#parentOfRest.get(name) ?? "");
+      const parent = this.#parentOfRest.get(name);
+      if (parent !== undefined && this.#scans.delete(parent)) this.#passed.add(parent);
       loaded = { rows: [], complete: false };
       this.#scans.set(name, loaded);
     }

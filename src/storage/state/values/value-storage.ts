@@ -110,8 +110,8 @@ export class ValueStorage implements StateStorage {
       let bytes = 0;
       for (const scanned of await this.level.readScattered(scans, bytesMax)) {
         if (bytes >= bytesMax) break;
-        const rows = await this.#reader.complete(scanned.rows, Number.POSITIVE_INFINITY);
-        found.push({ rows, complete: scanned.complete });
+        const rows = await this.#reader.complete(scanned.rows, bytesMax - bytes);
+        found.push({ rows, complete: scanned.complete && rows.length === scanned.rows.length });
         for (const { key, value } of rows) bytes += key.length + value.length;
       }
       return found;

@@ -66,6 +66,14 @@ describe("a large value", () => {
     expect(state.bytesInFiles()).to.equal(fileBytes);
   });
 
+  it("counts towards the size limit of a read ahead", async () => {
+    const state = await ValueState.open();
+    await state.apply(put("a", whole("a")), put("b", whole("b")), put("c", whole("c")));
+    const scan = { ...rangeOf(rowPrefixes.current), order: "asc" } as const;
+    const found = await state.storage.readScattered([{ scan, rowsMax: 256 }], fileBytes);
+    expect(found.map(({ rows, complete }) => [rows.length, complete])).to.deep.equal([[1, false]]);
+  });
+
   it("is written once, although the history takes it over", async () => {
     const state = await ValueState.open();
     await state.apply(put("a", whole("p")));
