@@ -364,7 +364,7 @@ class JoinedRows implements RowChanges {
     for (const part of this.#parts) yield* part;
   }
 
-  release(): void {
-    for (const part of this.#parts) part.release?.();
+  *consume(): Generator<RowChange> {
+    for (const part of this.#parts) yield* part.consume?.() ?? part;
   }
 }

@@ -58,22 +58,26 @@ export class PackedRows<Packed extends RowChange = RowChange> implements RowChan
     this.#length++;
   }
 
-  /** Keys and values are views of the buffers, and valid until `release`. */
+  /** Keys and values are views of the buffers, and valid until those are released. */
   *[Symbol.iterator](): Generator<Packed> {
     this.#assertNotReleased();
     for (const block of this.#blocks) yield* rowsOf<Packed>(block);
   }
 
-  /** The last iteration. It releases each buffer once it is read, and its rows stay valid. */
-  *drain(): Generator<Packed> {
+  *consume(): Generator<Packed> {
     this.#assertNotReleased();
     this.#isReleased = true;
     for (const block of this.#blocks) {
-      for (const { key, value } of rowsOf(block)) {
-        const isView = value?.buffer === block.bytes.buffer;
-        yield { key: copyOf(key), value: isView ? copyOf(value) : value } as Packed;
-      }
+      yield* rowsOf<Packed>(block);
       releaseBlock(block);
+    }
+  }
+
+  /** Like `consume`, but the rows stay valid. */
+  *drain(): Generator<Packed> {
+    for (const { key, value } of this.consume()) {
+      const isView = value !== null && value.length <= this.#copiedBytesMax;
+      yield { key: copyOf(key), value: isView ? copyOf(value) : value } as Packed;
     }
   }
 

@@ -28,8 +28,8 @@ export interface RowChange {
 /** The rows of one batch. Must be iterable more than once. */
 export interface RowChanges extends Iterable<RowChange> {
   readonly length: number;
-  /** Frees their memory, once the storage has its own copy. No row, key or value may be read after that. */
-  release?(): void;
+  /** A last iteration that frees their memory as it goes. Each row is valid only until the next is requested. */
+  consume?(): Iterable<RowChange>;
 }
 
 /** The rows as of the last batch written. */

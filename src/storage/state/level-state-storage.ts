@@ -204,13 +204,12 @@ export class LevelStateStorage implements StateStorage, ReclaimableRows {
   async #longChainOf(rows: RowChanges): Promise<WriteBatch> {
     const batch = this.#database.batch();
     let put = 0;
-    for (const row of rows) {
+    // The chain copies each row, and LevelDB will copy the chain.
+    for (const row of rows.consume?.() ?? rows) {
       if (put > 0 && put % rowsPerStep === 0) await setImmediate();
       this.#chain(batch, row);
       put++;
     }
-    // LevelDB is about to make a third copy.
-    rows.release?.();
     return (sync) => batch.write({ sync });
   }
 

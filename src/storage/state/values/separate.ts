@@ -41,7 +41,7 @@ export function separate(
   rows: RowChanges,
   { level, files, ledger }: Separation,
 ): { readonly rows: RowChanges; readonly changes: OwnerChanges } | null {
-  /** Holds copies of keys, because it is read after the rows are released. */
+  /** Holds copies of keys, because it is read after the rows are consumed. */
   const changes = new OwnerChanges();
   /** The stubs of the current rows that the batch replaces, by the user's key. */
   const replaced = new Map<string, Stub>();
@@ -102,13 +102,14 @@ function largeOldRecords(rowKey: Uint8Array, chunk: Uint8Array): readonly LargeR
 
 /** `stubs` replace the rows at their positions. */
 function withStubs(rows: RowChanges, stubs: ReadonlyMap<number, RowChange>, owners: readonly RowChange[]): RowChanges {
+  function* replaced(source: Iterable<RowChange>): Generator<RowChange> {
+    let position = 0;
+    for (const row of source) yield stubs.get(position++) ?? row;
+    yield* owners;
+  }
   return {
     length: rows.length + owners.length,
-    release: () => rows.release?.(),
-    *[Symbol.iterator]() {
-      let position = 0;
-      for (const row of rows) yield stubs.get(position++) ?? row;
-      yield* owners;
-    },
+    [Symbol.iterator]: () => replaced(rows),
+    consume: () => replaced(rows.consume?.() ?? rows),
   };
 }
