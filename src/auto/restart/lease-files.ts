@@ -35,6 +35,8 @@ const spareLines = 32;
 const foreignMsMax = 86_400_000;
 
 export class LeaseFiles {
+  /** Whether the last sweep has found a file of another process in this scope. */
+  hasOthers = false;
   readonly #folder: string;
   readonly #scope: string;
   readonly #ownName: string;
@@ -97,7 +99,9 @@ export class LeaseFiles {
 
   /** Calls `release` for each process that has provably ended, and then removes its file. */
   async sweep(release: (ended: EndedProcess) => Promise<void>): Promise<void> {
-    for (const name of await readdir(this.#folder)) {
+    const names = await readdir(this.#folder);
+    this.hasOthers = names.some((name) => name !== this.#ownName && name.startsWith(`${this.#scope}-`));
+    for (const name of names) {
       const [, scope, pid] = /^([0-9a-f]+)-([1-9]\d*)-[0-9a-f]+$/.exec(name) ?? [];
       if (scope === undefined) continue;
       const file = join(this.#folder, name);

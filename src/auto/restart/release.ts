@@ -14,6 +14,8 @@ import { textOf } from "../../client/support/bytes.ts";
 import type { LeaseFiles, ListedLease } from "./lease-files.ts";
 
 const sweepMs = 250;
+/** The pause while no other process lists leases. */
+const loneSweepMs = 1_000;
 /** How long `auto` waits for the first sweep. */
 const firstSweepMsMax = 2_000;
 
@@ -35,7 +37,7 @@ export async function startReleasing(client: BalsaClient, files: LeaseFiles): Pr
   const first = sweep();
   void first.then(async () => {
     for (;;) {
-      await sleep(sweepMs, link.closing, { background: true });
+      await sleep(files.hasOthers ? sweepMs : loneSweepMs, link.closing, { background: true });
       if (link.closed) return;
       await sweep();
     }

@@ -59,6 +59,13 @@ describe("LeaseFiles", () => {
     return found;
   }
 
+  it("tells whether another process lists leases", async () => {
+    const other = await open("a");
+    await sweep(files);
+    await sweep(other);
+    expect([files.hasOthers, other.hasOthers]).to.eql([false, true]);
+  });
+
   it("gives the complete lines of an ended process once, and nothing of a running one", async () => {
     files.markInterrupted();
     expect(await sweep(await open("a"))).to.deep.equal([]);
