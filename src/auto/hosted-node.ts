@@ -47,6 +47,7 @@ export class HostedNode {
   #report: InstanceReport | null = null;
   #publishing: Promise<void> = Promise.resolve();
   #published = "";
+  #pause = new AbortController();
 
   constructor(host: NodeHost, state: NodeState) {
     this.#host = host;
@@ -75,6 +76,7 @@ export class HostedNode {
       onThreads: (terminateNow) => {
         this.terminateNow = terminateNow;
       },
+      onWake: () => host.step({ kind: "woken" }),
       onRecoveryRequest: (order) => host.step({ kind: "recoveryRequested", order }),
     };
     const node = await startNodeIn({ ...host.environment, managed }, { ...host.options, id: this.state.id, signal });
@@ -116,6 +118,11 @@ export class HostedNode {
     this.#host.step({ kind: "nodeObserved", observation, logEnd });
   }
 
+  /** Has the node observed again as soon as possible. */
+  endPause(): void {
+    this.#pause.abort();
+  }
+
   /** Resolves with true once the node's removal is committed, and with false if `signal` aborts first. */
   async leave(signal: AbortSignal): Promise<boolean> {
     return (await this.#running?.managed?.leave(signal)) ?? false;
@@ -138,12 +145,14 @@ export class HostedNode {
   }
 
   async #keepObserving(node: RunningNode): Promise<void> {
-    const stopped = new AbortController();
-    const abort = (): void => stopped.abort();
-    node.closed.then(abort, abort);
+    const endPause = (): void => this.endPause();
+    node.closed.then(endPause, endPause);
     while (this.#running === node) {
+      // Replaced before the observation, which may miss a change that is reported meanwhile.
+      if (this.#pause.signal.aborted) this.#pause = new AbortController();
+      const { signal } = this.#pause;
       await this.observe();
-      await sleep(this.#host.pauseMs(), stopped.signal, { background: isTestRunner() });
+      await sleep(this.#host.pauseMs(), signal, { background: isTestRunner() });
     }
   }
 }

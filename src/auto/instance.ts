@@ -37,6 +37,7 @@ import { withKeepAlive } from "./hand-over/with-keep-alive.ts";
 import { awaitsSnapshot, failureOf, findNode, HostedNode, type NodeHost, progressOf } from "./hosted-node.ts";
 import { listReadMs } from "./loop/act.ts";
 import { finalMarkers } from "./loop/backups.ts";
+import { observationPauseMsOf } from "./loop/calm.ts";
 import type { Announcement, Effect, FinishedTask, Input, Task } from "./loop/effects.ts";
 import { type LeaveOutcome } from "./loop/leaving.ts";
 import { type Context, type LoopState, newLoop } from "./loop/state.ts";
@@ -48,7 +49,6 @@ import {
   isStarting,
   knownMembers,
   ownProcess,
-  pauseMsOf,
   peerAddresses,
   reportOf,
 } from "./loop/views.ts";
@@ -115,7 +115,7 @@ export class Instance {
       standbysMax: config.cluster.standbys,
       urlOf: (address) => this.#polls.urlOf(address),
       peerUrls: () => this.#urlsOf(peerAddresses(this.#state)),
-      pauseMs: () => pauseMsOf(this.#state, performance.now()),
+      pauseMs: () => observationPauseMsOf(this.#state, performance.now()),
       step: (input) => this.#step(input),
     };
   }
@@ -295,7 +295,9 @@ export class Instance {
       case "readList":
         return void list.refresh().then(() => this.#step({ kind: "listRead" }));
       case "poll":
-        return this.#polls.request(effect.addresses);
+        return this.#polls.request(effect.addresses, effect.isQuiet);
+      case "observe":
+        return this.#node?.endPause();
       case "publish":
         return effect.isUrgent ? this.#node?.publishNow(effect.report) : this.#node?.publish(effect.report);
       case "startLeaving":

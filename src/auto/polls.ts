@@ -14,6 +14,7 @@ import { isPlainResponse } from "../base/errors/plain-response.ts";
 import { NodeAgents } from "../base/tls/node-agents.ts";
 import type { NodeCredentials } from "../cluster/host/node-credentials.ts";
 import { detailOf, exchangeJson } from "../cluster/join/http-exchange.ts";
+import { quietHeader } from "../server/http/admin/status.ts";
 import { errorCode } from "../storage/disk/files.ts";
 import { parseStatus } from "./decide/format.ts";
 import type { Poll } from "./decide/types.ts";
@@ -55,9 +56,9 @@ export class Polls {
   }
 
   /** Requests the addresses that `startRound` has returned. */
-  request(addresses: readonly string[]): void {
+  request(addresses: readonly string[], isQuiet = false): void {
     for (const address of addresses) {
-      const request = this.#poll(address).finally(() => this.#requests.delete(request));
+      const request = this.#poll(address, isQuiet).finally(() => this.#requests.delete(request));
       this.#requests.add(request);
     }
   }
@@ -74,10 +75,13 @@ export class Polls {
     this.#agents.close();
   }
 
-  async #poll(address: string): Promise<void> {
+  async #poll(address: string, isQuiet: boolean): Promise<void> {
     const isConnected = "status" in (this.book.latest.get(address) ?? {});
     if (!isConnected) await this.#connecting.acquire();
-    const pending = this.#request(address).catch((cause: unknown) => ({ address, failure: describeFailure(cause) }));
+    const pending = this.#request(address, isQuiet).catch((cause: unknown) => ({
+      address,
+      failure: describeFailure(cause),
+    }));
     if (!isConnected)
       void sleep(connectingMs, undefined, { background: true, until: pending }).then(() => this.#connecting.release());
     const timer = startBackgroundTimer(() => recordSilence(this.book, address) && this.#onChange(), silentMs);
@@ -86,11 +90,12 @@ export class Polls {
     if (recordResponse(this.book, poll)) this.#onChange();
   }
 
-  async #request(address: string): Promise<Poll> {
+  async #request(address: string, isQuiet: boolean): Promise<Poll> {
     if (!this.book.addresses.includes(address)) return { address, failure: "is no longer listed" };
     const url = `${this.urlOf(address)}${statusPath}`;
     const agent = url.startsWith("https:") ? this.#agents.agent : this.#plainAgent;
-    const response = await exchangeJson("GET", url, undefined, { timeoutMs: requestTimeoutMs, agent });
+    const headers = isQuiet ? { [quietHeader]: "1" } : {};
+    const response = await exchangeJson("GET", url, undefined, { timeoutMs: requestTimeoutMs, agent, headers });
     if (response.body["code"] === "ROUTE_NOT_FOUND")
       return { address, failure: "has a node that is starting, or that auto does not run" };
     if (response.status !== 200) return { address, failure: `responds with an error: ${detailOf(response)}` };

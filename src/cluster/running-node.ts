@@ -115,6 +115,7 @@ export class RunningNode implements BalsaNode {
         release: (realPath) => this.#levelHandles.release(realPath),
         listening: (listener, port) => void this.#ports.set(listener, port),
         recover: (order) => config.managed?.onRecoveryRequest?.(order),
+        wake: () => config.managed?.onWake?.(),
         log: (level, actor, message, fields) => options.log({ level, actor, message, fields }),
       },
     });

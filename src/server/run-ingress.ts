@@ -51,6 +51,9 @@ import { Timers } from "./timers.ts";
 /** When `/livez` fails. A supervisor kills the node for that, so a slow disk gets more time than a blocked thread. */
 const livenessLimits: HangLimits = { blockedSeconds: 10, waitingSeconds: 30 };
 
+/** Polls wake the instance of `auto` at most this often. It stays awake for longer. */
+const wakeMs = 1_000;
+
 /** Opens the state of one generation for reading on this thread. */
 export type OpenStateView = (path: string, counters: SharedCounters) => Promise<StateView>;
 
@@ -93,6 +96,7 @@ class IngressThread implements RunningActor, Backend {
   /** Measured before each scrape, because a scrape cannot wait. */
   #scrapedStateBytes = 0;
   #instance: InstanceReport | undefined;
+  #wokeAtMs = Number.NEGATIVE_INFINITY;
   /** The value last published in the shared counters. */
   #awaitsState = false;
   /** Views are opened and closed one after the other. */
@@ -369,6 +373,13 @@ class IngressThread implements RunningActor, Backend {
 
   requestRecovery(order: RecoveryOrder): void {
     this.#context.supervisor.recover?.(order);
+  }
+
+  wakeInstance(): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#wokeAtMs < wakeMs) return;
+    this.#wokeAtMs = nowMs;
+    this.#context.supervisor.wake?.();
   }
 
   setNeededRevision(revision: number | null): void {

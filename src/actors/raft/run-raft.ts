@@ -17,7 +17,14 @@ import type { LogToRaft, RaftToLog } from "../protocol/raft-log.ts";
 import type { RaftToStore, StoreToRaft } from "../protocol/raft-store.ts";
 import type { Channel } from "../runtime/channel.ts";
 import { monotonicMs } from "../runtime/clock.ts";
-import type { ActorContext, AdvertisedAddresses, LinkCuts, PeerAddress, RunningActor } from "../runtime/context.ts";
+import type {
+  ActorContext,
+  AdvertisedAddresses,
+  InstanceReport,
+  LinkCuts,
+  PeerAddress,
+  RunningActor,
+} from "../runtime/context.ts";
 import { Mailbox } from "../runtime/mailbox.ts";
 import type { SharedCounters } from "../runtime/shared-counters.ts";
 import { type HangLimits, Watchdog } from "../runtime/watchdog.ts";
@@ -27,6 +34,7 @@ import type { PeerMessage } from "../transport/wire/message-parser.ts";
 import type { HistorySample } from "./input.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput, type StepSample } from "./input.ts";
 import { AlarmLog } from "./report/alarm-log.ts";
+import { ChangeWatch } from "./report/change-watch.ts";
 import { ApplyLag, HeartbeatGauge, publishCounters, ReceiveGauge } from "./report/publish.ts";
 import { RollbackLog } from "./report/rollback-log.ts";
 import { StatusLog } from "./report/status-log.ts";
@@ -64,6 +72,8 @@ export class RaftRunner {
   readonly #rollbackLog: RollbackLog;
   readonly #receiving: ReceiveGauge;
   #watchdog: Watchdog | undefined;
+  /** Set once an instance of `auto` has shown that it runs this node. */
+  #changes: ChangeWatch | undefined;
   #paused = false;
   #ticker: NodeJS.Timeout | undefined;
   #roundTripTimer: NodeJS.Timeout | undefined;
@@ -161,7 +171,8 @@ export class RaftRunner {
     else this.#links.setCredentials(credentials);
   }
 
-  limitClusterVersion(version: number): void {
+  setInstance({ clusterVersionLimit: version }: InstanceReport): void {
+    this.#changes ??= new ChangeWatch(this.#context.counters);
     this.#mailbox.push({ kind: "clusterVersionLimit", version });
   }
 
@@ -230,6 +241,8 @@ export class RaftRunner {
         history: config.shortensHistory === true && inputs.some(isTick) ? sampleHistory(counters) : undefined,
       };
       this.#executeEffects(stepRaftActor(this.#state, inputs, sample));
+      if (inputs.some(isTick) && this.#changes?.hasChanged(this.#state, this.#links.roundTrips(), sample.nowMs))
+        this.#context.supervisor.wake?.();
     } catch (cause) {
       this.#context.fail(cause);
       return;
@@ -325,7 +338,7 @@ export async function startRaft(context: ActorContext<RaftConfig>): Promise<Runn
     setCredentials: (port, credentials) => {
       if (port === "peer") runner.setCredentials(credentials);
     },
-    setInstance: ({ clusterVersionLimit }) => runner.limitClusterVersion(clusterVersionLimit),
+    setInstance: (report) => runner.setInstance(report),
     expectPeers: (peers) => runner.expectPeers(peers),
   };
 }

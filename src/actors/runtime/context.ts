@@ -71,6 +71,8 @@ export interface Supervisor {
   listening(port: number, listener?: "etcd"): void;
   /** Ingress only. Passes a request for a recovery to the instance of `auto`. */
   recover?(order: RecoveryOrder): void;
+  /** Tells the instance of `auto` that this node or a peer may have changed. */
+  wake?(): void;
   log(level: "debug" | "info" | "warn" | "error", message: string, fields?: LogFields): void;
 }
 

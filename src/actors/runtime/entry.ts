@@ -56,6 +56,7 @@ function supervisorOf(
     release: (realPath) => main.release(realPath),
     listening: (port, listener) => void main.listening(port, listener).catch(fail),
     recover: (order) => void main.recover(order).catch(fail),
+    wake: () => void main.wake().catch(fail),
     log: (level, message, fields: LogFields = {}) =>
       void main.log(level, message, { ...termAndIndexOf(counters), ...fields }).catch(fail),
   };

@@ -59,6 +59,7 @@ export interface SupervisorControl {
   release(realPath: string): Promise<void>;
   listening(port: number, listener?: "etcd"): void;
   recover(order: RecoveryOrder): void;
+  wake(): void;
   log(level: "debug" | "info" | "warn" | "error", message: string, fields: LogFields): void;
 }
 

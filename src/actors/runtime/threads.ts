@@ -42,6 +42,7 @@ export interface ThreadHandlers {
   release(realPath: string): Promise<void>;
   listening(listener: ListenerName, port: number): void;
   recover?(order: RecoveryOrder): void;
+  wake?(): void;
   log(level: "debug" | "info" | "warn" | "error", actor: ActorName, message: string, fields: LogFields): void;
 }
 
@@ -329,6 +330,7 @@ function supervisorFor(name: ActorName, handlers: ThreadHandlers, started: () =>
     release: (realPath) => handlers.release(realPath),
     listening: (port, listener) => handlers.listening(listener ?? name, port),
     recover: (order) => handlers.recover?.(order),
+    wake: () => handlers.wake?.(),
     log: (level, message, fields) => handlers.log(level, name, message, fields),
   };
 }

@@ -18,12 +18,13 @@ import { versionError } from "../decide/versions.ts";
 import { foundingLine } from "../founding-line.ts";
 import { announce } from "./announce.ts";
 import { checkStart, recordedNode } from "./backups.ts";
+import { calmPollMs, decisionPauseMsOf, isQuiet, pauseMsOf } from "./calm.ts";
 import { stableMsOf } from "./list.ts";
 import { joiningNode, type NodeState } from "./node.ts";
 import { slotDelayMs, startRound } from "./poll-book.ts";
 import { nextRecoveryStep, performRecovery } from "./recovery.ts";
 import { enqueue, log, type Step } from "./state.ts";
-import { hasFailedAsStandby, nodePolls, pauseMsOf, situationOf, twoClustersAlarmOf } from "./views.ts";
+import { hasFailedAsStandby, nodePolls, situationOf, twoClustersAlarmOf } from "./views.ts";
 import { isLineDue } from "./wait-log.ts";
 
 export const listReadMs = 250;
@@ -145,7 +146,7 @@ function perform(step: Step, action: Doable): void {
     case "run":
       if (action.kind === "client") state.memberAddresses = action.addresses;
       announce(step, action.kind === "wait" ? action.reason : action.waitsFor);
-      state.dueAtMs = nowMs + pauseMsOf(state, nowMs);
+      state.dueAtMs = nowMs + decisionPauseMsOf(state, nowMs);
   }
 }
 
@@ -168,15 +169,17 @@ function refresh({ state, effects, nowMs }: Step): void {
   const stableMs = stableMsOf(list);
   // The list counts as stable only up to its last read, so one is due as soon as it would allow a founding.
   const unprovenMs = stableMs < listStableMs ? listStableMs - stableMs : Number.POSITIVE_INFINITY;
-  if (nowMs - atMs.listRead >= Math.min(Math.max(listReadMs, 2 * pauseMs), unprovenMs)) {
+  // A timer may fire a little early, and a calm instance has only one tick for each read.
+  const readMs = Math.max(listReadMs, 2 * pauseMs) * (state.isCalm ? 0.9 : 1);
+  if (nowMs - atMs.listRead >= Math.min(readMs, unprovenMs)) {
     atMs.listRead = nowMs;
     effects.push({ kind: "readList" });
   }
-  if (nowMs - atMs.polled < 0.8 * pauseMs) return;
+  if (nowMs - atMs.polled < (state.isCalm ? 0.95 * calmPollMs : 0.8 * pauseMs)) return;
   atMs.polled = nowMs;
   const poller = { hasNode: state.node !== null, isSeeking: !state.isReady || state.slotSeenAtMs !== null };
   const addresses = startRound(state.polls, list.addresses, urgentPolls(nodePolls(state), poller));
-  effects.push({ kind: "poll", addresses });
+  effects.push({ kind: "poll", addresses, isQuiet: isQuiet(state, nowMs) });
 }
 
 function fail({ state }: Step, error: StartError): void {

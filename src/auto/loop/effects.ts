@@ -85,8 +85,10 @@ export type Effect =
   | LogEffect
   /** Its end is the input `listRead`. */
   | { readonly kind: "readList" }
-  /** Request these statuses, and record the results in the poll book. */
-  | { readonly kind: "poll"; readonly addresses: readonly string[] }
+  /** Request these statuses, and record the results in the poll book. Unless `isQuiet`, the requests wake the peers. */
+  | { readonly kind: "poll"; readonly addresses: readonly string[]; readonly isQuiet: boolean }
+  /** End the pause before the node's next observation. */
+  | { readonly kind: "observe" }
   /** Have the node's HTTP port serve the report. If `isUrgent`, the event loop may not run again. */
   | { readonly kind: "publish"; readonly report: InstanceReport; readonly isUrgent: boolean }
   /** Have the leader remove the running node when it can. */
@@ -107,6 +109,8 @@ export type Input =
   | { readonly kind: "failed"; readonly failure: Failure }
   | { readonly kind: "listRead" | "pollChanged" }
   | { readonly kind: "backups"; readonly input: BackupsInput }
+  /** The node has reported a change, or a poll that is not quiet. */
+  | { readonly kind: "woken" }
   | { readonly kind: "nodeStarted" }
   | { readonly kind: "nodeObserved"; readonly observation: Observation; readonly logEnd: LogPosition }
   /** `failure` is null if a stop has begun. */

@@ -41,7 +41,17 @@ export interface RecoveryState {
   isUnfinished: boolean;
 }
 
-type Moment = "started" | "record" | "led" | "changed" | "listRead" | "polled" | "noSlot" | "standbyFailed" | "retry";
+type Moment =
+  | "started"
+  | "record"
+  | "led"
+  | "changed"
+  | "woken"
+  | "listRead"
+  | "polled"
+  | "noSlot"
+  | "standbyFailed"
+  | "retry";
 
 export interface LoopState {
   readonly config: LoopConfig;
@@ -64,6 +74,8 @@ export interface LoopState {
   readonly recovery: RecoveryState;
   isNewcomer: boolean;
   isReady: boolean;
+  /** As of the last step; see `calm.ts`. */
+  isCalm: boolean;
   waitsFor: string | null;
   /** The addresses of the members, while this instance is a client. */
   memberAddresses: readonly string[];
@@ -130,6 +142,7 @@ export function newLoop(start: LoopStart, nowMs: number): LoopState {
     recovery: { request: null, rejection: undefined, isUnfinished: false },
     isNewcomer: true,
     isReady: false,
+    isCalm: false,
     waitsFor: "the instance is starting",
     memberAddresses: [],
     announced: null,
@@ -139,6 +152,7 @@ export function newLoop(start: LoopStart, nowMs: number): LoopState {
       record: nowMs,
       led: nowMs,
       changed: nowMs,
+      woken: never,
       listRead: never,
       polled: never,
       noSlot: never,

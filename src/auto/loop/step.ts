@@ -11,13 +11,14 @@ import { listStableMs } from "../decide/survey.ts";
 import { act, giveUpStandby, retire, startLeaving } from "./act.ts";
 import { onAnnounced, publish } from "./announce.ts";
 import { onBackupsInput } from "./backups.ts";
+import { pauseMsOf, updateCalm } from "./calm.ts";
 import { close, markClosing, onLeaveEnded } from "./closing.ts";
 import type { Effect, Failure, FinishedTask, Input } from "./effects.ts";
 import { stableMsOf } from "./list.ts";
 import { foundingNode, type NodeState, newNode, recordObservation } from "./node.ts";
 import { finishRecovery, onConversion, onForgotten, onLogEnd, rejectRecovery } from "./recovery.ts";
 import { type Context, enqueue, type LoopState, log, noteChange, type Step } from "./state.ts";
-import { pauseMsOf, situationOf } from "./views.ts";
+import { situationOf } from "./views.ts";
 
 const retryMsMax = 30_000;
 
@@ -25,6 +26,7 @@ const retryMsMax = 30_000;
 export function stepLoop(state: LoopState, input: Input, context: Context): readonly Effect[] {
   const step: Step = { ...context, state, effects: [] };
   onInput(step, input);
+  updateCalm(step);
   while (state.task === null) {
     const effect = state.queue.shift();
     if (effect === undefined) break;
@@ -52,6 +54,9 @@ function onInput(step: Step, input: Input): void {
     }
     case "pollChanged":
       return onChange(step);
+    case "woken":
+      state.atMs.woken = nowMs;
+      return;
     case "backups":
       state.dueAtMs = nowMs;
       return onBackupsInput(step, input.input);

@@ -9,7 +9,6 @@ import { alarmsOf, type BackupAlarms } from "../backups/step.ts";
 import { twinOf } from "../decide/copies.ts";
 import { alarmOf, statusOf } from "../decide/decide.ts";
 import type { DepartingNode } from "../decide/departure.ts";
-import { pollPauseMs } from "../decide/polling.ts";
 import type { InstanceStatus, Poll, Situation } from "../decide/types.ts";
 import { clusterVersionLimit } from "../decide/versions.ts";
 import type { Ending } from "../hand-over/ending.ts";
@@ -18,8 +17,6 @@ import { viewOf } from "./node.ts";
 import { isOwnPoll, type OwnProcess, pollsOf } from "./poll-book.ts";
 import type { Context, LoopState } from "./state.ts";
 
-/** After this long without a change, an instance that waits polls as slowly as a ready one. */
-export const eagerMs = 5_000;
 /** How long an instance stays a plain client after it has failed as a standby. */
 const standbyBackoffMs = 600_000;
 
@@ -83,12 +80,6 @@ export function twoClustersAlarmOf(state: LoopState, situation: Situation): stri
 /** Only a voter keeps listing the destination, and so would notice that an alarm has ended. */
 function backupAlarmsOf({ backups, node }: LoopState): BackupAlarms | null {
   return backups !== null && node?.observation.state === "voter" ? alarmsOf(backups) : null;
-}
-
-/** The time between two decisions, two rounds of polls, and two observations of the node. */
-export function pauseMsOf(state: LoopState, nowMs: number): number {
-  const isEager = state.waitsFor !== null && nowMs - state.atMs.changed < eagerMs;
-  return pollPauseMs(state.list.addresses.length, isEager, Math.min(5 * state.config.tickMs, 500));
 }
 
 export function hasFailedAsStandby({ atMs }: LoopState, nowMs: number): boolean {

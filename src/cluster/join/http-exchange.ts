@@ -22,6 +22,7 @@ export interface ExchangeOptions {
   readonly signal?: AbortSignal;
   readonly token?: string | undefined;
   readonly clusterId?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
   /** For `https:`: holds the trusted CAs and the client certificate. */
   readonly agent?: Agent;
 }
@@ -33,12 +34,13 @@ export function exchangeJson(
   method: Method,
   url: string,
   body: unknown,
-  { timeoutMs, signal: callerSignal, token, clusterId, agent }: ExchangeOptions,
+  { timeoutMs, signal: callerSignal, token, clusterId, agent, headers: given }: ExchangeOptions,
 ): Promise<JsonResponse> {
   const { signal, release } = joinSignals([AbortSignal.timeout(timeoutMs), callerSignal]);
   return new Promise<JsonResponse>((resolve, reject) => {
     const text = body === undefined ? undefined : JSON.stringify(body);
     const headers = {
+      ...given,
       ...(text === undefined ? {} : { "content-type": "application/json" }),
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
       ...(clusterId === undefined ? {} : { "balsa-cluster-id": clusterId }),

@@ -15,7 +15,15 @@ import type { DirectoryIdentity } from "../../storage/directory/data-directory.t
 import { type AnnounceDependencies, dialMovedPeers, discoverMembers, type NodeLocation } from "./announce.ts";
 import { detailOf, type JsonResponse, type Method } from "./http-exchange.ts";
 import { withoutRepeats } from "./join.ts";
-import { type MemberInput, type MemberState, type MemberTask, newMember, retryMs, stepMember } from "./member-step.ts";
+import {
+  endsRest,
+  type MemberInput,
+  type MemberState,
+  type MemberTask,
+  newMember,
+  retryMs,
+  stepMember,
+} from "./member-step.ts";
 import { type ListedMember, type MemberEndpoints, membersIn, type NodeEndpoint } from "./node-calls.ts";
 import { type Observation, observationOf, unobserved } from "./observation.ts";
 
@@ -38,6 +46,8 @@ export interface ManagedOptions {
    * paths of the databases that stay open.
    */
   readonly onThreads?: (terminateNow: () => readonly string[]) => void;
+  /** Called when an observation or a poll may have a new result. */
+  readonly onWake?: () => void;
   /** Called for an authorized `POST /cluster/recover`. */
   readonly onRecoveryRequest?: (order: RecoveryOrder) => void;
 }
@@ -117,11 +127,15 @@ export class ManagedMember {
     return this.#state.outcome !== null;
   }
 
-  /** Never rejects. If the node does not respond in time, the result is the previous one, without a leader. */
+  /**
+   * Never rejects. If the node does not respond in time, the result is the previous one, without a leader.
+   * A ready member relies on these calls to notice that it was dropped.
+   */
   async observe(): Promise<Observation> {
     const status = await this.#getOwn("/status");
     if (status?.status === 200) this.#observation = await this.#observeWith(status);
     else this.#observation = { ...this.#observation, hasLeader: false, toleratesLoss: false };
+    if (endsRest(this.#state, this.#observation)) this.#interruption.abort();
     return { ...this.#observation, state: this.#state.outcome ?? this.#observation.state };
   }
 

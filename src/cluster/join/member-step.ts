@@ -8,10 +8,13 @@
  */
 
 import type { MemberIntent } from "../../actors/ingress/request.ts";
+import type { Observation } from "./observation.ts";
 
 export const retryMs = 100;
-/** How often a confirmed member checks that it is still ready. */
+/** How soon a confirmed member checks that it is ready. */
 const checkMs = 500;
+/** The pause of a member that is ready. An observation to the contrary ends it. */
+const restMs = 60_000;
 
 export interface MemberState {
   /** False for a founder. */
@@ -23,6 +26,7 @@ export interface MemberState {
   confirmed: MemberIntent | null;
   /** Whether a caller waits for the removal. Otherwise it is noticed when the node is no longer ready. */
   isAwaited: boolean;
+  isResting: boolean;
   outcome: "dropped" | "noFreeSlot" | null;
 }
 
@@ -33,7 +37,7 @@ export type MemberTask =
   | { readonly kind: "displace"; readonly node: string; readonly id: string }
   /** The addresses go with the intent only if this node has a leader: a process on a copy of the directory gets none. */
   | { readonly kind: "sendIntent"; readonly intent: MemberIntent }
-  /** A change of the intent ends the pause. The next input is `due`, unless there is an outcome. */
+  /** A change of the intent or `endsRest` ends the pause. The next input is `due`, unless there is an outcome. */
   | { readonly kind: "pause"; readonly ms: number };
 
 export type MemberInput =
@@ -54,16 +58,27 @@ export type MemberInput =
     };
 
 export function newMember(mayJoin: boolean, displaces: readonly string[] = []): MemberState {
-  return { mayJoin, displaces: [...displaces], intent: "stay", confirmed: null, isAwaited: false, outcome: null };
+  const intent = "stay";
+  return {
+    mayJoin,
+    displaces: [...displaces],
+    intent,
+    confirmed: null,
+    isAwaited: false,
+    isResting: false,
+    outcome: null,
+  };
 }
 
 export function stepMember(state: MemberState, input: MemberInput): MemberTask {
   switch (input.kind) {
     case "due":
+      state.isResting = false;
       return state.intent === "stay" && state.mayJoin ? { kind: "checkLog" } : confirm(state);
     case "logChecked":
       return input.isEmpty ? { kind: "join" } : confirm(state);
     case "readyChecked":
+      state.isResting = input.isReady;
       return input.isReady ? pause(state) : { kind: "sendIntent", intent: state.intent };
     case "noFreeSlot":
       return state.displaces.length > 0 ? { kind: "listStandbys", node: input.node } : giveUp(state);
@@ -82,6 +97,11 @@ export function stepMember(state: MemberState, input: MemberInput): MemberTask {
   }
 }
 
+/** Whether the next input is due at once, because the member may have been dropped. */
+export function endsRest({ isResting }: MemberState, { hasLeader, isCaughtUp }: Observation): boolean {
+  return isResting && !(hasLeader && isCaughtUp);
+}
+
 function confirm(state: MemberState): MemberTask {
   return isUrgent(state) ? { kind: "sendIntent", intent: state.intent } : { kind: "checkReady" };
 }
@@ -92,7 +112,7 @@ function giveUp(state: MemberState): MemberTask {
 }
 
 function pause(state: MemberState): MemberTask {
-  return { kind: "pause", ms: isUrgent(state) ? retryMs : checkMs };
+  return { kind: "pause", ms: isUrgent(state) ? retryMs : state.isResting ? restMs : checkMs };
 }
 
 function isUrgent({ isAwaited, confirmed, intent }: MemberState): boolean {

@@ -67,6 +67,8 @@ export interface Backend {
   status(): object;
   /** The body of `GET /cluster/instance`; undefined unless `auto` runs this node. */
   instanceStatus(): object | undefined;
+  /** Has the instance of `auto` poll its peers, if it rests. */
+  wakeInstance?(): void;
   /** Passes the request to the instance of `auto`, whose status shows the outcome. */
   requestRecovery?(order: RecoveryOrder): void;
   /** Publishes the oldest revision that readers need; null if there is none. */

@@ -136,8 +136,12 @@ export class MaintenanceService {
   }
 
   /** Needs no leader, because instances poll each other while there is none. */
-  instance(call: Call, onStatus: (status: object | undefined) => void): void {
-    this.#observe(call, () => onStatus(this.#dispatcher.backend.instanceStatus()));
+  instance(call: Call, isQuiet: boolean, onStatus: (status: object | undefined) => void): void {
+    const { backend } = this.#dispatcher;
+    this.#observe(call, () => {
+      if (!isQuiet) backend.wakeInstance?.();
+      onStatus(backend.instanceStatus());
+    });
   }
 
   /** Without a leader, a token or a certificate may have been revoked. So neither is enough. */

@@ -13,10 +13,12 @@ import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
 import type {
   ClockAlarm,
   MemberHealth,
+  RoundTrip,
   SpaceChanged,
   StateMismatch,
 } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { RaftActorEffects, RaftActorInput } from "../../../src/actors/raft/input.ts";
+import type { ChangeWatch } from "../../../src/actors/raft/report/change-watch.ts";
 import { publishCounters } from "../../../src/actors/raft/report/publish.ts";
 import { type Comparison, createRaftActor, type RaftActorState } from "../../../src/actors/raft/state.ts";
 import { stepRaftActor as turnRaft } from "../../../src/actors/raft/step/step.ts";
@@ -140,6 +142,11 @@ export class SteppedNode {
   /** The applied configuration. */
   get members(): Configuration {
     return this.#raft.published?.configuration ?? emptyConfiguration;
+  }
+
+  /** Whether the watch would wake an instance of `auto` now. */
+  hasChanged(watch: ChangeWatch, roundTrips: readonly RoundTrip[] = []): boolean {
+    return watch.hasChanged(this.#raft, roundTrips, this.#nowMs);
   }
 
   get meta(): StateMeta {

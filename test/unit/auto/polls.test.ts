@@ -52,6 +52,16 @@ describe("the polls of an instance", () => {
     expect(other).to.have.property("failure").that.includes("is no instance of auto");
   });
 
+  it("carry a mark only if they are quiet", async () => {
+    const addresses = [await serve(status)];
+    const marks: unknown[] = [];
+    servers[0]?.on("request", ({ headers }) => marks.push(headers["balsa-quiet"]));
+    polls.request(startRound(polls.book, addresses), true);
+    await polls.refresh(addresses);
+    await polls.refresh(addresses);
+    expect(marks).to.eql(["1", undefined]);
+  });
+
   it("leave a free slot longer to a peer that wanted it and fell silent", async () => {
     const addresses = [await serve({ ...status, wantsSlot: true })];
     const unpolledMs = slotDelayMs(pollsOf(polls.book, addresses));

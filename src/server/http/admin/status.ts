@@ -41,9 +41,12 @@ export function getStatus({ service }: Context, call: ExchangeCall, { query }: T
   service.maintenance.status(call, (status) => call.request.json(200, status));
 }
 
+/** Marks the poll of an instance that has nothing new to show. Any other poll wakes the instance that it reaches. */
+export const quietHeader = "balsa-quiet";
+
 export function getInstance({ service }: Context, call: ExchangeCall, { query }: Target): void {
   validate(call.request, query);
-  service.maintenance.instance(call, (status) => {
+  service.maintenance.instance(call, call.request.headers[quietHeader] !== undefined, (status) => {
     if (status === undefined) call.request.reject("ROUTE_NOT_FOUND", "this node is no instance of auto");
     else call.request.json(200, status);
   });

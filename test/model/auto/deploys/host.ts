@@ -15,6 +15,7 @@ import {
   withStopRequest,
 } from "../../../../src/auto/hand-over/ending.ts";
 import { finalMarkers } from "../../../../src/auto/loop/backups.ts";
+import { observationPauseMsOf } from "../../../../src/auto/loop/calm.ts";
 import type { Effect, FinishedTask, Input, Task } from "../../../../src/auto/loop/effects.ts";
 import { type LeaveOutcome, type LogEffect, removalMs } from "../../../../src/auto/loop/leaving.ts";
 import { newList } from "../../../../src/auto/loop/list.ts";
@@ -26,7 +27,6 @@ import {
   departingAtExit,
   endingOf,
   ownProcess,
-  pauseMsOf,
   peerAddresses,
   type Report,
   reportOf,
@@ -83,6 +83,7 @@ export class Host {
   /** Whether the status server has to ask the loop for a report. */
   #isReportStale = true;
   #observeAtMs = 0;
+  #isWoken = false;
 
   constructor(world: World, setup: HostSetup) {
     const { address, disk, dnsPhase } = setup;
@@ -147,6 +148,8 @@ export class Host {
     for (const interim of this.#interims) if (interim.next().done === true) this.#interims.delete(interim);
     if (this.phase !== "running") return void this.#advance();
     if (isChanged) this.step({ kind: "pollChanged" });
+    if (this.#member?.hasChanged() === true || this.#isWoken) this.step({ kind: "woken" });
+    this.#isWoken = false;
     if (this.#member !== null && nowMs >= this.#observeAtMs) this.#observe(this.#member);
     for (let steps = 0; this.phase === "running"; steps++) {
       if (steps > 1_000) throw new Error("the loop never pauses");
@@ -155,6 +158,11 @@ export class Host {
       else if (nowMs >= this.state.dueAtMs) this.step({ kind: "tick" });
       else return;
     }
+  }
+
+  /** A poll that is not quiet has arrived. */
+  wake(): void {
+    this.#isWoken = this.#member !== null;
   }
 
   step(input: Input): void {
@@ -251,7 +259,10 @@ export class Host {
         this.#network.readList();
         return this.step({ kind: "listRead" });
       case "poll":
-        return this.#network.request(effect.addresses);
+        return this.#network.request(effect.addresses, effect.isQuiet);
+      case "observe":
+        this.#observeAtMs = 0;
+        return;
       case "publish":
         this.#show(effect.report as Report);
         return this.core?.step({ kind: "clusterVersionLimit", version: effect.report.clusterVersionLimit });
@@ -435,7 +446,7 @@ export class Host {
     const { nowMs } = this.#world;
     const observation = member.observe();
     this.step({ kind: "nodeObserved", observation, logEnd: member.core.logEnd });
-    this.#observeAtMs = nowMs + pauseMsOf(this.state, nowMs);
+    this.#observeAtMs = nowMs + observationPauseMsOf(this.state, nowMs);
     return observation;
   }
 

@@ -4,6 +4,7 @@
  */
 
 import {
+  endsRest,
   type MemberInput,
   type MemberState,
   type MemberTask,
@@ -33,6 +34,7 @@ export class SimMember {
   readonly #world: World;
   readonly #setup: MemberSetup;
   #dueAtMs: number;
+  #facts: readonly unknown[] = [];
 
   constructor(world: World, setup: MemberSetup) {
     this.core = setup.core;
@@ -49,6 +51,17 @@ export class SimMember {
     const standing = configuration.members[id]?.standing;
     const hasItsRole = standing === "leaving" || configuration.voters.includes(id) || isStandby(configuration, id);
     return alive && leaderId !== null && hasItsRole && this.#world.nowMs - freshAtMs <= readyAgeMs;
+  }
+
+  /** Whether the node would report a change. As there, a follower learns nothing about the health of other members. */
+  hasChanged(): boolean {
+    const { configuration, leaderId, currentTerm, role } = this.core.state;
+    const { cores } = this.#world;
+    const links = Object.keys(configuration.members).map((id) => cores.running(id) !== undefined);
+    const health = role === "leader" ? this.#members().map(({ healthy }) => healthy) : [];
+    const before = this.#facts;
+    this.#facts = [configuration, leaderId, currentTerm, this.isReady, ...links, ...health];
+    return this.#facts.length !== before.length || this.#facts.some((fact, at) => fact !== before[at]);
   }
 
   startLeaving(): void {
@@ -68,7 +81,9 @@ export class SimMember {
       policy: null,
       members: this.#members(),
     };
-    return observationOf(facts, this.state.outcome);
+    const observation = observationOf(facts, this.state.outcome);
+    if (endsRest(this.state, observation)) this.#dueAtMs = 0;
+    return observation;
   }
 
   tick(): void {

@@ -32,11 +32,12 @@ export class Network {
     recordRead(this.list, { addresses: readList(this.#world, this.#caller.dnsPhase) }, this.#world.nowMs);
   }
 
-  request(addresses: readonly string[]): void {
+  request(addresses: readonly string[], isQuiet = false): void {
     const { instances, plan, nowMs, listings } = this.#world;
     for (const address of addresses) {
       const peer = instances.get(address);
       const status = peer?.secret === this.#caller.secret ? peer.shown : null;
+      if (status !== null && !isQuiet) peer?.wake();
       const hangs = status === null && plan.hangsWhenGone && listings.at(-1)?.addresses.includes(address) === false;
       const poll = status === null ? { address, failure: "does not respond" } : { address, status };
       this.#responses.push({ poll, dueAtMs: nowMs + (hangs ? silentMs : tickMs), hangs });

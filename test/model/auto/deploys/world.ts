@@ -22,6 +22,7 @@ export interface Peer {
   /** Null unless its node runs. */
   readonly core: Core | null;
   readonly secret: number;
+  wake(): void;
 }
 
 export interface Disk {

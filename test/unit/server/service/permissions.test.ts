@@ -163,7 +163,7 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   "maintenance.status": [["observer"], ({ maintenance }, call, send) => maintenance.status(call, send)],
   "maintenance.summary": [["observer"], ({ maintenance }, call, send) => maintenance.summary(call, send)],
   "maintenance.hash": [[], ({ maintenance }, call, send) => maintenance.hash(call, undefined, send)],
-  "maintenance.instance": [["observer"], ({ maintenance }, call, send) => maintenance.instance(call, send)],
+  "maintenance.instance": [["observer"], ({ maintenance }, call, send) => maintenance.instance(call, true, send)],
   "maintenance.recover": [
     [],
     ({ maintenance }, call, send) => maintenance.recover(call, { dead: [], forget: undefined }, send),
