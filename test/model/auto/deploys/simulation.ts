@@ -6,6 +6,7 @@
 
 import { Random } from "../../../../scripts/stage/random.ts";
 import { restartMs } from "../../../../src/auto/decide/survey.ts";
+import { calmAfterMs } from "../../../../src/auto/loop/calm.ts";
 import { Cores } from "./cores.ts";
 import { copyMsOf, drawPlan, type Plan } from "./plan.ts";
 import { Platform } from "./platform.ts";
@@ -51,7 +52,7 @@ export function simulateDeploy(seed: number, options: DeployOptions = {}): Deplo
     counts: { copies: 0, displacements: 0 },
     log: (line) => options.log?.(`${world.nowMs} ${line}`),
   };
-  return new Run(world).run();
+  return new Run(world).run(seed % 2 === 0);
 }
 
 class Run {
@@ -64,10 +65,12 @@ class Run {
     this.#platform = new Platform(world);
   }
 
-  run(): DeployResult {
+  /** If `rests`, the deploy meets instances that have begun to poll slowly. */
+  run(rests: boolean): DeployResult {
     const world = this.#world;
     const { plan, cores, counts, warnings } = world;
     if (!this.#runUntilCalm(() => true)) throw new Error("the first instances found no cluster");
+    for (let ms = 0; rests && ms < 2 * calmAfterMs; ms += tickMs) this.#tick();
     const firstClusterId = cores.leaders[0]?.clusterId;
     cores.compact();
     cores.copyMs = copyMsOf(plan);
