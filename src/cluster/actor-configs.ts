@@ -11,9 +11,10 @@ import type {
   RaftConfig,
   StoreConfig,
 } from "../actors/protocol/config.ts";
-import type { ActorName } from "../actors/runtime/context.ts";
+import type { ThreadsOptions } from "../actors/runtime/threads.ts";
 import { originUrl } from "../base/cache/group-rules.ts";
 import type { DataDirectory, NodeOrigin } from "../storage/directory/data-directory.ts";
+import { memoryScaleOf, resourceLimitsOf } from "./host/container-memory.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
 import type { ConnectionBounds } from "./host/open-files.ts";
 import type { ManagedOptions } from "./join/managed-member.ts";
@@ -35,19 +36,31 @@ export interface NodeConfig {
   readonly hasProgram: boolean;
   readonly nodeTokenFile?: string | undefined;
   readonly connections: ConnectionBounds;
+  /** The container's memory limit, or Infinity. */
+  readonly containerBytes: number;
+  readonly nodesInProcess: number;
   readonly calls: NodeCalls;
   readonly credentials: NodeCredentials;
   readonly managed?: ManagedOptions | undefined;
 }
 
-export function actorSpecsOf(config: NodeConfig): Record<ActorName, { readonly entry: URL; readonly config: unknown }> {
+export function actorSpecsOf(config: NodeConfig): ThreadsOptions["actors"] {
   // Only the second entry has the code of etcd's API.
   const ingress = config.addresses.etcdListen === undefined ? "ingress" : "ingress-etcd";
+  const { containerBytes } = config;
   return {
-    log: { entry: threadEntry("log"), config: logConfig(config) },
-    store: { entry: threadEntry("store"), config: storeConfig(config) },
-    raft: { entry: threadEntry("raft"), config: raftConfig(config) },
-    ingress: { entry: threadEntry(ingress), config: ingressConfig(config) },
+    log: { entry: threadEntry("log"), config: logConfig(config), limits: resourceLimitsOf("log", containerBytes) },
+    store: {
+      entry: threadEntry("store"),
+      config: storeConfig(config),
+      limits: resourceLimitsOf("store", containerBytes),
+    },
+    raft: { entry: threadEntry("raft"), config: raftConfig(config), limits: resourceLimitsOf("raft", containerBytes) },
+    ingress: {
+      entry: threadEntry(ingress),
+      config: ingressConfig(config),
+      limits: resourceLimitsOf("ingress", containerBytes),
+    },
   };
 }
 
@@ -72,6 +85,8 @@ function storeConfig({ identity, directory, origin, options }: NodeConfig): Stor
 function raftConfig(config: NodeConfig): RaftConfig {
   const { identity, begin, addresses, options, seed, connections, credentials, managed } = config;
   const { snapshotLogBytes = defaults.snapshotLogBytes } = options;
+  const { peerQueueBytesMax, frameBytesMax } = nodeLimits;
+  const memoryScale = memoryScaleOf(config.containerBytes, config.nodesInProcess);
   return {
     identity,
     addresses,
@@ -84,8 +99,9 @@ function raftConfig(config: NodeConfig): RaftConfig {
     // The clients of etcd's API expect to decide on compactions themselves.
     shortensHistory:
       managed !== undefined && options.historyBytesMax === undefined && addresses.etcdListen === undefined,
-    peerQueueBytesMax: nodeLimits.peerQueueBytesMax,
-    frameBytesMax: nodeLimits.frameBytesMax,
+    // The queue must hold the largest frame with its length field.
+    peerQueueBytesMax: Math.max(frameBytesMax + 4, memoryScale * peerQueueBytesMax),
+    frameBytesMax,
     peerConnectionsMax: connections.peerConnectionsMax,
     unidentifiedConnectionsMax: connections.unidentifiedConnectionsMax,
   };
@@ -108,6 +124,7 @@ function ingressConfig(config: NodeConfig): IngressConfig {
     connectionsMax: connections.connectionsMax,
     refusedConnectionsMax: connections.overflowConnectionsMax,
     watchesMax: connections.watchesMax,
+    memoryScale: memoryScaleOf(config.containerBytes, config.nodesInProcess),
     pendingRequestsMax: nodeLimits.pendingRequestsMax,
     proposalsInFlightMax: nodeLimits.proposalsInFlightMax,
     allowedHosts: options.allowedHosts,

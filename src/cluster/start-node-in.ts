@@ -17,6 +17,7 @@ import { healIdentity } from "./heal/lost-identity.ts";
 import { readHealingRecord } from "./heal/record.ts";
 import { withRepairStatus } from "./heal/repair-status.ts";
 import { removeSetAside } from "./heal/set-aside.ts";
+import { readContainerBytes, smallContainerWarning } from "./host/container-memory.ts";
 import { claimDirectory } from "./host/directory-claim.ts";
 import { newLocalToken } from "./host/local-access.ts";
 import { NodeCredentials } from "./host/node-credentials.ts";
@@ -39,7 +40,7 @@ import { RunningNode } from "./running-node.ts";
 export interface NodeEnvironment {
   /** The links that are cut from the start. */
   readonly cuts: LinkCuts;
-  /** The number of nodes that share this process and its file descriptor limit. */
+  /** The number of nodes that share this process and its limits on file descriptors and memory. */
   readonly nodesInProcess: number;
   readonly syntax: OptionSyntax;
   /** Whether an embedding program has the node's client. If so, it retains access while the cluster has no tokens. */
@@ -105,6 +106,8 @@ async function startLocked(start: StartContext): Promise<RunningNode> {
   // After the start, so that a rejected start is still reported in one line.
   const log = loggerOf(start.options.log);
   if (openMode !== null) log.warn(openMode);
+  const smallContainer = smallContainerWarning(readContainerBytes());
+  if (smallContainer !== null) log.warn(smallContainer);
   if (weakness !== null && !start.temporary)
     log.warn(`${root} is not fully protected against a node in another container: ${weakness}`);
   return node;
@@ -181,6 +184,8 @@ async function startActors(
       identity,
       begin,
       connections,
+      containerBytes: readContainerBytes(),
+      nodesInProcess: environment.nodesInProcess,
       credentials,
       calls,
       hasProgram,

@@ -12,6 +12,7 @@ import { createContext } from "./context.ts";
 import { kvHandlers } from "./kv/handlers.ts";
 import { leaseHandlers } from "./lease/handlers.ts";
 import type { Handlers } from "./methods.ts";
+import { scaledTransportLimits } from "./transport/limits.ts";
 import { EtcdListener, type ListenerOptions } from "./transport/listener.ts";
 import { watchHandlers } from "./watch/stream.ts";
 
@@ -34,7 +35,7 @@ const overheadBytes = 8 * 1024;
 export function createEtcdListener(
   service: Service,
   options: ListenerOptions & { readonly opened: Promise<void> },
-  { identity, keyBytesMax, valueBytesMax }: IngressConfig,
+  { identity, keyBytesMax, valueBytesMax, memoryScale = 1 }: IngressConfig,
 ): EtcdListener {
   // The default is etcd's own limit. With another setting, every value that the HTTP port accepts fits here too.
   const requestBytesMax =
@@ -43,5 +44,5 @@ export function createEtcdListener(
   context.opening = options.opened.then(() => {
     context.opening = undefined;
   });
-  return new EtcdListener(context, handlers, options);
+  return new EtcdListener(context, handlers, options, scaledTransportLimits(memoryScale));
 }

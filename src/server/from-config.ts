@@ -31,7 +31,8 @@ export function serviceOptionsOf(config: IngressConfig): ServiceOptions {
   const isExposed = [httpListen, etcdListen].some((text) => !isLoopback(parseAddress(text)?.host ?? "localhost"));
   const [signer] = hasSecret(config.peerTls) ? certificatesIn(caCertificatesOf(config.peerTls)) : [];
   const caFingerprint = signer && caFingerprintOf(signer.publicKey);
-  return { ...serviceDefaults, ...config, clusterId, nodeId, caFingerprint, isExposed };
+  const watchesBytesMax = scaled(serviceDefaults.watchesBytesMax, config);
+  return { ...serviceDefaults, watchesBytesMax, ...config, clusterId, nodeId, caFingerprint, isExposed };
 }
 
 export function httpOptionsOf(config: IngressConfig): HttpOptions {
@@ -39,10 +40,16 @@ export function httpOptionsOf(config: IngressConfig): HttpOptions {
     ...httpDefaults,
     ...config,
     bodiesBytesMax: Math.max(httpDefaults.bodiesBytesMax, bodiesBytesMin(config)),
+    pagesBytesMax: scaled(httpDefaults.pagesBytesMax, config),
     tls: config.httpTls,
     peerCas: caCertificatesOf(config.peerTls),
     allowedHosts: [...config.allowedHosts, hostOf(config.addresses.httpAdvertise)],
   };
+}
+
+/** Reduces a bound to what the container's memory allows. */
+function scaled(bytes: number, { memoryScale = 1 }: IngressConfig): number {
+  return Math.floor(bytes * memoryScale);
 }
 
 /** Capacity for more than one body of the maximum size, so that one slow sender cannot block such bodies. */

@@ -110,6 +110,8 @@ export interface IngressConfig {
   readonly connectionsMax: number;
   readonly refusedConnectionsMax: number;
   readonly watchesMax: number;
+  /** The factor for the memory bounds that only delay or shed work. Below 1 in a small container. Default: 1. */
+  readonly memoryScale?: number;
   readonly pendingRequestsMax: number;
   readonly proposalsInFlightMax: number;
   readonly allowedHosts: readonly string[];

@@ -4,7 +4,7 @@
  * ends unexpectedly.
  */
 
-import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
+import { MessageChannel, type MessagePort, type ResourceLimits, Worker } from "node:worker_threads";
 import { expose, type Remote, wrap } from "comlink";
 import { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
@@ -48,7 +48,9 @@ export interface ThreadHandlers {
 
 export interface ThreadsOptions {
   /** Each actor's compiled entry file and configuration. */
-  readonly actors: Readonly<Record<ActorName, { readonly entry: URL; readonly config: unknown }>>;
+  readonly actors: Readonly<
+    Record<ActorName, { readonly entry: URL; readonly config: unknown; readonly limits?: ResourceLimits }>
+  >;
   readonly handlers: ThreadHandlers;
   /** Default: true. */
   readonly preloads?: boolean | undefined;
@@ -266,6 +268,7 @@ export class Threads {
       ...inherited,
       workerData: data,
       transferList: [...Object.values(channels), control.port2, supervisor.port2],
+      resourceLimits: options.actors[name].limits,
     });
     registerThread(worker, latch);
     const started = new Promise<void>((resolve) => {

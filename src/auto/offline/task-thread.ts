@@ -8,6 +8,7 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "
 import { threadOptions, withPreloads } from "../../actors/runtime/preloads.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type LogLine } from "../../base/logger.ts";
+import { readContainerBytes, resourceLimitsOf } from "../../cluster/host/container-memory.ts";
 import { threadEntry } from "../../cluster/package-files.ts";
 import { programServers } from "../dns.ts";
 
@@ -86,8 +87,9 @@ function ended(reason: string): TaskResult<never> {
 }
 
 function startThread({ thread, plan }: ThreadTask): { readonly worker: Worker; readonly port: MessagePort } {
+  const resourceLimits = resourceLimitsOf("task", readContainerBytes());
   const { port1, port2 } = new MessageChannel();
   const workerData: TaskData<object> = { plan, dnsServers: programServers(), port: port2 };
-  const options = { name: `balsa-${thread}`, ...threadOptions(loadsPreloads), workerData };
+  const options = { name: `balsa-${thread}`, ...threadOptions(loadsPreloads), resourceLimits, workerData };
   return { worker: new Worker(threadEntry(thread), { ...options, transferList: [port2] }), port: port1 };
 }

@@ -18,6 +18,13 @@ export class ByteBudget {
     return true;
   }
 
+  /** Like `reserve`, for a holder that already has `heldBytes`. A single holder may exceed the bound. */
+  grow(heldBytes: number, bytes: number): boolean {
+    if (this.#bytes > heldBytes) return this.reserve(bytes);
+    this.#bytes += bytes;
+    return true;
+  }
+
   release(bytes: number): void {
     this.#bytes -= bytes;
   }

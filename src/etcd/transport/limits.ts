@@ -64,3 +64,16 @@ export const transportLimits: TransportLimits = {
   keepAliveDelayMs: 30_000,
   sweepMs: 250,
 };
+
+/** The limits with their memory bounds multiplied by `memoryScale`. A single call may still have its full size. */
+export function scaledTransportLimits(memoryScale: number): TransportLimits {
+  const scaled = (bytes: number): number => Math.floor(bytes * memoryScale);
+  return {
+    ...transportLimits,
+    receivedBytesMax: scaled(transportLimits.receivedBytesMax),
+    freelyReceivedBytesMax: scaled(transportLimits.freelyReceivedBytesMax),
+    responseBytesMax: scaled(transportLimits.responseBytesMax),
+    retryBytesMax: scaled(transportLimits.retryBytesMax),
+    unsentBytesMax: scaled(transportLimits.unsentBytesMax),
+  };
+}

@@ -9,7 +9,6 @@ import type { Service } from "../service/service.ts";
 import { declaresMoreThan, drain, readBody, requireIdentity, tooLarge } from "./exchange/body.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpOptions } from "./exchange/options.ts";
-import { createPageBudget } from "./keys/page.ts";
 
 export type ExchangeCall = Call<Exchange>;
 
@@ -32,7 +31,7 @@ export class Context {
   readonly service: Service;
   readonly options: HttpOptions;
   readonly router: Routing;
-  readonly pages: ByteBudget = createPageBudget();
+  readonly pages: ByteBudget;
   /** The budget for the bodies of pending requests. */
   readonly #bodies: ByteBudget;
 
@@ -40,6 +39,7 @@ export class Context {
     this.router = router;
     this.service = service;
     this.options = options;
+    this.pages = new ByteBudget(options.pagesBytesMax);
     this.#bodies = new ByteBudget(options.bodiesBytesMax);
   }
 

@@ -28,7 +28,7 @@ interface FixedOptions {
   readonly membershipTimeoutMs: number;
   /** Maximum unsent bytes of one watch. Above it, the watch is ended before the next revision. */
   readonly watchBytesMax: number;
-  /** Maximum unsent bytes of all watches together. */
+  /** Maximum unsent bytes of all watches together. The subscribers of channels have the same limit. */
   readonly watchesBytesMax: number;
   /** Maximum size of the keys and values that one query holds, counting 256 bytes more for each key. */
   readonly queryBytesMax: number;

@@ -62,6 +62,8 @@ export class PoolJobs implements SnapshotJobs {
       minThreads: 0,
       maxThreads: 2,
       idleTimeout: 5_000,
+      // Jobs work on buffers, which are outside the heap.
+      resourceLimits: { maxYoungGenerationSizeMb: 3 },
       // No `maxQueue`: startup submits all tables of the state at once. Only paths queue up, since blocks come one by
       // one.
       recordTiming: false,

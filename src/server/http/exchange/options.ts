@@ -34,6 +34,8 @@ interface FixedOptions extends Pick<GuardOptions, "tls"> {
   readonly peerCas: string;
   /** The limit for the bodies of all pending requests together. */
   readonly bodiesBytesMax: number;
+  /** The limit for all pages that are being built or are not fully sent. A single page may exceed it. */
+  readonly pagesBytesMax: number;
   /** Maximum requests of one connection that wait behind the current one. */
   readonly pipelinedMax: number;
   /** On a port with TLS: the timeout for the first byte and the handshake together. */
@@ -51,6 +53,7 @@ export const httpDefaults: FixedOptions = {
   tls: { mode: "off" },
   peerCas: "",
   bodiesBytesMax: 16 * 1024 * 1024,
+  pagesBytesMax: 256 * 1024 * 1024,
   pipelinedMax: 16,
   handshakeTimeoutMs: 10_000,
   headersTimeoutMs: 10_000,

@@ -3,22 +3,15 @@
  * Builds the JSON pages of listings incrementally, within a size limit for each page and for all together.
  */
 
-import { ByteBudget } from "../../../base/async/byte-budget.ts";
+import type { ByteBudget } from "../../../base/async/byte-budget.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { PageSink } from "../../service/reads.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 
 /** A page ends with the item that reaches this size, even if its item limit allows more. */
 const pageBytesMax = 16 * 1024 * 1024;
-/** The limit for all pages that are being built or are not fully sent. */
-const pagesBytesMax = 256 * 1024 * 1024;
 /** Text is encoded in chunks of this size. */
 const chunkLength = 64 * 1024;
-
-/** Creates the budget that all pages of this node share. */
-export function createPageBudget(): ByteBudget {
-  return new ByteBudget(pagesBytesMax);
-}
 
 interface PageEnvelope {
   readonly revision: number | undefined;
@@ -80,7 +73,7 @@ export class Page<Item> implements PageSink<Item> {
 
   #flushText(): void {
     const chunk = Buffer.from(this.#text);
-    if (!this.#budget.reserve(chunk.length))
+    if (!this.#budget.grow(this.#bytes, chunk.length))
       throw new BalsaError("OVERLOADED", "too many listings are being sent by this node");
     this.#text = "";
     this.#bytes += chunk.length;

@@ -44,7 +44,8 @@ export class Relay {
 
   constructor(dispatcher: Dispatcher) {
     this.#dispatcher = dispatcher;
-    this.#streams = new RelayStreams(this.#peers.usedKeys, dispatcher.options.watchesMax);
+    const { watchesMax, watchesBytesMax } = dispatcher.options;
+    this.#streams = new RelayStreams(this.#peers.usedKeys, watchesMax, watchesBytesMax);
   }
 
   /** Needs the permission to write the key. `onPublished` does not mean that any subscriber has the batch. */

@@ -47,7 +47,6 @@ interface Stream {
 
 /** A client with a larger backlog is disconnected, and so learns of its gap. */
 export const backlogBytesMax: number = 4 * 1024 * 1024;
-const totalBytesMax = 64 * 1024 * 1024;
 const keyOverheadBytes = 256;
 
 export class RelayStreams {
@@ -55,17 +54,21 @@ export class RelayStreams {
   readonly #streamsMax: number;
   readonly #byId = new Map<string, Stream>();
   readonly #byKey = new Map<string, Set<Stream>>();
-  readonly #backlogs = new Backlogs({ bytesMax: backlogBytesMax, totalBytesMax });
+  readonly #totalBytesMax: number;
+  readonly #backlogs: Backlogs;
   #keyBytes = 0;
 
-  constructor(usedKeys: KeyFilter, streamsMax: number) {
+  /** `totalBytesMax` limits the backlogs of all streams, and separately their keys. */
+  constructor(usedKeys: KeyFilter, streamsMax: number, totalBytesMax: number) {
     this.#usedKeys = usedKeys;
     this.#streamsMax = streamsMax;
+    this.#totalBytesMax = totalBytesMax;
+    this.#backlogs = new Backlogs({ bytesMax: backlogBytesMax, totalBytesMax });
   }
 
   /** Throws OVERLOADED. */
   checkCapacity(keys: readonly string[]): void {
-    if (this.#byId.size >= this.#streamsMax || this.#keyBytes + bytesOf(keys) > totalBytesMax)
+    if (this.#byId.size >= this.#streamsMax || this.#keyBytes + bytesOf(keys) > this.#totalBytesMax)
       throw new BalsaError("OVERLOADED", "this node has as many subscribers of channels as it can hold");
   }
 

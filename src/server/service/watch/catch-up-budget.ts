@@ -7,7 +7,8 @@
  * others continue.
  *
  * A change that is larger than a share has to wait for the shared half. While one waits, a client that exceeds its
- * share and reads nothing is disconnected sooner.
+ * share and reads nothing is disconnected sooner. A change that exceeds even that half is sent once the half is mostly
+ * free, so that no budget is too small for a change.
  */
 
 import { setTimeout } from "node:timers/promises";
@@ -76,6 +77,7 @@ export class CatchUpBudget {
   #fits(watcher: Watcher, unsent: number): boolean {
     const total = this.#total - (this.#unsent.get(watcher) ?? 0) + unsent;
     if (unsent <= this.share && total <= this.#bytesMax) return true;
+    if (watcher.unsent === 0 && unsent > this.#bytesMax / 2) return total - unsent < this.#bytesMax / 4;
     return total <= this.#bytesMax / 2 && (this.#waiting === 0 || watcher.unsent === 0);
   }
 

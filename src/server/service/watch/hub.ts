@@ -26,8 +26,9 @@ import { type WatchCounters, Watcher, type WatchOptions } from "./watcher.ts";
 /** A watch that was idle for this long gets a keep-alive. Checked once a second. */
 const idleMsMax = 10_000;
 const checkIntervalMs = 1_000;
-/** The memory for the ranges of all watches that have several, and the estimate for one range without its keys. */
-const rangeBytesMax = 128 * 1024 * 1024;
+/** The memory for the ranges of all watches that have several, as a multiple of `watchesBytesMax`. */
+const rangeBytesFactor = 2;
+/** The estimate for one range without its keys. */
 const rangeOverheadBytes = 512;
 
 /** The watch metrics in `/metrics`. */
@@ -162,9 +163,9 @@ export class WatchHub {
     const { ranges } = request;
     for (const { range } of ranges) call.authorize({ kind: "read", range });
     if (isStale(request)) call.requireCurrent();
-    if (this.#rangeBytes + rangeBytesOf(ranges) > rangeBytesMax)
+    const { watchesMax, watchesBytesMax } = this.#dispatcher.options;
+    if (this.#rangeBytes + rangeBytesOf(ranges) > rangeBytesFactor * watchesBytesMax)
       throw new BalsaError("OVERLOADED", "the watches of this node have as many ranges as it can hold");
-    const { watchesMax } = this.#dispatcher.options;
     if (this.#watchers.size < watchesMax || this.#halfClosed.oldest() !== undefined) return;
     throw new BalsaError("OVERLOADED", `this node has ${watchesMax} watches, which is its limit`);
   }

@@ -41,7 +41,7 @@ export const rowCacheDefaults: RowCacheLimits = {
   filterBytesMax: 16 * 1024 * 1024,
   scanBytesMax: 1024 * 1024 * 1024,
   removedMin: 100_000,
-  recentBytes: 16 * 1024 * 1024,
+  recentBytes: 4 * 1024 * 1024,
 };
 
 export interface RowCacheStorage extends RowReader {

@@ -18,7 +18,7 @@ describe("relay: streams", () => {
   beforeEach(() => {
     const used = new KeyFilter();
     used.add("a");
-    streams = new RelayStreams(used, 2);
+    streams = new RelayStreams(used, 2, 64 * 1024 * 1024);
   });
 
   function open(id: string, keys: string[], replaces: SubscribeRequest["replaces"] = []) {
