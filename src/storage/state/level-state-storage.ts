@@ -11,6 +11,7 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import type { Level } from "level";
+import { uninterrupted } from "../../base/async/termination-latch.ts";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
@@ -224,7 +225,8 @@ export class LevelStateStorage implements StateStorage, ReclaimableRows {
     const changes = Array.from(rows, ({ key, value }) =>
       value === null ? ({ type: "del", key } as const) : ({ type: "put", key, value } as const),
     );
-    return (sync) => this.#database.batch(changes, { sync });
+    // If the thread is terminated while classic-level reads the array, it writes the rows that it has read so far.
+    return (sync) => uninterrupted(() => this.#database.batch(changes, { sync }));
   }
 }
 

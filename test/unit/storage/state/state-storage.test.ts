@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { adoptLatch, TerminationLatch } from "../../../../src/base/async/termination-latch.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { LevelStateStorage, openStateDatabase } from "../../../../src/storage/state/level-state-storage.ts";
 import { type Row, type StateStorage, snapshotStepBytes } from "../../../../src/storage/state/state-storage.ts";
@@ -191,6 +192,18 @@ describe("the state storage in LevelDB", () => {
     await storage.writeSynced([row("c", "2")]);
     expect(synced).to.deep.equal([false, true]);
     expect(words(await storage.read(all))).to.deep.equal(["b=1", "c=2"]);
+  });
+
+  it("cannot be terminated while LevelDB copies an array of rows, which would write a part of them", async () => {
+    const database = await openStateDatabase(await temporaryDirectory());
+    const storage = new LevelStateStorage(database);
+    cleanUp(() => storage.close());
+    const latch = new TerminationLatch();
+    const mayTerminate: boolean[] = [];
+    Object.assign(database, { _batch: async () => void mayTerminate.push(latch.close()) });
+    adoptLatch(latch);
+    await storage.write([row("b", "x".repeat(8192))]).finally(() => adoptLatch(new TerminationLatch()));
+    expect(mayTerminate).to.deep.equal([false]);
   });
 
   it("fails with a StorageError when it cannot write, and writes nothing afterwards", async () => {
