@@ -8,6 +8,7 @@ import { expose, type Remote, wrap } from "comlink";
 import { adoptLatch, TerminationLatch } from "../../base/async/termination-latch.ts";
 import { Channel, type MessageForms, plainForms } from "./channel.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
+import { canCollect, collectWhenIdle } from "./idle-collection.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { SharedCounters } from "./shared-counters.ts";
 import { failureOf, type SupervisorControl, type ThreadControl, type ThreadData, type ThreadFailed } from "./thread.ts";
@@ -24,6 +25,8 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
   const main = wrap<SupervisorControl>(data.supervisor);
   const supervisor = supervisorOf(main, counters, fail);
   watchEventLoop(counters, `loopDelay:${data.name}`, (lateMs) => logStall(supervisor, data.name, lateMs));
+  // A collection on the raft thread would delay heartbeats.
+  if (data.name !== "raft" && canCollect()) collectWhenIdle();
   const started = start(contextOf<Config>(data, forms, { counters, supervisor, fail }));
   expose(controlOf(started), data.control);
   started.then(() => main.started()).catch(fail);
