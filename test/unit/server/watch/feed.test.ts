@@ -239,6 +239,12 @@ describe("watches of a node", () => {
     expect(tally.lagged).to.equal(0);
   });
 
+  it("deliver changes from the history that exceed the limit for all watches", async () => {
+    for (let at = 0; at < 3; at++) history.command(["key", "v".repeat(2 * pastBytesMax)]);
+    const sinks = [watch({ prefix: "" }, 0), watch({ prefix: "" }, 0)];
+    for (const sink of sinks) await expectEvents(sink, "1 put key", "2 put key", "3 put key");
+  });
+
   describe("that catch up while other clients are stalled", () => {
     const freeBytes = 100_000;
     const stalledWatches = 100;

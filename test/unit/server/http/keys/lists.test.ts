@@ -99,6 +99,13 @@ describe("http: listings", () => {
     expect(rest.items.map((item) => item.key)).to.deep.equal(["26", "27", "28", "29"].map((at) => `large/${at}`));
   });
 
+  it("sends a page that exceeds what all pages may have in a small container", async () => {
+    await node.stop();
+    node = await FakeNode.start({ memoryScale: 1 / 1024 });
+    await sendRequest(node.port, "PUT", "/key/large", { body: Buffer.alloc(1024 * 1024, "v") });
+    expect(await keys("prefix=large")).to.deep.equal(["large"]);
+  });
+
   it("rejects a cursor of which any character was altered, or that is used for another listing", async () => {
     const cursor = (await list("prefix=b/&limit=1")).cursor ?? "";
     for (let at = 0; at < cursor.length; at++) {
