@@ -80,6 +80,8 @@ export interface Supervisor {
 export interface RunningActor {
   /** Finishes the work in flight, and closes everything that the actor owns. */
   stop(): Promise<void>;
+  /** Called when the thread has become idle after a load, before its garbage is collected. */
+  dropCaches?(): void;
   /** Raft actor only. Fault injection: replaces the previous cuts. */
   setCuts?(cuts: LinkCuts): void;
   /** Ingress and raft only. Sets this node's advertised addresses, once both of its listeners are bound. */

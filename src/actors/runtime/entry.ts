@@ -25,11 +25,11 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
   const main = wrap<SupervisorControl>(data.supervisor);
   const supervisor = supervisorOf(main, counters, fail);
   watchEventLoop(counters, `loopDelay:${data.name}`, (lateMs) => logStall(supervisor, data.name, lateMs));
-  // A collection on the raft thread would delay heartbeats.
-  if (data.name !== "raft" && canCollect()) collectWhenIdle();
   const started = start(contextOf<Config>(data, forms, { counters, supervisor, fail }));
   expose(controlOf(started), data.control);
   started.then(() => main.started()).catch(fail);
+  // A collection on the raft thread would delay heartbeats.
+  if (data.name !== "raft" && canCollect()) started.then((actor) => collectWhenIdle(actor)).catch(fail);
 }
 
 function contextOf<Config>(

@@ -5,6 +5,7 @@
  */
 
 import { getHeapStatistics } from "node:v8";
+import type { RunningActor } from "./context.ts";
 
 const checkMs = 10_000;
 /** A thread that was busy for a smaller part of the time between two checks is idle. */
@@ -27,7 +28,7 @@ export interface ThreadHeap {
  * Collects the garbage whenever the thread has grown and is idle. Each collection blocks the thread, typically for 20
  * ms, so the raft thread must not call this. Keeps no process alive.
  */
-export function collectWhenIdle(heap: ThreadHeap = ownHeap): void {
+export function collectWhenIdle(actor: Pick<RunningActor, "dropCaches">, heap: ThreadHeap = ownHeap): void {
   let busyMs = heap.busyMs();
   let smallestBytes = 0;
   let restingChecks = 0;
@@ -40,6 +41,7 @@ export function collectWhenIdle(heap: ThreadHeap = ownHeap): void {
     smallestBytes = Math.min(smallestBytes, bytes);
     if (bytes < smallestBytes + growthBytesMin) return;
     restingChecks = restChecks;
+    actor.dropCaches?.();
     heap.collect().then(
       () => {
         smallestBytes = heap.bytes();

@@ -134,6 +134,10 @@ export class StoreDisk {
     return (this.#next ?? this.#opened).rows.write(rows);
   }
 
+  dropRecentRows(): void {
+    this.#opened.rows.dropRecent();
+  }
+
   /** Runs a task, and returns the input with its result; null if it has none. */
   async run(task: StoreTask): Promise<StoreInput | null> {
     switch (task.kind) {

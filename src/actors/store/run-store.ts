@@ -134,6 +134,10 @@ class RunningStore implements RunningActor {
     });
   }
 
+  dropCaches(): void {
+    this.#disk.dropRecentRows();
+  }
+
   async stop(): Promise<void> {
     this.#stopping = true;
     this.#mailbox.stop();

@@ -20,7 +20,7 @@ const bytesPerSlot = 128;
 const slotsPerKey = 4;
 
 export class RecentRows {
-  readonly #ring: Uint8Array;
+  #ring: Uint8Array;
   /** Per slot: where its entry starts, in bytes since the first write ever; -1 for none. */
   readonly #positions: Float64Array;
   /** Per slot: the hash of its key. */
@@ -32,9 +32,7 @@ export class RecentRows {
 
   /** `bytes` is the size of the ring: a power of two, at least 8 KiB. */
   constructor(bytes: number) {
-    // V8 maps a resizable buffer itself. Once malloc had freed a block this large, glibc would keep up to twice as much
-    // in each of its arenas, and every restart of a node would add to the program's resident memory.
-    this.#ring = new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
+    this.#ring = ringOf(bytes);
     this.#positions = new Float64Array(bytes / bytesPerSlot).fill(-1);
     this.#hashes = new Int32Array(bytes / bytesPerSlot);
   }
@@ -76,7 +74,9 @@ export class RecentRows {
     this.#end += bytes;
   }
 
+  /** Drops all rows. Their memory returns to the system with the next garbage collection. */
   clear(): void {
+    if (this.#start < this.#end) this.#ring = ringOf(this.#ring.length);
     this.#start = this.#end;
   }
 
@@ -90,6 +90,13 @@ export class RecentRows {
     }
     return oldest;
   }
+}
+
+/** Takes no memory until it is written. */
+function ringOf(bytes: number): Uint8Array {
+  // V8 maps a resizable buffer itself. Once malloc had freed a block this large, glibc would keep up to twice as much
+  // in each of its arenas, and every restart of a node would add to the program's resident memory.
+  return new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
 }
 
 function read16(bytes: Uint8Array, at: number): number {

@@ -41,7 +41,7 @@ export const rowCacheDefaults: RowCacheLimits = {
   filterBytesMax: 16 * 1024 * 1024,
   scanBytesMax: 1024 * 1024 * 1024,
   removedMin: 100_000,
-  recentBytes: 4 * 1024 * 1024,
+  recentBytes: 16 * 1024 * 1024,
 };
 
 export interface RowCacheStorage extends RowReader {
@@ -119,6 +119,11 @@ export class RowCache implements RowReader {
     this.#recent.set(key, hash, isCached ? value : null);
     if (value === null) this.#removed += 1;
     else this.#add(hash);
+  }
+
+  /** Frees the memory of the recent rows, which are then read from the storage. */
+  dropRecent(): void {
+    this.#recent.clear();
   }
 
   /** Resolves once the filter is built, or its build was abandoned. */

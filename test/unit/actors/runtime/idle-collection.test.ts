@@ -27,7 +27,8 @@ describe("the collection of an idle thread", () => {
   /** Returns the number of collections after each period of ten seconds. */
   async function collectionsAfter(periods: readonly ("idle" | "light" | "busy")[], heap = new HeapDouble()) {
     const clock = fakeClock();
-    collectWhenIdle(heap);
+    let drops = 0;
+    collectWhenIdle({ dropCaches: () => void drops++ }, heap);
     const counts: number[] = [];
     for (const period of periods) {
       if (period !== "idle") heap.garbageBytes += 20 * mebibyte;
@@ -36,6 +37,7 @@ describe("the collection of an idle thread", () => {
       await Promise.resolve();
       counts.push(heap.collections);
     }
+    expect(drops, "caches are dropped with each collection").to.equal(heap.collections);
     return counts.join("");
   }
 

@@ -86,6 +86,17 @@ describe("the row cache", () => {
     expect(storage.requested).to.deep.equal(["kold", "ss", "m"]);
   });
 
+  it("reads dropped rows from the disk, and caches later ones", async () => {
+    const storage = new RecordingStorage();
+    const rows = known(storage);
+    await rows.filterBuilt();
+    await rows.write([change(keyOf("old"), "1")]);
+    rows.dropRecent();
+    await rows.write([change(keyOf("new"), "2")]);
+    expect([rows.get(keyOf("old")), rows.get(keyOf("new"))]).to.deep.equal([bytes("1"), bytes("2")]);
+    expect(storage.requested).to.deep.equal(["kold"]);
+  });
+
   it("reads the disk while the keys are being scanned", async () => {
     const storage = new RecordingStorage();
     const { gate, open } = closedGate();
