@@ -9,11 +9,14 @@ import type { RunningActor } from "./context.ts";
 
 const checkMs = 10_000;
 /** A thread that was busy for a smaller part of the time between two checks is idle. */
-const idleUtilizationMax = 0.05;
+const idleUtilizationMax = 0.015;
 /** Less growth is not worth a pause. */
 const growthBytesMin = 3 * 1024 * 1024;
-/** The checks that are skipped after a collection, so that a light and steady load is seldom paused. */
-const restChecks = 3;
+/**
+ * The idle checks in a row that a collection needs. It also discards optimized code, so collecting between two bursts
+ * would slow down the second.
+ */
+const idleChecksMin = 3;
 
 export interface ThreadHeap {
   /** The total time for which the thread's event loop was busy. */
@@ -31,16 +34,16 @@ export interface ThreadHeap {
 export function collectWhenIdle(actor: Pick<RunningActor, "dropCaches">, heap: ThreadHeap = ownHeap): void {
   let busyMs = heap.busyMs();
   let smallestBytes = 0;
-  let restingChecks = 0;
+  let idleChecks = 0;
   const timer = setInterval(() => {
     const busyBeforeMs = busyMs;
     busyMs = heap.busyMs();
-    restingChecks -= 1;
-    if (restingChecks >= 0 || busyMs - busyBeforeMs > idleUtilizationMax * checkMs) return;
+    idleChecks = busyMs - busyBeforeMs > idleUtilizationMax * checkMs ? 0 : idleChecks + 1;
+    if (idleChecks < idleChecksMin) return;
     const bytes = heap.bytes();
     smallestBytes = Math.min(smallestBytes, bytes);
     if (bytes < smallestBytes + growthBytesMin) return;
-    restingChecks = restChecks;
+    idleChecks = 0;
     actor.dropCaches?.();
     heap.collect().then(
       () => {

@@ -42,20 +42,20 @@ describe("the collection of an idle thread", () => {
   }
 
   it("runs once after the start, and not again without growth", async () => {
-    expect(await collectionsAfter(Array(8).fill("idle"))).to.equal("11111111");
+    expect(await collectionsAfter(Array(8).fill("idle"))).to.equal("00111111");
   });
 
-  it("waits for the end of a load", async () => {
-    expect(await collectionsAfter(["idle", ...Array(5).fill("busy"), "idle", "idle"])).to.equal("11111122");
+  it("waits for the end of a load, and not only for a pause", async () => {
+    expect(await collectionsAfter(["busy", "idle", "idle", "busy", "idle", "idle", "idle"])).to.equal("0000001");
   });
 
-  it("pauses a light load every 40 s at most", async () => {
-    expect(await collectionsAfter(Array(9).fill("light"))).to.equal("111122223");
+  it("pauses a light load every 30 s at most", async () => {
+    expect(await collectionsAfter(Array(9).fill("light"))).to.equal("001112223");
   });
 
   it("is tried only once where it is forbidden", async () => {
     const heap = Object.assign(new HeapDouble(), { isForbidden: true });
-    expect(await collectionsAfter(Array(6).fill("light"), heap)).to.equal("111111");
+    expect(await collectionsAfter(Array(6).fill("light"), heap)).to.equal("001111");
   });
 
   it("shrinks the heap of a real thread, and prints nothing", async function () {
