@@ -6,7 +6,7 @@
  * Bytes and numbers only: ten thousand small objects that live for seconds would cost the garbage collector more than they save.
  */
 
-/// <reference lib="es2024.arraybuffer" />
+/// <reference lib="es2024.sharedmemory" />
 
 import { allocate } from "../../../kv/rows/bytes.ts";
 
@@ -94,9 +94,11 @@ export class RecentRows {
 
 /** Takes no memory until it is written. */
 function ringOf(bytes: number): Uint8Array {
-  // V8 maps a resizable buffer itself. Once malloc had freed a block this large, glibc would keep up to twice as much
+  // V8 maps a growable buffer itself. Once malloc had freed a block this large, glibc would keep up to twice as much
   // in each of its arenas, and every restart of a node would add to the program's resident memory.
-  return new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
+  // No other thread sees it. It is shared because, with an unshared one, the store on Node.js 24
+  // ran several full garbage collections a second.
+  return new Uint8Array(new SharedArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
 }
 
 function read16(bytes: Uint8Array, at: number): number {
