@@ -21,7 +21,7 @@ import { Watchdog } from "./watchdog.ts";
 const program = fileURLToPath(new URL("./app.js", import.meta.url));
 const burstWrites = 2_560;
 const burstBytes = 64 * 1024;
-const patient = { timeoutMs: 120_000 };
+const patient = { timeoutMs: 60_000 };
 
 export const small: Experiment = {
   name: "small",
