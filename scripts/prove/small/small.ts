@@ -19,8 +19,9 @@ import { atLeast, atMost, type Check, type Experiment, none, note, same } from "
 import { Watchdog } from "./watchdog.ts";
 
 const program = fileURLToPath(new URL("./app.js", import.meta.url));
-const burstWrites = 2_560;
-const burstBytes = 64 * 1024;
+/** Together as large as half of the container. */
+const burstWrites = 256;
+const burstBytes = 1024 * 1024;
 const patient = { timeoutMs: 60_000 };
 
 export const small: Experiment = {
@@ -141,11 +142,11 @@ class Shop {
     return carts;
   }
 
-  /** Sends all writes at once, to one instance, as 40 clients would. */
+  /** Sends all writes at once, to one instance, as 32 clients would. */
   async #overload(): Promise<Check> {
     const { instances, secret } = this.deployment;
     const endpoints = instances.slice(0, 1).map(({ http }) => http);
-    const clients = Array.from({ length: 40 }, () => new BalsaClient({ endpoints, secret }));
+    const clients = Array.from({ length: 32 }, () => new BalsaClient({ endpoints, secret }));
     const value = randomBytes(burstBytes);
     const results = await Promise.allSettled(
       clients.flatMap((client) =>
@@ -154,7 +155,7 @@ class Shop {
     );
     for (const client of clients) client.close();
     const written = results.filter(({ status }) => status === "fulfilled").length;
-    return atLeast(`acknowledged among ${formatCount(burstWrites)} writes of 64 KiB at once`, burstWrites, written);
+    return atLeast(`acknowledged among ${formatCount(burstWrites)} writes of 1 MiB at once`, burstWrites, written);
   }
 
   async #deploy(): Promise<Check> {
