@@ -10,15 +10,19 @@ import { type AdapterOptions, prefixOf } from "../adapters/prefix.ts";
 import { withPrivateKeys } from "../adapters/private-keys.ts";
 import { checkTimeout } from "../adapters/rate-limit/timeout.ts";
 import { Updater } from "../adapters/updater.ts";
+import { messageOf } from "../base/errors/caught.ts";
 import { checkArguments } from "../client/check/arguments.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { textOf } from "../client/support/bytes.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { warn } from "../client/support/warn.ts";
 
 export interface ThrottlerStorageOptions extends AdapterOptions {
   /** The time limit of each call to the cluster: 1 to 60 000. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
+  /** Admits a request that the cluster fails to count, and warns at most once a minute. Default: false, so it fails. */
+  readonly passOnError?: boolean | undefined;
 }
 
 /** Fits the interface of the same name in @nestjs/throttler 6. */
@@ -55,6 +59,7 @@ interface Rule {
 const unused: Usage = { hits: {}, resetAt: 0 };
 /** How long a key outlives its last time, since the leader's clock may be ahead. */
 const graceMs = 2_000;
+const warningPeriodMs = 60_000;
 /** A century. It keeps a block "for ever" within the dates that a key's expiry takes. */
 const durationMsMax = 100 * 365 * 86_400_000;
 
@@ -72,10 +77,14 @@ export function throttlerStorage(client: StoreClient, options?: ThrottlerStorage
   const prefix = prefixOf(client, options, {
     adapter: "throttlerStorage",
     prefix: "throttler/",
-    others: ["timeoutMs"],
+    others: ["timeoutMs", "passOnError"],
   });
   const timeoutMs = checkTimeout(options?.timeoutMs, "throttlerStorage");
+  const { passOnError = false } = options ?? {};
+  if (typeof passOnError !== "boolean")
+    throw badRequest(`throttlerStorage: passOnError is ${formatValue(passOnError)}, and has to be true or false`);
   const clock = clockOf(client);
+  let warnedMs = Number.NEGATIVE_INFINITY;
   const updater = new Updater<Usage>({
     now: () => clock.now(),
     async read(name) {
@@ -104,8 +113,18 @@ export function throttlerStorage(client: StoreClient, options?: ThrottlerStorage
         return counted.usage === current.value ? current : { name: current.name, value: counted.usage };
       };
       const update = { isExpected: () => true, change };
-      await withPrivateKeys("throttlerStorage", prefix, () => updater.update(prefix + segmentOf(key), update));
-      return record as ThrottlerRecord;
+      const storedKey = prefix + segmentOf(key);
+      try {
+        await withPrivateKeys("throttlerStorage", prefix, () => updater.update(storedKey, update));
+        return record as ThrottlerRecord;
+      } catch (cause) {
+        if (!passOnError) throw cause;
+        if (clock.monotonic() - warnedMs >= warningPeriodMs) {
+          warnedMs = clock.monotonic();
+          warn(`requests are admitted without a limit, because of passOnError: ${messageOf(cause)}`);
+        }
+        return { totalHits: 0, timeToExpire: Math.ceil(rule.ttlMs / 1000), isBlocked: false, timeToBlockExpire: 0 };
+      }
     },
   };
 }

@@ -11,6 +11,7 @@ import { Random } from "../../../scripts/stage/random.ts";
 import { throttlerStorage } from "../../../src/nestjs/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { failureOf } from "../../support/until.ts";
+import { warningsDuring } from "../../support/warnings.ts";
 
 const now = new Date("2030-01-01");
 
@@ -78,7 +79,27 @@ describe("throttlerStorage", () => {
       .and.not.include("secret");
   });
 
+  it("with passOnError admits requests during an outage, warns once a minute, and then limits again", async () => {
+    const client = cluster.connect();
+    const storage = throttlerStorage(client, { timeoutMs: 100, passOnError: true });
+    const isBlocked = async (): Promise<boolean> => {
+      const record = storage.increment("secret", 1_000, 0, 1_000, "default");
+      await cluster.advance("40s");
+      return (await record).isBlocked;
+    };
+    cluster.disconnect(client);
+    const warnings = await warningsDuring(async () => {
+      for (const _ of [1, 2, 3]) expect(await isBlocked()).to.equal(false);
+    });
+    expect(warnings).to.have.length(2);
+    expect(warnings[0]).to.include("admitted without a limit").and.not.include("secret");
+    expect(String(await failureOf(storage.increment("a", Number.NaN, 1, 1, "default")))).to.include("ttl is NaN");
+    cluster.reconnect(client);
+    expect(await isBlocked()).to.equal(true);
+  });
+
   it("rejects bad input", async () => {
+    expect(() => throttlerStorage(cluster.client, { passOnError: "no" as never })).to.throw('passOnError is "no"');
     expect(() => throttlerStorage(cluster.client, { timeoutMs: 0 })).to.throw("throttlerStorage: timeoutMs is 0");
     const failure = await failureOf(throttlerStorage(cluster.client).increment("a", Number.NaN, 1, 1, "default"));
     expect(String(failure)).to.include("ttl is NaN");
