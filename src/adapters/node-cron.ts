@@ -5,22 +5,16 @@
 
 import { onAbort } from "../base/async/abort.ts";
 import type { ClockTimer } from "../base/async/clock.ts";
-import type { Compare } from "../client/api/transaction.ts";
 import type { ClusterLink } from "../client/call/cluster-link.ts";
 import { checkArguments } from "../client/check/arguments.ts";
 import { checkBytes } from "../client/check/value.ts";
 import { internalsOf } from "../client/internals.ts";
-import {
-  describeStoredTick,
-  isTooFarAhead,
-  readWithTime,
-  tooFarAhead,
-} from "../client/recipes/schedule/cluster-time.ts";
+import { isTooFarAhead } from "../client/recipes/schedule/cluster-time.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { textOf } from "../client/support/bytes.ts";
-import { badRequest, formatValue, runCall } from "../client/support/call-error.ts";
-import { warn, warnOnce } from "../client/support/warn.ts";
+import { badRequest, runCall } from "../client/support/call-error.ts";
+import { warn } from "../client/support/warn.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { claimTick } from "./tick-claim.ts";
 
 const clockCheckMs = 5_000;
 /** By link, the function that compares the clock with its last reading. */
@@ -51,33 +45,13 @@ export function runCoordinator(client: StoreClient, options?: AdapterOptions): R
   const prefix = prefixOf(client, options, { adapter: "runCoordinator", prefix: "cron/" });
   const link = internalsOf(client).link;
 
-  async function claim(name: string, tick: string): Promise<boolean> {
-    const key = `${prefix}${encodeURIComponent(name)}`;
-    for (;;) {
-      const { items, clusterMs } = await readWithTime([key], (request) => link.sendRead(request));
-      const [last] = items;
-      const lastMs = last === undefined ? Number.NaN : Date.parse(textOf(last.value));
-      if (lastMs >= Date.parse(tick)) {
-        if (isTooFarAhead(lastMs, Math.max(link.clock.now(), Date.parse(tick))))
-          warn(`the cron task ${formatValue(name)}: ${describeStoredTick(key, lastMs, clusterMs)}`);
-        return false;
-      }
-      if (isTooFarAhead(Date.parse(tick), clusterMs)) {
-        warnOnce(`the cron task ${formatValue(name)}: ${tooFarAhead}`);
-        return false;
-      }
-      // If the outcome is unknown, this throws, and node-cron skips the tick.
-      const unchanged: Compare = { key, target: "modRevision", op: "=", operand: last?.modRevision ?? 0 };
-      if ((await client.txn({ if: [unchanged], then: [{ put: { key, value: tick } }] })).succeeded) return true;
-    }
-  }
-
   return {
     shouldRun: (key, ttlMs) =>
       runCall("shouldRun", key, () => {
-        // Only node-cron passes `ttlMs`. The jobs of NestJS follow a clock that is set back.
+        // Only node-cron passes `ttlMs`. Other callers may follow a clock that is set back.
         if (ttlMs !== undefined) watchClock(link);
-        return claim(...parseKey(key));
+        const [name, tick] = parseKey(key);
+        return claimTick(client, { prefix, name, tick });
       }),
   };
 }

@@ -36,12 +36,17 @@ export function prefixOf(
     const critical = ["prefix", ...(defaults.critical ?? [])];
     checkOptions("the adapter", options, { known: [...critical, ...(defaults.others ?? [])], critical });
     const { prefix = defaults.prefix } = options ?? {};
-    // An empty prefix would make `clear` delete the keys of the whole program.
-    if (typeof prefix !== "string" || prefix === "" || bytesOf(prefix).length > prefixBytesMax)
-      throw badRequest(`prefix is ${formatValue(prefix)}, and has to be a string of 1 to ${prefixBytesMax} bytes`);
-    checkBytes("prefix", prefix);
+    checkPrefix("prefix", prefix);
     return prefix;
   } catch (cause) {
     throw withCallName(cause, defaults.adapter);
   }
+}
+
+/** `what` names the option in the error. */
+export function checkPrefix(what: string, prefix: unknown): void {
+  // An empty prefix would make `clear` delete the keys of the whole program.
+  if (typeof prefix !== "string" || prefix === "" || bytesOf(prefix).length > prefixBytesMax)
+    throw badRequest(`${what} is ${formatValue(prefix)}, and has to be a string of 1 to ${prefixBytesMax} bytes`);
+  checkBytes(what, prefix);
 }

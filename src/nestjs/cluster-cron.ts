@@ -7,14 +7,16 @@
 
 import { Logger } from "@nestjs/common";
 import type { ModulesContainer } from "@nestjs/core";
-import { type RunCoordinator, runCoordinator } from "../adapters/node-cron.ts";
+import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { messageOf } from "../base/errors/caught.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { isObject } from "../client/call/response.ts";
 import { formatValue } from "../client/support/call-error.ts";
 import { warn } from "../client/support/warn.ts";
-import { type CronJob, interceptTicks, jobMembers } from "./ticks.ts";
+import { JobClaims } from "./job-claims.ts";
+import type { CronSettings } from "./options.ts";
+import { type CronJob, interceptTicks, jobMembers, observeRuns } from "./ticks.ts";
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -26,6 +28,15 @@ interface SchedulerRegistry {
   addCronJob(name: string, job: CronJob): void;
   getCronJobs(): ReadonlyMap<string, CronJob>;
 }
+
+interface CronOptions {
+  readonly name?: string;
+  readonly disabled?: boolean;
+  readonly initialDelay?: number;
+}
+
+/** How long the app's providers stay open for its runs. */
+const drainMsMax = 10_000;
 
 /** The functions of reflect-metadata, which NestJS loads. */
 const metadata = Reflect as unknown as {
@@ -39,18 +50,24 @@ const owners = new WeakMap<object, ClusterCron>();
 
 export class ClusterCron {
   readonly #client: BalsaClient;
+  readonly #prefix: string;
   readonly #except: readonly string[];
   /** The names in `except` that no job has had yet. */
   readonly #unknown: Set<string>;
+  /** The `@Cron` methods whose jobs the scheduler has yet to add, by name. */
+  readonly #methods = new Map<string, { readonly code: string; readonly needsStart: boolean }>();
   /** A job may be deleted, and added again under another name. */
-  readonly #names = new WeakMap<CronJob, string>();
+  readonly #claims = new WeakMap<CronJob, JobClaims>();
+  /** Each lasts until its run has started, or with `waitForCompletion` has ended. */
   readonly #ticksInFlight = new Set<Promise<void>>();
+  /** The ends of the runs, each with its job's name. */
+  readonly #runs = new Map<Promise<void>, string>();
+  readonly #closing = new AbortController();
   readonly #logger = new Logger("Balsa");
-  /** Created for the first tick, so that an app without jobs may replace the client with any test double. */
-  #coordinator: RunCoordinator | undefined;
 
-  constructor(client: BalsaClient, except: readonly string[]) {
+  constructor(client: BalsaClient, { prefix = "", except = [] }: CronSettings) {
     this.#client = client;
+    this.#prefix = prefix;
     this.#except = except;
     this.#unknown = new Set(except);
   }
@@ -70,7 +87,7 @@ export class ClusterCron {
       if (owners.has(module))
         throw new StartError("BalsaModule is imported twice. Import it once, or pass cron: false to all but one");
       owners.set(module, this);
-      this.#nameMethods(explorer as ScheduleExplorer);
+      this.#prepareMethods(explorer as ScheduleExplorer);
       this.#adoptJobs(registry as SchedulerRegistry);
     }
   }
@@ -81,32 +98,45 @@ export class ClusterCron {
     this.#unknown.clear();
   }
 
+  /** Claims no more ticks, and waits a limited time for the runs. Later calls do nothing. */
+  async drain(): Promise<void> {
+    if (this.#closing.signal.aborted) return;
+    this.#closing.abort();
+    const until = this.settle().then(() => Promise.all(this.#runs.keys()));
+    await sleep(drainMsMax, undefined, { until });
+    for (const name of new Set(this.#runs.values()))
+      this.#logger.warn(`The job ${formatValue(name)} still runs after ${drainMsMax / 1000} s. The shutdown continues`);
+  }
+
   /** Resolves when each claimed tick has started, or with `waitForCompletion` has ended. */
   async settle(): Promise<void> {
     await Promise.all(this.#ticksInFlight);
   }
 
-  /** The scheduler gives a job without a name a random one, which no other process shares. So it gets a named copy. */
-  #nameMethods(explorer: ScheduleExplorer): void {
+  /**
+   * Gives the scheduler a copy of each `@Cron` method, with other options. A job without a name would get a random one,
+   * which no other process shares. A job that starts in its constructor could run a tick before it is adopted.
+   */
+  #prepareMethods(explorer: ScheduleExplorer): void {
     const lookUp = explorer.lookupSchedulers.bind(explorer);
     const counts = new Map<string, number>();
+    const nameOf = (path: string): string => {
+      const count = (counts.get(path) ?? 0) + 1;
+      counts.set(path, count);
+      return count === 1 ? path : `${path}#${count}`;
+    };
     explorer.lookupSchedulers = (instance, key) => {
       const method = instance[key];
       const entries = typeof method === "function" ? metadataOf(method) : [];
       const options = entries.map(([, value]) => value).find(isCronOptions);
       if (options === undefined) return lookUp(instance, key);
-      if (options.name) {
-        this.#unknown.delete(options.name);
-        return lookUp(instance, key);
-      }
-      const path = `${instance.constructor.name}.${key}`;
-      const count = (counts.get(path) ?? 0) + 1;
-      counts.set(path, count);
-      const name = count === 1 ? path : `${path}#${count}`;
+      const name = options.name ? options.name : nameOf(`${instance.constructor.name}.${key}`);
       this.#unknown.delete(name);
+      const needsStart = !options.disabled && !options.initialDelay;
+      this.#methods.set(name, { code: String(method), needsStart });
+      const changed = { ...options, name, ...(needsStart ? { disabled: true } : {}) };
       const copy = (method as Method).bind(instance);
-      for (const [id, value] of entries)
-        metadata.defineMetadata(id, value === options ? { ...options, name } : value, copy);
+      for (const [id, value] of entries) metadata.defineMetadata(id, value === options ? changed : value, copy);
       return lookUp({ [key]: copy }, key);
     };
   }
@@ -116,17 +146,22 @@ export class ClusterCron {
     const add = registry.addCronJob.bind(registry);
     registry.addCronJob = (name, job) => {
       add(name, job);
-      this.#adopt(name, job);
+      const method = this.#methods.get(name);
+      this.#methods.delete(name);
+      this.#adopt(name, job, method?.code);
+      if (method?.needsStart) job.start();
     };
   }
 
-  #adopt(name: string, job: CronJob): void {
+  #adopt(name: string, job: CronJob, methodCode?: string): void {
     this.#unknown.delete(name);
     if (this.#except.includes(name)) return;
     requireMembers("CronJob", job, jobMembers);
-    const isIntercepted = this.#names.has(job);
-    this.#names.set(job, name);
-    if (isIntercepted) return;
+    const earlier = this.#claims.get(job);
+    const code = methodCode ?? earlier?.code ?? job._callbacks.join();
+    const config = { client: this.#client, prefix: this.#prefix, name, code, closing: this.#closing.signal };
+    this.#claims.set(job, new JobClaims(job, config));
+    if (earlier !== undefined) return;
     interceptTicks(job, (tickMs, fire) => {
       const tick = this.#runOnce(job, tickMs, fire).finally(() => this.#ticksInFlight.delete(tick));
       this.#ticksInFlight.add(tick);
@@ -136,17 +171,20 @@ export class ClusterCron {
 
   /** Never rejects. A tick whose claim has an unknown outcome is skipped. */
   async #runOnce(job: CronJob, tickMs: number, fire: () => unknown): Promise<void> {
-    const name = this.#names.get(job);
+    const claims = this.#claims.get(job) as JobClaims;
+    const { name } = claims;
     const tick = new Date(tickMs).toISOString();
     let hasFired = false;
     const run = async (): Promise<void> => {
       hasFired = true;
-      await fire();
+      await observeRuns(job, fire, (ended) => {
+        this.#runs.set(ended, name);
+        void ended.then(() => this.#runs.delete(ended));
+      });
     };
     try {
-      this.#coordinator ??= runCoordinator(this.#client);
-      if (!(await this.#coordinator.shouldRun(`${name}:${tick}`))) return;
-      await (job.waitForCompletion ? this.#unlessRunning(`cron/${name}`, run) : run());
+      if (!(await claims.claim(tickMs))) return;
+      await (job.waitForCompletion ? this.#unlessRunning(`cron/${this.#prefix}${name}`, run) : run());
     } catch (cause) {
       const what = hasFired ? "may have overlapped with a later tick" : "was skipped in this process";
       this.#logger.warn(`The tick ${tick} of the job ${formatValue(name)} ${what}: ${messageOf(cause)}`);
@@ -167,7 +205,7 @@ function metadataOf(method: object): readonly (readonly [key: unknown, value: un
   return metadata.getMetadataKeys(method).map((key) => [key, metadata.getMetadata(key, method)]);
 }
 
-function isCronOptions(value: unknown): value is { readonly name?: string } {
+function isCronOptions(value: unknown): value is CronOptions {
   return isObject(value) && "cronTime" in value;
 }
 

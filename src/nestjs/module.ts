@@ -109,7 +109,7 @@ class Lifecycle {
 
   use(client: BalsaClient): this {
     const { cron = true } = this.#options;
-    if (cron !== false) this.#cron = new ClusterCron(client, cron === true ? [] : cron.except);
+    if (cron !== false) this.#cron = new ClusterCron(client, cron === true ? {} : cron);
     return this;
   }
 
@@ -121,7 +121,12 @@ class Lifecycle {
     this.#cron?.warnOfUnknownExceptions();
   }
 
-  /** The scheduler has stopped its jobs by the second call. */
+  /** The first call precedes the hooks of all other modules, so the runs still have their providers. */
+  async onModuleDestroy(): Promise<void> {
+    await this.#cron?.drain();
+  }
+
+  /** A run with `waitForCompletion` may need an `onModuleDestroy` to end, so only this wait has no limit. */
   async beforeApplicationShutdown(): Promise<void> {
     await this.#cron?.settle();
   }

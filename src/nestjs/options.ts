@@ -4,11 +4,19 @@
  */
 
 import type { FactoryProvider, ModuleMetadata } from "@nestjs/common";
+import { checkPrefix } from "../adapters/prefix.ts";
 import type { AutoSetup } from "../auto/options.ts";
 import { BalsaClient } from "../client/balsa-client.ts";
 import { isObject } from "../client/call/response.ts";
 import { checkOptions } from "../client/check/options.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
+
+export interface CronSettings {
+  /** The names of the jobs that run in every process, without `prefix`. */
+  readonly except?: readonly string[] | undefined;
+  /** Goes before each job's name, below `cron/`, and so separates apps that share a cluster: 1 to 1024 bytes. */
+  readonly prefix?: string | undefined;
+}
 
 /** The options of `auto`, or a client, which the module does not close. */
 export type BalsaModuleOptions = (AutoSetup | { readonly client: BalsaClient }) & {
@@ -16,7 +24,7 @@ export type BalsaModuleOptions = (AutoSetup | { readonly client: BalsaClient }) 
    * Which jobs of `@nestjs/schedule` run once per cluster. The others run in every process. A `@Cron` method without a
    * name is called `Class.method`. Default: true, for all jobs.
    */
-  readonly cron?: boolean | { readonly except: readonly string[] } | undefined;
+  readonly cron?: boolean | CronSettings | undefined;
 };
 
 export interface BalsaModuleAsyncOptions {
@@ -32,13 +40,24 @@ export function checkModuleOptions(options: BalsaModuleOptions): void {
   if (!isObject(given))
     throw badRequest(`BalsaModule: the options are ${formatValue(given)}, and have to be those of auto, or { client }`);
   const { cron = true, client } = given;
-  const except = isObject(cron) ? cron["except"] : undefined;
-  if (typeof cron !== "boolean" && !(Array.isArray(except) && except.every((name) => typeof name === "string")))
-    throw badRequest(`BalsaModule: cron is ${formatValue(cron)}, and has to be true, false or { except: [names] }`);
+  if (typeof cron !== "boolean") checkCron(cron);
   if (!("client" in given)) return;
   if (!(client instanceof BalsaClient))
     throw badRequest(`BalsaModule: client is ${formatValue(client)}, and has to be a BalsaClient`);
   checkOptions("BalsaModule with a client", options, { known: ["client", "cron"], critical: ["cron"] });
+}
+
+function checkCron(cron: unknown): void {
+  if (!isObject(cron) || !("except" in cron || "prefix" in cron))
+    throw badRequest(
+      `BalsaModule: cron is ${formatValue(cron)}, and has to be true, false or { except: [names] }, { prefix } or both`,
+    );
+  const names = ["except", "prefix"];
+  checkOptions("BalsaModule: cron", cron, { known: names, critical: names });
+  const { except = [], prefix } = cron;
+  if (!Array.isArray(except) || except.some((name) => typeof name !== "string"))
+    throw badRequest(`BalsaModule: cron.except is ${formatValue(except)}, and has to be a list of names`);
+  if (prefix !== undefined) checkPrefix("BalsaModule: cron.prefix", prefix);
 }
 
 export function checkAsyncOptions(options: BalsaModuleAsyncOptions): void {

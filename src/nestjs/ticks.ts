@@ -4,9 +4,21 @@
  * may be late. So the tick is noted whenever the job sets its timer, which it does in `start`, also after each tick.
  */
 
-/** The public members of `CronJob` that Balsa uses. */
+import { types } from "node:util";
+
+type Callback = (this: unknown, ...args: unknown[]) => unknown;
+
+/** The members of `CronJob` that Balsa uses. */
 export interface CronJob {
-  readonly cronTime: { readonly realDate: boolean; readonly source: unknown; getTimeout(): number };
+  readonly cronTime: {
+    readonly realDate: boolean;
+    readonly source: unknown;
+    readonly timeZone?: string | undefined;
+    readonly utcOffset?: number | undefined;
+    getTimeout(): number;
+  };
+  /** The only private one. Without `waitForCompletion`, nothing else reveals when a run ends. */
+  _callbacks: readonly Callback[];
   readonly isActive: boolean;
   readonly waitForCompletion: boolean;
   start(): void;
@@ -24,6 +36,7 @@ export const jobMembers: readonly (keyof CronJob)[] = [
   "fireOnTick",
   "nextDate",
   "lastDate",
+  "_callbacks",
 ];
 
 /** Calls `onTick` instead of the job when its timer fires. The app's own calls of `fireOnTick` still run the job. */
@@ -44,11 +57,14 @@ export function interceptTicks(job: CronJob, onTick: (tickMs: number, fire: () =
     const { cronTime } = job;
     if (cronTime === observedTime) return;
     observedTime = cronTime;
-    const getTimeout = cronTime.getTimeout.bind(cronTime);
+    // Jobs may share a `cronTime`, which then has another job's wrapper.
+    const inner: CronJob["cronTime"] = Object.hasOwn(cronTime, "getTimeout")
+      ? { ...cronTime }
+      : Object.getPrototypeOf(cronTime);
     cronTime.getTimeout = () => {
       const tickMs = nextTickOf(job);
       if (candidates.every((candidate) => tickMs < candidate)) candidates = [tickMs];
-      return getTimeout();
+      return inner.getTimeout.call(cronTime);
     };
   }
 
@@ -71,9 +87,36 @@ export function interceptTicks(job: CronJob, onTick: (tickMs: number, fire: () =
   job.fireOnTick = () => {
     noteFiring();
     if (due.length === 0) return fire();
-    const tickMs = due.pop();
+    const tickMs = due.shift();
     return tickMs === undefined ? Promise.resolve() : onTick(tickMs, fire);
   };
+}
+
+/** Calls `fire`, and passes `onRun` the end of each asynchronous callback that it starts. That promise never rejects. */
+export function observeRuns(job: CronJob, fire: () => unknown, onRun: (ended: Promise<void>) => void): unknown {
+  const callbacks = job._callbacks;
+  job._callbacks = callbacks.map(
+    (callback) =>
+      function (...args) {
+        // The callback may add another.
+        job._callbacks = callbacks;
+        const result = callback.apply(this, args);
+        if (!types.isPromise(result)) return result;
+        let end = (): void => undefined;
+        onRun(
+          new Promise((resolve) => {
+            end = resolve;
+          }),
+        );
+        // A rejection stays the job's to handle.
+        return result.finally(end);
+      },
+  );
+  try {
+    return fire();
+  } finally {
+    job._callbacks = callbacks;
+  }
 }
 
 /** `nextDate` throws for a date that has passed. */

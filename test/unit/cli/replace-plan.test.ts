@@ -86,7 +86,13 @@ describe("the comparison of a backup with the present state", () => {
     const keysOf = (values: Record<string, string>): Keys =>
       Object.entries(values).map(([key, value]) => backupKey(key, value));
     const saved = keysOf({ balsa: "", "balsa/queue/a": "", "cron/a": backupTime, "cron/b": "x", "cron/c": "x" });
-    const present = keysOf({ "balsa/queue/b": "", "cron/b": backupTime, "cron/d": backupTime, z: backupTime });
+    const present = keysOf({
+      "balsa/queue/b": "",
+      "cron/b": backupTime,
+      "cron/d": backupTime,
+      "cron/d[job]": "1f",
+      z: backupTime,
+    });
     expect(await kindsOf(saved, present)).to.eql(["create balsa", "create cron/c", "delete z"]);
   });
 

@@ -3,6 +3,7 @@
  * `BalsaModule` in Nest's testing module, with the real scheduler on a fake clock and a cluster in memory.
  */
 
+import { mock } from "node:test";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { ModuleMetadata, Type } from "@nestjs/common";
 import { Cron, type CronOptions, ScheduleExplorer, ScheduleModule, SchedulerRegistry } from "@nestjs/schedule";
@@ -11,6 +12,8 @@ import { type Clock, install } from "@sinonjs/fake-timers";
 import { expect } from "chai";
 import { CronJob, CronTime } from "cron";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
+import { firstDataKey } from "../../../src/cli/command/backup/existing-keys.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { BalsaModule, type BalsaModuleOptions } from "../../../src/nestjs/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
@@ -68,6 +71,31 @@ async function pass(seconds: number): Promise<void> {
     await cluster.advance(1_000);
     await nextIteration();
   }
+}
+
+/** A provider that calls `onDestroy` in its `onModuleDestroy`. */
+function database(onDestroy: () => unknown): Type {
+  return class Database {
+    onModuleDestroy(): unknown {
+      return onDestroy();
+    }
+  };
+}
+
+function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
+  let open = (): void => undefined;
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  return { opened, open };
+}
+
+/** Starts the app's shutdown, and lets it proceed as far as it can. */
+async function startClosing(app: TestingModule): Promise<{ readonly closed: Promise<void> }> {
+  apps.splice(apps.indexOf(app), 1);
+  const closed = app.close();
+  await nextIteration();
+  return { closed };
 }
 
 function useCluster(): void {
@@ -144,7 +172,7 @@ describe("a @Cron method under BalsaModule", () => {
     await instance([jobs(new Date("2030-01-01T00:00:02Z"))]);
     await pass(1);
     expect(apps.map((app) => jobOf(app).isActive)).to.deep.equal([true, true, true]);
-    await pass(2);
+    expect(await warningsDuring(() => pass(2))).to.have.length(2);
     expect(apps.map((app) => jobOf(app).lastDate()?.getUTCSeconds())).to.deep.equal([2, 2, 2]);
     expect(runs).to.deep.equal([2]);
   });
@@ -221,6 +249,201 @@ describe("a @Cron method under BalsaModule", () => {
       expect(runs).to.deep.equal([1, 1]);
     });
   }
+});
+
+describe("the jobs of an app that starts or shuts down", () => {
+  useCluster();
+
+  it("run each tick once in a rolling restart, and never without their providers", async () => {
+    const start = async (): Promise<{ app: TestingModule; finish: () => void }> => {
+      const { opened, open } = gate();
+      let isOpen = true;
+      const drain = (): Promise<void> => {
+        isOpen = false;
+        return opened;
+      };
+      return { app: await instance([jobs(everySecond, {}, () => isOpen && record()), database(drain)]), finish: open };
+    };
+    const olds = [await start(), await start(), await start()];
+    for (const { app, finish } of olds) {
+      const { closed } = await startClosing(app);
+      await pass(2);
+      finish();
+      await closed;
+      (await start()).finish();
+      await pass(1);
+    }
+    expect(runs).to.deep.equal([1, 2, 3, 4, 5, 6, 7, 8, 9]);
+  });
+
+  for (const waitForCompletion of [false, true]) {
+    it(`end before the providers close, with waitForCompletion: ${waitForCompletion}`, async () => {
+      const { opened, open } = gate();
+      const events: string[] = [];
+      const work = (): Promise<unknown> => opened.then(() => events.push("ended"));
+      const providers = [jobs(everySecond, { waitForCompletion }, work), database(() => events.push("destroyed"))];
+      const app = await instance(providers);
+      await pass(1);
+      const { closed } = await startClosing(app);
+      await pass(9);
+      open();
+      await closed;
+      expect(events).to.deep.equal(["ended", "destroyed"]);
+      expect(await cluster.client.getText("cron/Jobs.run")).to.equal("2030-01-01T00:00:01.000Z");
+    });
+  }
+
+  it("delay the shutdown by 10 s at most, also if they were added", async () => {
+    const app = await instance([]);
+    app.get(SchedulerRegistry).addCronJob("added", new CronJob(everySecond, () => gate().opened, null, true));
+    await pass(1);
+    const { closed } = await startClosing(app);
+    await pass(10);
+    await closed;
+    expect(logged.splice(0)).to.deep.equal(['The job "added" still runs after 10 s. The shutdown continues']);
+  });
+
+  it("with waitForCompletion are awaited for longer, and may be ended by a provider's hook", async () => {
+    const [destroyed, finished] = [gate(), gate()];
+    const events: string[] = [];
+    const work = (): Promise<unknown> => finished.opened.then(() => events.push("ended"));
+    const app = await instance([jobs(everySecond, { waitForCompletion: true }, work), database(destroyed.open)]);
+    await pass(1);
+    const closed = (await startClosing(app)).closed.then(() => events.push("closed"));
+    await pass(12);
+    await destroyed.opened;
+    finished.open();
+    await closed;
+    expect(events).to.deep.equal(["ended", "closed"]);
+    expect(logged.splice(0)).to.have.length(1);
+  });
+
+  for (const options of [{}, { name: "named" }]) {
+    it(`claim a tick that passes while their timer is set, with ${JSON.stringify(options)}`, async () => {
+      const original = Object.getOwnPropertyDescriptors(CronTime.prototype);
+      // The package cron prints that it has missed the tick.
+      const print = mock.method(console, "warn", () => undefined);
+      try {
+        for (const _ of [1, 2]) {
+          clock.setSystemTime(startMs);
+          CronTime.prototype.getTimeout = () => {
+            Object.defineProperties(CronTime.prototype, original);
+            clock.setSystemTime(startMs + 502);
+            return -2;
+          };
+          await instance([jobs("1 * * * * *", options)]);
+        }
+      } finally {
+        print.mock.restore();
+        Object.defineProperties(CronTime.prototype, original);
+      }
+      await pass(1);
+      expect(runs).to.have.length(1);
+    });
+  }
+
+  it("lose no tick whose claim is still in flight at the next one", async () => {
+    const client = (await instance([jobs()])).get(BalsaClient);
+    const { opened, open } = gate();
+    const txn = client.txn.bind(client);
+    client.txn = async (...args) => {
+      client.txn = txn;
+      await opened;
+      return await txn(...args);
+    };
+    await pass(2);
+    open();
+    await pass(1);
+    expect(runs).to.have.length(3);
+  });
+});
+
+describe("the name of a job", () => {
+  useCluster();
+
+  class Other {
+    run(): void {
+      record();
+    }
+  }
+  Cron(everySecond, { name: "Jobs.run" })(
+    Other.prototype,
+    "run",
+    Object.getOwnPropertyDescriptor(Other.prototype, "run") ?? {},
+  );
+
+  for (const [what, other] of Object.entries({ schedule: jobs("*/2 * * * * *"), code: Other })) {
+    it(`gets a warning if another process has a different ${what} for it`, async () => {
+      await instance([jobs()]);
+      await instance([other]);
+      const warnings = await warningsDuring(() => pass(6));
+      expect(warnings.length).to.be.within(1, 2);
+      expect(warnings[0]).to.include('"Jobs.run"').and.include("cron.prefix");
+    });
+  }
+
+  it("gets no warning after a restart or setTime has changed the job", async () => {
+    const first = await instance([Other]);
+    await pass(1);
+    await first.close();
+    const second = await instance([jobs()]);
+    await pass(1);
+    jobOf(second).setTime(new CronTime("*/2 * * * * *"));
+    expect(await warningsDuring(() => pass(4))).to.deep.equal([]);
+    expect(runs).to.deep.equal([1, 2, 4, 6]);
+  });
+
+  it("is separate for each cron.prefix, also in the lock of waitForCompletion", async () => {
+    const { opened, open } = gate();
+    const work = (): Promise<void> => {
+      record();
+      return opened;
+    };
+    for (const prefix of ["api.", "api.", "worker."])
+      await instance([jobs(everySecond, { waitForCompletion: true }, work)], { prefix });
+    await pass(1);
+    open();
+    expect(runs).to.deep.equal([1, 1]);
+    expect(await cluster.client.getText("cron/api.Jobs.run")).to.equal("2030-01-01T00:00:01.000Z");
+  });
+
+  it("has no key that a restore takes for data, also with a slash in cron.prefix", async () => {
+    await instance([jobs()], { prefix: "api/" });
+    await pass(1);
+    expect(await cluster.client.getText("cron/api%2FJobs.run[job]")).to.be.a("string");
+    expect(await firstDataKey(cluster.client, "")).to.equal(undefined);
+  });
+
+  it("is claimed without its hash while a full disk admits only the tick", async () => {
+    const client = (await instance([jobs()])).get(BalsaClient);
+    const txn = client.txn.bind(client);
+    client.txn = (...args) =>
+      args[0].then?.length === 1 ? txn(...args) : Promise.reject(new BalsaError("STORAGE_FULL", "full"));
+    await pass(2);
+    expect(runs).to.deep.equal([1, 2]);
+  });
+
+  it("leaves no key a day after a one-off tick", async () => {
+    const keys = async (): Promise<string[]> => {
+      const found: string[] = [];
+      for await (const { key } of cluster.client.keys({ prefix: "cron/" })) found.push(Buffer.from(key).toString());
+      return found;
+    };
+    await instance([jobs(new Date(startMs + 500), { name: "once" }), jobs(everySecond, { name: "often" })]);
+    await pass(1);
+    await cluster.advance(86_390_000);
+    expect(await keys()).to.include("cron/once");
+    await cluster.advance(20_000);
+    expect(await keys()).to.deep.equal(["cron/often", "cron/often[job]"]);
+  });
+
+  it("does not run a one-off tick whose claim may have expired", async () => {
+    await instance([jobs(new Date(startMs + 500))]);
+    clock.jump(86_401_000);
+    await pass(1);
+    expect(runs).to.deep.equal([]);
+    expect(logged.splice(0).join()).to.include("over a day late");
+  });
 });
 
 describe("BalsaModule", () => {
@@ -301,6 +524,9 @@ describe("BalsaModule", () => {
       [undefined, "the options are undefined"],
       [{ client: undefined }, "client is undefined"],
       [{ client: cluster.client, cron: ["a"] }, "has to be true, false or { except: [names] }"],
+      [{ client: cluster.client, cron: { except: "a" } }, 'cron.except is "a"'],
+      [{ client: cluster.client, cron: { prefix: 1 } }, "cron.prefix is 1"],
+      [{ client: cluster.client, cron: { except: [], prefx: "a" } }, "did you mean prefix?"],
       [{ client: cluster.client, corn: false }, "did you mean cron?"],
     ] as const;
     for (const [options, message] of cases) {

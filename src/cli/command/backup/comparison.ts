@@ -7,7 +7,7 @@
 import { BackupFile, BackupFormatError } from "../../../storage/backup/backup-file.ts";
 import type { BackupKey } from "../../../storage/backup/format.ts";
 import type { BackupInput } from "../../../storage/backup/source.ts";
-import { isScheduleState } from "./existing-keys.ts";
+import { isScheduleNote, isScheduleState } from "./existing-keys.ts";
 
 /** The keys of locks, queues and schedules. */
 export const reservedPrefix = "balsa/";
@@ -115,7 +115,8 @@ const cronBytes = Buffer.from("cron/");
 /** An earlier tick would let a task run again. */
 function isReserved({ key, saved, present }: Pair): boolean {
   if (startsWith(key, reservedBytes)) return true;
-  return startsWith(key, cronBytes) && [saved, present].some((item) => item !== undefined && isScheduleState(item));
+  if (!startsWith(key, cronBytes)) return false;
+  return isScheduleNote(key) || [saved, present].some((item) => item !== undefined && isScheduleState(item));
 }
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {

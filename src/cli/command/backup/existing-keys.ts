@@ -11,10 +11,10 @@ import { parseJson } from "../../../client/call/response.ts";
 import { decodeRecord, floorOf, type Times } from "../../../client/recipes/schedule/record.ts";
 import { type LoadedKey, quoteKey } from "../import/key-loader.ts";
 
-/** The first key under the prefix that has no lease, and is not a schedule's state or last error. */
+/** The first key under the prefix that has no lease, and is not a schedule's state or note. */
 export async function firstDataKey(client: BalsaClient, prefix: string): Promise<Uint8Array | undefined> {
   for await (const { key, lease } of client.keys({ prefix })) {
-    if (lease !== null || isScheduleError(key)) continue;
+    if (lease !== null || isScheduleNote(key)) continue;
     if (!mayBeScheduleState(key)) return key;
     const item = await client.getItem(key);
     if (item !== undefined && !isScheduleState(item)) return key;
@@ -35,7 +35,7 @@ export async function resolveConflicts(
   return puts.flatMap((put, at): LoadedKey[] => {
     const current = existing[at];
     if (current === undefined) return [{ ...put, modRevision: 0 }];
-    if (current.lease !== null || isScheduleError(put.key)) return [];
+    if (current.lease !== null || isScheduleNote(put.key)) return [];
     const { key } = put;
     const { modRevision } = current;
     if ("value" in current && isScheduleState(current)) {
@@ -75,8 +75,9 @@ const scheduleKey = /^balsa\/schedule\/[^/]+\/state$/;
 const nodeCronKey = /^cron\/[^/]*$/;
 const nodeCronTick = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 
-function isScheduleError(key: Uint8Array): boolean {
-  return /^balsa\/schedule\/[^/]+\/error$/.test(latin1(key));
+/** A schedule's last error, or the hash of a NestJS job. */
+export function isScheduleNote(key: Uint8Array): boolean {
+  return /^(?:balsa\/schedule\/[^/]+\/error|cron\/[^/]+\[job\])$/.test(latin1(key));
 }
 
 /** Whether the key's name is that of a schedule's state. `isScheduleState` also checks its value. */
