@@ -12,6 +12,7 @@ import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
+import { VariableWindowStore } from "./rate-limit/variable-store.ts";
 import { Sessions } from "./sessions.ts";
 
 /** A store of `@fastify/session`. */
@@ -60,12 +61,13 @@ interface Settings {
   readonly routeInfo?: { readonly method?: string | readonly string[]; readonly url?: string };
 }
 
-/** Bounds the memory if `timeWindow` is a function. The counts themselves are in the cluster. */
+/** Bounds the memory if the app creates limiters as it runs. The counts themselves are in the cluster. */
 const windowLengthsMax = 100;
 
 /**
- * Returns the store class for `@fastify/rate-limit`. It counts exactly, in fixed windows that are aligned to the clock,
- * and so rejects `continueExceeding` and `exponentialBackoff`. The default prefix is `rate-limits/`.
+ * Returns the store class for `@fastify/rate-limit`. It counts exactly, in fixed windows, and so rejects
+ * `continueExceeding` and `exponentialBackoff`. Windows are aligned to the clock. If `timeWindow` is a function, a key's
+ * first request starts its window instead. The default prefix is `rate-limits/`.
  *
  * @example
  * await app.register(rateLimit, { store: rateLimitStore(client), max: 100, timeWindow: "1 minute" });
@@ -82,7 +84,7 @@ export function rateLimitStore(
     others: ["timeoutMs"],
   });
   const timeoutMs = checkTimeout(options?.timeoutMs);
-  const counters = new LRUCache<number, BalsaRateLimitStore>({
+  const aligned = new LRUCache<number, BalsaRateLimitStore>({
     max: windowLengthsMax,
     memoMethod(windowMs) {
       const store = new BalsaRateLimitStore(client, prefix, { timeoutMs });
@@ -90,58 +92,70 @@ export function rateLimitStore(
       return store;
     },
   });
+  const stores = { client, aligned, variable: new VariableWindowStore(client, prefix, { timeoutMs }) };
   return class extends Limiter {
     constructor(settings: Settings) {
-      super(client, counters, settings);
+      super(stores, settings);
     }
   };
 }
 
-type Count = (store: BalsaRateLimitStore, key: string) => Promise<ClientRateLimitInfo | undefined>;
+interface Stores {
+  readonly client: StoreClient;
+  /** By the length of the window. */
+  readonly aligned: LRUCache<number, BalsaRateLimitStore>;
+  readonly variable: VariableWindowStore;
+}
+
+/** What a call adds to a count. */
+type Step = 1 | 0 | -1;
 
 class Limiter implements RateLimitStore {
-  readonly #client: StoreClient;
-  readonly #counters: LRUCache<number, BalsaRateLimitStore>;
+  readonly #stores: Stores;
   readonly #scope: string;
   /** Undefined if each request has its own. Before version 10, the plugin passes no window with a request. */
   readonly #windowMs: number | undefined;
 
-  constructor(client: StoreClient, counters: LRUCache<number, BalsaRateLimitStore>, settings: Settings) {
+  constructor(stores: Stores, settings: Settings) {
     requireSupported(settings);
-    this.#client = client;
-    this.#counters = counters;
-    this.#scope = scopeOf(settings);
+    this.#stores = stores;
     this.#windowMs = typeof settings.timeWindow === "function" ? undefined : checkWindow(settings.timeWindow);
+    this.#scope = scopeOf(settings);
   }
 
   incr(key: string, callback: CountCallback, timeWindow: number): void {
-    void this.#respond(key, callback, timeWindow, (store, scoped) => store.increment(scoped));
+    void this.#respond(key, callback, timeWindow, 1);
   }
 
   read(key: string, callback: CountCallback, timeWindow: number): void {
-    void this.#respond(key, callback, timeWindow, (store, scoped) => store.get(scoped));
+    void this.#respond(key, callback, timeWindow, 0);
   }
 
   decr(key: string, callback: CountCallback, timeWindow: number): void {
-    void this.#respond(key, callback, timeWindow, (store, scoped) =>
-      store.refund(scoped).then(() => store.get(scoped)),
-    );
+    void this.#respond(key, callback, timeWindow, -1);
   }
 
   child(settings: Settings): RateLimitStore {
-    return new Limiter(this.#client, this.#counters, settings);
+    return new Limiter(this.#stores, settings);
   }
 
-  async #respond(key: unknown, callback: CountCallback, timeWindow: number, count: Count): Promise<void> {
+  async #respond(key: unknown, callback: CountCallback, timeWindow: number, step: Step): Promise<void> {
     let counted: ClientRateLimitInfo | undefined;
     try {
-      const store = this.#counters.memo(this.#windowMs ?? checkWindow(timeWindow));
-      counted = await count(store, `${this.#scope} ${String(key)}`);
+      counted = await this.#count(`${this.#scope} ${String(key)}`, step, timeWindow);
     } catch (error) {
       return callback(error as Error);
     }
-    const ttl = Math.max(0, (counted?.resetTime?.getTime() ?? 0) - clockOf(this.#client).now());
+    const ttl = Math.max(0, (counted?.resetTime?.getTime() ?? 0) - clockOf(this.#stores.client).now());
     callback(null, { current: counted?.totalHits ?? 0, ttl });
+  }
+
+  async #count(key: string, step: Step, timeWindow: number): Promise<ClientRateLimitInfo | undefined> {
+    if (this.#windowMs === undefined) return await this.#stores.variable.add(key, step, checkWindow(timeWindow));
+    const store = this.#stores.aligned.memo(this.#windowMs);
+    if (step === 1) return await store.increment(key);
+    if (step === -1) await store.refund(key);
+    return await store.get(key);
   }
 }
 

@@ -10,7 +10,7 @@ import { segmentOf } from "../folder.ts";
 /** The tolerated difference between the clocks of this process and the leader. */
 const skewMs = 1_000;
 /** How long a counter outlives its window, for requests in flight. */
-const graceMs = 2 * skewMs;
+export const graceMs: number = 2 * skewMs;
 
 export interface Window {
   /** A counter's key is this prefix and the counter's name. */

@@ -58,18 +58,43 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     expect(await statusesOf(app, "/", "/?paid")).to.eql([429, 200]);
   });
 
-  it("reads and refunds for createRateLimit, apart from other limiters", async () => {
-    const { app } = await start({ global: false });
-    const limiter = app.createRateLimit({ max: 5 });
-    const other = app.createRateLimit({ max: 6 });
-    app.get("/remaining", async (request) => {
-      const results = [await other(request)];
-      for (const call of [{ refund: true }, {}, {}, { increment: false }, { refund: true }])
-        results.push(await limiter(request, call));
-      return results.map((result) => !result.isAllowed && result.remaining);
-    });
-    expect((await app.inject("/remaining")).json()).to.eql([5, 5, 4, 3, 3, 4]);
+  it("limits until the end that a varying timeWindow gave the first request", async () => {
+    const timeWindow = () => 60_000 - (cluster.now.getTime() % 60_000);
+    const { app: first } = await start({ timeWindow });
+    const { app: second } = await start({ timeWindow });
+    await cluster.advance("5s");
+    expect(await statusesOf(first, "/")).to.eql([200]);
+    await cluster.advance("40s");
+    const { statusCode, headers } = await second.inject("/");
+    expect([statusCode, headers["retry-after"]]).to.eql([429, "15"]);
+    await cluster.advance("15s");
+    expect(await statusesOf(second, "/", "/")).to.eql([200, 429]);
+    const key = "rate-limits/variable/global 127.0.0.1";
+    expect(await cluster.client.getJson(key)).to.eql({ hits: 2, resetAt: cluster.now.getTime() + 60_000 });
+    await cluster.advance("62s");
+    expect(await cluster.client.get(key)).to.equal(undefined);
   });
+
+  it("counts concurrent requests of two instances exactly, if timeWindow is a function", async () => {
+    const options = { max: 5, timeWindow: () => 60_000 };
+    const apps = [await start(options), await start(options)];
+    const responses = Promise.all(apps.flatMap(({ app }) => Array.from({ length: 6 }, () => statusesOf(app, "/"))));
+    expect((await responses).flat().filter((status) => status !== 429)).to.eql([200, 200, 200, 200, 200]);
+  });
+
+  for (const timeWindow of [60_000, () => 60_000])
+    it(`reads and refunds for createRateLimit, apart from other limiters, with a ${typeof timeWindow}`, async () => {
+      const { app } = await start({ global: false, timeWindow });
+      const limiter = app.createRateLimit({ max: 5 });
+      const other = app.createRateLimit({ max: 6 });
+      app.get("/remaining", async (request) => {
+        const results = [await other(request)];
+        for (const call of [{ refund: true }, {}, {}, { increment: false }, { refund: true }])
+          results.push(await limiter(request, call));
+        return results.map((result) => !result.isAllowed && result.remaining);
+      });
+      expect((await app.inject("/remaining")).json()).to.eql([5, 5, 4, 3, 3, 4]);
+    });
 
   for (const [skipOnError, status] of [
     [false, 500],
