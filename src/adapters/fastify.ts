@@ -11,6 +11,7 @@ import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
+import { Registration } from "./rate-limit/registration.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
 import { VariableWindowStore } from "./rate-limit/variable-store.ts";
 import { Sessions } from "./sessions.ts";
@@ -95,7 +96,7 @@ export function rateLimitStore(
   const stores = { client, aligned, variable: new VariableWindowStore(client, prefix, { timeoutMs }) };
   return class extends Limiter {
     constructor(settings: Settings) {
-      super(stores, settings);
+      super(stores, new Registration(client, prefix, settings), settings);
     }
   };
 }
@@ -112,15 +113,17 @@ type Step = 1 | 0 | -1;
 
 class Limiter implements RateLimitStore {
   readonly #stores: Stores;
-  readonly #scope: string;
+  readonly #registration: Registration;
+  readonly #scope: () => string;
   /** Undefined if each request has its own. Before version 10, the plugin passes no window with a request. */
   readonly #windowMs: number | undefined;
 
-  constructor(stores: Stores, settings: Settings) {
+  constructor(stores: Stores, registration: Registration, settings: Settings) {
     requireSupported(settings);
     this.#stores = stores;
+    this.#registration = registration;
     this.#windowMs = typeof settings.timeWindow === "function" ? undefined : checkWindow(settings.timeWindow);
-    this.#scope = scopeOf(settings);
+    this.#scope = scopeOf(registration, settings);
   }
 
   incr(key: string, callback: CountCallback, timeWindow: number): void {
@@ -136,13 +139,13 @@ class Limiter implements RateLimitStore {
   }
 
   child(settings: Settings): RateLimitStore {
-    return new Limiter(this.#stores, settings);
+    return new Limiter(this.#stores, this.#registration, settings);
   }
 
   async #respond(key: unknown, callback: CountCallback, timeWindow: number, step: Step): Promise<void> {
     let counted: ClientRateLimitInfo | undefined;
     try {
-      counted = await this.#count(`${this.#scope} ${String(key)}`, step, timeWindow);
+      counted = await this.#count(`${this.#scope()} ${String(key)}`, step, timeWindow);
     } catch (error) {
       return callback(error as Error);
     }
@@ -159,12 +162,16 @@ class Limiter implements RateLimitStore {
   }
 }
 
-/** Names a limiter alike in every instance, whatever the order in which the app creates its limiters. */
-function scopeOf({ groupId, routeInfo, max }: Settings): string {
-  if (groupId) return `group:${encodeURIComponent(groupId)}`;
-  if (routeInfo === undefined) return "global";
-  if (routeInfo.url !== undefined) return `${String(routeInfo.method)}:${routeInfo.url.replaceAll(" ", "%20")}`;
-  return typeof max === "number" ? `limiter:${max}` : "limiter";
+/**
+ * Names a limiter alike in every instance, whatever the order in which the app creates its limiters. Groups, and the
+ * limiters of `rateLimit` and `createRateLimit`, span registrations.
+ */
+function scopeOf(registration: Registration, settings: Settings): () => string {
+  const { groupId, routeInfo, max } = settings;
+  if (groupId) return () => `group:${encodeURIComponent(groupId)}`;
+  if (routeInfo === undefined) return registration.claim("global", settings);
+  if (routeInfo.url === undefined) return () => (typeof max === "number" ? `limiter:${max}` : "limiter");
+  return registration.claim(`${String(routeInfo.method)}:${routeInfo.url.replaceAll(" ", "%20")}`, settings);
 }
 
 function requireSupported(settings: Settings): void {

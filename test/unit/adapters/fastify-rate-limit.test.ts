@@ -5,6 +5,7 @@ import fastify, { type FastifyInstance } from "fastify";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { rateLimitStore } from "../../../src/adapters/fastify.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
+import { warningsDuring } from "../../support/warnings.ts";
 
 describe("rateLimitStore under @fastify/rate-limit", () => {
   let cluster: MemoryCluster;
@@ -45,6 +46,55 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     for (const url of ["/a", "/b"]) app.get(url, { config: { rateLimit: {} } }, () => "ok");
     for (const url of ["/c", "/d"]) app.get(url, { config: { rateLimit: { groupId: "g" } } }, () => "ok");
     expect(await statusesOf(app, "/", "/a", "/b", "/c", "/d", "/a")).to.eql([200, 200, 200, 200, 429, 429]);
+  });
+
+  /** An app with a registration for each URL. */
+  function startParts(parts: Readonly<Record<string, number>>, prefix?: string): { app: FastifyInstance } {
+    const app = fastify();
+    const client = cluster.connect();
+    for (const [url, max] of Object.entries(parts))
+      void app.register(async (part) => {
+        await part.register(rateLimit, { store: rateLimitStore(client, { prefix }), max });
+        part.get(url, () => "ok");
+      });
+    return { app };
+  }
+
+  it("counts registrations with different limits separately, in any order", async () => {
+    const { app: first } = startParts({ "/api": 3, "/login": 1 });
+    const { app: second } = startParts({ "/login": 1, "/api": 3 });
+    expect(await statusesOf(first, "/api", "/api", "/login")).to.eql([200, 200, 200]);
+    expect(await statusesOf(second, "/login", "/api", "/api")).to.eql([429, 200, 429]);
+  });
+
+  it("counts a route's request once under nested registrations", async () => {
+    const client = cluster.connect();
+    const { app } = await start({}, client);
+    await app.register(async (part) => {
+      await part.register(rateLimit, { store: rateLimitStore(client), max: 9 });
+      part.get("/a", { config: { rateLimit: { max: 2 } } }, () => "ok");
+    });
+    expect(await statusesOf(app, "/a", "/a", "/a")).to.eql([200, 200, 429]);
+  });
+
+  it("warns that registrations with equal limits share their counts", async () => {
+    const { app } = startParts({ "/a": 1, "/b": 1 }, "equal/");
+    const warnings = await warningsDuring(async () => expect(await statusesOf(app, "/a", "/b")).to.eql([200, 429]));
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/"equal\/".* its own prefix/);
+  });
+
+  it("continues the count of 0.5 for one registration, also in an app that is built again", async () => {
+    const { client } = cluster;
+    await client.put(`rate-limits/60000/${cluster.now.getTime() + 60_000}:global 127.0.0.1`, "1");
+    const warnings = await warningsDuring(async () => {
+      for (const status of [200, 429]) {
+        const { app } = await start({ max: 2 }, client);
+        expect(await statusesOf(app, "/")).to.eql([status]);
+        await app.close();
+      }
+    });
+    expect(warnings).to.eql([]);
   });
 
   it("takes max and timeWindow from each request", async () => {
