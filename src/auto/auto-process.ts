@@ -46,7 +46,7 @@ export class AutoProcess implements ExitHook {
   isClosing = false;
   readonly onInterrupted: (() => void) | undefined;
   readonly #config: RunnerConfig;
-  /** Null with peers, and on a system that cannot prove the end of a process. */
+  /** Null with peers, with `temporary`, and on a system that cannot prove the end of a process. */
   readonly #leaseFiles: LeaseFiles | null;
   readonly #log: Logger;
   readonly #runner: InstanceRunner;
@@ -82,7 +82,7 @@ export class AutoProcess implements ExitHook {
       const { node, handOver, ...shared } = checked;
       const given = givenAddresses(node);
       const config = { ...shared, given, options, environment, directory, startedAtMs: Date.now() };
-      const leaseFiles = checked.isAlone ? await LeaseFiles.open(directory.root) : null;
+      const leaseFiles = checked.isAlone && !temporary ? await LeaseFiles.open(directory.root) : null;
       return await new AutoProcess(config, leaseFiles).#start(handOver, temporary);
     } finally {
       defaultLog?.endStart();
@@ -104,14 +104,15 @@ export class AutoProcess implements ExitHook {
 
   async prepareExit(): Promise<void> {
     const runner = this.#runner;
-    const { backups } = this.#config;
+    const { backups, isThrowaway } = this.#config;
     // The signal ends the process before any call that fails from now on.
-    if (backups?.restore === true) this.#failures.holdUntil(new Promise(() => undefined));
+    if (this.#holdsFailures) this.#failures.holdUntil(new Promise(() => undefined));
     this.#isEnding = true;
     await runner.awaitNode();
     await runner.instance?.refreshList();
-    // The program's store needs the event loop.
-    if (backups?.restore !== true || typeof backups.destination === "string") return;
+    // The program's store needs the event loop. A signal runs no `exit` listener that would remove the directory.
+    const needsStore = backups?.restore === true && typeof backups.destination !== "string";
+    if (!needsStore && isThrowaway !== true) return;
     runner.stop();
     await this.#stopped.catch(() => undefined);
   }
@@ -140,6 +141,11 @@ export class AutoProcess implements ExitHook {
       if (runner.finalBackup() !== null) runner.backup = "failed";
       return () => true;
     }
+  }
+
+  /** Whether the node may stop while the program still runs, before a signal ends the process. */
+  get #holdsFailures(): boolean {
+    return this.#config.backups?.restore === true || this.#config.isThrowaway === true;
   }
 
   async #start(handOver: boolean, isTemporary: boolean): Promise<StartedInstance> {
@@ -171,12 +177,13 @@ export class AutoProcess implements ExitHook {
       client = await makeClusterClient(options, {
         seedSource: () => runner.endpoints,
         localNode: () => runner.instance?.localNode,
-        intercept: backups?.restore === true ? this.#failures.intercept : undefined,
+        intercept: this.#holdsFailures ? this.#failures.intercept : undefined,
         successorSource: () => directory.readClusterId(),
       });
       if (this.#leaseFiles !== null) await startReleasing(client, this.#leaseFiles);
       signal?.throwIfAborted();
-      if (isAlone) this.#log.info(aloneLine(await runner.ready, directory.root, skipsBackups, options.ui));
+      if (isAlone && !isTemporary)
+        this.#log.info(aloneLine(await runner.ready, directory.root, skipsBackups, options.ui));
     } catch (cause) {
       client?.close();
       await close().catch(() => undefined);

@@ -24,6 +24,8 @@ export interface CheckedOptions {
   readonly isAlone?: boolean;
   /** Whether it runs alone without the backups that the call describes, because nothing names their destination. */
   readonly skipsBackups?: boolean;
+  /** Whether it runs alone with `temporary: true`, so that nothing outlasts it. */
+  readonly isThrowaway?: boolean;
   readonly handOver: boolean;
   readonly reload?: boolean;
   readonly graceMs?: number | undefined;
@@ -42,6 +44,7 @@ const ownNames = [
   "grace",
   "reload",
   "backups",
+  "temporary",
 ];
 
 /** Throws a StartError that names the option. Undefined options count as omitted. */
@@ -65,6 +68,7 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
     reload = false,
     secret,
     backups,
+    temporary = false,
     ...others
   } = options;
   const node: StartOptions = { ...others, ...(secret !== undefined && { secret }) };
@@ -75,6 +79,7 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
   if (typeof found !== "boolean") rejectOption("found", found, "true or false");
   if (typeof handOver !== "boolean") rejectOption("handOver", handOver, "true or false");
   if (typeof reload !== "boolean") rejectOption("reload", reload, "true or false");
+  if (typeof temporary !== "boolean") rejectOption("temporary", temporary, "true or false");
   if (![0, 1, 2, 3, 4, 5].includes(standbys)) rejectOption("standbys", standbys, "a whole number from 0 to 5");
   const dropAfterMs = durationMsOf("dropAfter", dropAfter);
   const graceMs = grace === undefined ? undefined : durationMsOf("grace", grace);

@@ -54,6 +54,12 @@ export interface AutoSetup extends Omit<AutoOptions, "peers" | "backups"> {
    */
   readonly peers?: AutoOptions["peers"] | undefined;
   readonly backups?: AutoBackups | undefined;
+  /**
+   * For tests: the instance runs alone and empty, on free ports, in a directory that is removed when it ends. It reads
+   * no variables, and ignores `peers`, `data`, `backups`, `expect`, `found`, `reload` and its `http` and `raft`
+   * addresses. With `NODE_ENV=production`, it is a StartError. Default: false.
+   */
+  readonly temporary?: boolean | undefined;
 }
 
 /** One of the identical processes that form a cluster. */

@@ -52,7 +52,10 @@ export const takeOverMsMax: number = leaveMsMax;
 const probeAgent = new Agent({ rejectUnauthorized: false });
 
 export interface RunnerConfig
-  extends Pick<CheckedOptions, "cluster" | "peers" | "isAlone" | "skipsBackups" | "backups" | "graceMs"> {
+  extends Pick<
+    CheckedOptions,
+    "cluster" | "peers" | "isAlone" | "isThrowaway" | "skipsBackups" | "backups" | "graceMs"
+  > {
   /** The addresses that the program has set. */
   readonly given: Partial<InstanceAddresses>;
   readonly options: NodeOptions;

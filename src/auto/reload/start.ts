@@ -29,7 +29,11 @@ export function startForReloads(
 }
 
 /** A reload is inferred, so a deployed instance never stops a task because of it. */
-function claimSourceOf({ reload, isAlone, node }: CheckedOptions, env: Variables): ClaimSource | undefined {
+function claimSourceOf(
+  { reload, isAlone, isThrowaway, node }: CheckedOptions,
+  env: Variables,
+): ClaimSource | undefined {
+  if (isThrowaway === true) return undefined;
   if (reload !== true) return isAlone === true ? warnOfDuplicates(resolve(node.data ?? ".")) : undefined;
   if (isAlone !== true && env["NODE_ENV"] !== "development") return undefined;
   const replacements = new Replacements();

@@ -10,11 +10,12 @@ import { checkBackupFields } from "../backups/check-options.ts";
 import { type CheckedOptions, checkAutoOptions } from "../check-options.ts";
 import type { AutoOptions, AutoSetup } from "../options.ts";
 import { isTestDirectory, makeProjectDirectory } from "./project-directory.ts";
-import { requireMayRunAlone } from "./replicas.ts";
+import { requireMayRunAlone, signOfProduction } from "./replicas.ts";
 import { withVariables } from "./variables.ts";
 
 /** Throws a StartError that names the option or the variable. Creates `.balsa` in `cwd` only for valid options. */
 export async function completeSetup(given: AutoSetup, env: Variables, cwd = "."): Promise<CheckedOptions> {
+  if (isObject(given) && given.temporary === true) return completeTemporary(given, env);
   const setup = isObject(given) && given.peers === undefined ? await withVariables(given, env) : given;
   if (!isObject(setup) || given.peers !== undefined) return checkAutoOptions(setup as AutoOptions);
   const hasNoDestination = lacksDestination(setup.backups);
@@ -38,6 +39,20 @@ export async function completeSetup(given: AutoSetup, env: Variables, cwd = ".")
   const plan =
     isTest && checked.backups ? { ...checked.backups, name: `${checked.cluster.name}.test` } : checked.backups;
   return { ...checked, backups: plan, node: { ...checked.node, data }, isAlone: true, skipsBackups: hasNoDestination };
+}
+
+/** Without `data`, the start creates a temporary directory. A platform is no obstacle, since tests run there too. */
+function completeTemporary(given: AutoSetup, env: Variables): CheckedOptions {
+  const production = signOfProduction(env);
+  if (production !== undefined) {
+    throw new StartError(
+      `auto does not take temporary: true, because ${production}: each process would have its own data, and lose it ` +
+        'at its end. Pass temporary: process.env.NODE_ENV === "test"',
+    );
+  }
+  const { data, backups, http, raft, advertiseHttp, advertiseRaft, ...others } = given;
+  const checked = checkAutoOptions({ ...others, peers: () => [], expect: 1, found: true, reload: false });
+  return { ...checked, isAlone: true, isThrowaway: true };
 }
 
 /** False if there is an unknown field, which may be a misspelt destination. */

@@ -88,7 +88,7 @@ function signInOptions(setup: AutoSetup): string | undefined {
   return undefined;
 }
 
-function signOfProduction(env: Variables): string | undefined {
+export function signOfProduction(env: Variables): string | undefined {
   const isProduction = variableValue(env["NODE_ENV"], "string")?.toLowerCase() === "production";
   return isProduction ? "NODE_ENV is production" : undefined;
 }

@@ -17,7 +17,7 @@ import { until, untilTrue } from "../../support/until.ts";
 /** Prints the next count at its start, and for each line of input. */
 const program = `import { auto } from "${new URL("../../../src/index.js", import.meta.url).href}";
 const log = process.env.LOG ? ({ message }) => console.error(message) : undefined;
-const { client } = await auto({ name: "shop", log });
+const { client } = await auto({ name: "shop", log, temporary: process.env.TEMPORARY === "1" });
 const count = async () => console.log(await client.increment("count"));
 await count();
 process.stdin.on("data", count);`;
@@ -77,6 +77,18 @@ describe("auto, running alone", function () {
     expect(await readdir(join(cwd, ".balsa"))).to.have.members([".gitignore", "shop"]);
     await run("git", ["init"], { cwd });
     expect((await run("git", ["status", "--porcelain"], { cwd })).stdout).to.equal("");
+  });
+
+  it("shares nothing with temporary, and leaves nothing after a signal or its own end", async () => {
+    const env = { TEMPORARY: "1", TMPDIR: join(root, "b") };
+    await writeFile(join(root, "app.mjs"), `${program}\nprocess.stdin.on("end", () => process.exit());`);
+    const [first, second] = [start("a", env), start("a", env)] as const;
+    expect([await countOf(first), await countOf(second)]).to.eql([1, 1]);
+    expect(await readdir(env.TMPDIR)).to.have.length(2);
+    second.process.stdin.end();
+    await Promise.all([stop(first, "SIGTERM"), second.exited]);
+    expect([first.process.signalCode, second.process.exitCode]).to.eql(["SIGTERM", 0]);
+    expect([await readdir(env.TMPDIR), await readdir(join(root, "a"))]).to.eql([[], []]);
   });
 
   it("keeps its port and its data, and moves if the port is taken", async () => {

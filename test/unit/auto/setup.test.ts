@@ -64,6 +64,29 @@ describe("auto without peers", () => {
     expect((await complete(env, { peers: ["127.0.0.1:8091"], expect: 1 })).node).to.eql({});
   });
 
+  describe("with temporary", () => {
+    it("ignores variables, platforms, and the options of a lasting cluster", async () => {
+      const env = { ...variables, BALSA_BACKUP_DIR: "backups", KUBERNETES_SERVICE_HOST: "10.0.0.1" };
+      const lasting = { peers: "dns:shop:8091", data: "own", backups: { required: true }, expect: 3, found: false };
+      const addresses = { http: "0.0.0.0:1", raft: "0.0.0.0:2", advertiseHttp: "a:1", advertiseRaft: "a:2" };
+      const checked = await complete(env, { ...lasting, ...addresses, reload: true, tickMs: 20, temporary: true });
+      expect(checked.node).to.eql({ tickMs: 20 });
+      expect(checked.cluster).to.include({ expect: 1, found: true });
+      expect([checked.isAlone, checked.backups, checked.reload]).to.eql([true, undefined, undefined]);
+      expect(await readdir(cwd)).to.eql([]);
+    });
+
+    it("is rejected in production, and unless it is a boolean", async () => {
+      expect(await errorOf({ NODE_ENV: "production" }, { temporary: true })).to.match(/temporary.*NODE_ENV/);
+      expect(await errorOf({}, { temporary: "true" })).to.include("temporary is");
+    });
+
+    it("changes nothing if it is false", async () => {
+      const env = { ...variables, NODE_ENV: "production" };
+      expect(await complete(env, { temporary: false })).to.eql(await complete(env));
+    });
+  });
+
   describe("with backups", () => {
     const backupVariables = {
       BALSA_BACKUP_DIR: '"s3://acme/shop"\r',
