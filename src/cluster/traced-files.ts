@@ -1,10 +1,11 @@
 /**
  * @module
  * Names what a node loads by path, in forms that file tracers follow: Turbopack and `@vercel/nft`, which fill Next.js's
- * standalone output. No node loads this module.
+ * standalone output and Nitro's `.output`. No node loads this module.
  *
- * Both follow the imports of a file that `require.resolve` names. Turbopack copies one that `new URL` names without its
- * imports, and no directory.
+ * Turbopack follows the imports of a file that `require.resolve` names. It copies one that `new URL` names without its
+ * imports, and no directory. Under Nitro, `@vercel/nft` ignores `require` in an ES module, and follows `new URL` and
+ * `import`. So threads and packages are named in both forms.
  */
 
 import { createRequire } from "node:module";
@@ -24,8 +25,25 @@ export const threads: Readonly<Record<ThreadName, string>> = {
   offline: require.resolve("../../threads/offline.cjs"),
 };
 
+export const threadUrls: readonly URL[] = [
+  new URL("../../threads/ingress.cjs", import.meta.url),
+  new URL("../../threads/ingress-etcd.cjs", import.meta.url),
+  new URL("../../threads/raft.cjs", import.meta.url),
+  new URL("../../threads/log.cjs", import.meta.url),
+  new URL("../../threads/store.cjs", import.meta.url),
+  new URL("../../threads/job.cjs", import.meta.url),
+  new URL("../../threads/hand-over.cjs", import.meta.url),
+  new URL("../../threads/take-over.cjs", import.meta.url),
+  new URL("../../threads/offline.cjs", import.meta.url),
+];
+
 /** Loaded by a `require` that is created at run time. */
 export const packages: readonly string[] = [require.resolve("level"), require.resolve("piscina")];
+
+/** The threads lead to `level`, but not to the pool. */
+export function importPool(): Promise<unknown> {
+  return import("piscina");
+}
 
 export const consoleFiles: readonly URL[] = [
   new URL("../../console/index.html", import.meta.url),

@@ -4,7 +4,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { consoleDirectory, type ThreadName, threadEntry, tracedFiles } from "../../../src/cluster/package-files.ts";
-import { consoleFiles, threads } from "../../../src/cluster/traced-files.ts";
+import { consoleFiles, threads, threadUrls } from "../../../src/cluster/traced-files.ts";
 import { failureOf } from "../../support/until.ts";
 import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
 
@@ -55,6 +55,10 @@ describe("what file tracers are shown", () => {
     for (const [name, path] of Object.entries(threads)) {
       expect(path, name).to.equal(fileURLToPath(threadEntry(name as ThreadName)));
     }
+  });
+
+  it("names each thread by a URL too, since Nitro ignores require", () => {
+    expect(threadUrls.map((url) => fileURLToPath(url))).to.have.members(Object.values(threads));
   });
 
   it("has a bundle for each thread, because the binary finds no other entry", () => {
