@@ -50,8 +50,10 @@ function completeTemporary(given: AutoSetup, env: Variables): CheckedOptions {
         'at its end. Pass temporary: process.env.NODE_ENV === "test"',
     );
   }
-  const { data, backups, http, raft, advertiseHttp, advertiseRaft, ...others } = given;
-  const checked = checkAutoOptions({ ...others, peers: () => [], expect: 1, found: true, reload: false });
+  const ignored = ["data", "backups", "http", "raft", "advertiseHttp", "advertiseRaft"];
+  const others = Object.fromEntries(Object.entries(given).filter(([option]) => !ignored.includes(option)));
+  const alone = { name: given.name, peers: () => [], expect: 1, found: true, reload: false } as const;
+  const checked = checkAutoOptions({ ...others, ...alone });
   return { ...checked, isAlone: true, isThrowaway: true };
 }
 
