@@ -10,7 +10,7 @@ import type { ResponseMessage } from "../../actors/protocol/main-ingress.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import { bind } from "../listener/bind.ts";
-import { interceptConnections } from "../listener/serve-http.ts";
+import { canInterceptConnections, interceptConnections } from "../listener/serve-http.ts";
 import type { Service } from "../service/service.ts";
 import { Meter } from "../status/meter.ts";
 import { Acceptor } from "./connection/acceptor.ts";
@@ -153,7 +153,8 @@ export class HttpServer {
   #createAcceptor(server: Server, service: Service): Acceptor | null {
     const { tls, peerCas, handshakeTimeoutMs: timeoutMs } = this.#options;
     if (tls.mode === "off") {
-      this.#useFastPath(server);
+      if (canInterceptConnections()) this.#useFastPath(server);
+      else server.on("connection", (socket) => this.#onConnection(socket).open(socket));
       return null;
     }
     return new Acceptor(

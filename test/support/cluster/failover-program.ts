@@ -1,6 +1,7 @@
 /**
  * @module
- * A program for other runtimes: three nodes store a value, lose their leader, and print the value.
+ * A program for other runtimes: three nodes store a value, count one request, lose their leader, and print the value
+ * and the count.
  */
 
 import { startCluster } from "../../../src/index.ts";
@@ -9,8 +10,11 @@ const callOptions = { timeoutMs: 60_000 };
 const cluster = await startCluster({ nodes: 3 });
 try {
   await cluster.client.put("greeting", "hello", callOptions);
-  await (await cluster.leader()).crash();
-  process.stdout.write(`${await cluster.client.getText("greeting", callOptions)}\n`);
+  const leader = await cluster.leader();
+  // Without a request id, which would hide a second execution.
+  await (await fetch(`${leader.httpUrl}/increment/visits`, { method: "POST" })).arrayBuffer();
+  await leader.crash();
+  for (const key of ["greeting", "visits"]) process.stdout.write(`${await cluster.client.getText(key, callOptions)}\n`);
 } finally {
   await cluster.close();
 }

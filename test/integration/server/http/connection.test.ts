@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -243,6 +244,46 @@ describeEachMode("http: a client that waits for 100 Continue", () => {
     backend.respond(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 0 } });
     expect(await connection.until("100 Continue")).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 100 Continue/);
     connection.socket.destroy();
+  });
+});
+
+describe("http: a plain request for a key", () => {
+  /** Responds to one request, and returns how many node:http has parsed. */
+  async function countParsedByNodeHttp(): Promise<number> {
+    const backend = new ManualBackend();
+    backend.onSubmit = () =>
+      backend.respond(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 0 } });
+    const server = new ManualServer(backend, manualOptions);
+    const port = await server.listen("127.0.0.1", 0);
+    let parsed = 0;
+    const onParsed = (message: unknown): void => {
+      if ((message as { readonly socket: Socket }).socket.localPort === port) parsed++;
+    };
+    subscribe("http.server.request.start", onParsed);
+    const connection = new RawConnection(port);
+    try {
+      connection.socket.write(deletion);
+      expect(await connection.until("\r\n\r\n")).to.match(/^HTTP\/1\.1 204 /);
+      expect(backend.submitted).to.have.length(1);
+      return parsed;
+    } finally {
+      unsubscribe("http.server.request.start", onParsed);
+      connection.socket.destroy();
+      await server.stop(0);
+    }
+  }
+
+  afterEach(() => {
+    delete process.versions["bun"];
+  });
+
+  it("takes the fast path", async () => {
+    expect(await countParsedByNodeHttp()).to.equal(0);
+  });
+
+  it("is left to node:http under Bun, whose parser would serve it a second time", async () => {
+    process.versions["bun"] = "1.5.0";
+    expect(await countParsedByNodeHttp()).to.equal(1);
   });
 });
 
