@@ -343,14 +343,13 @@ const model: readonly PlantedBug[] = [
   {
     name: "half of a rejected transaction is applied",
     file: "kv/machine/execute",
-    text: "return rejection === null ? () => stageDraft(execution, draft, result) : unchanged(rejection);",
-    replacement: `const changes = draft.changes.filter((change) => {
-      return rejection === null || change.kind === "delete" || change.record.leaseId === 0;
-    });
-    return function* () {
-      const staged = yield* stageDraft(execution, { ...draft, changes }, result);
-      return rejection === null ? staged : { ...staged, result: rejection };
-    };`,
+    text: "const rejection = validateLeasedPuts(execution, puts);",
+    replacement: `const rejection = validateLeasedPuts(execution, puts);
+    const changes = draft.changes.filter((change) => change.kind === "delete" || change.record.leaseId === 0);
+    if (rejection !== null)
+      return function* () {
+        return { ...(yield* stageDraft(execution, { ...draft, changes }, result)), result: rejection };
+      };`,
   },
   {
     name: "a lease may end by the time that the last leader gave it",
