@@ -104,7 +104,8 @@ export function step(state: RaftState, input: Input): void {
     case "snapshotCost":
       return onSnapshotCost(state, input);
     case "snapshotInstalled":
-      return onSnapshotInstalled(state, input.snapshot);
+      onSnapshotInstalled(state, input.snapshot);
+      return clearVoteFloorIfReached(state);
     case "snapshotSent":
       return onSnapshotSent(state, input.to, input.delivered);
     case "peerAwaitsCommits":

@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import { awaitedVoters, needsResync } from "../../../../src/raft/rollback/awaited.ts";
 import { isRollbackMessage } from "../../../../src/raft/rollback/rollback-check.ts";
 import {
@@ -75,6 +76,16 @@ describe("a node whose disk was rolled back", () => {
     expect(c.commands).to.deep.equal(["old", "new"]);
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["a"]);
     expect(c.state.rollback.voteFloor, "it holds all again").to.equal(null);
+  });
+
+  it("has no vote floor once a snapshot has brought its entries back", () => {
+    const cluster = clusterOf(ids, clusterVersionMax, { trailingEntries: 0 });
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
+    cluster.node("a").snapshot();
+    restart(cluster, "c");
+    cluster.tick(5);
+    expect(c.state.snapshot.lastIncludedIndex).to.equal(cluster.node("a").state.log.lastIndex);
+    expect(c.state.rollback.voteFloor).to.equal(null);
   });
 
   it("loses nothing that was acknowledged when the leader is gone and the third node is behind", () => {
