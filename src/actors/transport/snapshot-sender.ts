@@ -5,6 +5,7 @@
 
 import type { Socket } from "node:net";
 import type { Address } from "../../base/address/address.ts";
+import { unlessAborted } from "../../base/async/abort.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { Message } from "../../raft/message.ts";
 import type { NodeId } from "../../raft/types.ts";
@@ -63,9 +64,8 @@ class Transfer {
   readonly #context: LinkContext;
   readonly #reader: FrameReader;
   readonly #signal: AbortSignal;
-  /** Rejects when the connection ends, whether or not it is being awaited. */
-  readonly #ended: Promise<never>;
-  #end: (reason: string) => void = () => undefined;
+  /** Not a promise: each race with a pending promise would keep its chunk until the transfer ends. */
+  readonly #ending = new AbortController();
   #onAck: (ack: SnapshotAck) => void = () => undefined;
   readonly #onAbort = (): void => this.#end("aborted");
 
@@ -74,11 +74,6 @@ class Transfer {
     this.#context = context;
     this.#signal = signal;
     this.#reader = new FrameReader(context.limits.handshakeBytesMax);
-    this.#ended = new Promise((_, reject) => {
-      this.#end = (reason) => reject(new TransferError(reason));
-    });
-    // Avoids an unhandled rejection if it ends while nothing awaits it.
-    this.#ended.catch(() => undefined);
     socket.on("error", (error) => this.#end(error.message));
     socket.on("close", () => this.#end("the peer closed the connection"));
     socket.on("data", (chunk: Buffer) => this.#onBytes(chunk));
@@ -109,6 +104,10 @@ class Transfer {
     this.#socket.destroy();
   }
 
+  #end(reason: string): void {
+    this.#ending.abort(new TransferError(reason));
+  }
+
   #onBytes(chunk: Buffer): void {
     const ack = orProtocolError("messageMalformed", () => {
       const frame = this.#reader.push(chunk)[0];
@@ -122,12 +121,9 @@ class Transfer {
   }
 
   async #withTimeout<T>(timeoutMs: number, work: Promise<T>): Promise<T> {
-    let timer: NodeJS.Timeout | undefined;
-    const timeout = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new TransferError(`no progress for ${timeoutMs} ms`)), timeoutMs);
-    });
+    const timer = setTimeout(() => this.#end(`no progress for ${timeoutMs} ms`), timeoutMs);
     try {
-      return await Promise.race([work, this.#ended, timeout]);
+      return await unlessAborted(work, this.#ending.signal);
     } finally {
       clearTimeout(timer);
     }

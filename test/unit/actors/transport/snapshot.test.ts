@@ -9,6 +9,7 @@ import {
 import type { SnapshotPart } from "../../../../src/actors/transport/snapshot-sender.ts";
 import { encodeFrame } from "../../../../src/actors/transport/wire/frame.ts";
 import type { Message } from "../../../../src/raft/message.ts";
+import { collectGarbage } from "../../../support/garbage.ts";
 import { connectionModes } from "./connection-modes.ts";
 import { closeNodes, heartbeat, startNode, type TestNode, type TestNodeOptions } from "./harness.ts";
 import { acceptedPeer, closeRawPeers } from "./raw-peer.ts";
@@ -65,6 +66,25 @@ for (const way of connectionModes) {
       expect(kept.length).to.equal(Math.ceil(snapshot.byteLength / chunkBytes));
       expect(await n2.messages(1)).to.deep.equal([{ kind: "core", message, entries: undefined }]);
       expect(deliveredBefore).to.equal(0);
+    });
+
+    it("keeps no chunk in memory once it is acknowledged", async () => {
+      const sent: WeakRef<SnapshotPart>[] = [];
+      let keptChunks = -1;
+      const [n1] = await pair(async (offset, bytes, last) => {
+        if (last) {
+          await collectGarbage();
+          keptChunks = sent.filter((part) => part.deref() !== undefined).length;
+        }
+        return { accepted: true, offset: offset + bytes.byteLength };
+      });
+      await n1.links.sendSnapshot("n2", message, async (offset) => {
+        const part = await readPart(offset);
+        sent.push(new WeakRef(part));
+        return part;
+      });
+      expect(sent).to.have.length(12);
+      expect(keptChunks).to.be.within(0, 2);
     });
 
     it("resumes at the receiver's offset when it already has a part", async () => {
