@@ -3,14 +3,23 @@
  * Reads the changes after a position in the history, in order and a whole command at a time. Watches use it.
  */
 
-import { changesOfChunk, chunkBytesTarget, type DecodedChange, type StoredChange } from "../../../kv/rows/history.ts";
+import { crc32 } from "node:zlib";
+import {
+  changesOfChunk,
+  chunkBytesTarget,
+  type DecodedChange,
+  type StoredChange,
+  verifyChunk,
+} from "../../../kv/rows/history.ts";
 import { afterRevision, type ChangePosition, positionOfHistory } from "../../../kv/rows/keys.ts";
+import { RecordFormatError } from "../../../kv/rows/record.ts";
 import type { ChangesQuery, ChangesRead, KeyChange } from "../../../kv/state-view.ts";
 import { isInRange } from "../../../kv/transaction.ts";
 import type { Row, RowCursor } from "../state-storage.ts";
-import { type HistoryChunk, type HistoryReader, verifiedChunk } from "./history-reader.ts";
+import type { HistoryChunk, HistoryReader } from "./history-reader.ts";
 
-const chunksPerRead = 16;
+/** Each step of a cursor takes a turn of the event loop, in which a busy node accepts many writes. */
+const chunksPerRead = 256;
 
 /** Reads up to `revision`, the revision of the read view. */
 export async function readChanges(history: HistoryReader, revision: number, query: ChangesQuery): Promise<ChangesRead> {
@@ -31,7 +40,9 @@ async function chunksAbove(history: HistoryReader, revision: number, after: Chan
   const chunk = await history.chunkAt(next);
   // The common case for a live watch: it lacks only the newest batch.
   if (chunk?.lastRevision === revision && !mayBeFull(chunk)) return new Chunks(null, [chunk]);
-  return new Chunks(history.chunksFrom((chunk ?? (await history.chunkBefore(next)))?.first ?? next));
+  return new Chunks(
+    history.chunksFrom((chunk ?? (await history.chunkBefore(next)))?.first ?? next, { allowsGaps: true }),
+  );
 }
 
 /** Only a full chunk can end in the middle of a command. */
@@ -51,15 +62,16 @@ async function readFrom(
   let through = query.after;
   let bytes = 0;
   for (;;) {
-    const row = await chunks.next();
-    if (row === undefined) return { changes, through: afterRevision(revision), more: false };
-    verifiedChunk(row.key, row.value);
+    const stored = await chunks.next();
+    if (stored === undefined) return { changes, through: afterRevision(revision), more: false };
+    verifyChunk(stored.key, stored.value, crc32, stored.gaps);
+    const row = lacksWantedValue(stored, query) ? await completeChunk(history, stored) : stored;
     bytes += row.value.length;
-    for (const change of changesOfChunk(row.key, row.value)) {
-      bytes += change.omittedBytes;
+    for (const change of changesOfChunk(row.key, row.value, row.gaps)) {
       if (!isAbove(change, query.after)) continue;
       through = { revision: change.revision, ordinal: change.ordinal };
       if (!matchesQuery(change, query)) continue;
+      bytes += change.omittedBytes;
       const decoded = history.decode(change);
       changes.push(keyChange("then" in decoded ? await decoded : decoded));
     }
@@ -75,6 +87,18 @@ async function readFrom(
     changes = changes.filter((change) => change.revision <= before.revision);
     return { changes, through: before, more: true };
   }
+}
+
+/** Large values of other keys are not read, so that their writers cannot outpace a watch. */
+function lacksWantedValue({ key, value, gaps }: Row, query: ChangesQuery): boolean {
+  if (gaps === undefined) return false;
+  return [...changesOfChunk(key, value, gaps)].some((change) => change.gapBytes > 0 && matchesQuery(change, query));
+}
+
+async function completeChunk(history: HistoryReader, { key }: Row): Promise<Row> {
+  const chunk = await history.chunkAt(positionOfHistory(key));
+  if (chunk === undefined) throw new RecordFormatError("a chunk of history has vanished from its view");
+  return chunk;
 }
 
 function matchesQuery({ key }: StoredChange, { ranges, isWanted }: ChangesQuery): boolean {

@@ -28,6 +28,7 @@ import {
   rowPrefixes,
 } from "../../../kv/rows/keys.ts";
 import { type CurrentRecord, decodeRecord, RecordFormatError } from "../../../kv/rows/record.ts";
+import type { Scan } from "../../../kv/rows/row.ts";
 import type { RowCursor, RowView } from "../state-storage.ts";
 import { readRow, withRows } from "./point-reads.ts";
 
@@ -86,8 +87,8 @@ export class HistoryReader {
   }
 
   /** A cursor over all chunks from this position on. The caller must close it. */
-  chunksFrom(position: ChangePosition): RowCursor {
-    return this.#rows.scan({ from: historyKey(position), to: history.to, order: "asc" });
+  chunksFrom(position: ChangePosition, { allowsGaps = false }: Pick<Scan, "allowsGaps"> = {}): RowCursor {
+    return this.#rows.scan({ from: historyKey(position), to: history.to, order: "asc", allowsGaps });
   }
 
   /** A cursor that starts at the chunk with the first change above the revision. The caller must close it. */

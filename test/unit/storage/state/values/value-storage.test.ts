@@ -5,7 +5,14 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { DamageError, StorageError } from "../../../../../src/base/errors/balsa-error.ts";
 import { summarizeChunk } from "../../../../../src/kv/rows/history.ts";
-import { currentKey, historyKey, numberOfKey, rangeOf, rowPrefixes } from "../../../../../src/kv/rows/keys.ts";
+import {
+  afterRevision,
+  currentKey,
+  historyKey,
+  numberOfKey,
+  rangeOf,
+  rowPrefixes,
+} from "../../../../../src/kv/rows/keys.ts";
 import { RecordFormatError } from "../../../../../src/kv/rows/record.ts";
 import type { Row } from "../../../../../src/kv/rows/row.ts";
 import { ReadViewClosedError } from "../../../../../src/kv/state-view.ts";
@@ -340,5 +347,38 @@ describe("the collection of value files", () => {
     await state.dropHistory();
     await untilTrue("a release has woken the collector", () => state.fileNames().length === 0);
     expect(failures).to.deep.equal([]);
+  });
+});
+
+describe("the changes in a history with large values", () => {
+  cleansUp();
+
+  async function overwritten(): Promise<ValueState> {
+    const state = await ValueState.open();
+    for (const letter of "abcdefgh") await state.apply(put("large", whole(letter)), put("small", letter));
+    return state;
+  }
+
+  it("cost a watch of other keys no read of those values", async () => {
+    const state = await overwritten();
+    // The newest file has the current value, which no chunk holds. Reading any other file would now fail.
+    for (const name of state.fileNames().sort().slice(0, -1)) await truncate(join(state.path, name), 0);
+    const view = new RowReadView(state.view());
+    const ranges = [{ from: bytes("small"), to: null }];
+    const { changes, more } = await view.changes({ after: afterRevision(0), ranges, bytesMax: fileBytes });
+    expect(changes.map(({ record }) => record?.value)).to.deep.equal([..."abcdefgh"].map((letter) => bytes(letter)));
+    expect(more).to.equal(false);
+    await view.close();
+  });
+
+  it("are complete for a watch of their own key, and count towards the size of a read", async () => {
+    const view = new RowReadView((await overwritten()).view());
+    const query = { after: afterRevision(0), ranges: [{ from: bytes("large"), to: bytes("m") }] };
+    const { changes } = await view.changes({ ...query, bytesMax: 1e9 });
+    const shown = changes.map(({ record, previous }) => [previous?.value, record?.value]);
+    const values = [..."abcdefgh"].map((letter) => bytes(whole(letter)));
+    expect(shown).to.deep.equal(values.map((value, at) => [values[at - 1], value]));
+    expect((await view.changes({ ...query, bytesMax: 2 * fileBytes })).changes).to.have.length(2);
+    await view.close();
   });
 });
