@@ -23,6 +23,7 @@ import { actorSpecsOf, type NodeConfig } from "./actor-configs.ts";
 import { joinOrReclaim } from "./heal/lost-member.ts";
 import { recordDivergence, recordLoss } from "./heal/record.ts";
 import { removeSetAside, resetDirectory } from "./heal/set-aside.ts";
+import { isMemoryScarce } from "./host/container-memory.ts";
 import { isDivergence, isLoss, LostBootstrapNodeError } from "./host/end-cause.ts";
 import { LevelHandles } from "./host/level-handles.ts";
 import { LocalAccess, makeLocalClient } from "./host/local-access.ts";
@@ -109,6 +110,7 @@ export class RunningNode implements BalsaNode {
         origin: randomInt(1, 2 ** 47),
         seed: randomBytes(4).readUInt32BE(),
       }),
+      isMemoryScarce: isMemoryScarce(config.containerBytes),
       preloads: options.preloads,
       handlers: {
         keep: (realPath) => this.#levelHandles.acquire(realPath),

@@ -43,7 +43,8 @@ async function writeLargeValue(): Promise<void> {
   await client.increment("count/values");
 }
 
-await Promise.all([repeat(50, () => queue.add("x".repeat(500))), repeat(1_000, writeLargeValue)]);
+// All instances share this machine, so the load must leave them processor time for the other phases.
+await Promise.all([repeat(500, () => queue.add("x".repeat(500))), repeat(1_000, writeLargeValue)]);
 await worker.stop();
 client.close();
 process.channel?.unref();

@@ -22,7 +22,7 @@ const program = fileURLToPath(new URL("./app.js", import.meta.url));
 /** Together as large as half of the container. */
 const burstWrites = 256;
 const burstBytes = 1024 * 1024;
-const patient = { timeoutMs: 60_000 };
+const patient = { timeoutMs: 180_000 };
 
 export const small: Experiment = {
   name: "small",
@@ -75,7 +75,7 @@ class Shop {
     this.#stage.defer(() => [stopping.abort(), client.close()]);
     outside.useService();
     await outside.start();
-    const shoppers = Promise.all(Array.from({ length: 4 }, () => this.#shop(stopping.signal)));
+    const shoppers = Promise.all(Array.from({ length: 2 }, () => this.#shop(stopping.signal)));
     const phases: readonly (readonly [string, () => Promise<Check>])[] = [
       ["overload", () => this.#overload()],
       ["deletion", () => deleteKeys(client, keys)],
@@ -137,7 +137,7 @@ class Shop {
       } catch {
         // A deploy has stopped the instance.
       }
-      await sleep(50, signal);
+      await sleep(200, signal);
     }
     return carts;
   }

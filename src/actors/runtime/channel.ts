@@ -28,13 +28,16 @@ export class Channel<Received, Sent> {
   readonly #sent: CounterCell;
   readonly #received: CounterCell;
   readonly #forms: MessageForms;
+  readonly #onFrame: (() => void) | undefined;
 
   constructor(
     port: MessagePort,
     counters: SharedCounters,
     { own, peer }: ChannelEnds,
     forms: MessageForms = plainForms,
+    onFrame?: () => void,
   ) {
+    this.#onFrame = onFrame;
     this.#forms = forms;
     this.#port = port;
     this.#counters = counters;
@@ -71,11 +74,13 @@ export class Channel<Received, Sent> {
 
   #unpack(frame: Posted): readonly Received[] {
     this.#counters.add(this.#received, 1);
+    this.#onFrame?.();
     return (decodePosted(frame) as readonly unknown[]).map(this.#forms.unpack) as readonly Received[];
   }
 
   #post(frame: Posted): void {
     this.#counters.add(this.#sent, 1);
+    this.#onFrame?.();
     if (typeof frame === "string") this.#port.postMessage(frame);
     else this.#port.postMessage(frame, [frame.buffer]);
   }

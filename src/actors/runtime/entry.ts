@@ -6,6 +6,7 @@
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { expose, type Remote, wrap } from "comlink";
 import { adoptLatch, TerminationLatch } from "../../base/async/termination-latch.ts";
+import { watchBuffers } from "./buffer-collection.ts";
 import { Channel, type MessageForms, plainForms } from "./channel.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
 import { canCollect, collectWhenIdle } from "./idle-collection.ts";
@@ -37,6 +38,8 @@ function contextOf<Config>(
   forms: MessageForms,
   { counters, supervisor, fail }: Pick<ActorContext<Config>, "counters" | "supervisor" | "fail">,
 ): ActorContext<Config> {
+  const scope = data.name === "raft" ? "young" : "all";
+  const onFrame = data.isMemoryScarce && canCollect() ? watchBuffers(scope) : undefined;
   return {
     name: data.name,
     config: data.config as Config,
@@ -44,7 +47,7 @@ function contextOf<Config>(
     supervisor,
     fail,
     channel<Received, Sent>(peer: ActorName | "main"): Channel<Received, Sent> {
-      return new Channel<Received, Sent>(portTo(data, peer), counters, { own: data.name, peer }, forms);
+      return new Channel<Received, Sent>(portTo(data, peer), counters, { own: data.name, peer }, forms, onFrame);
     },
   };
 }

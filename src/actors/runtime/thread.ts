@@ -21,6 +21,7 @@ import type {
 export interface ThreadData {
   readonly name: ActorName;
   readonly config: unknown;
+  readonly isMemoryScarce: boolean;
   readonly counters: SharedArrayBuffer;
   /** The memory of its `TerminationLatch`. */
   readonly latch: SharedArrayBuffer;

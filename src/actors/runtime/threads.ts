@@ -52,6 +52,8 @@ export interface ThreadsOptions {
     Record<ActorName, { readonly entry: URL; readonly config: unknown; readonly limits?: ResourceLimits }>
   >;
   readonly handlers: ThreadHandlers;
+  /** The threads then free their buffers earlier, which costs processor time. Default: false. */
+  readonly isMemoryScarce?: boolean;
   /** Default: true. */
   readonly preloads?: boolean | undefined;
 }
@@ -256,6 +258,7 @@ export class Threads {
     const data: ThreadData = {
       name,
       config,
+      isMemoryScarce: options.isMemoryScarce ?? false,
       counters: this.counterMemory,
       latch: latch.memory,
       channels,

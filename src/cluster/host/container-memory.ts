@@ -32,10 +32,16 @@ export function memoryScaleOf(containerBytes: number, nodes: number): number {
   return Math.max(memoryScaleMin, Math.min(1, containerBytes / nodes / ampleBytes));
 }
 
+/** Whether the threads must save memory at the cost of processor time. */
+export function isMemoryScarce(containerBytes: number): boolean {
+  return containerBytes <= 512 * mebibyte;
+}
+
 /** Limits only the young generation. A thread that reaches the limit of its old generation is terminated. */
 export function resourceLimitsOf(thread: ActorName | "task", containerBytes: number): ResourceLimits {
-  const isSmall = containerBytes <= 512 * mebibyte;
-  return { maxYoungGenerationSizeMb: isSmall ? smallYoungGenerationMb : youngGenerationsMb[thread] };
+  return {
+    maxYoungGenerationSizeMb: isMemoryScarce(containerBytes) ? smallYoungGenerationMb : youngGenerationsMb[thread],
+  };
 }
 
 /** The warning for the operator, or null if the container is large enough. */

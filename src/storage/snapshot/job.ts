@@ -27,6 +27,8 @@ const deflateAsync = promisify(deflateRaw);
 const deflatedChunkBytes = 128 * 1024;
 /** Room for the headers within a block that is stored without compression. */
 const storedExtraBytes = 4096;
+/** Blocks are verified through one buffer of this size, so that they leave no garbage. */
+const inspectedPartBytes = 256 * 1024;
 const samples = 4;
 const sampleBytes = 16 * 1024;
 /** A block whose samples all shrink by less is not compressed. */
@@ -98,15 +100,21 @@ export function inspectSnapshot(path: string): Inspection {
 function inspect(file: number): SnapshotHeader {
   const fileHash = createHash("sha256");
   let offset = 0;
-  const take = (bytes: number): Uint8Array => {
-    const taken = new Uint8Array(bytes);
-    for (let filled = 0; filled < bytes; ) {
-      const read = readSync(file, taken, filled, bytes - filled, offset + filled);
+  const fill = (target: Uint8Array): Uint8Array => {
+    for (let filled = 0; filled < target.length; ) {
+      const read = readSync(file, target, filled, target.length - filled, offset + filled);
       if (read === 0) throw new SnapshotFormatError("it is cut off");
       filled += read;
     }
-    offset += bytes;
-    return taken;
+    offset += target.length;
+    return target;
+  };
+  const take = (bytes: number): Uint8Array => fill(new Uint8Array(bytes));
+  const part = new Uint8Array(inspectedPartBytes);
+  const takeDigest = (bytes: number): Uint8Array => {
+    const hash = createHash("sha256");
+    for (let rest = bytes; rest > 0; rest -= part.length) hash.update(fill(part.subarray(0, rest)));
+    return hash.digest().subarray(0, blockDigestBytes);
   };
 
   const fixedHead = take(fixedHeadBytes);
@@ -121,7 +129,7 @@ function inspect(file: number): SnapshotHeader {
     headBytes.set(length);
     headBytes.set(take(blockHeadBytes - 4), 4);
     const head = decodeBlockHead(headBytes);
-    if (!isSame(digestOf(take(head.deflatedBytes)), head.digest))
+    if (!isSame(takeDigest(head.deflatedBytes), head.digest))
       throw new SnapshotFormatError(`the checksum of block ${blocks + 1} is wrong`);
     fileHash.update(headBytes);
     blocks++;

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import { awaitedVoters, needsResync } from "../../../../src/raft/rollback/awaited.ts";
 import { isRollbackMessage } from "../../../../src/raft/rollback/rollback-check.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import {
   clusterOf,
   clusterWithUnnamed,
