@@ -22,7 +22,7 @@ const program = fileURLToPath(new URL("./app.js", import.meta.url));
 /** Together as large as half of the container. */
 const burstWrites = 256;
 const burstBytes = 1024 * 1024;
-const patient = { timeoutMs: 180_000 };
+const patient = { timeoutMs: 60_000 };
 
 export const small: Experiment = {
   name: "small",
@@ -148,10 +148,13 @@ class Shop {
     const endpoints = instances.slice(0, 1).map(({ http }) => http);
     const clients = Array.from({ length: 32 }, () => new BalsaClient({ endpoints, secret }));
     const value = randomBytes(burstBytes);
+    const write = (client: BalsaClient, at: number): Promise<unknown> => {
+      const put = (): Promise<unknown> => client.put(`burst/${at}`, value, patient);
+      // Slow cores may reject a write for longer than one call can wait.
+      return put().catch(put);
+    };
     const results = await Promise.allSettled(
-      clients.flatMap((client) =>
-        Array.from({ length: burstWrites / clients.length }, (_, at) => client.put(`burst/${at}`, value, patient)),
-      ),
+      clients.flatMap((client) => Array.from({ length: burstWrites / clients.length }, (_, at) => write(client, at))),
     );
     for (const client of clients) client.close();
     const written = results.filter(({ status }) => status === "fulfilled").length;
