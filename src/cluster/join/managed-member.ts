@@ -12,6 +12,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import type { RaftOptions } from "../../raft/options.ts";
 import type { NodeStatus } from "../../server/status/status.ts";
 import type { DirectoryIdentity } from "../../storage/directory/data-directory.ts";
+import { isTestRunner } from "../host/process.ts";
 import { type AnnounceDependencies, dialMovedPeers, discoverMembers, type NodeLocation } from "./announce.ts";
 import { detailOf, type JsonResponse, type Method } from "./http-exchange.ts";
 import { withoutRepeats } from "./join.ts";
@@ -102,7 +103,7 @@ export class ManagedMember {
       try {
         let task = stepMember(state, { kind: "due" });
         while (task.kind !== "pause") task = stepMember(state, await this.#perform(task, signal));
-        if (state.outcome === null) await sleep(task.ms, signal);
+        if (state.outcome === null) await sleep(task.ms, signal, { background: isTestRunner() });
       } finally {
         release();
       }

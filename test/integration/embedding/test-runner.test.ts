@@ -66,10 +66,11 @@ describe("a Mocha run whose before hook timed out while nodes started", () => {
   const hooks = {
     "a cluster": 'cluster = await startCluster({ nodes: 2 }); await cluster.client.put("a", "b");',
     "a node": 'node = await startNode({ data, begin: { kind: "bootstrap" } }); await node.ready();',
+    "an instance of auto": 'await (await auto({ name: "shop", temporary: true })).client.put("a", "b");',
   };
   for (const [what, hook] of Object.entries(hooks)) {
     it(`ends when nothing closes ${what}`, async () => {
-      const test = `import { startCluster, startNode } from "balsa";
+      const test = `import { auto, startCluster, startNode } from "balsa";
         const data = ${JSON.stringify(join(directory, "data"))};
         let cluster, node;
         before(async () => { ${hook} });
