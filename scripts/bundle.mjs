@@ -15,14 +15,18 @@ const small = ["comlink", "croner", "lru-cache"];
 const external = Object.keys(installed).filter((name) => !small.includes(name));
 const forNode = { platform: "node", target: "node20", mainFields: ["module", "main"], external };
 
-/** The threads and the command line. */
-const threads = {
+const asCommonJs = {
   ...forNode,
-  entryPoints: ["workers/*.ts", { in: "src/cli/command/program.ts", out: "main" }],
   inject: ["workers/bundle/module-url.ts"],
   define: { "import.meta.url": "moduleUrl" },
-  alias: { "cbor-x/index-no-eval": "cbor-x" },
   format: "cjs",
+};
+
+/** The threads and the command line. */
+const threads = {
+  ...asCommonJs,
+  entryPoints: ["workers/*.ts", { in: "src/cli/command/program.ts", out: "main" }],
+  alias: { "cbor-x/index-no-eval": "cbor-x" },
   outExtension: { ".js": ".cjs" },
   outdir: "dist/threads",
 };
@@ -48,6 +52,45 @@ const library = {
   splitting: true,
   outdir: "dist/src/bundle",
 };
+
+/**
+ * The same exports for Jest, whose `require` loads no ES module. They share one file, so each class exists once. Each
+ * is evaluated only when it is required, because it may need a package that is not installed.
+ */
+const commonJsLibrary = {
+  ...asCommonJs,
+  stdin: {
+    contents: [
+      '"use strict";',
+      ...exported.map(([name, source]) => `exports["${name}"] = () => require("./${source}");`),
+    ].join("\n"),
+    resolveDir: ".",
+  },
+  outfile: "dist/commonjs/library.cjs",
+};
+
+/** For Jest's environment jsdom. */
+const commonJsFetchClient = {
+  ...forNode,
+  entryPoints: ["src/client/fetch-client.ts"],
+  format: "cjs",
+  outfile: "dist/commonjs/fetch-client.cjs",
+};
+
+/**
+ * Writes the targets of the condition `require`. Node.js and bundlers skip them by the conditions `module-sync` and
+ * `module`. Other runtimes and file tracers may not, so each entry leads them to the ES module too.
+ */
+function writeCommonJsEntries() {
+  for (const [name] of exported) {
+    const lines = [
+      '"use strict";',
+      'const requiresModules = require.extensions?.[".js"] !== undefined && process.features.require_module !== false;',
+      `module.exports = requiresModules ? require("../src/bundle/${name}.js") : require("./library.cjs")["${name}"]();`,
+    ];
+    writeFileSync(`dist/commonjs/${name}.cjs`, `${lines.join("\n")}\n`);
+  }
+}
 
 /** Modules that stand for packages, for the tests and scripts, which load the compiled modules one by one. */
 const wrappers = [
@@ -106,5 +149,6 @@ function omitInternalTypes() {
 
 // The names of chunks change with their contents.
 rmSync(library.outdir, { recursive: true, force: true });
-await Promise.all([threads, library, ...wrappers, webConsole].map(bundle));
+await Promise.all([threads, library, commonJsLibrary, commonJsFetchClient, ...wrappers, webConsole].map(bundle));
+writeCommonJsEntries();
 omitInternalTypes();

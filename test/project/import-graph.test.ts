@@ -68,8 +68,9 @@ describe("the import graph of the client", () => {
       readonly exports: Readonly<Record<string, Readonly<Record<string, string>>>>;
     };
     const conditions = manifest.exports["./client"] ?? {};
-    for (const condition of ["browser", "worker", "deno", "bun"])
+    for (const condition of ["worker", "deno", "bun"])
       expect(conditions[condition], condition).to.equal("./dist/src/bundle/fetch-client.js");
+    expect(conditions["browser"]).to.include({ module: conditions["worker"], default: conditions["worker"] });
     expect(conditions["default"]).to.equal("./dist/src/bundle/client.js");
     expect(Object.keys(conditions)[0]).to.equal("types");
     expect(Object.keys(conditions).at(-1)).to.equal("default");

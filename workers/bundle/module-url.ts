@@ -1,7 +1,7 @@
 /**
  * @module
- * Replaces `import.meta.url` in the CommonJS bundles of `dist/threads` with the URL of the binary. So only modules at
- * the binary's depth, directly in `src/<folder>`, may locate files by their own URL.
+ * Replaces `import.meta.url` in the CommonJS bundles of `dist/threads` and `dist/commonjs` with the URL of the binary.
+ * So only modules at the binary's depth, directly in `src/<folder>`, may locate files by their own URL.
  */
 
 import { pathToFileURL } from "node:url";

@@ -27,7 +27,7 @@ function packedFiles(): readonly string[] {
 /** `dist/src/raft/step.d.ts` is of the kind `dist/src/raft/*.d.ts`. */
 function kindOf(path: string): string {
   const [, folder = ""] =
-    /^(dist\/(?:src|threads|scripts)(?:\/[\w-]+)?(?=\/)|(?:docs|src|test)(?=\/))/.exec(path) ?? [];
+    /^(dist\/(?:src|threads|commonjs|scripts)(?:\/[\w-]+)?(?=\/)|(?:docs|src|test)(?=\/))/.exec(path) ?? [];
   return folder === "" ? path : `${folder}/*${/(\.d)?\.\w+$/.exec(path)?.[0]}`;
 }
 
@@ -62,7 +62,7 @@ function filesNamed(): readonly string[] {
   const manifest = JSON.parse(readFileSync(posix.join(root, "package.json"), "utf8")) as Manifest;
   const { bin, main, types, typesVersions, exports, imports } = manifest;
   const named = JSON.stringify([bin, main, types, typesVersions, exports, imports]).matchAll(
-    /"((?:\.\/)?[\w./-]+\.(?:js|ts|json))"/g,
+    /"((?:\.\/)?[\w./-]+\.(?:c?js|ts|json))"/g,
   );
   return [...new Set([...named].map(([, path = ""]) => posix.normalize(path)))];
 }
@@ -99,7 +99,7 @@ describe("the package", () => {
     const kinds = [
       ...["dist/src/*.d.ts", ...typed.map((folder) => `dist/src/${folder}/*.d.ts`)],
       ...["dist/src/bundle/*.js", "dist/src/cli/*.js", "dist/src/cli/*.json", "dist/src/cluster/*.js"],
-      "dist/threads/*.cjs",
+      ...["dist/threads/*.cjs", "dist/commonjs/*.cjs"],
       ...["index.html", "console.js", "console.css", "icon.svg"].map((name) => `dist/console/${name}`),
       ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "docs/*.mjs", "docs/*.png", "package.json"],
       ...["docs/*.js", "docs/*.json", "docs/*.ts", "src/*.ts", "test/*.ts", "scripts/build.mjs"],

@@ -1,0 +1,111 @@
+/**
+ * @module
+ * The packed package in a CommonJS project, under Jest without flags and under Node.js. Skipped if the registry is
+ * unreachable.
+ */
+
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { install, Skipped } from "../../../scripts/install/project.ts";
+import { packBuild } from "../../../scripts/install/source.ts";
+import { run } from "../../../scripts/stage/child.ts";
+
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
+
+/** Prints the names that each entry exports, after checking that `require` and `import` share one copy. */
+const listExports = `const assert = require("node:assert/strict");
+const { exports: entries } = require("balsa/package.json");
+(async () => {
+  const names = {};
+  for (const path of Object.keys(entries).filter((path) => path !== "./package.json")) {
+    const entry = "balsa" + path.slice(1);
+    const imported = await import(entry);
+    names[entry] = Object.keys(imported);
+    // The second is what a runtime loads that knows only the condition "require".
+    for (const required of [require(entry), require("./node_modules/balsa/" + entries[path].require)])
+      for (const name of names[entry]) assert.equal(required[name], imported[name], entry + " " + name);
+  }
+  console.log(JSON.stringify(names));
+})();
+`;
+
+const nodeTests = `require("reflect-metadata");
+const { Test } = require("@nestjs/testing");
+
+it.each(Object.entries(require("./names.json")))("loads %s", (entry, names) => {
+  expect(Object.keys(require(entry)).sort()).toEqual(names);
+});
+
+it("starts a node for NestJS, with the classes of every entry", async () => {
+  const imports = [require("balsa/nestjs").BalsaModule.forRoot({ name: "shop", temporary: true })];
+  const app = await (await Test.createTestingModule({ imports }).compile()).init();
+  const client = app.get(require("balsa/client").BalsaClient);
+  await client.put("a", Buffer.from("1"));
+  expect(await client.getText("a")).toBe("1");
+  await expect(client.put("", "1")).rejects.toBeInstanceOf(require("balsa").BalsaError);
+  await app.close();
+});
+
+it("runs a cluster in memory", async () => {
+  const cluster = await require("balsa/testing").memoryCluster();
+  expect(await cluster.client.increment("count")).toBe(1);
+  await cluster.close();
+});
+`;
+
+const browserTest = `/** @jest-environment-options {"customExportConditions": ["browser"]} */
+it("loads the client that uses fetch", () => {
+  expect(require.resolve("balsa/client")).toMatch(/fetch-client/);
+  expect(Object.keys(require("balsa/client")).sort()).toEqual(require("./names.json")["balsa/client"]);
+});
+`;
+
+describe("a CommonJS project", function () {
+  this.timeout(300_000);
+  let cwd: string;
+  let names: string;
+
+  before(async function () {
+    cwd = await mkdtemp(join(tmpdir(), "balsa-jest-"));
+    const { devDependencies: versions } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
+    const peers = ["@aws-sdk/client-s3", "@openfeature/server-sdk", "express-session", "socket.io-adapter"];
+    const packages = [
+      ...["jest-29@npm:jest@29", "jest-30@npm:jest@30"],
+      // NestJS 12 is made of ES modules.
+      ...["@nestjs/common@11", "@nestjs/core@11", "@nestjs/testing@11"],
+      ...peers.map((name) => `${name}@${versions[name]}`),
+    ];
+    await writeFile(join(cwd, "package.json"), '{"jest":{"testTimeout":60000}}');
+    await writeFile(join(cwd, "list-exports.js"), listExports);
+    await writeFile(join(cwd, "node.test.js"), nodeTests);
+    await writeFile(join(cwd, "browser.test.js"), browserTest);
+    await packBuild(join(cwd, "balsa.tgz"));
+    try {
+      const npm = ["npm", "install", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
+      await install([...npm, "./balsa.tgz", ...packages], cwd);
+    } catch (cause) {
+      if (!(cause instanceof Skipped)) throw cause;
+      process.stdout.write(`skipped: ${cause.message}\n`);
+      this.skip();
+    }
+    names = (await run(process.execPath, ["list-exports.js"], { cwd })).stdout;
+    await writeFile(join(cwd, "names.json"), names);
+  });
+
+  after(() => rm(cwd, { recursive: true, force: true }));
+
+  it("gets one copy from Node.js, whether it imports or requires", () => {
+    expect(JSON.parse(names)).to.have.property("balsa/nestjs").that.includes("BalsaModule");
+  });
+
+  for (const jest of ["jest-29", "jest-30"])
+    it(`loads every entry and starts a node in ${jest}`, async () => {
+      const { stderr } = await run(process.execPath, [`node_modules/${jest}/bin/jest.js`, "--runInBand"], { cwd });
+      const tests = Object.keys(JSON.parse(names)).length + 3;
+      expect(stderr).to.include(`${tests} passed, ${tests} total`);
+    });
+});
