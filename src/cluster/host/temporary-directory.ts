@@ -7,8 +7,10 @@ import { rmSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { runInThisContext } from "node:vm";
 import { unwritableError } from "../../storage/directory/unwritable.ts";
 import { errorCode } from "../../storage/disk/files.ts";
+import { isTestRunner } from "./process.ts";
 
 const removeOptions = { recursive: true, force: true, maxRetries: 3 };
 /** Each with a function that tells whether the directory has to stay. */
@@ -20,7 +22,7 @@ export async function temporaryDirectory(): Promise<string> {
     const problem = `no temporary data directory can be created in ${tmpdir()}: ${errorCode(cause)}`;
     throw unwritableError(problem, cause, "data, BALSA_DATA for auto, or TMPDIR");
   });
-  if (directories.size === 0) process.on("exit", removeAll);
+  if (directories.size === 0) realProcess().on("exit", removeAll);
   directories.set(path, () => false);
   return path;
 }
@@ -32,7 +34,12 @@ export function keepDirectoryIf(path: string, isNeeded: () => boolean): void {
 
 export async function removeDirectory(path: string): Promise<void> {
   if (directories.get(path)?.() !== true) await rm(path, removeOptions);
-  if (directories.delete(path) && directories.size === 0) process.off("exit", removeAll);
+  if (directories.delete(path) && directories.size === 0) realProcess().off("exit", removeAll);
+}
+
+/** Jest gives each test file a copy of `process`, which emits no event. */
+function realProcess(): NodeJS.Process {
+  return isTestRunner() ? (runInThisContext("process") as NodeJS.Process) : process;
 }
 
 function removeAll(): void {

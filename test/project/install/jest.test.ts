@@ -4,7 +4,7 @@
  * unreachable.
  */
 
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -48,6 +48,10 @@ it("starts a node for NestJS, with the classes of every entry", async () => {
   expect(await client.getText("a")).toBe("1");
   await expect(client.put("", "1")).rejects.toBeInstanceOf(require("balsa").BalsaError);
   await app.close();
+});
+
+it("leaves an instance open", async () => {
+  await require("balsa").auto({ name: "shop", temporary: true });
 });
 
 it("runs a cluster in memory", async () => {
@@ -103,9 +107,11 @@ describe("a CommonJS project", function () {
   });
 
   for (const jest of ["jest-29", "jest-30"])
-    it(`loads every entry and starts a node in ${jest}`, async () => {
-      const { stderr } = await run(process.execPath, [`node_modules/${jest}/bin/jest.js`, "--runInBand"], { cwd });
-      const tests = Object.keys(JSON.parse(names)).length + 3;
+    it(`loads every entry, starts nodes, and ends without a trace in ${jest}`, async () => {
+      const env = { TMPDIR: await mkdtemp(join(cwd, "tmp-")) };
+      const { stderr } = await run(process.execPath, [`node_modules/${jest}/bin/jest.js`, "--runInBand"], { cwd, env });
+      const tests = Object.keys(JSON.parse(names)).length + 4;
       expect(stderr).to.include(`${tests} passed, ${tests} total`);
+      expect((await readdir(env.TMPDIR)).filter((name) => name.startsWith("balsa"))).to.deep.equal([]);
     });
 });
