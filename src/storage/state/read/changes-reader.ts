@@ -12,7 +12,6 @@ import {
   verifyChunk,
 } from "../../../kv/rows/history.ts";
 import { afterRevision, type ChangePosition, positionOfHistory } from "../../../kv/rows/keys.ts";
-import { RecordFormatError } from "../../../kv/rows/record.ts";
 import type { ChangesQuery, ChangesRead, KeyChange } from "../../../kv/state-view.ts";
 import { isInRange } from "../../../kv/transaction.ts";
 import type { Row, RowCursor } from "../state-storage.ts";
@@ -62,10 +61,14 @@ async function readFrom(
   let through = query.after;
   let bytes = 0;
   for (;;) {
-    const stored = await chunks.next();
-    if (stored === undefined) return { changes, through: afterRevision(revision), more: false };
-    verifyChunk(stored.key, stored.value, crc32, stored.gaps);
-    const row = lacksWantedValue(stored, query) ? await completeChunk(history, stored) : stored;
+    const row = await chunks.next();
+    if (row === undefined) return { changes, through: afterRevision(revision), more: false };
+    verifyChunk(row.key, row.value, crc32, row.gaps);
+    if (lacksWantedValue(row, query)) {
+      // More such chunks are likely to follow, and a read of each would take a turn of the event loop.
+      await chunks.continueWith(history.chunksFrom(positionOfHistory(row.key)));
+      continue;
+    }
     bytes += row.value.length;
     for (const change of changesOfChunk(row.key, row.value, row.gaps)) {
       if (!isAbove(change, query.after)) continue;
@@ -95,12 +98,6 @@ function lacksWantedValue({ key, value, gaps }: Row, query: ChangesQuery): boole
   return [...changesOfChunk(key, value, gaps)].some((change) => change.gapBytes > 0 && matchesQuery(change, query));
 }
 
-async function completeChunk(history: HistoryReader, { key }: Row): Promise<Row> {
-  const chunk = await history.chunkAt(positionOfHistory(key));
-  if (chunk === undefined) throw new RecordFormatError("a chunk of history has vanished from its view");
-  return chunk;
-}
-
 function matchesQuery({ key }: StoredChange, { ranges, isWanted }: ChangesQuery): boolean {
   const isInRanges = ranges === null || ranges.some((range) => isInRange(key, range));
   return isInRanges && (isWanted === undefined || isWanted(key));
@@ -122,7 +119,7 @@ function isAbove(one: ChangePosition, other: ChangePosition): boolean {
 
 /** Iterates over chunks, with a lookahead of one. */
 class Chunks {
-  readonly #cursor: RowCursor | null;
+  #cursor: RowCursor | null;
   #buffered: readonly Row[];
   #position = 0;
 
@@ -144,6 +141,14 @@ class Chunks {
       this.#position = 0;
     }
     return this.#buffered[this.#position];
+  }
+
+  /** Replaces the remaining chunks. */
+  async continueWith(cursor: RowCursor): Promise<void> {
+    const previous = this.#cursor;
+    this.#cursor = cursor;
+    this.#buffered = [];
+    await previous?.close();
   }
 
   async close(): Promise<void> {

@@ -29,6 +29,7 @@ import { valueFilePath } from "../../../../../src/storage/state/values/value-fil
 import { StateGenerations } from "../../../../../src/storage/state-generations.ts";
 import { untilTrue } from "../../../../support/until.ts";
 import { command } from "../../../kv/support.ts";
+import { CountingRowView } from "../read-views.ts";
 import {
   apply,
   bytes,
@@ -372,12 +373,15 @@ describe("the changes in a history with large values", () => {
   });
 
   it("are complete for a watch of their own key, and count towards the size of a read", async () => {
-    const view = new RowReadView((await overwritten()).view());
+    const counted = new CountingRowView((await overwritten()).view());
+    const view = new RowReadView(counted);
     const query = { after: afterRevision(0), ranges: [{ from: bytes("large"), to: bytes("m") }] };
     const { changes } = await view.changes({ ...query, bytesMax: 1e9 });
     const shown = changes.map(({ record, previous }) => [previous?.value, record?.value]);
     const values = [..."abcdefgh"].map((letter) => bytes(whole(letter)));
     expect(shown).to.deep.equal(values.map((value, at) => [values[at - 1], value]));
+    expect(counted.cursorReads, "for eight chunks").to.be.below(6);
+    expect(counted.openCursors).to.equal(0);
     expect((await view.changes({ ...query, bytesMax: 2 * fileBytes })).changes).to.have.length(2);
     await view.close();
   });
