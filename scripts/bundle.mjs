@@ -78,15 +78,18 @@ const commonJsFetchClient = {
 };
 
 /**
- * Writes the targets of the condition `require`. Node.js and bundlers skip them by the conditions `module-sync` and
- * `module`. Other runtimes and file tracers may not, so each entry leads them to the ES module too.
+ * Writes the targets of the condition `require`. Node.js and most bundlers skip them by the conditions `module-sync`
+ * and `module`. For the others, and for file tracers, each entry leads to the ES module. Its path to the CommonJS
+ * library is one that they do not follow, since the library names every optional package.
  */
 function writeCommonJsEntries() {
   for (const [name] of exported) {
     const lines = [
       '"use strict";',
-      'const requiresModules = require.extensions?.[".js"] !== undefined && process.features.require_module !== false;',
-      `module.exports = requiresModules ? require("../src/bundle/${name}.js") : require("./library.cjs")["${name}"]();`,
+      "const { require: load } = module;",
+      'const isJest = load?.extensions !== undefined && !(".js" in load.extensions);',
+      "const needsCommonJs = isJest || (load !== undefined && process.features.require_module === false);",
+      `module.exports = needsCommonJs ? load.call(module, "./library.cjs")["${name}"]() : require("../src/bundle/${name}.js");`,
     ];
     writeFileSync(`dist/commonjs/${name}.cjs`, `${lines.join("\n")}\n`);
   }

@@ -6,9 +6,10 @@
 
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { build } from "esbuild";
 import { after, before, describe, it } from "mocha";
 import { install, Skipped } from "../../../scripts/install/project.ts";
 import { packBuild } from "../../../scripts/install/source.ts";
@@ -104,6 +105,24 @@ describe("a CommonJS project", function () {
 
   it("gets one copy from Node.js, whether it imports or requires", () => {
     expect(JSON.parse(names)).to.have.property("balsa/nestjs").that.includes("BalsaModule");
+  });
+
+  it("gives a bundler that knows only the condition require the ES modules, and no optional package", async () => {
+    const stdin = { contents: 'console.log(typeof require("balsa/client").BalsaClient);', resolveDir: cwd };
+    const outfile = join(cwd, "bundled.js");
+    const { metafile } = await build({
+      stdin,
+      outfile,
+      bundle: true,
+      platform: "node",
+      conditions: [],
+      metafile: true,
+    });
+    const inputs = Object.keys(metafile.inputs);
+    expect(inputs.filter((path) => path.includes("/commonjs/")).map((path) => basename(path))).to.deep.equal([
+      "client.cjs",
+    ]);
+    expect((await run(process.execPath, [outfile])).stdout).to.equal("function\n");
   });
 
   for (const jest of ["jest-29", "jest-30"])

@@ -34,7 +34,7 @@ function kindOf(path: string): string {
 /** The files of the package that a file imports, requires or resolves. */
 function importsOf(path: string): readonly string[] {
   const text = readFileSync(posix.join(root, path), "utf8");
-  const imports = text.matchAll(/\b(?:from |import[ (]|require(?:\.resolve)?\()"(\.[^"]+)"/g);
+  const imports = text.matchAll(/\b(?:from |import[ (]|require(?:\.resolve)?\(|load\.call\(module, )"(\.[^"]+)"/g);
   return [...imports].map(([, specifier = ""]) => {
     const target = posix.join(posix.dirname(path), specifier);
     return path.endsWith(".d.ts") ? target.replace(/\.(ts|js)$/, ".d.ts") : target;
