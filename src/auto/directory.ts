@@ -26,6 +26,7 @@ import {
   readTextIfPresent,
   removeDurably,
   renameDurably,
+  retryWhileBusy,
   syncDirectory,
   writeFileDurably,
 } from "../storage/disk/files.ts";
@@ -92,7 +93,7 @@ export class InstanceDirectory {
   /** Returns the function that releases the lock, or null if another instance has it. The lock ends with the process. */
   async tryLock(abandoned?: AbortSignal): Promise<(() => void | Promise<void>) | null> {
     if (process.platform !== "win32") return (await tryLockDirectory(this.#path(), { abandoned }))?.release ?? null;
-    // Windows has no system lock, but LevelDB's lock is reliable there.
+    // LevelDB's lock is reliable on Windows. Unlike the system's, it also excludes older releases and other containers.
     const { lockDirectory } = await import("../storage/log/directory-lock.ts");
     return await lockDirectory(this.#path("in-use"), this.root).catch((cause: unknown) => {
       if (cause instanceof StartError) return null;
@@ -178,9 +179,9 @@ export class InstanceDirectory {
 
   async writeOwner(owner: Owner): Promise<void> {
     const file = this.#path("owner.json");
-    await rm(`${file}.tmp`, { force: true });
+    await retryWhileBusy(() => rm(`${file}.tmp`, { force: true }));
     await writeFile(`${file}.tmp`, `${JSON.stringify(owner)}\n`, { mode: privateFileMode });
-    await rename(`${file}.tmp`, file);
+    await retryWhileBusy(() => rename(`${file}.tmp`, file));
   }
 
   async #removeUnfinishedNode(): Promise<void> {

@@ -117,14 +117,20 @@ async function copyAtRest(root: string, copy: string): Promise<void> {
   throw new StorageError(`the files in ${root} keep changing`);
 }
 
-/** Tables and snapshots never change, and value files only grow. So the copy shares them, and needs little space. */
+/**
+ * Tables and snapshots never change, and value files only grow. So the copy shares them, and needs little space. On
+ * Windows, a link to a table could not be removed while LevelDB has the table open.
+ */
+export function isSharedWithCopy(file: string, platform: NodeJS.Platform = process.platform): boolean {
+  return file.endsWith(".ldb") ? platform !== "win32" : /\.values$|[/\\]snapshots[/\\][^/\\]+$/.test(file);
+}
+
 async function linkOrCopy(from: string, to: string): Promise<void> {
   if (basename(from) === "lost+found") return;
   if ((await stat(from)).isDirectory()) {
     await mkdir(to);
     for (const name of await readdir(from)) await linkOrCopy(join(from, name), join(to, name));
-  } else if (/\.(ldb|values)$|[/\\]snapshots[/\\][^/\\]+$/.test(from))
-    await link(from, to).catch(() => copyPart(from, to));
+  } else if (isSharedWithCopy(from)) await link(from, to).catch(() => copyPart(from, to));
   else await copyPart(from, to);
 }
 

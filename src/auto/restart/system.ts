@@ -7,6 +7,7 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync, readlinkSync } from "node:fs";
 import { readFile, readlink, stat } from "node:fs/promises";
+import { hostname } from "node:os";
 import { promisify } from "node:util";
 import { codeOf } from "../../base/errors/caught.ts";
 import { isZombie, type PidState } from "./proof.ts";
@@ -20,6 +21,7 @@ export async function scopeOf(folder: string): Promise<string | null> {
     const parts = await pidSpace();
     if (parts === null || parts.some((part) => part.trim() === "")) return null;
     const { dev, ino } = await stat(folder, { bigint: true });
+    if (ino === 0n) return null; // Some network drives of Windows have no file ids.
     return createHash("sha256")
       .update([...parts, dev, ino].join("\n"))
       .digest("hex")
@@ -32,6 +34,9 @@ export async function scopeOf(folder: string): Promise<string | null> {
 async function pidSpace(): Promise<string[] | null> {
   if (process.platform === "linux")
     return [await readFile("/proc/sys/kernel/random/boot_id", "utf8"), await readlink("/proc/self/ns/pid")];
+  // Windows has no boot id. A pid that is absent on this machine has ended, in whichever boot it ran. A container has
+  // its own host name.
+  if (process.platform === "win32") return ["win32", hostname()];
   if (process.platform !== "darwin") return null;
   const { stdout } = await promisify(execFile)("/usr/sbin/sysctl", ["-n", "kern.bootsessionuuid"], { timeout: 2_000 });
   return [stdout];

@@ -24,6 +24,7 @@ import {
   errorCode,
   makeDirectoryDurably,
   privateFileMode,
+  retryWhileBusy,
   syncDirectory,
   syncParents,
   writeFileDurably,
@@ -156,7 +157,7 @@ export async function writeIdentity(directory: DataDirectory, identity: Director
     if (errorCode(cause) === "EEXIST") throw new StartError(anotherProcessUses(directory.path), { cause });
     throw new StorageError(`cannot write ${file}: ${errorCode(cause)}`, { cause });
   } finally {
-    await rm(temporary, { force: true });
+    await retryWhileBusy(() => rm(temporary, { force: true }));
   }
   await syncDirectory(directory.path);
 }

@@ -154,7 +154,7 @@ const busyCodes: readonly string[] = ["EPERM", "EACCES", "EBUSY"];
 const busyPausesMs: readonly number[] = [10, 30, 100, 300, 1_000];
 
 /** On Windows, a rename or removal fails while another program, such as a virus scanner, has the file open. */
-async function retryWhileBusy(call: () => Promise<void>): Promise<void> {
+export async function retryWhileBusy(call: () => Promise<void>): Promise<void> {
   for (const pauseMs of process.platform === "win32" ? busyPausesMs : []) {
     try {
       return await call();
@@ -185,10 +185,13 @@ export function openModeWarning(name: string, stats: Stats): string | null {
 }
 
 /**
- * Copies a file or directory, and follows links. Skips `lost+found`: a part may be a volume of its own, and only root can
- * read that directory. Once `signal` is aborted, it skips all remaining files.
+ * A part may be a volume of its own, whose `lost+found` only root can read. LevelDB's `LOCK` is empty, and cannot be read
+ * on Windows while it is held.
  */
+const uncopiedNames: readonly string[] = ["lost+found", "LOCK"];
+
+/** Copies a file or directory, and follows links. Once `signal` is aborted, it skips all remaining files. */
 export async function copyPart(from: string, to: string, signal?: AbortSignal): Promise<void> {
-  const filter = (path: string): boolean => signal?.aborted !== true && basename(path) !== "lost+found";
+  const filter = (path: string): boolean => signal?.aborted !== true && !uncopiedNames.includes(basename(path));
   await cp(from, to, { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter });
 }

@@ -4,12 +4,14 @@
  *
  * LevelDB's `fcntl` lock is not enough: POSIX drops it when the process closes any descriptor of the file, as a program
  * does that copies its node's directory. `flock` belongs to one open descriptor instead, and ignores namespaces. It is
- * taken on the directory itself, so there is no file to copy or to delete. See docs/architecture/storage.md.
+ * taken on the directory itself, so there is no file to copy or to delete. On Windows, a named pipe takes its place.
+ * See docs/architecture/storage.md.
  */
 
 import { spawn } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { closeSync, constants, fstatSync, openSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, realpathSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { onAbort } from "../../base/async/abort.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
@@ -17,7 +19,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { errorCode } from "./files.ts";
 
 export interface SystemLock {
-  /** Why `flock` is not held, so that exclusion is weaker. Null if it is held, or not needed. */
+  /** Why the lock is not held, so that exclusion is weaker. Null if it is held. */
   readonly weakness: string | null;
   /** Takes effect at once. Call it only once. */
   readonly release: () => void;
@@ -43,11 +45,11 @@ export async function tryLockDirectory(path: string, options: LockOptions = {}):
   try {
     if (process.platform === "linux") return await lockOnLinux(path, options);
     if (bsdPlatforms.includes(process.platform)) return lockOnBsd(path, options);
+    if (process.platform === "win32") return await lockOnWindows(path, options);
   } catch (cause) {
     throw new StartError(`${path} cannot be locked: ${errorCode(cause)}`, { cause });
   }
-  // On Windows, LevelDB's lock belongs to its handle, and reading the files does not release it.
-  return { weakness: process.platform === "win32" ? null : "this system has no flock", release: () => undefined };
+  return { weakness: "this system has no flock", release: () => undefined };
 }
 
 /** Returns a function that calls `release`, unless the signal has done so. */
@@ -67,6 +69,33 @@ function lockOnBsd(path: string, { abandoned }: LockOptions): SystemLock | null 
     if (errorCode(cause) === "EAGAIN") return null;
     if (errorCode(cause) === "EACCES") throw cause;
     return { weakness: `flock failed: ${errorCode(cause)}`, release: () => undefined };
+  }
+}
+
+/**
+ * Only one server can listen on a named pipe. The name comes from the directory's real path, which cannot change while
+ * files in it are open. File ids would not do: some file systems of Windows have none.
+ */
+async function lockOnWindows(path: string, { abandoned }: LockOptions): Promise<SystemLock | null> {
+  const name = createHash("sha256").update(realpathSync.native(path).toLowerCase()).digest("hex");
+  const pipe = `\\\\.\\pipe\\balsa-directory-${name}`;
+  // Wine 8 would admit a second server.
+  if (hasServer(pipe)) return null;
+  const server = createServer((socket) => socket.destroy()).unref();
+  const release = releaser(abandoned, () => server.close());
+  const failure = await listen(server, pipe);
+  if (failure !== "EADDRINUSE") return { weakness: failure && `a named pipe failed: ${failure}`, release };
+  release();
+  return null;
+}
+
+/** Unlike `net.connect`, this does not wait for a server that is busy. */
+function hasServer(pipe: string): boolean {
+  try {
+    closeSync(openSync(pipe, "r+"));
+    return true;
+  } catch (cause) {
+    return errorCode(cause) === "EBUSY";
   }
 }
 
@@ -93,16 +122,21 @@ async function lockOnLinux(
  */
 async function bindSocket(server: Server, descriptor: number): Promise<boolean> {
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
+  // A sandbox may forbid Unix sockets. Then only `flock` applies.
+  return (await listen(server, `\0balsa-directory:${dev}:${ino}:`.padEnd(socketNameBytes, "-"))) !== "EADDRINUSE";
+}
+
+/** Returns the error code, or null once the server listens. */
+async function listen(server: Server, path: string): Promise<string | null> {
   // `exclusive` keeps the workers of node:cluster from sharing one socket.
-  server.listen({ path: `\0balsa-directory:${dev}:${ino}:`.padEnd(socketNameBytes, "-"), exclusive: true });
+  server.listen({ path, exclusive: true });
   try {
     await once(server, "listening");
   } catch (cause) {
-    // A sandbox may forbid Unix sockets. Then only `flock` applies.
-    return errorCode(cause) !== "EADDRINUSE";
+    return errorCode(cause);
   }
   server.on("error", () => undefined); // A failed accept leaves the name bound.
-  return true;
+  return null;
 }
 
 /**

@@ -16,6 +16,7 @@ import { withStoppedNode } from "../../../src/cluster/host/directory-claim.ts";
 import { requireSupportedByRuntime } from "../../../src/cluster/host/runtime.ts";
 import { auto, startCluster, startNode } from "../../../src/index.ts";
 import { writeFileDurably } from "../../../src/storage/disk/files.ts";
+import { simulateWindows } from "../../support/platform.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("Bun and Deno", () => {
@@ -79,10 +80,10 @@ describe("Bun and Deno", () => {
 });
 
 describe("files on Windows", () => {
-  const { platform } = process;
   const { open, rename } = promises;
   const failure = (code: string): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }));
   let directory = "";
+  simulateWindows();
 
   function replace(functions: Partial<typeof promises>): void {
     Object.assign(promises, functions);
@@ -91,11 +92,9 @@ describe("files on Windows", () => {
 
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), "balsa-windows-"));
-    Object.defineProperty(process, "platform", { value: "win32" });
   });
 
   afterEach(() => {
-    Object.defineProperty(process, "platform", { value: platform });
     replace({ open, rename });
     rmSync(directory, { recursive: true });
   });
