@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
 import type { LinkCuts } from "../../actors/runtime/context.ts";
 import { binaryPath } from "../package-files.ts";
+import { stopMessage } from "./stop-signal.ts";
 
 export interface NodeProcessOptions {
   readonly id: string;
@@ -126,10 +127,11 @@ export class NodeProcess {
     if (this.#end === undefined && this.#child.exitCode === null) this.#child.kill(signal);
   }
 
-  /** Sends SIGTERM, then SIGKILL after `graceMs`. Resolves when the process has exited. */
+  /** Requests a graceful stop, and sends SIGKILL after `graceMs`. Resolves when the process has exited. */
   async stop(graceMs: number): Promise<ProcessExit> {
     this.#isEndRequested ||= this.running;
-    this.signal("SIGTERM");
+    if (process.platform === "win32") this.#child.send(stopMessage, () => undefined);
+    else this.signal("SIGTERM");
     this.resume();
     const kill = setTimeout(() => this.signal("SIGKILL"), graceMs);
     const end = await this.ended;

@@ -16,13 +16,17 @@ export interface StopHandlers {
   readonly stopAtOnce: (signal: NodeJS.Signals) => void;
 }
 
+/** The IPC message by which a parent requests a graceful stop on Windows, where every signal that it can send kills. */
+export const stopMessage = "stop";
+
 let hungUp = false;
 
 /**
  * Call this last. Node.js aborts if it exits after its terminal was closed, so this raises SIGHUP again without a
- * handler, which ends the process.
+ * handler, which ends the process. Windows cannot raise that signal.
  */
 export function endIfHungUp(): void {
+  if (process.platform === "win32") return;
   if (!hungUp || ![process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY)) return;
   process.removeAllListeners("SIGHUP");
   process.kill(process.pid, "SIGHUP");

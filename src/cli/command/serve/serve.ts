@@ -18,7 +18,7 @@ import { isOutOfSpace, waitForSpace } from "../../../cluster/heal/full-disk.ts";
 import { isLoss, LostBootstrapNodeError, operatorErrorIn } from "../../../cluster/host/end-cause.ts";
 import { statusLogFields } from "../../../cluster/host/node-status.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
-import { endIfHungUp, onStopSignal } from "../../../cluster/launch/stop-signal.ts";
+import { endIfHungUp, onStopSignal, stopMessage } from "../../../cluster/launch/stop-signal.ts";
 import { checkActor, checkCuts, checkDuration } from "../../../cluster/options/check-arguments.ts";
 import { leaveMsMax } from "../../../cluster/options/defaults.ts";
 import type { BalsaNode, NodeOptions } from "../../../cluster/options/options.ts";
@@ -297,7 +297,10 @@ function removeEmpty(directories: readonly string[]): void {
 const listenErrorTexts: Readonly<Record<string, string>> = {
   EADDRINUSE: "is in use: another process listens there",
   EADDRNOTAVAIL: "is no address of this machine: listen on one that is, and tell others another with --advertise-…",
-  EACCES: "is not allowed: ports below 1024 need privileges that this user lacks",
+  EACCES:
+    process.platform === "win32"
+      ? "is reserved, or in use: netsh interface ipv4 show excludedportrange protocol=tcp lists the reserved ports"
+      : "is not allowed: ports below 1024 need privileges that this user lacks",
   ENOTFOUND: "has a name that cannot be resolved",
 };
 
@@ -326,13 +329,16 @@ function startErrorOf(cause: unknown, { log }: NodeOptions): StartError {
 
 // Handles the IPC channel of a parent process, if the environment enables it. It is not reachable over the network.
 
-/** With `BALSA_PARENT=ipc`, requests a stop when the parent exits, or if it has already. */
+/** With `BALSA_PARENT=ipc`, requests a stop when the parent sends `stopMessage`, exits, or has exited already. */
 function onParentEnd(requestStop: (reason: string) => void): void {
   if (process.send === undefined || process.env["BALSA_PARENT"] !== "ipc") return;
   const stop = (): void => requestStop("the end of the parent process");
   if (process.connected) process.on("disconnect", stop);
   else stop();
-  // The listener would keep the process alive after a failed start.
+  process.on("message", (message) => {
+    if (message === stopMessage) requestStop("a request of the parent process");
+  });
+  // The listeners would keep the process alive after a failed start.
   process.channel?.unref();
 }
 
@@ -340,6 +346,7 @@ function onParentEnd(requestStop: (reason: string) => void): void {
 function listenForFaults(node: () => BalsaNode | null, log: Logger): void {
   if (process.send === undefined || process.env["BALSA_FAULTS"] !== "ipc") return;
   process.on("message", (message: unknown) => {
+    if (message === stopMessage) return;
     inject(node(), message).catch((cause: unknown) =>
       log.error(`the fault ${JSON.stringify(message)} is not injected: ${messageOf(cause)}`),
     );
