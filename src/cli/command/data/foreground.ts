@@ -4,9 +4,12 @@
  * between children.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawnSync } from "node:child_process";
 import { constants } from "node:os";
+import { join } from "node:path";
+import spawn from "cross-spawn";
 import { sleep } from "../../../base/async/timer.ts";
+import { codeOf, messageOf } from "../../../base/errors/caught.ts";
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 
 export class Foreground {
@@ -44,7 +47,8 @@ export class Foreground {
 }
 
 // The child process of `balsa lock` and `balsa watch`. It is started without a shell, and terminated with its
-// descendants.
+// descendants. On Windows, npm and the commands of packages are batch files, which only cmd.exe runs. cross-spawn quotes
+// their arguments, so that they stay text.
 
 /** The exit codes that `env`, `timeout` and shells use. */
 const notExecutableCode = 126;
@@ -61,44 +65,54 @@ interface ChildOptions {
 
 /**
  * On a terminal, the child shares this process's group, so Ctrl-C and Ctrl-Z reach both. Otherwise it gets its own
- * group, so a signal also reaches processes that `sh -c` or a script has started.
+ * group, so a signal also reaches processes that `sh -c` or a script has started. Windows has no groups, and its
+ * console sends Ctrl-C to both.
  */
-class ChildCommand {
+export class ChildCommand {
   /** Resolves with its exit code; 128 + n after signal n, 126 when it cannot be executed, 127 when it is not found. */
   readonly exited: Promise<number>;
-  readonly #child: ChildProcess;
-  readonly #onTerminal: boolean = [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
-  /** Windows has no process groups. */
-  readonly #hasGroup: boolean = !this.#onTerminal && process.platform !== "win32";
+  /** Undefined if the command was rejected before its start. */
+  #child: ChildProcess | undefined;
+  readonly #hasGroup: boolean =
+    process.platform !== "win32" && ![process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
   #running = true;
 
-  constructor([program = "", ...args]: readonly string[], { env, stdin }: ChildOptions) {
-    this.#child = spawn(program, args, {
-      stdio: [stdin === undefined ? "inherit" : "pipe", "inherit", "inherit"],
-      detached: this.#hasGroup,
-      env: { ...process.env, ...env },
-    });
-    this.exited = new Promise((resolve) => {
-      const finish = (code: number): void => {
-        this.#running = false;
-        resolve(code);
-      };
-      this.#child.once("exit", (code, signal) => finish(signal === null ? (code ?? 0) : exitCodeOf(signal)));
-      this.#child.once("error", (cause: NodeJS.ErrnoException) => {
-        if (this.#child.pid !== undefined) return;
-        const reason = cause.code === "ENOENT" ? "there is no such command" : cause.message;
+  constructor([program = "", ...args]: readonly string[], options: ChildOptions) {
+    this.exited = this.#run(program, args, options)
+      .catch((cause: unknown) => {
+        const isMissing = codeOf(cause) === "ENOENT";
+        const reason = isMissing ? "there is no such command" : messageOf(cause);
         process.stderr.write(`balsa: ${JSON.stringify(program)} cannot be run: ${reason}\n`);
-        finish(cause.code === "ENOENT" ? notFoundCode : notExecutableCode);
+        return isMissing ? notFoundCode : notExecutableCode;
+      })
+      .finally(() => {
+        this.#running = false;
       });
-    });
-    // The child may exit without reading its input.
-    this.#child.stdin?.on("error", () => undefined);
-    this.#child.stdin?.end(stdin);
   }
 
-  /** Forwards a signal that this process received. Ctrl-C on a terminal has already reached the child. */
+  /** Resolves with the exit code. Rejects if the command cannot be run. */
+  #run(program: string, args: readonly string[], { env, stdin }: ChildOptions): Promise<number> {
+    return new Promise((resolve, reject) => {
+      const child = spawn(program, args, {
+        stdio: [stdin === undefined ? "inherit" : "pipe", "inherit", "inherit"],
+        detached: this.#hasGroup,
+        env: { ...process.env, ...env },
+      });
+      this.#child = child;
+      child.once("exit", (code, signal) => resolve(signal === null ? (code ?? 0) : exitCodeOf(signal)));
+      child.on("error", (cause) => {
+        // If cmd.exe finds no such command, cross-spawn emits ENOENT instead of the exit.
+        if (child.pid === undefined || codeOf(cause) === "ENOENT") reject(cause);
+      });
+      // The child may exit without reading its input.
+      child.stdin?.on("error", () => undefined);
+      child.stdin?.end(stdin);
+    });
+  }
+
+  /** Forwards a signal that this process received. Ctrl-C has already reached a child without its own group. */
   forward(signal: NodeJS.Signals): void {
-    if (this.#running && !(this.#onTerminal && signal === "SIGINT")) this.#send(signal);
+    if (this.#running && (this.#hasGroup || signal !== "SIGINT")) this.#send(signal);
   }
 
   /** Sends SIGTERM, then SIGKILL to processes that remain after `graceMs`. Resolves once the child has exited. */
@@ -115,15 +129,23 @@ class ChildCommand {
 
   /** Returns false if no process is left to signal. A group exists until its last process has exited. */
   #send(signal: NodeJS.Signals | 0): boolean {
-    const { pid } = this.#child;
-    if (pid === undefined) return false;
-    if (!this.#hasGroup) return this.#running && this.#child.kill(signal);
+    const child = this.#child;
+    if (child?.pid === undefined) return false;
+    if (!this.#hasGroup && !this.#running) return false;
+    if (process.platform === "win32") return killTree(child.pid) || child.kill();
+    if (!this.#hasGroup) return child.kill(signal);
     try {
-      return process.kill(-pid, signal);
+      return process.kill(-child.pid, signal);
     } catch {
       return false; // No process is left in the group.
     }
   }
+}
+
+/** For Windows, where killing only cmd.exe would leave its program running. Returns false if it fails. */
+function killTree(pid: number): boolean {
+  const taskkill = join(process.env["SystemRoot"] ?? "C:\\Windows", "System32", "taskkill.exe");
+  return spawnSync(taskkill, ["/pid", String(pid), "/t", "/f"], { stdio: "ignore" }).status === 0;
 }
 
 function exitCodeOf(signal: NodeJS.Signals): number {

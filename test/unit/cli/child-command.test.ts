@@ -1,0 +1,38 @@
+/**
+ * @module
+ * The child process of `balsa lock` and `balsa watch`.
+ */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { ChildCommand } from "../../../src/cli/command/data/foreground.ts";
+import { captureOutput } from "../../support/captured-output.ts";
+import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
+
+describe("the child process of a command", () => {
+  const options = { env: {}, stdin: new Uint8Array() };
+  cleansUp();
+
+  it("receives its arguments as text", async () => {
+    const file = join(await temporaryDirectory(), "arguments");
+    const words = ["a b", "c&d|e", '"', "%OS%", "$HOME", ""];
+    const program = "fs.writeFileSync(process.argv[1], JSON.stringify(process.argv.slice(2))); process.exit(3)";
+    expect(await new ChildCommand([process.execPath, "-e", program, file, ...words], options).exited).to.equal(3);
+    expect(JSON.parse(readFileSync(file, "utf8"))).to.deep.equal(words);
+  });
+
+  // For a batch file on Windows, this also applies to an argument with a line break.
+  it("has exit code 126 if an argument cannot be passed", async () => {
+    const { result, stderr } = await captureOutput(() => new ChildCommand([process.execPath, "\0"], options).exited);
+    expect(result).to.equal(126);
+    expect(stderr).to.match(/^balsa: .* cannot be run: .*null bytes/);
+  });
+
+  it("can be terminated", async () => {
+    const child = new ChildCommand([process.execPath, "-e", "setInterval(() => {}, 1000)"], options);
+    await child.terminate(10_000);
+    expect(await child.exited).not.to.equal(0);
+  });
+});
