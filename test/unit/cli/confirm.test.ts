@@ -6,7 +6,7 @@
 import { PassThrough } from "node:stream";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { confirm, deletesEverything } from "../../../src/cli/command/io/confirm.ts";
+import { confirm, deletesEverything, wasTypedAtPrompt } from "../../../src/cli/command/io/confirm.ts";
 
 describe("the confirmation before a mass deletion", () => {
   for (const [typed, confirmed] of [
@@ -30,6 +30,12 @@ describe("the confirmation before a mass deletion", () => {
     const response = confirm({ input: new PassThrough(), output: new PassThrough() }, "Go on?", cancellation.signal);
     cancellation.abort();
     expect(await response).to.equal(false);
+  });
+
+  it("is required on Windows, except in a script of package.json", () => {
+    const events = [undefined, "npx", "reset"];
+    const typed = events.map((event) => wasTypedAtPrompt("win32", { npm_lifecycle_event: event }));
+    expect(typed).to.deep.equal([true, true, false]);
   });
 
   for (const [operation, everything] of [

@@ -113,11 +113,17 @@ interface ProcessInfo {
  *
  * An interactive shell makes each typed command the leader of a new process group. The commands of a script stay in the
  * script's group.
- * True if `balsa …` or `npx balsa …` was typed. False on Windows, which has no process groups.
+ * True if `balsa …` or `npx balsa …` was typed.
+ *
+ * Windows has no process groups. There, every command counts as typed, except in a script of package.json.
  */
-function wasTypedAtPrompt(): boolean {
+export function wasTypedAtPrompt(
+  platform: NodeJS.Platform = process.platform,
+  env: NodeJS.ProcessEnv = process.env,
+): boolean {
+  if (platform === "win32") return (env["npm_lifecycle_event"] ?? "npx") === "npx";
   if (leadsGroup(process.pid)) return true;
-  if (process.env["npm_command"] !== "exec") return false;
+  if (env["npm_command"] !== "exec") return false;
   // npx runs the command through `sh -c`. Some shells replace themselves with it, others stay its parent.
   const parent = processInfo(process.ppid);
   const isShell = parent !== undefined && /^\S*sh -c ["']?balsa\b/.test(parent.commandLine);
