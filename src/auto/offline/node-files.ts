@@ -95,7 +95,8 @@ export async function writeFinalFile({ root, work, name, series, secret }: Final
       return { kind: "made", name: file, path };
     });
   } finally {
-    await rm(copy, { recursive: true, force: true });
+    // This only frees space early. On Windows, it fails while a virus scanner has a file open.
+    await rm(copy, { recursive: true, force: true }).catch(() => undefined);
   }
 }
 
@@ -119,10 +120,10 @@ async function copyAtRest(root: string, copy: string): Promise<void> {
 
 /**
  * Tables and snapshots never change, and value files only grow. So the copy shares them, and needs little space. On
- * Windows, a link to a table could not be removed while LevelDB has the table open.
+ * Windows, a link could not be removed while the stopped node still has the file open.
  */
 export function isSharedWithCopy(file: string, platform: NodeJS.Platform = process.platform): boolean {
-  return file.endsWith(".ldb") ? platform !== "win32" : /\.values$|[/\\]snapshots[/\\][^/\\]+$/.test(file);
+  return platform !== "win32" && /\.(ldb|values)$|[/\\]snapshots[/\\][^/\\]+$/.test(file);
 }
 
 async function linkOrCopy(from: string, to: string): Promise<void> {

@@ -49,9 +49,9 @@ describe("a data directory on Windows", () => {
     expect(readdirSync(join(to, "1"))).to.deep.equal(["CURRENT"]);
   });
 
-  it("shares no table with its copy, since a link to an open table cannot be removed", () => {
-    const files = ["state/1/5.ldb", "state/1.values", "n1\\snapshots\\1.snap", "log/1.segment"];
-    expect(files.map((file) => isSharedWithCopy(file, "win32"))).to.deep.equal([false, true, true, false]);
+  it("shares no file with its copy, since a link to an open file cannot be removed", () => {
+    const files = ["state/1/5.ldb", "state/1.values", "n1/snapshots/1.snap", "log/1.segment"];
+    expect(files.map((file) => isSharedWithCopy(file, "win32"))).to.deep.equal([false, false, false, false]);
     expect(files.map((file) => isSharedWithCopy(file, "linux"))).to.deep.equal([true, true, true, false]);
   });
 
