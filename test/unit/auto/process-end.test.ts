@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { Child } from "../../../scripts/stage/child.ts";
+import { skipOnWindows } from "../../support/platform.ts";
 import { untilTrue } from "../../support/until.ts";
 
 const moduleUrl = new URL("../../../src/auto/hand-over/process-end.js", import.meta.url).href;
@@ -29,6 +30,7 @@ async function outcomeOf(child: Child): Promise<string> {
 }
 
 describe("the end of a process with an instance", () => {
+  const signals = "signals that a process can send and catch";
   const join = "onProcessEnd(hook);";
   const ifAlone = `process.on("SIGTERM", function own() {
     if (process.listenerCount("SIGTERM") > 1) return;
@@ -72,7 +74,8 @@ describe("the end of a process with an instance", () => {
     ],
   ];
   for (const [title, code, outcome] of cases) {
-    it(`comes after the hand-over, as it would have: ${title}`, async () => {
+    it(`comes after the hand-over, as it would have: ${title}`, async function () {
+      if (/terminate\(\)|process\.kill/.test(code)) skipOnWindows(this, signals);
       expect(await outcomeOf(start(code))).to.equal(outcome);
     });
   }
@@ -91,7 +94,8 @@ describe("the end of a process with an instance", () => {
     ["without a listener", ""],
     ["in process.exit of a listener", `process.on("SIGTERM", () => process.exit(0));`],
   ]) {
-    it(`comes at a second Ctrl-C, but not at a repeated SIGTERM, ${title}`, async () => {
+    it(`comes at a second Ctrl-C, but not at a repeated SIGTERM, ${title}`, async function () {
+      skipOnWindows(this, signals);
       const child = start(`${code} ${join} terminate();`, { endless: true });
       await untilTrue("the hand-over starts", () => child.output("stdout").includes("hand-over"));
       // A signal that follows the first closely counts as the same one.

@@ -15,6 +15,7 @@ import { formatMarker } from "../../../src/auto/history/markers.ts";
 import type { HistoryReport } from "../../../src/cli/command/backup/destination-report.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { skipOnWindows, symbolicLinks } from "../../support/platform.ts";
 
 const series = seriesOf("shop");
 const first = "a".repeat(32);
@@ -160,16 +161,21 @@ describe("balsa backups", () => {
       expect((await call("verify", "--all")).stderr).to.include(`${late} is incomplete`);
     });
 
-    it("fails for a backup that is damaged or cannot be read, although an earlier one is sound", async () => {
+    it("fails for a backup that is damaged, although an earlier one is sound", async () => {
       writeFileSync(join(directory, restored), sound);
       expect(await verify()).to.eql([1, [newest, "damaged"]]);
+    });
+
+    it("fails for a backup that cannot be read, although an earlier one is sound", async function () {
+      skipOnWindows(this, symbolicLinks);
+      writeFileSync(join(directory, restored), sound);
       rmSync(join(directory, newest));
       symlinkSync(join(directory, "missing"), join(directory, newest));
       expect(await verify()).to.eql([1, [newest, "unreadable"]]);
     });
 
     it("passes over a backup that is pruned after the listing", async function () {
-      if (process.platform === "win32") this.skip();
+      skipOnWindows(this, "mkfifo");
       // The command waits at this pipe, after its listing and before the other backups.
       rmSync(join(directory, newest));
       execFileSync("mkfifo", [join(directory, newest)]);

@@ -8,6 +8,7 @@ import {
   limitInReport,
   readOpenFiles,
 } from "../../../src/cluster/host/open-files.ts";
+import { skipOnWindows } from "../../support/platform.ts";
 
 /** The number of descriptors that a node may have open besides its own files. */
 function totalOf(bounds: ConnectionBounds): number {
@@ -53,7 +54,8 @@ describe("a node's connection limit", () => {
     expect(boundsWithin({ limit: 64, open: 30, nodes: 3 }).connectionsMax).to.equal(16);
   });
 
-  it("is derived from the effective file limit", () => {
+  it("is derived from the effective file limit", function () {
+    skipOnWindows(this, "limit on open files");
     const { limit, open } = readOpenFiles(1);
     expect(limit).to.be.above(open);
     expect(open).to.be.above(2);

@@ -29,6 +29,7 @@ import {
   writeFileDurably,
 } from "../../../src/storage/disk/files.ts";
 import { checksum } from "../../../src/storage/log/checksum.ts";
+import { skipOnWindows, symbolicLinks } from "../../support/platform.ts";
 import { rejection } from "./log/fixtures.ts";
 
 /** An identity file for n1 with these fields replaced, and a matching checksum. */
@@ -70,7 +71,8 @@ describe("a data directory", () => {
     expect(await readdir(path)).to.deep.equal([]);
   });
 
-  it("knows its owner, under any spelling of its path", async () => {
+  it("knows its owner, under any spelling of its path", async function () {
+    skipOnWindows(this, symbolicLinks);
     const incarnation = await claim(join(root, "n1"));
     expect(incarnation).to.match(/^[0-9a-f]{32}$/);
     await symlink(join(root, "n1"), join(root, "link"));
@@ -80,7 +82,8 @@ describe("a data directory", () => {
     expect(await readdir(join(root, "n1"))).to.deep.equal(["identity.json"]);
   });
 
-  it("follows a symbolic link to a part on another disk", async () => {
+  it("follows a symbolic link to a part on another disk", async function () {
+    skipOnWindows(this, symbolicLinks);
     await claim(root);
     await mkdir(join(root, "elsewhere"));
     await symlink(join(root, "elsewhere"), join(root, "log"));
@@ -114,7 +117,8 @@ describe("a data directory", () => {
       expect(error.message).to.contain(`${root} holds ${name} but no identity.json`);
     });
 
-  it("is rejected when its identity or one of its parts is inaccessible", async () => {
+  it("is rejected when its identity or one of its parts is inaccessible", async function () {
+    skipOnWindows(this, symbolicLinks);
     await symlink(join(root, "log"), join(root, "log"));
     await writeFile(join(root, "identity.json"), identityOf({}));
     const unreached = await rejection(() => openDataDirectory(root, n1));
@@ -158,7 +162,9 @@ describe("a data directory", () => {
     await writeFile(file, "");
     const error = await rejection(() => openDataDirectory(join(file, "n1"), n1));
     expect(error).to.be.instanceOf(StartError);
-    expect(error.message).to.equal(`${join(file, "n1")} is not writable: ENOTDIR`);
+    expect(error.message).to.equal(
+      `${join(file, "n1")} is not writable: ${process.platform === "win32" ? "EEXIST" : "ENOTDIR"}`,
+    );
   });
 
   it("is rejected when its format has another version", async () => {
@@ -223,7 +229,7 @@ async function syncedBy(call: () => Promise<unknown>): Promise<readonly number[]
 
 describe("the path of a data directory", () => {
   it("is synced at every level, also if another program created it or a link leads to it", async function () {
-    if (process.platform === "win32") this.skip();
+    skipOnWindows(this, "sync of directories");
     const root = await mkdtemp(join(tmpdir(), "balsa-parents-"));
     await mkdir(join(root, "a", "b", "n1"), { recursive: true });
     await symlink(join(root, "a", "b"), join(root, "link"));
@@ -252,7 +258,8 @@ describe("durable files", () => {
     await rm(root, { recursive: true });
   });
 
-  it("report path and cause on a disk error", async () => {
+  it("report path and cause on a disk error", async function () {
+    skipOnWindows(this, "/dev/null");
     const error = await rejection(() => writeFileDurably("/dev/null/x", Buffer.from("one")));
     expect(error).to.be.instanceOf(StorageError);
     expect(error.message).to.equal("cannot write /dev/null/x.tmp: ENOTDIR");

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { tryLockDirectory } from "../../../src/storage/disk/system-lock.ts";
+import { skipOnWindows, symbolicLinks } from "../../support/platform.ts";
 
 describe("the system's lock on a directory", function () {
   this.timeout(30_000);
@@ -19,7 +20,8 @@ describe("the system's lock on a directory", function () {
 
   afterEach(() => rmSync(parent, { recursive: true }));
 
-  it("has one holder at a time under any name, and leaves no file", async () => {
+  it("has one holder at a time under any name, and leaves no file", async function () {
+    skipOnWindows(this, symbolicLinks);
     symlinkSync(path, join(parent, "link"));
     const attempts = await Promise.all([path, path, join(parent, "link")].map((name) => tryLockDirectory(name)));
     const held = attempts.filter((lock) => lock !== null);

@@ -48,7 +48,7 @@ describe("LeaseFiles", () => {
   /** Gives this process's file to a process that has ended, and returns its name. */
   async function endProcess(): Promise<string> {
     const [name = ""] = await readdir(folder);
-    const ended = name.replace(`-${process.pid}-`, `-${spawnSync("true").pid}-`);
+    const ended = name.replace(`-${process.pid}-`, `-${spawnSync(process.execPath, ["--version"]).pid}-`);
     await rename(join(folder, name), join(folder, ended));
     return ended;
   }

@@ -13,6 +13,7 @@ import {
   isForHost,
 } from "../../../../src/base/tls/credentials.ts";
 import { makeCa, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
+import { skipOnWindows } from "../../../support/platform.ts";
 
 /** The usual form of credentials: one file each. */
 type Paths = Readonly<Record<"cert" | "key", string>> & { readonly ca?: string };
@@ -118,7 +119,7 @@ describe("credentials in files", () => {
   });
 
   it("warns of a key that every user can read", async function () {
-    if (process.platform === "win32") this.skip();
+    skipOnWindows(this, "file modes");
     const files = await filesOf(node.cert, node.key);
     expect((await inspectCredentials(files)).warnings).deep.equal([]);
     await chmod(files.key, 0o644);
@@ -181,7 +182,9 @@ describe("credentials in files", () => {
     for (const [what, cert, key, which, cause] of cases) {
       it(what, async () => {
         const files = await filesOf(cert, key);
-        expect(await errorOf(files)).match(new RegExp(`^${files[which]}: .*${cause}`));
+        const error = await errorOf(files);
+        expect(error.split(": ", 1)).to.deep.equal([files[which]]);
+        expect(error).to.match(new RegExp(`: .*${cause}`));
       });
     }
 

@@ -8,6 +8,7 @@ import type { Credentials } from "../../../../src/base/tls/credentials.ts";
 import { ReloadingCredentials } from "../../../../src/base/tls/reloading-credentials.ts";
 import { peerFaultOf } from "../../../../src/cluster/host/node-credentials.ts";
 import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../../support/certificates.ts";
+import { skipOnWindows, symbolicLinks } from "../../../support/platform.ts";
 
 const secondMs = 1_000;
 const dayMs = 86_400_000;
@@ -60,7 +61,8 @@ describe("credentials whose files are replaced", () => {
     expect(await kept.poll(nowMs + secondMs)).equal(false);
   });
 
-  it("are reloaded when a symbolic link is switched, as Kubernetes does", async () => {
+  it("are reloaded when a symbolic link is switched, as Kubernetes does", async function () {
+    skipOnWindows(this, symbolicLinks);
     for (const [name, node] of [
       ["1", first],
       ["2", second],

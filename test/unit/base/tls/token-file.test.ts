@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { TokenFile } from "../../../../src/base/tls/token-file.ts";
+import { skipOnWindows } from "../../../support/platform.ts";
 
 describe("a token file", () => {
   let directory: string;
@@ -25,7 +26,8 @@ describe("a token file", () => {
     }
   });
 
-  it("is not read again if it is a pipe", async () => {
+  it("is not read again if it is a pipe", async function () {
+    skipOnWindows(this, "mkfifo");
     execFileSync("mkfifo", [path]);
     expect(await TokenFile.of(path, "first")?.read()).to.equal("first");
   });

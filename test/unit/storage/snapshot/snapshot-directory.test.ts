@@ -4,6 +4,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
+import { skipOnWindows, symbolicLinks } from "../../../support/platform.ts";
 import { cleansUp, temporaryDirectory } from "../state/support.ts";
 
 describe("the snapshot directory", () => {
@@ -124,7 +125,8 @@ describe("the snapshot directory", () => {
     expect(await waiting()).to.deep.equal([33, 34, 35, 36].map((index) => `${index}-1.received`));
   });
 
-  it("fails with the file's name where it cannot be read", async () => {
+  it("fails with the file's name where it cannot be read", async function () {
+    skipOnWindows(this, symbolicLinks);
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const id = { index: 3, term: 1 };
     const loop = directory.pathOf(id);
