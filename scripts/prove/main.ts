@@ -39,6 +39,7 @@ import { ranges } from "./load/ranges.ts";
 import { steady } from "./load/steady.ts";
 import { small } from "./small/small.ts";
 import { soak } from "./soak/soak.ts";
+import { windows } from "./windows/windows.ts";
 
 export const experiments: readonly Experiment[] = [
   quickstart,
@@ -70,6 +71,7 @@ export const experiments: readonly Experiment[] = [
   limits,
   small,
   soak,
+  windows,
 ];
 
 /** Former names of experiments. */
