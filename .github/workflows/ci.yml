@@ -34,3 +34,27 @@ jobs:
       # .ci/run downloads etcd and promtool with apt, but only root can refresh the package lists.
       - run: sudo apt-get update
       - run: .ci/run
+
+  # The checks, and the tests that depend most on the system and on the version of Node.js.
+  short:
+    name: ${{ matrix.os }}, Node.js ${{ matrix.node }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: windows-2025, node: 22 }
+          - { os: macos-15, node: 24, more: test/features }
+          - { os: ubuntu-24.04, node: 26, more: test/features }
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: npm ci
+      - run: npm run check
+      - run: npm test -- test/unit/auto test/unit/cli test/unit/cluster test/unit/storage ${{ matrix.more }}
