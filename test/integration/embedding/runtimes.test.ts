@@ -16,7 +16,7 @@ import { withStoppedNode } from "../../../src/cluster/host/directory-claim.ts";
 import { requireSupportedByRuntime } from "../../../src/cluster/host/runtime.ts";
 import { auto, startCluster, startNode } from "../../../src/index.ts";
 import { writeFileDurably } from "../../../src/storage/disk/files.ts";
-import { simulateWindows } from "../../support/platform.ts";
+import { simulateWindows } from "../../support/host/platform.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("Bun and Deno", () => {

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { Child } from "../../../scripts/stage/child.ts";
-import { skipOnWindows } from "../../support/platform.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 import { untilTrue } from "../../support/until.ts";
 
 const moduleUrl = new URL("../../../src/auto/hand-over/process-end.js", import.meta.url).href;

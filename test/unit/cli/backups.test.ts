@@ -15,7 +15,7 @@ import { formatMarker } from "../../../src/auto/history/markers.ts";
 import type { HistoryReport } from "../../../src/cli/command/backup/destination-report.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
-import { skipOnWindows, symbolicLinks } from "../../support/platform.ts";
+import { skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
 
 const series = seriesOf("shop");
 const first = "a".repeat(32);

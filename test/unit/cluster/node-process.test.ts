@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { NodeProcess } from "../../../src/cluster/launch/node-process.ts";
 import { stopMessage } from "../../../src/cluster/launch/stop-signal.ts";
-import { simulateWindows } from "../../support/platform.ts";
+import { simulateWindows } from "../../support/host/platform.ts";
 import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
 
 describe("a node's process on Windows", () => {

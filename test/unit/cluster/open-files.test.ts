@@ -8,7 +8,7 @@ import {
   limitInReport,
   readOpenFiles,
 } from "../../../src/cluster/host/open-files.ts";
-import { skipOnWindows } from "../../support/platform.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 
 /** The number of descriptors that a node may have open besides its own files. */
 function totalOf(bounds: ConnectionBounds): number {

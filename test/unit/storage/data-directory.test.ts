@@ -29,7 +29,7 @@ import {
   writeFileDurably,
 } from "../../../src/storage/disk/files.ts";
 import { checksum } from "../../../src/storage/log/checksum.ts";
-import { skipOnWindows, symbolicLinks } from "../../support/platform.ts";
+import { skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
 import { rejection } from "./log/fixtures.ts";
 
 /** An identity file for n1 with these fields replaced, and a matching checksum. */

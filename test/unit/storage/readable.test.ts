@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { requireReadable } from "../../../src/storage/directory/readable.ts";
-import { skipOnWindows } from "../../support/platform.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 
 /** Root can read everything unless it drops these capabilities. */
 const unprivileged =

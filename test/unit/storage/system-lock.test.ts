@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { tryLockDirectory } from "../../../src/storage/disk/system-lock.ts";
-import { skipOnWindows, symbolicLinks } from "../../support/platform.ts";
+import { skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
 
 describe("the system's lock on a directory", function () {
   this.timeout(30_000);

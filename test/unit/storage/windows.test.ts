@@ -14,7 +14,7 @@ import { isSharedWithCopy } from "../../../src/auto/offline/node-files.ts";
 import { scopeOf } from "../../../src/auto/restart/system.ts";
 import { copyPart } from "../../../src/storage/disk/files.ts";
 import { tryLockDirectory } from "../../../src/storage/disk/system-lock.ts";
-import { simulateWindows } from "../../support/platform.ts";
+import { simulateWindows } from "../../support/host/platform.ts";
 import { cleansUp, temporaryDirectory } from "./state/support.ts";
 
 describe("a data directory on Windows", () => {

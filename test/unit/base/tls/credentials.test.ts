@@ -13,7 +13,7 @@ import {
   isForHost,
 } from "../../../../src/base/tls/credentials.ts";
 import { makeCa, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
-import { skipOnWindows } from "../../../support/platform.ts";
+import { skipOnWindows } from "../../../support/host/platform.ts";
 
 /** The usual form of credentials: one file each. */
 type Paths = Readonly<Record<"cert" | "key", string>> & { readonly ca?: string };

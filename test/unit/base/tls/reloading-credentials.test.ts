@@ -8,7 +8,7 @@ import type { Credentials } from "../../../../src/base/tls/credentials.ts";
 import { ReloadingCredentials } from "../../../../src/base/tls/reloading-credentials.ts";
 import { peerFaultOf } from "../../../../src/cluster/host/node-credentials.ts";
 import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../../support/certificates.ts";
-import { skipOnWindows, symbolicLinks } from "../../../support/platform.ts";
+import { skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
 
 const secondMs = 1_000;
 const dayMs = 86_400_000;

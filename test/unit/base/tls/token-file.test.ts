@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { TokenFile } from "../../../../src/base/tls/token-file.ts";
-import { skipOnWindows } from "../../../support/platform.ts";
+import { skipOnWindows } from "../../../support/host/platform.ts";
 
 describe("a token file", () => {
   let directory: string;

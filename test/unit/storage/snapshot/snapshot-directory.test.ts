@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
-import { skipOnWindows, symbolicLinks } from "../../../support/platform.ts";
+import { skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
 import { cleansUp, temporaryDirectory } from "../state/support.ts";
 
 describe("the snapshot directory", () => {

@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { DamageError, StorageError } from "../../../../../src/base/errors/balsa-error.ts";
 import { DiskSlotFile } from "../../../../../src/storage/log/watermark/slot-file.ts";
-import { skipOnWindows } from "../../../../support/platform.ts";
+import { skipOnWindows } from "../../../../support/host/platform.ts";
 import { rejection } from "../fixtures.ts";
 
 const openFiles = "/proc/self/fd";
