@@ -4,6 +4,7 @@
  * to build it from. No directory is replaced while it is read (docs/architecture/storage.md, "Rebuilding the state").
  */
 
+import { existsSync } from "node:fs";
 import { realpath } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import { assert } from "../base/errors/assert.ts";
@@ -303,5 +304,8 @@ function lastAppliedIn(rows: RowReader): EntryId | undefined {
 function isDamage(error: unknown): boolean {
   if (error instanceof DamageError) return true;
   if (/Corruption: |No such file or directory/.test(messageOf(error))) return true;
+  // On Windows, the reason after the file's name is in the user's language.
+  const [, manifest] = /^IO error: (.+MANIFEST-\d+): /.exec(messageOf(error)) ?? [];
+  if (process.platform === "win32" && manifest !== undefined && !existsSync(manifest)) return true;
   return isError(error) && error.cause !== undefined && isDamage(error.cause);
 }

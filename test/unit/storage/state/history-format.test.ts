@@ -1,4 +1,3 @@
-import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { expect } from "chai";
@@ -10,6 +9,7 @@ import { indexedHistoryClusterVersion } from "../../../../src/kv/rows/history.ts
 import { indexKey } from "../../../../src/kv/rows/history-index.ts";
 import { afterRevision, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
+import { copyPart } from "../../../../src/storage/disk/files.ts";
 import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
 import { writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
@@ -159,7 +159,7 @@ describe("a history that changes its format", () => {
     // A copy of an open directory is what `kill -9` leaves.
     const crash = async (): Promise<OpenedGeneration> => {
       const copy = await temporaryDirectory();
-      await cp(home, copy, { recursive: true });
+      await copyPart(home, copy);
       home = copy;
       return (await start(home)).opened;
     };

@@ -1,4 +1,4 @@
-import { readFile, rm, writeFile } from "node:fs/promises";
+import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { Random } from "../../../../../scripts/stage/random.ts";
@@ -103,7 +103,8 @@ class Run {
     const intact = await readFile(path);
     const at = this.#random.below(intact.length);
     const kind = this.#random.pick(["missing", "cut off", "flipped"] as const);
-    if (kind === "missing") await rm(path);
+    // On Windows, a removed file may keep its name while it is open.
+    if (kind === "missing") await rename(path, `${path}.gone`).then(() => rm(`${path}.gone`));
     else if (kind === "cut off") await writeFile(path, intact.subarray(0, at));
     else await writeFile(path, intact.with(at, (intact[at] ?? 0) ^ 1));
     expect(await rowsIn(state.storage).catch((error: unknown) => error)).to.be.instanceOf(DamageError);
