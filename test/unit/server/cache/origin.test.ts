@@ -145,7 +145,8 @@ describe("http: a cache group over an origin", () => {
   it("loads an uncached key once for all concurrent requests", async () => {
     const held = origin.hold();
     const replies = Array.from({ length: 50 }, () => node.text("g/a"));
-    while ((await node.counts("g")).misses < 50) expect(origin.requestedPaths.length).to.be.below(2);
+    while ((await node.counts("g")).misses < 50 || held.length === 0)
+      expect(origin.requestedPaths.length).to.be.below(2);
     held[0]?.end("one");
     expect(new Set(await Promise.all(replies))).to.deep.equal(new Set(["one"]));
     expect(await node.counts("g")).to.include({ hits: 0, misses: 50, loads: 1, deduplicatedLoads: 49 });
