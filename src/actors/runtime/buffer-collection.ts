@@ -53,6 +53,7 @@ const filler: { array: unknown } = { array: null };
 
 /** Fills a young generation of 3 MB, whose objects have 1 MiB. The collection typically takes under a millisecond. */
 export function collectYoung(): void {
+  // oxlint-disable-next-line unicorn/no-new-array -- Only the allocation matters, and filling the array would cost more.
   for (let count = 0; count < 15; count++) filler.array = new Array(8192);
   filler.array = null;
 }

@@ -354,9 +354,11 @@ describe("the collection of value files", () => {
 describe("the changes in a history with large values", () => {
   cleansUp();
 
+  const letters = ["a", "b", "c", "d", "e", "f", "g", "h"];
+
   async function overwritten(): Promise<ValueState> {
     const state = await ValueState.open();
-    for (const letter of "abcdefgh") await state.apply(put("large", whole(letter)), put("small", letter));
+    for (const letter of letters) await state.apply(put("large", whole(letter)), put("small", letter));
     return state;
   }
 
@@ -367,7 +369,7 @@ describe("the changes in a history with large values", () => {
     const view = new RowReadView(state.view());
     const ranges = [{ from: bytes("small"), to: null }];
     const { changes, more } = await view.changes({ after: afterRevision(0), ranges, bytesMax: fileBytes });
-    expect(changes.map(({ record }) => record?.value)).to.deep.equal([..."abcdefgh"].map((letter) => bytes(letter)));
+    expect(changes.map(({ record }) => record?.value)).to.deep.equal(letters.map((letter) => bytes(letter)));
     expect(more).to.equal(false);
     await view.close();
   });
@@ -378,7 +380,7 @@ describe("the changes in a history with large values", () => {
     const query = { after: afterRevision(0), ranges: [{ from: bytes("large"), to: bytes("m") }] };
     const { changes } = await view.changes({ ...query, bytesMax: 1e9 });
     const shown = changes.map(({ record, previous }) => [previous?.value, record?.value]);
-    const values = [..."abcdefgh"].map((letter) => bytes(whole(letter)));
+    const values = letters.map((letter) => bytes(whole(letter)));
     expect(shown).to.deep.equal(values.map((value, at) => [values[at - 1], value]));
     expect(counted.cursorReads, "for eight chunks").to.be.below(6);
     expect(counted.openCursors).to.equal(0);
