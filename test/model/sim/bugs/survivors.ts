@@ -87,8 +87,8 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "storage/directory/data-directory",
-    before: "await rm(temporary, { force: true });",
-    after: "await rm(temporary, { force: false });",
+    before: "await retryWhileBusy(() => rm(temporary, { force: true }));",
+    after: "await retryWhileBusy(() => rm(temporary, { force: false }));",
     why: "the temporary file always exists",
   },
   {
