@@ -11,9 +11,8 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { build } from "esbuild";
 import { after, before, describe, it } from "mocha";
-import { install, Skipped } from "../../../scripts/install/project.ts";
-import { packBuild } from "../../../scripts/install/source.ts";
 import { run } from "../../../scripts/stage/child.ts";
+import { installPacked } from "./install-packed.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 
@@ -88,15 +87,7 @@ describe("a CommonJS project", function () {
     await writeFile(join(cwd, "list-exports.js"), listExports);
     await writeFile(join(cwd, "node.test.js"), nodeTests);
     await writeFile(join(cwd, "browser.test.js"), browserTest);
-    await packBuild(join(cwd, "balsa.tgz"));
-    try {
-      const npm = ["npm", "install", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
-      await install([...npm, "./balsa.tgz", ...packages], cwd);
-    } catch (cause) {
-      if (!(cause instanceof Skipped)) throw cause;
-      process.stdout.write(`skipped: ${cause.message}\n`);
-      this.skip();
-    }
+    await installPacked(this, cwd, packages);
     names = (await run(process.execPath, ["list-exports.js"], { cwd })).stdout;
     await writeFile(join(cwd, "names.json"), names);
   });

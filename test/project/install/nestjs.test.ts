@@ -10,11 +10,10 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { install, Skipped } from "../../../scripts/install/project.ts";
-import { packBuild } from "../../../scripts/install/source.ts";
 import { Child, run } from "../../../scripts/stage/child.ts";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
 import { untilTrue } from "../../support/until.ts";
+import { installPacked } from "./install-packed.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 
@@ -107,15 +106,7 @@ describe("a NestJS app as three processes", function () {
     await writeFile(join(cwd, "package.json"), '{"type":"commonjs"}');
     await writeFile(join(cwd, "tsconfig.json"), JSON.stringify({ compilerOptions, files: ["main.ts"] }));
     await writeFile(join(cwd, "main.ts"), program);
-    await packBuild(join(cwd, "balsa.tgz"));
-    try {
-      const npm = ["npm", "install", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
-      await install([...npm, "./balsa.tgz", ...packages], cwd);
-    } catch (cause) {
-      if (!(cause instanceof Skipped)) throw cause;
-      process.stdout.write(`skipped: ${cause.message}\n`);
-      this.skip();
-    }
+    await installPacked(this, cwd, packages);
     await run(join(root, "node_modules/.bin/tsc"), [], { cwd });
   });
 
