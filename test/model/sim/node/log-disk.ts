@@ -167,13 +167,19 @@ export class LogDisk implements LogFiles, DiskContents {
     switch (change.kind) {
       case "create":
         void this.#files.create(change.name, change.bytes);
+        this.#takeUnsynced(change.name);
         break;
       case "rename":
         void this.#files.rename(change.from, change.to);
+        this.#takeUnsynced(change.to);
+        for (const { write, replaced } of this.#takeUnsynced(change.from)) {
+          this.#unsynced.push({ write: { ...write, name: change.to }, replaced });
+        }
         this.#note(change.to, 0);
         break;
       case "remove":
         void this.#files.remove(change.name);
+        this.#takeUnsynced(change.name);
         break;
       case "write": {
         const { name, position, bytes } = change;
@@ -201,9 +207,14 @@ export class LogDisk implements LogFiles, DiskContents {
 
   /** A sync covers all earlier writes to the file. */
   #sync(name: string): void {
-    const synced = this.#unsynced.filter(({ write }) => write.name === name);
+    for (const { write } of this.#takeUnsynced(name)) this.#note(name, write.position);
+  }
+
+  /** Unsynced writes belong to a file, not to its name: they move with the file, and end when it is replaced. */
+  #takeUnsynced(name: string): readonly Unsynced[] {
+    const taken = this.#unsynced.filter(({ write }) => write.name === name);
     this.#unsynced = this.#unsynced.filter(({ write }) => write.name !== name);
-    for (const { write } of synced) this.#note(name, write.position);
+    return taken;
   }
 
   #note(name: string, position: number): void {
