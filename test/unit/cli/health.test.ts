@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa status`, `health`, `member transfer` and `token whoami`, in this process, against fake nodes.
+ * `balsa status`, `health`, `member add`, `member transfer` and `token whoami`, in this process, against fake nodes.
  */
 
 import { expect } from "chai";
@@ -124,6 +124,14 @@ describe("the commands that inspect a cluster", () => {
       expect(stdout).to.match(/^unavailable: .*\nno-quorum: .*balsa recover\n$/);
     });
 
+    it("points to /readyz first while no instance runs a node", async () => {
+      const waiting = await startFakeNode((_, response) => problem(response, 503, "NO_LEADER", "not-applied"));
+      const { result, stdout } = await run("health", { endpoints: [waiting.endpoint], timeoutMs: "300" });
+      await waiting.close();
+      expect(result).to.equal(1);
+      expect(stdout).to.match(/\nno-quorum: .*still forming, GET \/readyz .* Otherwise, start a majority/);
+    });
+
     it("is 1 if no endpoint responds", async () => {
       const { result, stdout } = await run("health", { endpoints: [await unusedEndpoint()] });
       expect(result).to.equal(1);
@@ -139,6 +147,33 @@ describe("the commands that inspect a cluster", () => {
     it("works with nodes of an earlier release", async () => {
       errors = { "/cluster/endpoints": [404, "ROUTE_NOT_FOUND"] };
       expect((await run("health")).result).to.equal(0);
+    });
+  });
+
+  describe("member add that times out", () => {
+    const addresses = { http: "127.0.0.1:8094", raft: "127.0.0.1:9094" };
+
+    async function add(members: object[]): Promise<string> {
+      const node = await startFakeNode(({ method }, response) => {
+        if (method === "GET") respondJson(response, 200, { members });
+        else problem(response, 504, "TIMEOUT", "unknown");
+      });
+      const flags = { endpoints: [node.endpoint], timeoutMs: "300", ...addresses };
+      const { result, stderr } = await captureOutput(() => runMemberCommand("add", "n4", flags));
+      await node.close();
+      expect([result, stderr.includes("TIMEOUT")]).to.deep.equal([1, true]);
+      return stderr;
+    }
+
+    const learner = { id: "n4", httpAddr: addresses.http, raftAddr: addresses.raft, role: "learner" };
+
+    it("says that a listed member is added, and how to start its node", async () => {
+      expect(await add([learner])).to.match(/n4 is added, .* balsa serve --id n4 --http 127.0.0.1:8094/);
+    });
+
+    it("does not say so of a member that is not listed at that address", async () => {
+      expect(await add([])).to.not.include("is added");
+      expect(await add([{ ...learner, raftAddr: "127.0.0.1:9095" }])).to.not.include("is added");
     });
   });
 

@@ -4,7 +4,7 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import type { ListedMember, MemberAddresses, NewMember } from "../../../client/api/members.ts";
+import type { ListedMember, Member, MemberAddresses, NewMember } from "../../../client/api/members.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { withoutCall } from "../../../client/support/call-error.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
@@ -12,6 +12,7 @@ import { checkAddress, type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, promptOf } from "../io/confirm.ts";
 import { listingOutputOf, openClient, outputOf, printNotice, runAndClose, textFlag } from "../io/open-client.ts";
 import { printDone, printMember, printMembers } from "../io/print.ts";
+import { orError } from "../status/survey.ts";
 
 export type MemberCommandName = "list" | "add" | "remove" | "promote" | "update" | "replace" | "transfer";
 
@@ -44,7 +45,7 @@ async function changeMembers(client: BalsaClient, name: MemberCommandName, id: s
       printMembers(listingOutputOf(flags), await client.members.list());
       return 0;
     case "add":
-      printMember(output, await client.members.add(newMemberOf(id, flags)));
+      printMember(output, await add(client, newMemberOf(id, flags)));
       return 0;
     case "remove":
       if (!(await confirmRemove(client, id, flags))) return 1;
@@ -71,6 +72,18 @@ async function changeMembers(client: BalsaClient, name: MemberCommandName, id: s
       return 0;
     }
   }
+}
+
+/** A timeout usually means that the member was added, and that its node does not run yet. The error then says so. */
+async function add(client: BalsaClient, member: NewMember): Promise<Member> {
+  const result = await orError(client.members.add(member));
+  if (!(result instanceof BalsaError)) return result;
+  if (result.code !== "TIMEOUT") throw result;
+  const members = await orError(client.members.list());
+  if (members instanceof BalsaError) throw result;
+  const listed = members.find(({ id, raftAddr }) => id === member.id && raftAddr === member.raftAddr);
+  if (listed?.role !== "learner") throw result;
+  throw new BalsaError(result.code, `${member.id} is added, ${learnerAdvice(client, member, members)}`, result.outcome);
 }
 
 /** The healthy voter with the longest log, other than the leader. */
@@ -128,14 +141,19 @@ async function replace(client: BalsaClient, id: string, flags: Flags): Promise<n
 
 /** The replacement succeeded if the member is listed. Only its process is still missing. */
 async function reportWaiting(client: BalsaClient, member: NewMember, error: BalsaError, flags: Flags): Promise<void> {
-  const listed: ListedMember | undefined = (await client.members.list()).find(({ id }) => id === member.id);
+  const members = await client.members.list();
+  const listed = members.find(({ id }) => id === member.id);
   if (listed === undefined) throw afterRemoval(error, member);
   printMember(outputOf(flags), listed);
-  const joinTarget = (await client.members.list()).find(({ id, healthy }) => id !== member.id && healthy);
-  process.stderr.write(
-    `balsa: ${member.id} is replaced, and a learner until its node has caught up. If that is not running: balsa serve ` +
-      `--id ${member.id} --http ${member.httpAddr} --raft ${member.raftAddr} --data DIRECTORY --join ` +
-      `${client.endpoints[0]?.protocol ?? "http:"}//${joinTarget?.httpAddr ?? "HOST:PORT-OF-A-MEMBER"}\n`,
+  process.stderr.write(`balsa: ${member.id} is replaced, ${learnerAdvice(client, member, members)}\n`);
+}
+
+function learnerAdvice(client: BalsaClient, member: NewMember, members: readonly ListedMember[]): string {
+  const joinTarget = members.find(({ id, healthy }) => id !== member.id && healthy);
+  return (
+    `and a learner until its node has caught up. If that is not running: balsa serve --id ${member.id} ` +
+    `--http ${member.httpAddr} --raft ${member.raftAddr} --data DIRECTORY --join ` +
+    `${client.endpoints[0]?.protocol ?? "http:"}//${joinTarget?.httpAddr ?? "HOST:PORT-OF-A-MEMBER"}`
   );
 }
 

@@ -91,6 +91,8 @@ interface Health {
 
 const noQuorumAdvice =
   "start a majority of the voters, and check the network between them. If a majority is lost for good: balsa recover";
+/** An instance of `auto` reports no status before it runs a node. */
+const formingAdvice = "if a new cluster is still forming, GET /readyz of an instance says what it waits for";
 
 /**
  * Decides whether a cluster is healthy, degraded or unavailable.
@@ -163,7 +165,8 @@ function outageOf(error: BalsaError | undefined, nodes: Survey, client: BalsaCli
     const advice = adviceOn(error, client.endpoints, flags) ?? "check --endpoints, and that the nodes are running";
     return { kind: "unreachable", nodes: [], detail: `no endpoint responds: ${withoutCall(error)}`, advice };
   }
-  return { kind: "no-quorum", nodes: [], detail: "no leader has confirmed a read in time", advice: noQuorumAdvice };
+  const advice = nodes.responses.length === 0 ? `${formingAdvice}. Otherwise, ${noQuorumAdvice}` : noQuorumAdvice;
+  return { kind: "no-quorum", nodes: [], detail: "no leader has confirmed a read in time", advice };
 }
 
 function mixedClusters({ responses }: Survey): readonly Problem[] {
