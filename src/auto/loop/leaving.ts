@@ -183,8 +183,9 @@ function stay(state: LeavingState): LeavingEffects {
   const { survey, departure, reason } = state;
   if (survey === null || !departure.strandsOthers(survey.view, survey.polls))
     return end(state, "stays", `stays a member: ${reason}`);
-  const text = `stays a member: ${reason}. The other instances have no majority without it, so start it again on its directory`;
-  return end(state, "stays", text, "error");
+  // When all instances stop, the others may get their signal a moment later.
+  const advice = "Unless all instances are stopping, start it again on its directory: the others have no majority";
+  return end(state, "stays", `stays a member: ${reason}. ${advice}`, "error");
 }
 
 function left(state: LeavingState): LeavingEffects {

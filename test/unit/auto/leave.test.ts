@@ -128,7 +128,7 @@ describe("a closing voter", () => {
   it("logs an error if it leaves others without a majority", async () => {
     const { level, line } = await stayOf([stopped(2), staying(3)]);
     expect(level).to.equal("error");
-    expect(line).to.include("start it again on its directory").and.not.include("recover");
+    expect(line).to.include("Unless all instances are stopping, start it again on its").and.not.include("recover");
   });
 
   it("logs no error if a majority stays", async () => {
