@@ -39,6 +39,16 @@ export function awaitedVoters(state: RaftState): string {
   return [...missingResponders(state, check)].join(", ");
 }
 
+/**
+ * The incarnation that the longest log names for a voter, once a rolled-back node waits for that log's voters only;
+ * otherwise undefined. Its own configuration may name a process that was replaced since, and that still responds.
+ */
+export function awaitedIncarnation(state: RaftState, nodeId: NodeId): string | undefined {
+  const { check } = state.rollback;
+  if (check?.isCurrentVotersOnly !== true) return undefined;
+  return currentVoters(state, check).findLast((voter) => voter.nodeId === nodeId)?.incarnation;
+}
+
 /** After a rollback, a response counts only if it comes from the voter's own incarnation. */
 export function missingResponders(state: RaftState, check: RollbackCheck): Set<NodeId> {
   const missing = otherVoters(state, check).filter((voter) => {

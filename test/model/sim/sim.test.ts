@@ -7,8 +7,10 @@ import { runCampaign } from "./campaign.ts";
 import { simulate } from "./simulation.ts";
 import { managedSeedsFrom } from "./swarm.ts";
 
-/** Eight clusters with fixed members, and two managed ones. fresh/seeds.test.ts draws others on every run. */
-const fixedSeeds = [1, 2, 3, 4, 5, 6, 7, 8, managedSeedsFrom + 1, managedSeedsFrom + 2];
+/** A rolled-back node reaches the replaced process that its copy names, instead of the voter. */
+const replacedVoterSeed = 1_200_001_795;
+/** Clusters with fixed members, and two managed ones. fresh/seeds.test.ts draws others on every run. */
+const fixedSeeds = [1, 2, 3, 4, 5, 6, 7, 8, replacedVoterSeed, managedSeedsFrom + 1, managedSeedsFrom + 2];
 
 describe("simulated clusters", function () {
   // A seed is bounded in simulated time, and one may cost fifty times another. No real timer fires while seeds run, so a

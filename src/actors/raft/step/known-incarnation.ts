@@ -5,20 +5,21 @@
 
 import { incarnationOf } from "../../../raft/members/configuration.ts";
 import { isFromLeader } from "../../../raft/message-traits.ts";
+import { awaitedIncarnation } from "../../../raft/rollback/awaited.ts";
 import type { NodeId } from "../../../raft/types.ts";
 import type { FromPeer } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
 /**
  * Empty means any. The current leader's incarnation is accepted even before this node applies the change that admitted
- * it. For all other nodes the applied configuration decides.
+ * it. For all other nodes the applied configuration decides, unless a rollback has outdated it.
  */
 export function expectedIncarnation(state: RaftActorState, nodeId: NodeId): string {
   const { core } = state;
   if (core === null) return "";
   return core.leaderId === nodeId && nodeId !== core.id
     ? state.leaderIncarnation
-    : incarnationOf(core.configuration, nodeId);
+    : (awaitedIncarnation(core, nodeId) ?? incarnationOf(core.configuration, nodeId));
 }
 
 /**

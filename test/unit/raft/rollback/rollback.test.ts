@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Message } from "../../../../src/raft/message.ts";
-import { awaitedVoters, needsResync } from "../../../../src/raft/rollback/awaited.ts";
+import { awaitedIncarnation, awaitedVoters, needsResync } from "../../../../src/raft/rollback/awaited.ts";
 import { isRollbackMessage } from "../../../../src/raft/rollback/rollback-check.ts";
 import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import type { CoreCluster } from "../../../support/core-cluster.ts";
-import type { CoreNode } from "../../../support/core-node.ts";
+import { type CoreNode, memberOf } from "../../../support/core-node.ts";
 import {
   clusterOf,
   copyOf,
@@ -160,6 +160,24 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     expect(c.state.rollback.check?.responses.get("b")?.incarnation, "its answer is kept").to.equal("replaced");
     expect(c.state.rollback.check?.isCurrentVotersOnly, "the time for waiting is over").to.equal(true);
     expect(needsResync(c.state)).to.equal(false);
+  });
+
+  it("turns from a process that its copy names to the voter that has replaced it", () => {
+    const cluster = clusterOf(["a", "b", "c", "d", "e"]);
+    const c = rollBack(cluster, "c", () => {
+      cluster.isolate("b");
+      const member = { ...memberOf("b"), incarnation: "successor" };
+      for (const step of [{ kind: "remove" }, { kind: "addVoter", member }] as const) {
+        cluster.change("a", { steps: [{ ...step, nodeId: "b" }], transition: "auto" });
+        cluster.settle();
+      }
+    });
+    restart(cluster, "c");
+    cluster.tick(5);
+    expect(awaitedIncarnation(c.state, "b"), "the former voter is awaited too").to.equal(undefined);
+    cluster.tick(120);
+    expect(c.state.configuration.members["b"]?.incarnation).to.equal("b");
+    expect(awaitedIncarnation(c.state, "b")).to.equal("successor");
   });
 
   it("does not wait for ever for a voter that was removed after the others had responded", () => {
