@@ -17,8 +17,9 @@ import { type Transaction, type TransactionResult, transactionRequest, transacti
 
 export interface DeleteRangeOptions extends WriteOptions {
   /**
-   * Default true. `false` deletes any number of keys in pages, and leaves those that are written after the call began.
-   * That needs read permission too, and takes no `idempotencyKey`. `timeoutMs` then limits each request.
+   * Default true. `false` deletes any number of keys in pages, and leaves those that this client writes after the
+   * call, or another client after the call's first read. That needs read permission too, and takes no `idempotencyKey`.
+   * `timeoutMs` then limits each request.
    */
   readonly atomic?: boolean | undefined;
 }
@@ -57,9 +58,7 @@ export class PagedDeletion {
 
   async #deleteAll(range: KeyRange): Promise<void> {
     // The last key ends the deletion, however fast others append keys.
-    const starting = this.#list(range, ["order=desc", "limit=1"]);
-    this.#link.delayWritesUntil(starting.catch(() => undefined));
-    const [last] = await starting;
+    const last = await this.#readLast(range);
     const startRevision = this.#revision;
     // This branch never runs, but is authorized. So a token that may write only a part of the range deletes nothing.
     await this.#transact({ else: [{ delete: range }] });
@@ -73,6 +72,20 @@ export class PagedDeletion {
       remaining = rangeAfter(reached.key, range, "asc");
       if (++this.#pagesSinceShrinking === shrunkPagesMax) this.#pageKeys = pageKeysMax;
     }
+  }
+
+  /** The first read. Keys up to its revision are deleted, so it must precede the client's later writes. */
+  async #readLast(range: KeyRange): Promise<KeyHead | undefined> {
+    const listing = this.#list(range, ["order=desc", "limit=1"]);
+    const overtaken = new AbortController();
+    this.#link.delayWritesUntil(
+      listing.catch(() => undefined),
+      () => overtaken.abort(),
+    );
+    const [last] = await listing;
+    if (last === undefined || !overtaken.signal.aborted) return last;
+    const detail = "its first read was so slow that later writes of this client came first, so nothing was deleted";
+    throw new BalsaError("TIMEOUT", detail, "not-applied");
   }
 
   /** Returns false if nothing was deleted, because a key has changed or the page is too large. */

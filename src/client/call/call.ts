@@ -45,6 +45,8 @@ export interface Call extends CallOptions {
   readonly requestIds?: RequestIds | undefined;
   /** Awaited before the call is sent, for at most half of its timeout. */
   readonly waitFor?: Promise<unknown> | undefined;
+  /** Called after that wait. */
+  readonly onSend?: (() => void) | undefined;
   /** The only cluster in which the call is valid. Once that is replaced, the call fails with `COMPACTED`. */
   readonly cluster?: KnownCluster | undefined;
   /** The revision that the node must have applied before it reads. */

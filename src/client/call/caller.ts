@@ -189,6 +189,7 @@ export class Caller {
 
   async #run<A extends AnyResponse>(original: Call, deadline: number, send: Send<A>): Promise<A> {
     if (original.waitFor !== undefined) await this.#awaitPrerequisite(original.waitFor, original);
+    original.onSend?.();
     const call = this.#hooks.tokenSource === undefined ? original : await this.#withCurrentToken(original);
     const { requestIds } = call;
     if (requestIds === undefined) return await this.#sendWithRetries(call, deadline, send);

@@ -55,6 +55,8 @@ export class ClusterLink {
   readonly #requestIds: RequestIds | undefined;
   /** Settles when all requested watches have started. */
   #watchesStarted: Promise<unknown> | undefined;
+  /** The `onOvertaken` of each start that is still awaited. */
+  readonly #overtakable = new Set<() => void>();
 
   constructor(caller: Caller, options: LinkOptions) {
     this.clock = caller.clock;
@@ -135,8 +137,15 @@ export class ClusterLink {
     throw new BalsaError("INTERNAL", "the node's response has no stream");
   }
 
-  /** Makes later writes wait, for a limited time, until a watch or a paged deletion has its start revision. */
-  delayWritesUntil(started: Promise<unknown>): void {
+  /**
+   * Makes later writes wait, for a limited time, until a watch or a paged deletion has its start revision. Calls
+   * `onOvertaken` if one of them is sent before that. `started` must not reject.
+   */
+  delayWritesUntil(started: Promise<unknown>, onOvertaken?: () => void): void {
+    if (onOvertaken !== undefined) {
+      this.#overtakable.add(onOvertaken);
+      void started.then(() => this.#overtakable.delete(onOvertaken));
+    }
     const startedOrTimedOut = sleep(watchStartMsMax, undefined, {
       clock: this.clock,
       background: true,
@@ -154,9 +163,18 @@ export class ClusterLink {
     const retryPolicy: RetryPolicy = key === undefined ? once : { kind: "keyed", key, isGenerated: false };
     const requestIds = key === undefined ? this.#requestIds : undefined;
     const waitFor = this.#watchesStarted;
+    const onSend = this.#overtakable.size === 0 ? undefined : this.#overtaking();
     return this.#trackRevision(
-      await this.#caller.call({ ...call, signal, timeoutMs, retryPolicy, requestIds, waitFor }),
+      await this.#caller.call({ ...call, signal, timeoutMs, retryPolicy, requestIds, waitFor, onSend }),
     );
+  }
+
+  /** Returns a function that notifies the starts which are awaited both now and then. */
+  #overtaking(): () => void {
+    const earlier = [...this.#overtakable];
+    return () => {
+      for (const onOvertaken of earlier) if (this.#overtakable.has(onOvertaken)) onOvertaken();
+    };
   }
 
   /**

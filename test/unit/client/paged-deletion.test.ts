@@ -78,6 +78,35 @@ describe("a paged deletion", () => {
     expect(await keysLeft()).to.deep.equal([keyOf(7)]);
   });
 
+  /** Holds back the client's reads until the returned function is called. */
+  function holdReads(): () => void {
+    const { link } = internalsOf(client);
+    const read = link.read.bind(link);
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    link.read = (...call) => released.then(() => read(...call));
+    return release;
+  }
+
+  for (const timeoutMs of [400, 5_000]) {
+    it(`deletes nothing if its own client's write of ${timeoutMs} ms stops waiting for the first read`, async () => {
+      const release = holdReads();
+      const deletion = client.deleteRange(range, paged).catch(caught);
+      await Promise.all([client.put(keyOf(7), "new", { timeoutMs }), cluster.advance(Math.min(timeoutMs / 2, 1_000))]);
+      release();
+      expect(await deletion).to.include({ code: "TIMEOUT", outcome: "not-applied" });
+      expect(await keysLeft()).to.have.length(300);
+    });
+  }
+
+  it("goes on after a slow first read that no write has overtaken", async () => {
+    const release = holdReads();
+    const deletion = client.deleteRange(range, paged);
+    await cluster.advance("2s");
+    release();
+    expect(await deletion).to.include({ deleted: 300 });
+  });
+
   it("outlasts compactions", async () => {
     beforePages(client, async () => other.compact((await other.put("other", "v")).revision));
     expect(await client.deleteRange(range, paged)).to.include({ deleted: 300 });
