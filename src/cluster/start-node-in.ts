@@ -152,11 +152,11 @@ async function resync(
   { message }: LostDataError,
   { options, calls, environment }: StartContext,
 ): Promise<void> {
-  const { heal: mayHeal, peers = environment.managed?.peerUrls() ?? [], signal } = options;
+  const { heal: mayHeal, peers = environment.managed?.peerUrls() ?? [], signal, preloads } = options;
   if (!mayHeal) throw new StartError(`${message}. Without --no-heal (heal: false) its cluster would resync it`);
   const log = loggerOf(options.log);
   await withResyncLock(directory, () =>
-    heal(directory, message, { calls, peers, log, signal, silenceMs: healSilenceMs(options) }),
+    heal(directory, message, { calls, peers, log, signal, preloads, silenceMs: healSilenceMs(options) }),
   );
 }
 

@@ -26,8 +26,12 @@ import { keepIntactLog, setAside } from "./set-aside.ts";
 const dayMs = 24 * 60 * 60 * 1_000;
 const resyncsPerDayMax = 3;
 
+interface HealDependencies extends ResyncDependencies {
+  readonly preloads?: boolean | undefined;
+}
+
 /** Resolves once the directory is ready to start again. Throws a StartError if an operator has to decide. */
-export async function heal(directory: DataDirectory, loss: string, dependencies: ResyncDependencies): Promise<void> {
+export async function heal(directory: DataDirectory, loss: string, dependencies: HealDependencies): Promise<void> {
   const { identity } = directory;
   if (identity === null) throw new StartError(loss);
   const { log, signal, peers } = dependencies;
@@ -42,7 +46,7 @@ export async function heal(directory: DataDirectory, loss: string, dependencies:
   }
   // Imported lazily: it loads LevelDB, whose absence must cause a clear error instead of breaking the import of Balsa.
   const { keepState } = await import("./keep-state.ts");
-  if (record.givenUp === null && (await keepState(directory, identity, loss))) {
+  if (record.givenUp === null && (await keepState(directory, identity, loss, dependencies.preloads))) {
     await writeHealingRecord(directory.path, { loss: null, givenUp: null, healedAt: [...recent, Date.now()] });
     log.error(`${loss}. This node keeps its state, and neither votes nor acknowledges until all voters have responded`);
     return;

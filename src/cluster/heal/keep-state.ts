@@ -13,13 +13,12 @@ import type { SnapshotMetadata } from "../../raft/types.ts";
 import type { DataDirectory, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
 import { PeerRecordFile } from "../../storage/directory/peer-record-file.ts";
 import { removeDurably } from "../../storage/disk/files.ts";
-import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { damagedGenerationPath } from "../../storage/state/generation.ts";
 import { listsOwner } from "../../storage/state/ownership.ts";
 import { createLogAfter } from "../offline/inline-log.ts";
 import { withInlineStore } from "../offline/inline-store.ts";
-import { threadEntry } from "../package-files.ts";
+import { openJobPool } from "../offline/job-pool.ts";
 import { recordLoss } from "./record.ts";
 import { putLogAside } from "./set-aside.ts";
 
@@ -30,11 +29,16 @@ const clusterVersionMin = 2;
  * Returns false and leaves the log alone if the state is lost too, there is no other voter, or an earlier rollback is
  * unresolved. Only a full resync helps then. Safe to repeat after a crash.
  */
-export async function keepState(directory: DataDirectory, identity: DirectoryIdentity, loss: string): Promise<boolean> {
+export async function keepState(
+  directory: DataDirectory,
+  identity: DirectoryIdentity,
+  loss: string,
+  preloads?: boolean,
+): Promise<boolean> {
   const peerRecordFile = new PeerRecordFile(join(directory.path, "witness.json"), identity.incarnation);
   const peerRecords = await peerRecordFile.read();
   if (peerRecords === null || peerRecords.isRolledBack) return false;
-  const snapshot = await snapshotOfState(directory, identity);
+  const snapshot = await snapshotOfState(directory, identity, preloads);
   if (snapshot === null) return false;
   await removeDurably(damagedGenerationPath(directory.stateDirectory));
   // Recorded first, so that a restart before the last step does not mistake the new log for the old one.
@@ -49,8 +53,9 @@ export async function keepState(directory: DataDirectory, identity: DirectoryIde
 async function snapshotOfState(
   directory: DataDirectory,
   identity: DirectoryIdentity,
+  preloads: boolean | undefined,
 ): Promise<SnapshotMetadata | null> {
-  const jobs = new PoolJobs(threadEntry("job").href);
+  const jobs = openJobPool(preloads);
   try {
     const opened = await withInlineStore(directory, identity, async (store) => {
       // Does nothing if that snapshot already exists.

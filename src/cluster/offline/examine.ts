@@ -18,15 +18,14 @@ import {
 import { nodeParts, requireReadable } from "../../storage/directory/readable.ts";
 import { copyPart, errorCode } from "../../storage/disk/files.ts";
 import { findLostIdentity } from "../../storage/log/lost-identity.ts";
-import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { StateGenerations } from "../../storage/state-generations.ts";
 import { readHealingRecord } from "../heal/record.ts";
 import { withStoppedNode } from "../host/directory-claim.ts";
 import { LevelHandles } from "../host/level-handles.ts";
-import { threadEntry } from "../package-files.ts";
 import { withInlineLog } from "./inline-log.ts";
+import { openJobPool } from "./job-pool.ts";
 
 export type Part = "identity" | "log" | "state" | "snapshots";
 
@@ -125,7 +124,7 @@ async function examineState(
   log: LogOpened | null,
   add: AddFinding,
 ): Promise<readonly string[]> {
-  const jobs = new PoolJobs(threadEntry("job").href);
+  const jobs = openJobPool();
   const levelHandles = new LevelHandles();
   try {
     const snapshots = await SnapshotDirectory.open(directory.snapshotDirectory);

@@ -23,11 +23,10 @@ import {
 import { errorCode, writeFileDurably } from "../../storage/disk/files.ts";
 import { parsePolicy } from "../../storage/format/configuration.ts";
 import { restoreAsSnapshot, type ScannedBackup, scanBackup } from "../../storage/snapshot/backup-state.ts";
-import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { claimDirectory } from "../host/directory-claim.ts";
-import { threadEntry } from "../package-files.ts";
 import { createLogAfter } from "./inline-log.ts";
+import { openJobPool } from "./job-pool.ts";
 
 export interface RestoreOptions {
   readonly backup: BackupInput;
@@ -110,7 +109,7 @@ export async function fillFromBackup(
     ...(survey.clusterVersion > 1 ? { level: survey.clusterVersion } : {}),
     ...overrides,
   };
-  const jobs = new PoolJobs(threadEntry("job").href);
+  const jobs = openJobPool();
   try {
     const snapshots = await SnapshotDirectory.open(directory.snapshotDirectory);
     const snapshot = await restoreAsSnapshot(survey, configuration, snapshots, jobs);

@@ -4,6 +4,7 @@
  */
 
 import { fileURLToPath } from "node:url";
+import type { WorkerOptions } from "node:worker_threads";
 import type { Piscina } from "piscina";
 import { inspectTable } from "../state/verify/table-file.ts";
 import type { BlockHead } from "./format.ts";
@@ -22,28 +23,38 @@ export interface SnapshotJobs {
 /** How many blocks may be deflated at a time. More would be no faster, because reading their rows takes longer. */
 export const blocksInFlightMax = 2;
 
+/** For a pool outside a node's threads, which must neither inherit the app's flags nor throw into the app. */
+export interface PoolThreads {
+  readonly options: Pick<WorkerOptions, "execArgv" | "env">;
+  /** Adds the likely cause to the message of a thread that could not start. */
+  readonly explain: (message: string) => string;
+}
+
 /** Starts its threads with the first job other than deflating, and stops them a few seconds after the last. */
 export class PoolJobs implements SnapshotJobs {
   readonly #entry: string;
+  readonly #threads: PoolThreads | undefined;
   #pool: Piscina | null = null;
+  #failure: Error | undefined;
 
   /** `entry` is the URL of the threads' entry file. */
-  constructor(entry: string) {
+  constructor(entry: string, threads?: PoolThreads) {
     this.#entry = fileURLToPath(entry);
+    this.#threads = threads;
   }
 
   readonly deflateBlock: SnapshotJobs["deflateBlock"] = deflateBlock;
 
   inflateBlock(head: BlockHead, deflated: Uint8Array): Promise<Uint8Array> {
-    return this.#getPool().run({ head, deflated }, { name: "inflateBlock" });
+    return this.#run("inflateBlock", { head, deflated });
   }
 
   inspectSnapshot(path: string): Promise<Inspection> {
-    return this.#getPool().run(path, { name: "inspectSnapshot" });
+    return this.#run("inspectSnapshot", path);
   }
 
   inspectTable(path: string): Promise<string | null> {
-    return this.#getPool().run(path, { name: "inspectTable" });
+    return this.#run("inspectTable", path);
   }
 
   /** Rejects the jobs that are still running. */
@@ -52,12 +63,25 @@ export class PoolJobs implements SnapshotJobs {
     this.#pool = null;
   }
 
+  async #run<Result>(name: string, input: unknown): Promise<Result> {
+    try {
+      return (await this.#getPool().run(input, { name })) as Result;
+    } catch (cause) {
+      throw this.#failure ?? cause;
+    }
+  }
+
   #getPool(): Piscina {
+    if (this.#failure !== undefined) throw this.#failure;
     if (this.#pool !== null) return this.#pool;
     // Loaded with the first job, as the threads are: a new node runs none.
     const load = process.getBuiltinModule("node:module").createRequire(this.#entry);
     const { Piscina: Pool } = load("piscina") as { readonly Piscina: typeof Piscina };
+    const threads = this.#threads;
+    const { execArgv, env } = threads?.options ?? {};
     this.#pool = new Pool({
+      ...(execArgv && { execArgv }),
+      ...(env && { env }),
       filename: this.#entry,
       minThreads: 0,
       maxThreads: 2,
@@ -68,6 +92,12 @@ export class PoolJobs implements SnapshotJobs {
       // one.
       recordTiming: false,
       atomics: "disabled",
+    });
+    if (threads === undefined) return this.#pool;
+    // Piscina reports a thread that fails without a job as an event, and leaves the jobs waiting.
+    this.#pool.on("error", (cause: Error) => {
+      this.#failure ??= new Error(threads.explain(`a job thread failed: ${cause.message}`), { cause });
+      void this.close();
     });
     return this.#pool;
   }

@@ -58,6 +58,32 @@ describe("a preload that ends every thread", () => {
     expect(await run(program("second"), [], env)).to.deep.equal({ code: 0, output: "saved\n" });
   });
 
+  it("is not loaded with preloads: false while a node that has lost its log heals", async () => {
+    const program = `
+      import { rmSync } from "node:fs";
+      const first = await startNode({ preloads: false });
+      await first.ready();
+      const options = { id: "n2", data: "healed", preloads: false };
+      const second = await startNode({ ...options, begin: { kind: "join", url: first.httpUrl } });
+      await second.ready();
+      await second.client.put("a", "1");
+      await second.close();
+      rmSync("healed/log", { recursive: true });
+      const log = ({ message }) => message.includes("keeps its state") && console.log("kept");
+      await startNode({ ...options, log });
+      process.exit(0);`;
+    expect(await run(program, ["-r", join(directory, "throws.cjs")])).to.deep.equal({ code: 0, output: "kept\n" });
+  });
+
+  it("is named if it ends a job thread outside a node, and leaves the process alive", async () => {
+    const program = `
+      const { openJobPool } = await import("${new URL("cluster/offline/job-pool.js", library).href}");
+      await openJobPool().inspectTable("missing").catch((error) => console.log(error.message));`;
+    const { code, output } = await run(program, ["-r", join(directory, "throws.cjs")]);
+    expect(code).to.equal(0);
+    expect(output).to.contain("a job thread failed: no agent").and.contain("BALSA_PRELOADS=false");
+  });
+
   it("does not hide an invalid BALSA_PRELOADS", async () => {
     const { output } = await run("await startNode();", [], { BALSA_PRELOADS: "never" });
     expect(output).to.contain('BALSA_PRELOADS is "never", and has to be true or false');
