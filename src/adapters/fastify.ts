@@ -163,14 +163,14 @@ class Limiter implements RateLimitStore {
 }
 
 /**
- * Names a limiter alike in every instance, whatever the order in which the app creates its limiters. Groups, and the
- * limiters of `rateLimit` and `createRateLimit`, span registrations.
+ * Names a limiter alike in every instance. Groups, and the limiters of `rateLimit` and `createRateLimit`, span
+ * registrations.
  */
 function scopeOf(registration: Registration, settings: Settings): () => string {
-  const { groupId, routeInfo, max } = settings;
+  const { groupId, routeInfo } = settings;
   if (groupId) return () => `group:${encodeURIComponent(groupId)}`;
   if (routeInfo === undefined) return registration.claim("global", settings);
-  if (routeInfo.url === undefined) return () => (typeof max === "number" ? `limiter:${max}` : "limiter");
+  if (routeInfo.url === undefined) return registration.nameLimiter(settings);
   return registration.claim(`${String(routeInfo.method)}:${routeInfo.url.replaceAll(" ", "%20")}`, settings);
 }
 

@@ -5,6 +5,7 @@
  * name, under which release 0.5 counts too.
  */
 
+import { createHash } from "node:crypto";
 import type { StoreClient } from "../../client/store-client.ts";
 import { warnOnce } from "../../client/support/warn.ts";
 
@@ -23,6 +24,9 @@ export class Registration {
   readonly #prefix: string;
   readonly #limit: string;
   readonly #users: Map<string, Users>;
+  /** The `timeWindow` functions of the limiters that were created before the first request, by label. */
+  readonly #windows = new Map<string, unknown[]>();
+  #hasRequests = false;
 
   constructor(client: StoreClient, prefix: string, { max, timeWindow }: Limit) {
     this.#prefix = prefix;
@@ -33,13 +37,34 @@ export class Registration {
 
   /** Returns a function that names the scope for a request, because a later registration may use the scope too. */
   claim(scope: string, { timeWindow }: Limit): () => string {
-    const id = JSON.stringify([this.#prefix, labelOf(timeWindow), scope]);
+    const id = JSON.stringify([this.#prefix, typeof timeWindow === "number" ? timeWindow : "variable", scope]);
     const users = this.#users.get(id) ?? new Map<string, Registration>();
     this.#users.set(id, users.set(this.#limit, this));
     return () => {
+      this.#hasRequests = true;
       // Only a request proves that the earlier one still runs: tests and reloads build an app again.
       if (users.get(this.#limit) !== this) this.#warnOfSharing();
       return users.size === 1 ? scope : `${this.#limit}:${scope}`;
+    };
+  }
+
+  /**
+   * Names a limiter of `rateLimit` or `createRateLimit`. A fixed window is part of the key already. A function is told
+   * from others by its source text, and closures of one text by their order. That order is alike in every instance only
+   * while the app is set up, so the closures that requests create count as one.
+   */
+  nameLimiter({ max, timeWindow }: Limit): () => string {
+    let name = typeof max === "number" ? `limiter:${max}` : "limiter";
+    if (typeof timeWindow === "function") {
+      name += `:${labelOf(timeWindow)}`;
+      const closures = this.#windows.get(name) ?? [];
+      if (!this.#hasRequests && !closures.includes(timeWindow)) this.#windows.set(name, [...closures, timeWindow]);
+      const position = this.#windows.get(name)?.indexOf(timeWindow) ?? -1;
+      if (position > 0) name += `:${position}`;
+    }
+    return () => {
+      this.#hasRequests = true;
+      return name;
     };
   }
 
@@ -52,5 +77,6 @@ export class Registration {
 }
 
 function labelOf(setting: unknown): string {
-  return typeof setting === "number" ? String(setting) : "variable";
+  if (typeof setting === "number") return String(setting);
+  return `f${createHash("sha256").update(String(setting)).digest("hex").slice(0, 8)}`;
 }

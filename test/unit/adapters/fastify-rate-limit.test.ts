@@ -125,6 +125,54 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     expect(await cluster.client.get(key)).to.equal(undefined);
   });
 
+  const limitOf = (max: number, windowMs: number) => ({ max: () => max, timeWindow: () => windowMs });
+  const written = [
+    { max: () => 2, timeWindow: () => 1_000 },
+    { max: () => 3, timeWindow: () => 86_400_000 },
+  ];
+
+  /** The number of requests that are admitted, if five come at intervals of two seconds. */
+  async function countAdmitted(app: FastifyInstance): Promise<number> {
+    const statuses: number[] = [];
+    for (let sent = 0; sent < 5; sent += 1) {
+      statuses.push(...(await statusesOf(app, "/quota")));
+      await cluster.advance("2s");
+    }
+    return statuses.filter((status) => status === 200).length;
+  }
+
+  for (const [kind, limits] of Object.entries({ written, generated: [limitOf(2, 1_000), limitOf(3, 86_400_000)] })) {
+    it(`keeps a daily quota beside a burst limit, with ${kind} functions`, async () => {
+      const { app } = await start({ global: false });
+      const limiters = limits.map((limit) => app.createRateLimit(limit));
+      app.get("/both", async (request) => {
+        const results = [];
+        for (const limiter of limiters) results.push(await limiter(request));
+        return results.map((result) => "remaining" in result && result.remaining);
+      });
+      expect((await app.inject("/both")).json()).to.eql([1, 2]);
+      await cluster.advance("2s");
+      expect((await app.inject("/both")).json()).to.eql([1, 1]);
+    });
+  }
+
+  it("keeps a daily quota beside another registration's burst limit", async () => {
+    const app = fastify();
+    const client = cluster.connect();
+    for (const limit of written) await app.register(rateLimit, { store: rateLimitStore(client), ...limit });
+    app.get("/quota", () => "ok");
+    expect(await countAdmitted(app)).to.equal(3);
+  });
+
+  it("limits with a limiter that each request creates anew", async () => {
+    const { app } = await start({ global: false });
+    app.get("/quota", async (request, reply) => {
+      const result = await app.createRateLimit(limitOf(3, 86_400_000))(request);
+      return reply.code("isExceeded" in result && result.isExceeded ? 429 : 200).send();
+    });
+    expect(await countAdmitted(app)).to.equal(3);
+  });
+
   it("counts concurrent requests of two instances exactly, if timeWindow is a function", async () => {
     const options = { max: 5, timeWindow: () => 60_000 };
     const apps = [await start(options), await start(options)];
