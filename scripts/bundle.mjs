@@ -31,10 +31,11 @@ const threads = {
   outdir: "dist/threads",
 };
 
-/** The name of each export's bundle, and its source. */
+/** The name of each export's bundle, and its source. The last is `balsa/client` in browsers, and in Jest's jsdom. */
 const exported = Object.values(manifest.exports)
   .filter(({ types }) => types !== undefined)
-  .map((paths) => [basename(paths.default, ".js"), paths.types.replace(/^\.\/dist\/(.*)\.d\.ts$/, "$1.ts")]);
+  .map((paths) => [basename(paths.default, ".js"), paths.types.replace(/^\.\/dist\/(.*)\.d\.ts$/, "$1.ts")])
+  .concat([["fetch-client", "src/client/fetch-client.ts"]]);
 
 /**
  * What package.json exports. The entries share chunks, so each class exists once. The folder has the depth that
@@ -44,7 +45,6 @@ const library = {
   ...forNode,
   entryPoints: {
     ...Object.fromEntries(exported),
-    "fetch-client": "src/client/fetch-client.ts",
     // Keeps `tracedFiles`, which nothing calls.
     "package-files": "src/cluster/package-files.ts",
   },
@@ -66,15 +66,9 @@ const commonJsLibrary = {
     ].join("\n"),
     resolveDir: ".",
   },
+  // Jest rejects `import()`, even of Node.js's own modules.
+  supported: { "dynamic-import": false },
   outfile: "dist/commonjs/library.cjs",
-};
-
-/** For Jest's environment jsdom. */
-const commonJsFetchClient = {
-  ...forNode,
-  entryPoints: ["src/client/fetch-client.ts"],
-  format: "cjs",
-  outfile: "dist/commonjs/fetch-client.cjs",
 };
 
 /**
@@ -152,6 +146,6 @@ function omitInternalTypes() {
 
 // The names of chunks change with their contents.
 rmSync(library.outdir, { recursive: true, force: true });
-await Promise.all([threads, library, commonJsLibrary, commonJsFetchClient, ...wrappers, webConsole].map(bundle));
+await Promise.all([threads, library, commonJsLibrary, ...wrappers, webConsole].map(bundle));
 writeCommonJsEntries();
 omitInternalTypes();

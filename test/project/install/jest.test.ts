@@ -54,6 +54,14 @@ it("leaves an instance open", async () => {
   await require("balsa").auto({ name: "shop", temporary: true });
 });
 
+it("calls a node over TLS", async () => {
+  const node = await require("balsa").startNode({ secret: "balsa-secret-" + require("node:crypto").randomBytes(32).toString("hex") });
+  const client = new (require("balsa/client").BalsaClient)({ endpoints: [node.httpUrl], timeoutMs: 1000 });
+  await expect(client.get("a")).rejects.toThrow(/certificate/);
+  client.close();
+  await node.close();
+});
+
 it("runs a cluster in memory", async () => {
   const cluster = await require("balsa/testing").memoryCluster();
   expect(await cluster.client.increment("count")).toBe(1);
@@ -65,6 +73,12 @@ const browserTest = `/** @jest-environment-options {"customExportConditions": ["
 it("loads the client that uses fetch", () => {
   expect(require.resolve("balsa/client")).toMatch(/fetch-client/);
   expect(Object.keys(require("balsa/client")).sort()).toEqual(require("./names.json")["balsa/client"]);
+});
+
+it("shares its classes with the other entries", async () => {
+  const cluster = await require("balsa/testing").memoryCluster();
+  await expect(cluster.client.put("", "1")).rejects.toBeInstanceOf(require("balsa/client").BalsaError);
+  await cluster.close();
 });
 `;
 
@@ -120,7 +134,7 @@ describe("a CommonJS project", function () {
     it(`loads every entry, starts nodes, and ends without a trace in ${jest}`, async () => {
       const env = { TMPDIR: await mkdtemp(join(cwd, "tmp-")) };
       const { stderr } = await run(process.execPath, [`node_modules/${jest}/bin/jest.js`, "--runInBand"], { cwd, env });
-      const tests = Object.keys(JSON.parse(names)).length + 4;
+      const tests = Object.keys(JSON.parse(names)).length + 6;
       expect(stderr).to.include(`${tests} passed, ${tests} total`);
       expect((await readdir(env.TMPDIR)).filter((name) => name.startsWith("balsa"))).to.deep.equal([]);
     });
