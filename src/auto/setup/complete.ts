@@ -53,7 +53,8 @@ function completeTemporary(given: AutoSetup, env: Variables): CheckedOptions {
   const ignored = ["data", "backups", "http", "raft", "advertiseHttp", "advertiseRaft"];
   const others = Object.fromEntries(Object.entries(given).filter(([option]) => !ignored.includes(option)));
   const alone = { name: given.name, peers: () => [], expect: 1, found: true, reload: false } as const;
-  const checked = checkAutoOptions({ ...others, ...alone });
+  // Without `preloads`, the start would read its variable.
+  const checked = checkAutoOptions({ ...others, ...alone, preloads: given.preloads ?? true });
   return { ...checked, isAlone: true, isThrowaway: true };
 }
 

@@ -70,7 +70,7 @@ describe("auto without peers", () => {
       const lasting = { peers: "dns:shop:8091", data: "own", backups: { required: true }, expect: 3, found: false };
       const addresses = { http: "0.0.0.0:1", raft: "0.0.0.0:2", advertiseHttp: "a:1", advertiseRaft: "a:2" };
       const checked = await complete(env, { ...lasting, ...addresses, reload: true, tickMs: 20, temporary: true });
-      expect(checked.node).to.eql({ tickMs: 20 });
+      expect(checked.node).to.eql({ tickMs: 20, preloads: true });
       expect(checked.cluster).to.include({ expect: 1, found: true });
       expect([checked.isAlone, checked.backups, checked.reload]).to.eql([true, undefined, undefined]);
       expect(await readdir(cwd)).to.eql([]);
