@@ -83,7 +83,8 @@ async function add(client: BalsaClient, member: NewMember): Promise<Member> {
   if (members instanceof BalsaError) throw result;
   const listed = members.find(({ id, raftAddr }) => id === member.id && raftAddr === member.raftAddr);
   if (listed?.role !== "learner") throw result;
-  throw new BalsaError(result.code, `${member.id} is added, ${learnerAdvice(client, member, members)}`, result.outcome);
+  const added = `${member.id} is added, ${learnerAdvice(client, member, members)}`;
+  throw new BalsaError(result.code, `${withoutCall(result)}; ${added}`, result.outcome);
 }
 
 /** The healthy voter with the longest log, other than the leader. */
