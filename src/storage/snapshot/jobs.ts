@@ -93,13 +93,23 @@ export class PoolJobs implements SnapshotJobs {
       recordTiming: false,
       atomics: "disabled",
     });
-    if (threads === undefined) return this.#pool;
-    // Piscina reports a thread that fails without a job as an event, and leaves the jobs waiting.
-    this.#pool.on("error", (cause: Error) => {
-      this.#failure ??= new Error(threads.explain(`a job thread failed: ${cause.message}`), { cause });
-      void this.close();
-    });
+    if (threads !== undefined) this.#failJobsWithThreads(this.#pool, threads);
     return this.#pool;
+  }
+
+  /** If a thread ends before its first job, Piscina leaves the jobs waiting. It reports an error only as an event. */
+  #failJobsWithThreads(pool: Piscina, { explain }: PoolThreads): void {
+    const fail = (cause: Error): void => {
+      this.#failure ??= new Error(explain(`a job thread failed: ${cause.message}`), { cause });
+      void this.close();
+    };
+    let hasStarted = false;
+    pool.on("error", fail);
+    pool.on("workerCreate", () => (hasStarted = true));
+    pool.on("workerDestroy", () => {
+      // Deferred, because an error follows this event.
+      if (!hasStarted) queueMicrotask(() => fail(new Error("it exited while it started")));
+    });
   }
 }
 

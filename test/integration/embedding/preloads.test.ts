@@ -75,14 +75,16 @@ describe("a preload that ends every thread", () => {
     expect(await run(program, ["-r", join(directory, "throws.cjs")])).to.deep.equal({ code: 0, output: "kept\n" });
   });
 
-  it("is named if it ends a job thread outside a node, and leaves the process alive", async () => {
-    const program = `
-      const { openJobPool } = await import("${new URL("cluster/offline/job-pool.js", library).href}");
-      await openJobPool().inspectTable("missing").catch((error) => console.log(error.message));`;
-    const { code, output } = await run(program, ["-r", join(directory, "throws.cjs")]);
-    expect(code).to.equal(0);
-    expect(output).to.contain("a job thread failed: no agent").and.contain("BALSA_PRELOADS=false");
-  });
+  for (const [name, cause] of Object.entries({ throws: "no agent", exits: "it exited" })) {
+    it(`is named if it ${name} on a job thread outside a node, and leaves the process alive`, async () => {
+      const program = `
+        const { openJobPool } = await import("${new URL("cluster/offline/job-pool.js", library).href}");
+        await openJobPool().inspectTable("missing").catch((error) => console.log(error.message));`;
+      const { code, output } = await run(program, ["-r", join(directory, `${name}.cjs`)]);
+      expect(code).to.equal(0);
+      expect(output).to.contain(`a job thread failed: ${cause}`).and.contain("BALSA_PRELOADS=false");
+    });
+  }
 
   it("does not hide an invalid BALSA_PRELOADS", async () => {
     const { output } = await run("await startNode();", [], { BALSA_PRELOADS: "never" });
