@@ -6,6 +6,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { LRUCache } from "lru-cache";
 import type { StoreClient } from "../../client/store-client.ts";
 import { warnOnce } from "../../client/support/warn.ts";
 
@@ -14,6 +15,10 @@ type Users = Map<string, Registration>;
 
 /** By prefix, window and scope. */
 const usersByClient = new WeakMap<StoreClient, Map<string, Users>>();
+
+/** The `timeWindow` function of each limiter's last request, by prefix and scope. */
+const lastWindowsByClient = new WeakMap<StoreClient, LRUCache<string, object>>();
+const lastWindowsMax = 100;
 
 export interface Limit {
   readonly max?: unknown;
@@ -26,6 +31,7 @@ export class Registration {
   readonly #users: Map<string, Users>;
   /** The `timeWindow` functions of the limiters that were created before the first request, by label. */
   readonly #windows = new Map<string, unknown[]>();
+  readonly #lastWindows: LRUCache<string, object>;
   #hasRequests = false;
 
   constructor(client: StoreClient, prefix: string, { max, timeWindow }: Limit) {
@@ -33,6 +39,8 @@ export class Registration {
     this.#limit = `${labelOf(max)}:${labelOf(timeWindow)}`;
     this.#users = usersByClient.get(client) ?? new Map<string, Users>();
     usersByClient.set(client, this.#users);
+    this.#lastWindows = lastWindowsByClient.get(client) ?? new LRUCache({ max: lastWindowsMax });
+    lastWindowsByClient.set(client, this.#lastWindows);
   }
 
   /** Returns a function that names the scope for a request, because a later registration may use the scope too. */
@@ -54,18 +62,34 @@ export class Registration {
    * while the app is set up, so the closures that requests create count as one.
    */
   nameLimiter({ max, timeWindow }: Limit): () => string {
-    let name = typeof max === "number" ? `limiter:${max}` : "limiter";
-    if (typeof timeWindow === "function") {
-      name += `:${labelOf(timeWindow)}`;
-      const closures = this.#windows.get(name) ?? [];
-      if (!this.#hasRequests && !closures.includes(timeWindow)) this.#windows.set(name, [...closures, timeWindow]);
-      const position = this.#windows.get(name)?.indexOf(timeWindow) ?? -1;
-      if (position > 0) name += `:${position}`;
-    }
+    const name = typeof max === "number" ? `limiter:${max}` : "limiter";
+    const scope =
+      typeof timeWindow === "function" ? this.#nameClosure(`${name}:${labelOf(timeWindow)}`, timeWindow) : name;
+    const id = JSON.stringify([this.#prefix, scope]);
+    let isReused = false;
     return () => {
       this.#hasRequests = true;
-      return name;
+      if (typeof timeWindow !== "function") return scope;
+      // A limiter that a request creates is used once, so only lasting limiters take turns.
+      if (isReused && (this.#lastWindows.get(id) ?? timeWindow) !== timeWindow) this.#warnOfClosures();
+      this.#lastWindows.set(id, timeWindow);
+      isReused = true;
+      return scope;
     };
+  }
+
+  #nameClosure(name: string, timeWindow: object): string {
+    const closures = this.#windows.get(name) ?? [];
+    if (!this.#hasRequests && !closures.includes(timeWindow)) this.#windows.set(name, [...closures, timeWindow]);
+    const position = this.#windows.get(name)?.indexOf(timeWindow) ?? -1;
+    return position > 0 ? `${name}:${position}` : name;
+  }
+
+  #warnOfClosures(): void {
+    warnOnce(
+      "rateLimitStore: two limiters whose timeWindow functions have the same source text share their counts below " +
+        `${JSON.stringify(this.#prefix)}. To count separately, give each limiter its own groupId`,
+    );
   }
 
   #warnOfSharing(): void {

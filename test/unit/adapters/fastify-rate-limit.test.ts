@@ -170,8 +170,27 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
       const result = await app.createRateLimit(limitOf(3, 86_400_000))(request);
       return reply.code("isExceeded" in result && result.isExceeded ? 429 : 200).send();
     });
-    expect(await countAdmitted(app)).to.equal(3);
+    expect(await warningsDuring(async () => expect(await countAdmitted(app)).to.equal(3))).to.eql([]);
   });
+
+  for (const groups of [[], ["burst", "daily"]]) {
+    it(`${groups.length === 0 ? "warns of" : "separates by groupId"} closures of one source that are created late`, async () => {
+      const { app } = await start({ global: false });
+      let limiters: ReturnType<typeof app.createRateLimit>[] | undefined;
+      app.get("/first", { config: { rateLimit: {} } }, () => "ok");
+      app.get("/quota", async (request, reply) => {
+        const limits = [limitOf(2, 1_000), limitOf(3, 86_400_000)];
+        limiters ??= limits.map((limit, at) => app.createRateLimit(Object.assign(limit, { groupId: groups[at] })));
+        const results = await Promise.all(limiters.map((limiter) => limiter(request)));
+        return reply.code(results.some((result) => "isExceeded" in result && result.isExceeded) ? 429 : 200).send();
+      });
+      await statusesOf(app, "/first");
+      let admitted = 0;
+      const warnings = await warningsDuring(async () => void (admitted = await countAdmitted(app)));
+      if (groups.length === 0) expect(warnings.join()).to.include("its own groupId");
+      else expect([admitted, warnings]).to.eql([3, []]);
+    });
+  }
 
   it("counts concurrent requests of two instances exactly, if timeWindow is a function", async () => {
     const options = { max: 5, timeWindow: () => 60_000 };
