@@ -70,6 +70,7 @@ export class SimulatedProcess implements Lifecycle {
   readonly ingressMailbox: SimulatedMailbox<IngressInput>;
   readonly snapshots: SnapshotTraffic;
   view: RowStateView | null = null;
+  #viewOpensAtUs = 0;
   readonly #world: World;
   readonly #random: Random;
   readonly #hooks: ProcessHooks;
@@ -247,8 +248,10 @@ export class SimulatedProcess implements Lifecycle {
     return this.#seenApplied;
   }
 
+  /** Views open one after the other, as on the real ingress thread. */
   #openView(generation: number): void {
-    this.#world.schedule.after(50 + this.#random.below(500), () => {
+    this.#viewOpensAtUs = Math.max(this.#viewOpensAtUs, this.#world.now) + 50 + this.#random.below(500);
+    this.#world.schedule.at(this.#viewOpensAtUs, () => {
       if (!this.isAlive) return;
       const written = this.store.rows(generation);
       const { counters } = this.store;
