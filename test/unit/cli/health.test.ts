@@ -168,7 +168,7 @@ describe("the commands that inspect a cluster", () => {
     const learner = { id: "n4", httpAddr: addresses.http, raftAddr: addresses.raft, role: "learner" };
 
     it("says that a listed member is added, and how to start its node", async () => {
-      expect(await add([learner])).to.match(/n4 is added, .* balsa serve --id n4 --http 127.0.0.1:8094/);
+      expect(await add([learner])).to.match(/n4 is added\. .* balsa serve --id n4 --http 127.0.0.1:8094/);
     });
 
     it("does not say so of a member that is not listed at that address", async () => {

@@ -83,7 +83,7 @@ async function add(client: BalsaClient, member: NewMember): Promise<Member> {
   if (members instanceof BalsaError) throw result;
   const listed = members.find(({ id, raftAddr }) => id === member.id && raftAddr === member.raftAddr);
   if (listed?.role !== "learner") throw result;
-  const added = `${member.id} is added, ${learnerAdvice(client, member, members)}`;
+  const added = `${member.id} is added. If its node is not running: ${serveCommand(client, member, members)}`;
   throw new BalsaError(result.code, `${withoutCall(result)}; ${added}`, result.outcome);
 }
 
@@ -146,14 +146,16 @@ async function reportWaiting(client: BalsaClient, member: NewMember, error: Bals
   const listed = members.find(({ id }) => id === member.id);
   if (listed === undefined) throw afterRemoval(error, member);
   printMember(outputOf(flags), listed);
-  process.stderr.write(`balsa: ${member.id} is replaced, ${learnerAdvice(client, member, members)}\n`);
+  process.stderr.write(
+    `balsa: ${member.id} is replaced, and a learner until its node has caught up. If that is not running: ` +
+      `${serveCommand(client, member, members)}\n`,
+  );
 }
 
-function learnerAdvice(client: BalsaClient, member: NewMember, members: readonly ListedMember[]): string {
+function serveCommand(client: BalsaClient, member: NewMember, members: readonly ListedMember[]): string {
   const joinTarget = members.find(({ id, healthy }) => id !== member.id && healthy);
   return (
-    `and a learner until its node has caught up. If that is not running: balsa serve --id ${member.id} ` +
-    `--http ${member.httpAddr} --raft ${member.raftAddr} --data DIRECTORY --join ` +
+    `balsa serve --id ${member.id} --http ${member.httpAddr} --raft ${member.raftAddr} --data DIRECTORY --join ` +
     `${client.endpoints[0]?.protocol ?? "http:"}//${joinTarget?.httpAddr ?? "HOST:PORT-OF-A-MEMBER"}`
   );
 }
