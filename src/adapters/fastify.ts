@@ -11,9 +11,10 @@ import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
-import { Registration } from "./rate-limit/registration.ts";
+import { labelOf, Registration } from "./rate-limit/registration.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
 import { VariableWindowStore } from "./rate-limit/variable-store.ts";
+import { WindowFunction } from "./rate-limit/window-function.ts";
 import { Sessions } from "./sessions.ts";
 
 /** A store of `@fastify/session`. */
@@ -115,15 +116,19 @@ class Limiter implements RateLimitStore {
   readonly #stores: Stores;
   readonly #registration: Registration;
   readonly #scope: () => string;
-  /** Undefined if each request has its own. Before version 10, the plugin passes no window with a request. */
-  readonly #windowMs: number | undefined;
+  /** A fixed length is kept here, because before version 10, the plugin passes no window with a request. */
+  readonly #window: number | WindowFunction;
 
   constructor(stores: Stores, registration: Registration, settings: Settings) {
     requireSupported(settings);
     this.#stores = stores;
     this.#registration = registration;
-    this.#windowMs = typeof settings.timeWindow === "function" ? undefined : checkWindow(settings.timeWindow);
-    this.#scope = scopeOf(registration, settings);
+    const { timeWindow } = settings;
+    const { name, isShared } = nameOf(settings);
+    const id = JSON.stringify([registration.prefix, isShared ? "" : registration.limit, name]);
+    this.#window =
+      typeof timeWindow === "function" ? new WindowFunction(stores.client, id, timeWindow) : checkWindow(timeWindow);
+    this.#scope = isShared ? () => name : registration.claim(name, settings);
   }
 
   incr(key: string, callback: CountCallback, timeWindow: number): void {
@@ -154,8 +159,11 @@ class Limiter implements RateLimitStore {
   }
 
   async #count(key: string, step: Step, timeWindow: number): Promise<ClientRateLimitInfo | undefined> {
-    if (this.#windowMs === undefined) return await this.#stores.variable.add(key, step, checkWindow(timeWindow));
-    const store = this.#stores.aligned.memo(this.#windowMs);
+    if (this.#window instanceof WindowFunction) {
+      const windowMs = checkWindow(timeWindow);
+      return await this.#stores.variable.add(key, step, windowMs, this.#window.ownsAllWindows(key, windowMs));
+    }
+    const store = this.#stores.aligned.memo(this.#window);
     if (step === 1) return await store.increment(key);
     if (step === -1) await store.refund(key);
     return await store.get(key);
@@ -163,15 +171,16 @@ class Limiter implements RateLimitStore {
 }
 
 /**
- * Names a limiter alike in every instance. Groups, and the limiters of `rateLimit` and `createRateLimit`, span
- * registrations.
+ * Names a limiter alike in every instance, whatever the order in which the app creates its limiters. Groups, and the
+ * limiters of `rateLimit` and `createRateLimit`, are shared between registrations.
  */
-function scopeOf(registration: Registration, settings: Settings): () => string {
-  const { groupId, routeInfo } = settings;
-  if (groupId) return () => `group:${encodeURIComponent(groupId)}`;
-  if (routeInfo === undefined) return registration.claim("global", settings);
-  if (routeInfo.url === undefined) return registration.nameLimiter(settings);
-  return registration.claim(`${String(routeInfo.method)}:${routeInfo.url.replaceAll(" ", "%20")}`, settings);
+function nameOf({ groupId, routeInfo, max, timeWindow }: Settings): { name: string; isShared: boolean } {
+  if (groupId) return { name: `group:${encodeURIComponent(groupId)}`, isShared: true };
+  if (routeInfo === undefined) return { name: "global", isShared: false };
+  if (routeInfo.url !== undefined)
+    return { name: `${String(routeInfo.method)}:${routeInfo.url.replaceAll(" ", "%20")}`, isShared: false };
+  const name = typeof max === "number" ? `limiter:${max}` : "limiter";
+  return { name: typeof timeWindow === "function" ? `${name}:${labelOf(timeWindow)}` : name, isShared: true };
 }
 
 function requireSupported(settings: Settings): void {

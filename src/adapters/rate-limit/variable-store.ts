@@ -16,12 +16,18 @@ import { Updater } from "../updater.ts";
 import { graceMs, nameOf } from "./windows.ts";
 
 interface Usage {
+  /** The length that started the window; null once windows of several lengths are merged. */
+  readonly windowMs: number | null;
   readonly hits: number;
   /** Milliseconds since 1970. */
   readonly resetAt: number;
 }
 
-const unused: Usage = { hits: 0, resetAt: 0 };
+/** A key's windows, in the order of their ends: one for each limiter that uses the key. */
+type Windows = readonly Usage[];
+
+/** More lengths than this for one key mean that the length varies. */
+const windowsMax = 4;
 /** A century. It keeps a window "for ever" within the dates that a key's expiry takes. */
 const windowMsMax = 100 * 365 * 86_400_000;
 
@@ -30,34 +36,42 @@ export class VariableWindowStore {
   readonly #options: CallOptions;
   readonly #clock: Clock;
   readonly #folder: string;
-  readonly #updater: Updater<Usage>;
+  readonly #updater: Updater<Windows>;
 
   constructor(client: StoreClient, prefix: string, options: CallOptions) {
     this.#client = client;
     this.#options = options;
     this.#clock = clockOf(client);
     this.#folder = `${prefix}variable/`;
-    this.#updater = new Updater<Usage>({
+    this.#updater = new Updater<Windows>({
       now: () => this.#clock.now(),
       read: (name) => this.#read(name),
       async write({ name, value }, { modRevision }) {
         const condition = modRevision === 0 ? "absent" : { modRevision };
-        const expires = new Date(value.resetAt + graceMs);
+        const expires = new Date(Math.max(0, ...value.map(({ resetAt }) => resetAt)) + graceMs);
         await client.put(name, JSON.stringify(value), { ...options, condition, expires });
       },
     });
   }
 
-  /** Adds `by` to the key's count, which stays at 0 or above. `windowMs` applies only if this starts a window. */
-  async add(key: string, by: number, windowMs: number): Promise<ClientRateLimitInfo> {
-    let usage = unused;
-    const change = (current: Entry<Usage>): Entry<Usage> => {
+  /**
+   * Adds `by` to the key's count, which stays at 0 or above. `windowMs` applies only if this starts a window. Unless
+   * `ownsAll`, the key's windows of other lengths are those of other limiters.
+   */
+  async add(key: string, by: number, windowMs: number, ownsAll: boolean): Promise<ClientRateLimitInfo> {
+    let usage: Usage = { windowMs, hits: 0, resetAt: 0 };
+    const change = (current: Entry<Windows>): Entry<Windows> => {
       const now = this.#clock.now();
-      const before = current.value.resetAt > now ? current.value : unused;
-      const hits = Math.max(0, before.hits + by);
-      const resetAt = before === unused ? Math.ceil(now + Math.min(windowMs, windowMsMax)) : before.resetAt;
-      usage = hits === before.hits ? before : { hits, resetAt };
-      return usage === before ? current : { name: current.name, value: usage };
+      const open = current.value.filter(({ resetAt }) => resetAt > now);
+      const same = open.filter((window) => window.windowMs === null || window.windowMs === windowMs);
+      const own = same.length === 0 && (ownsAll || open.length >= windowsMax) ? open : same;
+      const before = own.reduce((sum, { hits }) => sum + hits, 0);
+      const hits = Math.max(0, before + by);
+      const first = own[0] ?? { windowMs, resetAt: hits === 0 ? 0 : Math.ceil(now + Math.min(windowMs, windowMsMax)) };
+      usage = { windowMs: own.length > 1 ? null : first.windowMs, hits, resetAt: first.resetAt };
+      if (hits === before) return current;
+      const others = open.filter((window) => !own.includes(window));
+      return { name: current.name, value: [...others, usage].sort((one, other) => one.resetAt - other.resetAt) };
     };
     const name = this.#folder + nameOf(key);
     await withPrivateKeys("rateLimitStore", this.#folder, async () => {
@@ -67,9 +81,9 @@ export class VariableWindowStore {
     return { totalHits: usage.hits, resetTime: new Date(usage.resetAt) };
   }
 
-  async #read(name: string): Promise<Entry<Usage> & { readonly modRevision: number }> {
+  async #read(name: string): Promise<Entry<Windows> & { readonly modRevision: number }> {
     const item = await this.#client.get(name, this.#options);
-    if (item === undefined) return { name, value: unused, modRevision: 0 };
-    return { name, value: JSON.parse(textOf(item.value)) as Usage, modRevision: item.modRevision };
+    if (item === undefined) return { name, value: [], modRevision: 0 };
+    return { name, value: JSON.parse(textOf(item.value)) as Windows, modRevision: item.modRevision };
   }
 }

@@ -120,7 +120,9 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     await cluster.advance("15s");
     expect(await statusesOf(second, "/", "/")).to.eql([200, 429]);
     const key = "rate-limits/variable/global 127.0.0.1";
-    expect(await cluster.client.getJson(key)).to.eql({ hits: 2, resetAt: cluster.now.getTime() + 60_000 });
+    expect(await cluster.client.getJson(key)).to.eql([
+      { windowMs: 60_000, hits: 2, resetAt: cluster.now.getTime() + 60_000 },
+    ]);
     await cluster.advance("62s");
     expect(await cluster.client.get(key)).to.equal(undefined);
   });
@@ -173,24 +175,52 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     expect(await warningsDuring(async () => expect(await countAdmitted(app)).to.equal(3))).to.eql([]);
   });
 
-  for (const groups of [[], ["burst", "daily"]]) {
-    it(`${groups.length === 0 ? "warns of" : "separates by groupId"} closures of one source that are created late`, async () => {
-      const { app } = await start({ global: false });
-      let limiters: ReturnType<typeof app.createRateLimit>[] | undefined;
-      app.get("/first", { config: { rateLimit: {} } }, () => "ok");
+  for (const when of ["in two registrations", "after the first request"]) {
+    it(`keeps a daily quota beside a burst limit, with closures of one source that are created ${when}`, async () => {
+      const app = fastify();
+      const client = cluster.connect();
+      const limits = [limitOf(2, 1_000), limitOf(3, 86_400_000)];
+      const parts: FastifyInstance[] = [];
+      const register = async (part: FastifyInstance): Promise<void> => {
+        await part.register(rateLimit, { store: rateLimitStore(client) });
+        part.get(`/${parts.push(part)}`, () => "ok");
+      };
+      await app.register(register).register((part) => register(part));
+      const create = (isLate: boolean) =>
+        limits.flatMap((limit, at) => parts[isLate ? 0 : at]?.createRateLimit(limit) ?? []);
+      let limiters = when === "in two registrations" ? create(false) : undefined;
       app.get("/quota", async (request, reply) => {
-        const limits = [limitOf(2, 1_000), limitOf(3, 86_400_000)];
-        limiters ??= limits.map((limit, at) => app.createRateLimit(Object.assign(limit, { groupId: groups[at] })));
+        limiters ??= create(true);
         const results = await Promise.all(limiters.map((limiter) => limiter(request)));
         return reply.code(results.some((result) => "isExceeded" in result && result.isExceeded) ? 429 : 200).send();
       });
-      await statusesOf(app, "/first");
-      let admitted = 0;
-      const warnings = await warningsDuring(async () => void (admitted = await countAdmitted(app)));
-      if (groups.length === 0) expect(warnings.join()).to.include("its own groupId");
-      else expect([admitted, warnings]).to.eql([3, []]);
+      await statusesOf(app, "/2");
+      expect(await countAdmitted(app)).to.equal(3);
     });
   }
+
+  it("limits after four lengths if each request creates a limiter with another window", async () => {
+    const { app } = await start({ global: false });
+    let windowMs = 86_400_000;
+    app.get("/quota", async (request, reply) => {
+      const result = await app.createRateLimit(limitOf(1, ++windowMs))(request);
+      return reply.code("isExceeded" in result && result.isExceeded ? 429 : 200).send();
+    });
+    expect([await countAdmitted(app), await countAdmitted(app)]).to.eql([4, 0]);
+  });
+
+  it("merges the windows of two closures of one source once one of them varies", async () => {
+    const client = cluster.connect();
+    let windowMs = 60_000;
+    const startOne = () => start({ max: 3, timeWindow: () => ++windowMs }, client);
+    const [{ app: first }, { app: second }] = [await startOne(), await startOne()];
+    const statuses: number[] = [];
+    const warnings = await warningsDuring(async () => {
+      for (const app of [first, second, first, second, first]) statuses.push(...(await statusesOf(app, "/")));
+    });
+    expect(statuses).to.eql([200, 200, 200, 429, 429]);
+    expect(warnings.join()).to.include("share their counts");
+  });
 
   it("counts concurrent requests of two instances exactly, if timeWindow is a function", async () => {
     const options = { max: 5, timeWindow: () => 60_000 };
