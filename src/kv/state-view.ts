@@ -80,6 +80,8 @@ export interface ReadView {
   leases(query: { readonly after: LeaseId; readonly limit: number }): Promise<readonly Lease[]>;
   /** At most `limit` keys of the lease above `after` (null: from the first), in order. */
   leaseKeys(query: LeaseKeysQuery): Promise<readonly Uint8Array[]>;
+  /** Whether leases keep their remaining time under a new leader, as they do from cluster version 12 on. */
+  keepsTtls(): Promise<boolean>;
   /** Whether any key has an `expiresAt`. */
   hasExpiringKeys(): Promise<boolean>;
   /** All tokens and cache groups of the cluster. Synchronous. */

@@ -62,5 +62,7 @@ export type Input =
   | { readonly kind: "freeSpace"; readonly freeSpace: FreeSpace }
   /** Sets `Membership.clusterVersionLimit`. */
   | { readonly kind: "clusterVersionLimit"; readonly version: number }
+  /** Sets `Timers.recordsTime`. */
+  | { readonly kind: "recordsTime"; readonly isOn: boolean }
   /** Campaign now, as if the election timeout had passed. */
   | { readonly kind: "campaign" };

@@ -10,7 +10,7 @@
 import { changeRejection } from "./members/membership.ts";
 import type { ForwardedProposal, ForwardedProposalRejected, Proposal, ProposalRejection } from "./message.ts";
 import { send } from "./outbox.ts";
-import { appendCommands, appendConfiguration } from "./replication/append-own.ts";
+import { appendCommands, appendConfiguration, appendNoop } from "./replication/append-own.ts";
 import { expectCommit } from "./replication/commit-notice.ts";
 import { type RaftState, type ReceivedForwards, wireIdsPerSeries } from "./state.ts";
 import type { NodeId } from "./types.ts";
@@ -79,7 +79,9 @@ function appendProposal(state: RaftState, proposal: Proposal): ProposalRejection
   switch (proposal.kind) {
     case "commands":
       if (isOverloaded(state, proposal.commands)) return "overloaded";
-      appendCommands(state, proposal.commands);
+      // A proposal without commands asks the leader to record the time. Since cluster version 12.
+      if (proposal.commands.length === 0) appendNoop(state);
+      else appendCommands(state, proposal.commands);
       return null;
     case "configuration": {
       const reason = changeRejection(state, proposal.change);

@@ -20,6 +20,11 @@ const earlyTimeoutTicksMax = 3;
 
 /** After a split vote, a candidate waits between this fraction of an election timeout and twice that. */
 const splitVoteFraction = 0.3;
+/**
+ * Two timestamps of one term can be this much further apart than their entries: an entry may precede a late tick, which
+ * the next tick follows at once. A new leader skips these ticks, so that no series of elections makes the time run fast.
+ */
+const gainedTicksMax = 2;
 
 /** Becomes a follower of `leaderId`, or of no leader yet. The only way to enter a term that another node started. */
 export function becomeFollower(state: RaftState, term: Term, leaderId: NodeId | null): void {
@@ -99,7 +104,7 @@ export function becomeLeader(state: RaftState): void {
   // Any existing entry may be a membership change, so no new change is appended until all are applied.
   state.leadership.pendingConfigurationIndex = log.lastIndex;
   state.timers.electedAt = log.lastTime;
-  state.timers.ticksSinceElected = 0;
+  state.timers.ticksSinceElected = log.lastTime === 0 ? 0 : -gainedTicksMax;
   appendNoop(state);
   state.receivedForwards.term = state.currentTerm;
   state.receivedForwards.lastIds.clear();

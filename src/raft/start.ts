@@ -48,6 +48,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
       earlyTimeoutsLeft: 0,
       electedAt: 0,
       ticksSinceElected: 0,
+      recordsTime: false,
     },
     configuration: boot.configuration,
     membership: {

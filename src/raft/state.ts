@@ -92,9 +92,11 @@ export interface Timers {
   heartbeatElapsedTicks: number;
   /** How many more election timeouts are shortened because the leader's connection was reset. */
   earlyTimeoutsLeft: number;
-  /** Cluster time when this leader was elected, and ticks since. */
+  /** Cluster time when this leader was elected, and the ticks since that count. Negative while it stands still. */
   electedAt: ClusterTime;
   ticksSinceElected: number;
+  /** Whether a leader records the cluster time while no other entries do (`time-record.ts`). */
+  recordsTime: boolean;
 }
 
 /** What membership changes need besides the configuration. Unlike `Leadership`, it outlasts a term. */

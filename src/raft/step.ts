@@ -93,6 +93,9 @@ export function step(state: RaftState, input: Input): void {
     case "applying":
       state.leadership.stall.isApplying = true;
       return;
+    case "recordsTime":
+      state.timers.recordsTime = input.isOn;
+      return;
     case "peerRecordsSaved":
       return onPeerRecordsSaved(state, input.id);
     case "entriesRead":

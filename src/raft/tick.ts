@@ -17,6 +17,7 @@ import { broadcastHeartbeat, expediteHeartbeat, isHeartbeatDue } from "./replica
 import { tickStall } from "./replication/stall.ts";
 import { clearSpares } from "./replication/thrift.ts";
 import { tickThrottle } from "./replication/throttle.ts";
+import { recordTimeAfter, unrecordedMsMax } from "./replication/time-record.ts";
 import { becomeFollower, expectNewLeader, forgetLeader } from "./role.ts";
 import { tickPeerRecords } from "./rollback/peer-records.ts";
 import { continueRollbackCheck, tickRollbackCheck } from "./rollback/rollback-check.ts";
@@ -93,6 +94,7 @@ function tickLeader(state: RaftState): void {
   tickCatchUp(state);
   tickStall(state);
   appendAutomaticChange(state);
+  recordTimeAfter(state, unrecordedMsMax.crash);
   if (state.progress.length === 0 || !isHeartbeatDue(state)) return;
   state.timers.heartbeatElapsedTicks = 0;
   for (const progress of state.progress) progress.mayRetry = true;

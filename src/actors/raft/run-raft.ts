@@ -44,13 +44,16 @@ import { createRaftActor, type RaftActorState, startedCore } from "./state.ts";
 import { mayDefer } from "./step/from-log.ts";
 import { expectedIncarnation, hasLeaderContact } from "./step/known-incarnation.ts";
 import { stepRaftActor } from "./step/step.ts";
+import { isRecordingTime } from "./step/time-record.ts";
 
 const inputsPerStepMax = 4096;
 /** Reading from peers pauses when the mailbox holds this many inputs. Raft resends whatever it needs. */
 const mailboxMax = 16_384;
 /** A leader that stops waits this long for another to take over. */
 const transferMs = 1_500;
-const transferPollMs = 5;
+/** A node that stops waits this long for an entry that records the cluster time. */
+const timeRecordMs = 750;
+const stopPollMs = 5;
 const roundTripIntervalMs = 1_000;
 /** When the leader stops relying on this node. Shorter than the limits of `/livez`, because nothing is killed for it. */
 const stallLimits: HangLimits = { blockedSeconds: 3, waitingSeconds: 5 };
@@ -137,13 +140,15 @@ export class RaftRunner {
     });
   }
 
-  /** A leader transfers leadership first. After that, no more messages are sent. */
+  /** Records the cluster time first, and a leader transfers leadership. After that, no more messages are sent. */
   async stop(): Promise<void> {
-    this.#mailbox.push({ kind: "handOver" });
-    const giveUpAt = this.#now() + (this.#isLeaderOfOthers() ? transferMs : 0);
-    while (this.#isLeaderOfOthers() && this.#now() < giveUpAt) {
-      await sleep(transferPollMs);
-    }
+    this.#mailbox.pushAndStep({ kind: "handOver" });
+    const startedAt = this.#now();
+    const wasLeader = this.#isLeaderOfOthers();
+    const isWaiting = (waitedMs: number): boolean =>
+      (wasLeader && this.#isLeaderOfOthers() && waitedMs < transferMs) ||
+      (isRecordingTime(this.#state) && waitedMs < timeRecordMs);
+    while (isWaiting(this.#now() - startedAt)) await sleep(stopPollMs);
     clearInterval(this.#ticker);
     clearInterval(this.#roundTripTimer);
     this.#watchdog?.stop();

@@ -214,6 +214,8 @@ export interface RaftActorState {
   publishedLeaderTerm: Term | null;
   /** Null until this node is the leader. */
   leaderClock: LeaderClock | null;
+  /** On a stopping node: an entry after this index has the current cluster time. Null if none is awaited. */
+  timeRecordedAfter: LogIndex | null;
   logBytes: number;
   /** The log's smallest size since the last snapshot: the part that a snapshot does not free. */
   logBytesLeast: number;
@@ -264,6 +266,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     configurationAwaitedAt: null,
     publishedLeaderTerm: null,
     leaderClock: null,
+    timeRecordedAfter: null,
     logBytes: 0,
     logBytesLeast: 0,
     snapshotBytes: 0,

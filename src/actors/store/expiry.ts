@@ -7,8 +7,9 @@
 import { crc32 } from "node:zlib";
 import type { DueLease, Operation } from "../../kv/command.ts";
 import { expiredLeasesMax, machineLimits } from "../../kv/limits.ts";
-import { decodeLease, dueTimeOf, type LeaseRecord } from "../../kv/machine/lease.ts";
-import { leaseIdOfKey, leaseKey } from "../../kv/rows/keys.ts";
+import { decodeLease, type LeaseRecord } from "../../kv/machine/lease.ts";
+import { decodeLastRestart, dueTimeOf } from "../../kv/machine/lease-time.ts";
+import { lastRestartKey, leaseIdOfKey, leaseKey } from "../../kv/rows/keys.ts";
 import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import type { Row } from "../../kv/rows/row.ts";
 import { operationClusterVersions } from "../../storage/format/cluster-version.ts";
@@ -58,7 +59,12 @@ export function startExpiry(state: StoreState): void {
   retryRemaining(state);
   if (expiry.reading !== null || expiry.proposing !== null || expiry.isPaused || meta.leases === 0) return;
   if (expiry.proposed.length >= proposalsMax) return;
-  expiry.search ??= new LeaseSearch(meta.termStartTime, options.dueRowsMax);
+  if (expiry.search === null) {
+    // Rows are read only between writes. A raise of the cluster version within this term changes no due time.
+    if (state.writing !== null) return;
+    const lastRestartTime = decodeLastRestart(state.generation.reader.get(lastRestartKey), crc32);
+    expiry.search = new LeaseSearch({ termStartTime: meta.termStartTime, lastRestartTime }, options.dueRowsMax);
+  }
   if (expiry.now < expiry.search.nextTime) return;
   expiry.reading = expiry.search.nextRead(expiry.now);
   if (expiry.reading !== null) state.outbox.tasks.push({ kind: "readDue", ...expiry.reading });
@@ -77,7 +83,7 @@ function retryRemaining({ expiry, meta, generation, writing }: StoreState): void
 
 /** `rows` are of the index. `leases` are the rows of the leases that the read named and that still exist. */
 export function onDueRead(state: StoreState, rows: readonly Row[], leases: readonly Row[]): void {
-  const { expiry, meta } = state;
+  const { expiry } = state;
   const { reading, search } = expiry;
   expiry.reading = null;
   if (reading === null || reading === "stale" || search === null) return;
@@ -87,9 +93,9 @@ export function onDueRead(state: StoreState, rows: readonly Row[], leases: reado
     const row = leaseRows.get(leaseId);
     if (row === undefined) continue;
     const lease = decodeLease(row.key, row.value, crc32);
-    const isExtended = lease.renewedTime < meta.termStartTime;
+    const dueTime = dueTimeOf(lease, search.clock);
+    const isExtended = dueTime > lease.renewedTime + lease.ttlMs;
     if (isExtended && isRepeated) continue;
-    const dueTime = dueTimeOf(lease, meta.termStartTime);
     const isDue = dueTime <= reading.time;
     if (isDue && proposal.add(leaseId, lease)) continue;
     // Any other lease was renewed meanwhile, and the search will reach its new row.

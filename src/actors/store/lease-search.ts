@@ -2,11 +2,12 @@
  * @module
  * Decides which leases the leader reads next, in one term.
  *
- * The index orders leases by their due time, ignoring that a new term extends them. The search reads each row once, when
+ * The index orders leases by their due time, ignoring that a new term may extend them. The search reads each row once, when
  * its time has come, and postpones a lease that turns out to be extended. Three sources take turns, so that a long
  * backlog in one does not delay the others.
  */
 
+import type { LeaseClock } from "../../kv/machine/lease-time.ts";
 import { compareBytes, dueKey, dueOfKey, rangeOf, rowPrefixes, successorOf } from "../../kv/rows/keys.ts";
 import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import type { Row } from "../../kv/rows/row.ts";
@@ -36,7 +37,7 @@ export interface FoundLease {
 const index = rangeOf(rowPrefixes.due);
 
 export class LeaseSearch {
-  readonly #termStartTime: number;
+  readonly clock: LeaseClock;
   readonly #rowsMax: number;
   readonly #postponed = new LeaseQueue();
   /** The key at which `ahead` continues. Null at the end of the index. */
@@ -49,9 +50,10 @@ export class LeaseSearch {
   #earliestAdded = Number.POSITIVE_INFINITY;
   #turn = 0;
 
-  constructor(termStartTime: number, rowsMax: number) {
+  constructor(clock: LeaseClock, rowsMax: number) {
+    const { termStartTime } = clock;
     const start = dueKey(termStartTime, 0);
-    this.#termStartTime = termStartTime;
+    this.clock = clock;
     this.#rowsMax = rowsMax;
     this.#ahead = start;
     this.#furthest = start;
@@ -77,7 +79,7 @@ export class LeaseSearch {
     if (this.#earliestAdded < Number.POSITIVE_INFINITY && this.#earliestAdded <= this.#timeOf("ahead"))
       this.#ahead = dueKey(this.#earliestAdded, 0);
     this.#earliestAdded = Number.POSITIVE_INFINITY;
-    const time = Math.max(now, this.#termStartTime);
+    const time = Math.max(now, this.clock.termStartTime);
     const inTurn = [...sources.slice(this.#turn), ...sources.slice(0, this.#turn)];
     const source = inTurn.find((each) => this.#timeOf(each) <= time);
     if (source === undefined) return null;

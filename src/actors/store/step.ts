@@ -181,7 +181,7 @@ function machineEntries(
         const configuration = configurations[configured++];
         assert(configuration !== undefined, "raft sends the configuration after each configuration entry");
         clusterVersion = clusterVersionOf(configuration);
-        return { kind: "configuration", term, time, configuration: encode(configuration) };
+        return { kind: "configuration", term, time, clusterVersion, configuration: encode(configuration) };
       }
       default:
         return unreachable(type);

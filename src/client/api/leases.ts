@@ -18,7 +18,7 @@ import { type GrantedLease, HeldLease, type HoldOptions, type LeaseCalls } from 
 import { arrayIn, numberIn, objectOf } from "./item.ts";
 
 export interface Lease extends GrantedLease {
-  /** The time until it expires without a keep-alive. A new leader resets every lease to its full TTL. */
+  /** The time until it expires without a keep-alive. A new leader may extend it. */
   readonly remainingMs: number;
   /** The keys attached to the lease. */
   readonly keys: readonly Uint8Array[];

@@ -8,7 +8,8 @@ import type { LeaseId } from "../rows/lease-id.ts";
 import { RecordFormatError } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import { type Execution, type Staging, shouldYield, unchanged } from "./execution.ts";
-import { dueTimeOf, type LeaseRecord } from "./lease.ts";
+import type { LeaseRecord } from "./lease.ts";
+import { dueTimeOf } from "./lease-time.ts";
 
 interface EndedLease {
   readonly leaseId: LeaseId;
@@ -50,8 +51,9 @@ export function* prepareLeaseEnds(execution: Execution, due: readonly DueLease[]
 }
 
 /** `renewal` may be that of an earlier lease with the same id. The time alone keeps the new lease from ending early. */
-function isDue({ time, termStartTime }: Execution, { renewal }: DueLease, lease: LeaseRecord): boolean {
-  return lease.renewal === renewal && time >= dueTimeOf(lease, termStartTime);
+function isDue({ batch, time, termStartTime }: Execution, { renewal }: DueLease, lease: LeaseRecord): boolean {
+  const clock = { termStartTime, lastRestartTime: batch.leases.lastRestartTime };
+  return lease.renewal === renewal && time >= dueTimeOf(lease, clock);
 }
 
 function stagingOf(execution: Execution, endedLeases: readonly EndedLease[]): Staging {

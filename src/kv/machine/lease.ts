@@ -6,9 +6,6 @@
  * time to live in ms (8); cluster time of the last renewal (8); renewal count (8); number of attached keys (8); bytes
  * of those keys and their records (8). Format 2, since cluster version 5, adds the owner (`lease-owner.ts`). A lease
  * without an owner has format 1.
- *
- * The only clock is the entries' timestamps. A lease may expire once its time to live has passed both since its last
- * renewal and since the current term started, because a new leader cannot know how long clients were unable to renew.
  */
 
 import { allocate } from "../rows/bytes.ts";
@@ -20,6 +17,7 @@ import {
   type KeyRange,
   keyName,
   keyOfAttachment,
+  lastRestartKey,
   leaseKey,
   putUint32,
   putUint64,
@@ -33,14 +31,9 @@ import type { Row, RowChange, Scan } from "../rows/row.ts";
 import { changesWithin, type StagedRows } from "../rows/staged-rows.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Lease } from "../state-view.ts";
+import { decodeLastRestart, dueTimeOf, type LeaseClock, type LeaseTimes, lastRestartRow } from "./lease-time.ts";
 
-export interface LeaseRecord {
-  readonly ttlMs: number;
-  /** Granted by a put for that one key, and removed with the key. */
-  readonly implicit: boolean;
-  /** Cluster time in ms. */
-  readonly renewedTime: number;
-  readonly renewal: number;
+export interface LeaseRecord extends LeaseTimes {
   readonly keys: number;
   readonly bytes: number;
   /** In its stored form. Absent when the lease is not restricted to any prefixes. */
@@ -86,15 +79,10 @@ export function decodeLease(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
   return isOwned ? { ...lease, owner: row.subarray(rowBytes) } : lease;
 }
 
-/** The cluster time from which the lease may expire, in a term that started at `termStartTime`. */
-export function dueTimeOf({ renewedTime, ttlMs }: LeaseRecord, termStartTime: number): number {
-  return Math.max(renewedTime, termStartTime) + ttlMs;
-}
-
 /** Converts a lease record to the form that readers get. */
-export function leaseOf(leaseId: LeaseId, lease: LeaseRecord, termStartTime: number): Lease {
+export function leaseOf(leaseId: LeaseId, lease: LeaseRecord, clock: LeaseClock): Lease {
   const { ttlMs, renewal, keys, implicit } = lease;
-  return { leaseId, ttlMs, dueTime: dueTimeOf(lease, termStartTime), renewal, keys, implicit };
+  return { leaseId, ttlMs, dueTime: dueTimeOf(lease, clock), renewal, keys, implicit };
 }
 
 /** The leases, including the changes that the current batch has staged. */
@@ -122,6 +110,16 @@ export class LeaseTable {
     const rowKey = leaseKey(leaseId);
     const row = this.#rows.get(rowKey);
     return row === undefined ? undefined : decodeLease(rowKey, row, this.#crc32);
+  }
+
+  /** See `LeaseClock`. */
+  get lastRestartTime(): number | null {
+    return decodeLastRestart(this.#rows.get(lastRestartKey), this.#crc32);
+  }
+
+  /** Keeps later terms from restarting leases. Only the first call counts. */
+  endRestarts(termStartTime: number): void {
+    if (this.lastRestartTime === null) this.#rows.set(lastRestartKey, lastRestartRow(termStartTime, this.#crc32).value);
   }
 
   /** The id for a new lease: `generated`, unless a client has chosen that for a lease that still exists. */

@@ -28,6 +28,7 @@ import { executeSmall, isSmall, prepare } from "./execute.ts";
 import { type Execution, type ExecutionOutcome, runStaging } from "./execution.ts";
 import { IdempotencyTable, type ResultCodec, type ResultStore, type SavedResult } from "./idempotency.ts";
 import { leaseOwnerClusterVersion } from "./lease-owner.ts";
+import { lastingTtlClusterVersion } from "./lease-time.ts";
 import { StagedBatch } from "./staged-batch.ts";
 import type { Trim } from "./trim.ts";
 import { WriteSessions } from "./write-session.ts";
@@ -44,7 +45,7 @@ export type MachineEntry = EntryStamp &
     | { readonly kind: "command"; readonly command: Command; readonly clusterVersion?: number }
     | { readonly kind: "noop" }
     /** `configuration` is the complete configuration after the change, as opaque bytes. */
-    | { readonly kind: "configuration"; readonly configuration: Uint8Array }
+    | { readonly kind: "configuration"; readonly configuration: Uint8Array; readonly clusterVersion?: number }
   );
 
 /** The result of a command that this process proposed. `revision` is the store's revision after its first execution. */
@@ -142,7 +143,10 @@ export function* applyBatch(
     execution.index = appliedIndex + 1;
     execution.time = entry.time;
     execution.termStartTime = entry.term === appliedTerm ? termStartTime : entry.time;
-    if (entry.kind === "configuration") configuration = entry.configuration;
+    if (entry.kind === "configuration") {
+      configuration = entry.configuration;
+      if ((entry.clusterVersion ?? 1) >= lastingTtlClusterVersion) batch.leases.endRestarts(execution.termStartTime);
+    }
     if (entry.kind === "command") {
       const { origin, sequence } = entry.command;
       useClusterVersion(execution, entry.command, entry.clusterVersion ?? 1);

@@ -18,6 +18,7 @@
  * | `o` | metadata space (1) | the names of all items in the space (`metadata.ts`) |
  * | `p` | metadata space (1), name | the metadata item |
  * | `q` | record number (8) | the expiry queue of idempotency records (`idempotency.ts`) |
+ * | `r` | – | when a new leader last restarted all leases (`lease-time.ts`) |
  * | `s` | idempotency key | its idempotency record (`idempotency.ts`) |
  * | `v` | – | the number and size of write sessions (`write-session-row.ts`) |
  * | `w` | write session id (16) | the session's state |
@@ -45,6 +46,7 @@ export const rowPrefixes = {
   metadataNames: 0x6f,
   metadata: 0x70,
   idempotencyQueue: 0x71,
+  lastRestart: 0x72,
   idempotency: 0x73,
   writeSessionCounters: 0x76,
   writeSession: 0x77,
@@ -53,6 +55,7 @@ export const rowPrefixes = {
 } as const;
 
 export const metaKey: Uint8Array = Uint8Array.of(rowPrefixes.meta);
+export const lastRestartKey: Uint8Array = Uint8Array.of(rowPrefixes.lastRestart);
 export const configurationKey: Uint8Array = Uint8Array.of(rowPrefixes.configuration);
 export const writeSessionCountersKey: Uint8Array = Uint8Array.of(rowPrefixes.writeSessionCounters);
 

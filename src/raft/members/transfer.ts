@@ -8,6 +8,7 @@ import { send } from "../outbox.ts";
 import { revokeLease } from "../reads/lease.ts";
 import { progressOfMember } from "../replication/commit.ts";
 import { makeDue, type Progress } from "../replication/progress.ts";
+import { recordTimeAfter, unrecordedMsMax } from "../replication/time-record.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 
@@ -32,6 +33,7 @@ export function beginTransfer(state: RaftState, transferee: NodeId): void {
   if (!state.configuration.voters.includes(transferee)) return;
   const progress = progressOfMember(state, transferee);
   if (progress === undefined) return;
+  recordTimeAfter(state, unrecordedMsMax.transfer);
   state.leadership.transferee = transferee;
   // The transfer has one election timeout from here.
   state.timers.electionElapsedTicks = 0;

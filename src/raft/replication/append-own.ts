@@ -9,7 +9,7 @@ import type { RaftState } from "../state.ts";
 import type { ClusterTime, ConfigurationChange, Entry } from "../types.ts";
 import { makeDue } from "./progress.ts";
 
-/** The first entry of a term (§8). */
+/** The first entry of a term (§8), or an entry that only records the time. */
 export function appendNoop(state: RaftState): void {
   append(state, { kind: "noop", term: state.currentTerm, index: state.log.lastIndex + 1, time: clusterTime(state) });
   sendToAll(state);
@@ -43,5 +43,5 @@ function sendToAll(state: RaftState): void {
 
 /** The cluster time in milliseconds: the last entry's time when this leader was elected, plus the ticks since. */
 export function clusterTime(state: RaftState): ClusterTime {
-  return state.timers.electedAt + state.timers.ticksSinceElected * state.options.tickMs;
+  return state.timers.electedAt + Math.max(0, state.timers.ticksSinceElected) * state.options.tickMs;
 }

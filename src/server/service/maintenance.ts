@@ -173,8 +173,9 @@ export class MaintenanceService {
   }
 
   async *#pieces(view: ReadView, withTokens: boolean): AsyncGenerator<Buffer> {
+    const sinceAppliedMs = this.#dispatcher.backend.sinceAppliedMs();
     const { clusterId, caFingerprint } = this.#dispatcher.options;
-    for await (const piece of backupChunks(view, { clusterId, caFingerprint, withTokens })) {
+    for await (const piece of backupChunks(view, { clusterId, caFingerprint, withTokens, sinceAppliedMs })) {
       yield piece;
       await yieldToOthers(this.#dispatcher);
     }

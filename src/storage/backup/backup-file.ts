@@ -201,14 +201,20 @@ function headerOf(line: string): BackupHeader | undefined {
     return undefined;
   }
   if (typeof parsed !== "object" || parsed === null) return undefined;
-  const { clusterId, revision, time, appliedIndex, caFingerprint } = parsed as Readonly<Record<string, unknown>>;
+  const { clusterId, revision, time, appliedIndex, caFingerprint, keepsTtls } = parsed as Readonly<
+    Record<string, unknown>
+  >;
   const isHeader =
     typeof clusterId === "string" &&
     typeof time === "string" &&
     isNonNegativeInteger(revision) &&
     isNonNegativeInteger(appliedIndex);
   if (!isHeader) return undefined;
-  return { clusterId, revision, time, appliedIndex, ...(typeof caFingerprint === "string" && { caFingerprint }) };
+  return {
+    ...{ clusterId, revision, time, appliedIndex },
+    ...(typeof caFingerprint === "string" && { caFingerprint }),
+    ...(keepsTtls === true && { keepsTtls }),
+  };
 }
 
 async function readBlock(source: Source): Promise<{ readonly kind: number; readonly payload: Uint8Array }> {
@@ -249,12 +255,13 @@ function keyOf(item: unknown): BackupKey | undefined {
 }
 
 function leaseOf(item: unknown): BackupLease | undefined {
-  if (!Array.isArray(item) || item.length !== 3) return undefined;
-  const [id, ttlMs, implicit]: unknown[] = item;
+  if (!Array.isArray(item) || (item.length !== 3 && item.length !== 4)) return undefined;
+  const [id, ttlMs, implicit, remainingMs]: unknown[] = item;
   const leaseId = leaseIdFromWire(id);
-  return leaseId !== undefined && isNonNegativeInteger(ttlMs) && typeof implicit === "boolean"
-    ? { leaseId, ttlMs, implicit }
-    : undefined;
+  if (leaseId === undefined || !isNonNegativeInteger(ttlMs) || typeof implicit !== "boolean") return undefined;
+  if (item.length === 3) return { leaseId, ttlMs, implicit };
+  const isValid = implicit && isNonNegativeInteger(remainingMs) && remainingMs <= ttlMs;
+  return isValid ? { leaseId, ttlMs, implicit, remainingMs } : undefined;
 }
 
 function metadataItemOf(item: unknown): PlainMetadataItem | undefined {

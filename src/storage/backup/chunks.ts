@@ -5,11 +5,12 @@
 
 import { createHash } from "node:crypto";
 import { encode } from "../../base/cbor/codec.ts";
+import { isKeyTtl } from "../../kv/machine/lease-time.ts";
 import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { metadataSpaceCodes } from "../../kv/rows/keys.ts";
 import { type LeaseId, leaseIdToWire } from "../../kv/rows/lease-id.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
-import type { ReadView } from "../../kv/state-view.ts";
+import type { Lease, ReadView } from "../../kv/state-view.ts";
 import {
   type BackupHeader,
   type BackupKey,
@@ -34,18 +35,20 @@ export interface BackupSource extends Pick<BackupHeader, "caFingerprint"> {
   readonly withTokens: boolean;
   /** The ids of revoked nodes. */
   readonly revoked?: readonly string[] | undefined;
+  /** The time that has passed since the view's last entry. Default: none, as on a stopped node. */
+  readonly sinceAppliedMs?: number;
 }
 
 /** Yields the whole file in chunks. Call it as soon as the view is open, because it reads `metadata`. */
 export function backupChunks(
   view: ReadView,
-  { clusterId, caFingerprint, withTokens, revoked = [] }: BackupSource,
+  { clusterId, caFingerprint, withTokens, revoked = [], sinceAppliedMs = 0 }: BackupSource,
 ): AsyncGenerator<Buffer, void, void> {
   // A restored cluster has other members, so their URLs are left out.
   const metadataItems = view
     .metadata()
     .filter(({ space }) => space !== "clientUrls" && (withTokens || space !== "tokens"));
-  return chunksOf(view, { clusterId, caFingerprint }, metadataItems, revoked);
+  return chunksOf(view, { clusterId, caFingerprint }, metadataItems, revoked, view.time + sinceAppliedMs);
 }
 
 async function* chunksOf(
@@ -53,12 +56,18 @@ async function* chunksOf(
   source: Pick<BackupHeader, "clusterId" | "caFingerprint">,
   metadataItems: ReturnType<ReadView["metadata"]>,
   revoked: readonly string[],
+  clusterTime: number,
 ): AsyncGenerator<Buffer, void, void> {
   const encoder = new BackupEncoder();
   const { revision, appliedIndex } = view;
-  const version =
-    revoked.length > 0 ? formatVersions.withRevoked : await formatVersionOf(view, metadataItems.length > 0);
-  yield encoder.head({ ...source, revision, time: new Date().toISOString(), appliedIndex }, version);
+  const time = new Date().toISOString();
+  const keepsTtls = (await view.keepsTtls()) || undefined;
+  const version = await formatVersionOf(view, {
+    hasMetadata: metadataItems.length > 0,
+    hasRevoked: revoked.length > 0,
+    hasKeyTtls: keepsTtls === true && (await hasKeyTtls(view)),
+  });
+  yield encoder.head({ ...source, revision, time, appliedIndex, keepsTtls }, version);
   const cursor = view.range({ range: everything, order: "asc", revision, values: true });
   try {
     for (let isDone = false; !isDone; ) {
@@ -69,20 +78,40 @@ async function* chunksOf(
   } finally {
     await cursor.close();
   }
-  for (let after: LeaseId = 0; ; ) {
-    const leases = await view.leases({ after, limit: leasesPerBlock });
-    const last = leases.at(-1);
-    if (last === undefined) break;
-    yield encoder.leases(leases);
-    after = last.leaseId;
-  }
+  for await (const leases of leaseBlocks(view))
+    yield encoder.leases(keepsTtls === true ? leases.map((lease) => withRemainingTime(lease, clusterTime)) : leases);
   for (let at = 0; at < metadataItems.length; at += metadataItemsPerBlock)
     yield encoder.metadata(metadataItems.slice(at, at + metadataItemsPerBlock));
   if (revoked.length > 0) yield encoder.revoked(revoked);
   yield encoder.end();
 }
 
-async function formatVersionOf(view: ReadView, hasMetadata: boolean): Promise<number> {
+async function* leaseBlocks(view: ReadView): AsyncGenerator<readonly Lease[], void, void> {
+  for (let after: LeaseId = 0; ; ) {
+    const leases = await view.leases({ after, limit: leasesPerBlock });
+    const last = leases.at(-1);
+    if (last === undefined) return;
+    yield leases;
+    after = last.leaseId;
+  }
+}
+
+async function hasKeyTtls(view: ReadView): Promise<boolean> {
+  for await (const leases of leaseBlocks(view)) if (leases.some(isKeyTtl)) return true;
+  return false;
+}
+
+function withRemainingTime(lease: Lease, clusterTime: number): BackupLease {
+  if (!isKeyTtl(lease)) return lease;
+  return { ...lease, remainingMs: Math.min(lease.ttlMs, Math.max(0, Math.ceil(lease.dueTime - clusterTime))) };
+}
+
+async function formatVersionOf(
+  view: ReadView,
+  { hasMetadata, hasRevoked, hasKeyTtls }: Readonly<Record<"hasMetadata" | "hasRevoked" | "hasKeyTtls", boolean>>,
+): Promise<number> {
+  if (hasKeyTtls) return formatVersions.withRemainingTtls;
+  if (hasRevoked) return formatVersions.withRevoked;
   const wideLeases = await view.leases({ after: Number.MAX_SAFE_INTEGER, limit: 1 });
   if (wideLeases.length > 0) return formatVersions.withWideLeaseIds;
   if (await view.hasExpiringKeys()) return formatVersions.withExpiry;
@@ -104,8 +133,8 @@ export class BackupEncoder {
   #leases = 0;
 
   head(fields: BackupHeader, version: number = formatVersions.plain): Buffer {
-    const { clusterId, revision, time, appliedIndex, caFingerprint } = fields;
-    const header = JSON.stringify({ clusterId, revision, time, appliedIndex, caFingerprint });
+    const { clusterId, revision, time, appliedIndex, caFingerprint, keepsTtls } = fields;
+    const header = JSON.stringify({ clusterId, revision, time, appliedIndex, caFingerprint, keepsTtls });
     const head = Buffer.from(`${magicPrefix}${version}\n${header}\n`);
     this.#fileHash.update(head);
     return head;
@@ -126,7 +155,10 @@ export class BackupEncoder {
     this.#leases += leases.length;
     return this.#block(
       blockKinds.leases,
-      leases.map(({ leaseId, ttlMs, implicit }) => [leaseIdToWire(leaseId), ttlMs, implicit]),
+      leases.map(({ leaseId, ttlMs, implicit, remainingMs }) => {
+        const item = [leaseIdToWire(leaseId), ttlMs, implicit];
+        return remainingMs === undefined ? item : [...item, remainingMs];
+      }),
     );
   }
 

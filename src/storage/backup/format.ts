@@ -14,6 +14,7 @@
  * | | a key that expires has a seventh item: the time, in milliseconds since 1970 |
  * | `l` | a list of leases, ascending, after all keys: `[lease, time to live in ms, whether it was granted with a put]`
  * |
+ * | | with `keepsTtls`, a key's own `ttl` that was never renewed has a fourth item: the remaining time in ms |
  * | `s` | cluster metadata, after all leases: `[kind, name, document]`; kind 1: tokens, 2: cache groups |
  * | `r` | the ids of revoked nodes, after the metadata; only in a final backup of `auto` |
  * | `e` | the end: `[keys, leases, sha-256 of all bytes before this block]` |
@@ -37,6 +38,8 @@ export interface BackupHeader {
   readonly appliedIndex: number;
   /** `caFingerprintOf` the CA of the node's secret. Absent without a secret, before 0.6.0, and if the node did not save it. */
   readonly caFingerprint?: string | undefined;
+  /** Present from cluster version 12 on. A lease without `remainingMs` is then known to be granted or renewed. */
+  readonly keepsTtls?: true | undefined;
 }
 
 export interface BackupKey extends KeyRecord {
@@ -48,6 +51,8 @@ export interface BackupLease {
   readonly ttlMs: number;
   /** Granted with a put, for its key alone. */
   readonly implicit: boolean;
+  /** Only with `keepsTtls`, for a key's own `ttl` that was never renewed: the time left at the backup, 0 to `ttlMs`. */
+  readonly remainingMs?: number | undefined;
 }
 
 export interface BackupTotals {
@@ -64,6 +69,7 @@ export const formatVersions = {
   withExpiry: 3,
   withWideLeaseIds: 4,
   withRevoked: 5,
+  withRemainingTtls: 6,
 } as const;
 export const magicPrefix = "balsa backup ";
 export const blockKinds = { keys: 0x6b, leases: 0x6c, metadata: 0x73, revoked: 0x72, end: 0x65 } as const;

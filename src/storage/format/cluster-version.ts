@@ -15,7 +15,7 @@ import type { TransactionOperation } from "../../kv/transaction.ts";
  * adds write sessions and commands that expire many leases. Version 4 adds cluster metadata and commands that name
  * their token. docs/reference/formats.md lists what later versions add.
  */
-export const clusterVersionMax = 11;
+export const clusterVersionMax = 12;
 
 /**
  * The first cluster version in which the log may hold each operation. A node stops on an operation that it does not

@@ -12,6 +12,7 @@ import { crc32 } from "node:zlib";
 import { encode } from "../../base/cbor/codec.ts";
 import { operationsMax } from "../../kv/limits.ts";
 import { encodeLease } from "../../kv/machine/lease.ts";
+import { lastingTtlClusterVersion, lastRestartRow } from "../../kv/machine/lease-time.ts";
 import { configurationRow } from "../../kv/machine/machine.ts";
 import { leaseBytesOf } from "../../kv/machine/staged-batch.ts";
 import { type PlainMetadataItem, rowsOfMetadata } from "../../kv/metadata.ts";
@@ -21,6 +22,7 @@ import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import { emptyMeta, exchangeHash, type StateMeta } from "../../kv/rows/meta.ts";
 import { type EncodedRecord, encodeValue } from "../../kv/rows/record.ts";
 import type { Row } from "../../kv/rows/row.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { Configuration, EntryId, SnapshotMetadata } from "../../raft/types.ts";
 import {
   type BackupBlock,
@@ -117,10 +119,18 @@ export async function scanBackup(
   const found: PlainMetadataItem[] = [];
   let stateHash = 0;
   let keysVersion = operationClusterVersions.put;
+  let leasesVersion = operationClusterVersions.leaseGrant;
+  let time = 0;
   const verified = await readBackup(input, (block, file) => {
     onRead(file);
-    if (block.kind === "leases") for (const { leaseId } of block.leases) renumbering.lease(leaseId);
-    else if (block.kind === "settings") found.push(...block.settings);
+    if (block.kind === "leases") {
+      for (const lease of block.leases) {
+        renumbering.lease(lease.leaseId);
+        if (lease.remainingMs !== undefined) leasesVersion = lastingTtlClusterVersion;
+        // The cluster time starts late enough for every lease to have been granted at or after 0.
+        time = Math.max(time, elapsedMsOf(lease));
+      }
+    } else if (block.kind === "settings") found.push(...block.settings);
     else {
       for (const key of block.keys) {
         const { row, hash } = recordOf(key, renumbering);
@@ -139,16 +149,21 @@ export async function scanBackup(
   requireClockAbove(verified, nowMs);
   const metadataItems = found.filter(({ space }) => withTokens || space !== "tokens");
   const tokens = found.filter(({ space }) => space === "tokens").length;
-  const clusterVersion = Math.max(keysVersion, ...metadataItems.map(metadataClusterVersion));
+  const clusterVersion = Math.max(keysVersion, leasesVersion, ...metadataItems.map(metadataClusterVersion));
   return {
     input,
     verified,
-    meta: metaOf(verified, renumbering, stateHash),
+    meta: { ...metaOf(verified, renumbering, stateHash), time, termStartTime: time },
     renumbering,
     metadataItems,
     tokens,
     clusterVersion,
   };
+}
+
+/** The part of its time to live that a lease starts without. Only a key's own `ttl` has one. */
+function elapsedMsOf({ ttlMs, remainingMs = ttlMs }: BackupLease): number {
+  return ttlMs - remainingMs;
 }
 
 async function readBackupHeader(input: BackupInput): Promise<BackupHeader> {
@@ -194,7 +209,8 @@ class RestoredRows implements SnapshotRows {
     this.#scanned = scanned;
     const { key, value } = configurationRow(encode(configuration), crc32);
     const metadataItems = rowsOfMetadata(scanned.metadataItems, scanned.meta.appliedIndex, crc32);
-    this.#finalRows = [{ key, value: value ?? emptyValue }, ...metadataItems];
+    const lastRestart = clusterVersionOf(configuration) >= lastingTtlClusterVersion ? [lastRestartRow(0, crc32)] : [];
+    this.#finalRows = [{ key, value: value ?? emptyValue }, ...metadataItems, ...lastRestart];
   }
 
   async next(): Promise<readonly Row[]> {
@@ -217,14 +233,18 @@ class RestoredRows implements SnapshotRows {
     return rows;
   }
 
-  /** A restored lease gets its full time to live, counted from the start of the first leader's term. */
-  #rowsOfLease({ leaseId, ttlMs, implicit }: BackupLease): readonly Row[] {
-    const { id, keys, bytes } = this.#scanned.renumbering.lease(leaseId);
+  /** The time of a restored lease counts from the start of the first leader's term. */
+  #rowsOfLease(saved: BackupLease): readonly Row[] {
+    const { renumbering, meta, verified } = this.#scanned;
+    const { ttlMs, implicit, remainingMs } = saved;
+    const { id, keys, bytes } = renumbering.lease(saved.leaseId);
     const key = leaseKey(id);
-    const lease = { ttlMs, implicit, renewedTime: 0, renewal: 0, keys, bytes };
+    const renewedTime = meta.time - elapsedMsOf(saved);
+    const wasRenewed = verified.keepsTtls === true && implicit && remainingMs === undefined;
+    const lease = { ttlMs, implicit, renewedTime, renewal: wasRenewed ? 1 : 0, keys, bytes };
     return [
       { key, value: encodeLease(key, lease, crc32) },
-      { key: dueKey(ttlMs, id), value: emptyValue },
+      { key: dueKey(renewedTime + ttlMs, id), value: emptyValue },
     ];
   }
 }

@@ -27,6 +27,7 @@ import { reportToLeader, sendAwaitNotice } from "./health.ts";
 import { recordLeaderIncarnation } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
 import { bootWhenOpened } from "./start-core.ts";
+import { onLeaseCount, recordTimeBeforeStop } from "./time-record.ts";
 import { reportClock, tickWallClock } from "./wall-clock.ts";
 
 /**
@@ -46,6 +47,7 @@ export function stepRaftActor(
   onAppliedIndex(state, appliedIndex, sample.keyChanges);
   if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
   state.applySteps = applySteps;
+  if (state.core !== null) onLeaseCount(state.core, leases);
   onLogAllowance(state, logAllowanceDuringCopy(state, logAllowanceBytes), effects);
   let ticked = false;
   let isDeferralOver = false;
@@ -124,8 +126,9 @@ function onInput(
       state.health.isStalled = input.isStalled;
       return;
     case "handOver":
-      if (state.core !== null) transferToBestSuccessor(state.core);
-      return;
+      if (state.core === null) return;
+      recordTimeBeforeStop(state, state.core);
+      return transferToBestSuccessor(state.core);
     default:
       unreachable(input);
   }

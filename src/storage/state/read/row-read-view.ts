@@ -7,6 +7,7 @@ import { crc32 } from "node:zlib";
 import { assert } from "../../../base/errors/assert.ts";
 import { machineLimits } from "../../../kv/limits.ts";
 import { decodeLease, leaseOf } from "../../../kv/machine/lease.ts";
+import { decodeLastRestart, type LeaseClock } from "../../../kv/machine/lease-time.ts";
 import { draftTransaction, type Keyed } from "../../../kv/machine/transaction-run.ts";
 import { type MetadataItem, readMetadata } from "../../../kv/metadata.ts";
 import type { Result } from "../../../kv/result.ts";
@@ -19,6 +20,7 @@ import {
   keyName,
   keyOfAttachment,
   keyOfCurrent,
+  lastRestartKey,
   leaseIdOfKey,
   leaseKey,
   metaKey,
@@ -170,7 +172,9 @@ export class RowReadView implements ReadView {
 
   lease(leaseId: LeaseId): Lease | undefined {
     const row = this.#rows.get(leaseKey(leaseId));
-    return row === undefined ? undefined : this.#leaseIn(leaseKey(leaseId), row);
+    return row === undefined
+      ? undefined
+      : leaseIn(leaseKey(leaseId), row, this.#clockOf(this.#rows.get(lastRestartKey)));
   }
 
   async leases({ after, limit }: { readonly after: LeaseId; readonly limit: number }): Promise<readonly Lease[]> {
@@ -178,7 +182,12 @@ export class RowReadView implements ReadView {
       { from: successorOf(leaseKey(after)), to: rangeOf(rowPrefixes.lease).to, order: "asc" },
       limit,
     );
-    return rows.map(({ key, value }) => this.#leaseIn(key, value));
+    const clock = this.#clockOf(await readRow(this.#rows, lastRestartKey));
+    return rows.map(({ key, value }) => leaseIn(key, value, clock));
+  }
+
+  async keepsTtls(): Promise<boolean> {
+    return (await readRow(this.#rows, lastRestartKey)) !== undefined;
   }
 
   async leaseKeys({ leaseId, after, limit }: LeaseKeysQuery): Promise<readonly Uint8Array[]> {
@@ -200,9 +209,9 @@ export class RowReadView implements ReadView {
     return this.historyFrom <= revision && revision <= this.revision;
   }
 
-  #leaseIn(rowKey: Uint8Array, row: Uint8Array): Lease {
-    const lease = verifiedSync(() => decodeLease(rowKey, row, crc32));
-    return leaseOf(leaseIdOfKey(rowKey), lease, this.#meta.termStartTime);
+  #clockOf(lastRestartRow: Uint8Array | undefined): LeaseClock {
+    const lastRestartTime = verifiedSync(() => decodeLastRestart(lastRestartRow, crc32));
+    return { termStartTime: this.#meta.termStartTime, lastRestartTime };
   }
 
   /** Reads up to `rowsMax` rows. */
@@ -220,6 +229,11 @@ export class RowReadView implements ReadView {
       await cursor.close();
     }
   }
+}
+
+function leaseIn(rowKey: Uint8Array, row: Uint8Array, clock: LeaseClock): Lease {
+  const lease = verifiedSync(() => decodeLease(rowKey, row, crc32));
+  return leaseOf(leaseIdOfKey(rowKey), lease, clock);
 }
 
 function valueIn(rows: RowReader, key: Uint8Array): ValueRecord | undefined {

@@ -1,0 +1,28 @@
+/**
+ * @module
+ * Decides when the core records the cluster time: while leases exist and keep their remaining time under a new leader.
+ */
+
+import { lastingTtlClusterVersion } from "../../../kv/machine/lease-time.ts";
+import { clusterVersionOf } from "../../../raft/members/configuration.ts";
+import type { RaftState } from "../../../raft/state.ts";
+import { step } from "../../../raft/step.ts";
+import { ownProposalId, type RaftActorState } from "../state.ts";
+
+export function onLeaseCount(core: RaftState, leases: number): void {
+  const isOn = leases > 0 && clusterVersionOf(core.configuration) >= lastingTtlClusterVersion;
+  if (isOn !== core.timers.recordsTime) step(core, { kind: "recordsTime", isOn });
+}
+
+/** Followers do this too: after all nodes have stopped, any quorum may elect the next leader. */
+export function recordTimeBeforeStop(state: RaftActorState, core: RaftState): void {
+  if (!core.timers.recordsTime) return;
+  state.timeRecordedAfter = core.log.lastIndex;
+  step(core, { kind: "propose", proposalId: ownProposalId, proposal: { kind: "commands", commands: [] } });
+}
+
+/** Whether a stopping node still waits for the entry with the time. Without a leader, none will come. */
+export function isRecordingTime({ core, timeRecordedAfter }: RaftActorState): boolean {
+  if (core === null || timeRecordedAfter === null || core.leaderId === null) return false;
+  return (core.role === "leader" ? core.log.commitIndex : core.log.persistedIndex) <= timeRecordedAfter;
+}
