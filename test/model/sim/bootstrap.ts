@@ -23,7 +23,8 @@ export async function bootstrap(cluster: Cluster): Promise<void> {
   const startsEmpty = nodes === 1 || policy !== undefined;
   const machines = ids.map((id) => cluster.addMachine(id, startsEmpty));
   if (startsEmpty) return;
-  const entries = entriesOf(ids, cluster.world.swarm.isUpgraded ? 1 : newestClusterVersion);
+  const { isUpgraded, oldClusterVersion } = cluster.world.swarm;
+  const entries = entriesOf(ids, isUpgraded ? oldClusterVersion : newestClusterVersion);
   cluster.ledger.onLeader(bootstrapNode, term);
   for (const [at, entry] of entries.entries())
     cluster.ledger.noteEntry(bootstrapNode, entry, entries[at - 1]?.term ?? 0);

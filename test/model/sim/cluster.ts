@@ -110,7 +110,8 @@ export class Cluster implements ProcessHooks {
     this.world.trace.note(withPower ? "end" : "power cut", machine.id, "process", process.number);
     process.isAlive = false;
     machine.process = null;
-    machine.isVersionRaised ||= process.raft.core !== null && isRaisedIn(process.raft.core);
+    machine.isVersionRaised ||=
+      process.raft.core !== null && isRaisedIn(process.raft.core, this.world.swarm.oldClusterVersion);
     machine.disk.end(withPower);
     this.network.onEnded(machine.id, withPower);
     this.#transfers.onEnded(process);
@@ -123,7 +124,7 @@ export class Cluster implements ProcessHooks {
     const isNew = machine.isVersionRaised || this.world.random("upgrades").chance(0.6);
     if (!isNew && machine.clusterVersionMax === newestClusterVersion)
       this.world.coverage.sometimes("a node was downgraded");
-    machine.clusterVersionMax = isNew ? newestClusterVersion : 1;
+    machine.clusterVersionMax = isNew ? newestClusterVersion : this.world.swarm.oldClusterVersion;
   }
 
   /** Repairs the disk. A damaged log is repaired only while no process reads it. */
@@ -289,7 +290,7 @@ export function memberOf(id: string): Member {
  * Whether the cluster version may have been raised here. An unapplied raise is among the newest entries, or in the
  * snapshot that replaces them.
  */
-function isRaisedIn({ configuration, log, membership: { bootScan }, installing }: RaftState): boolean {
-  const hasRaiseEntry = log.tail.some((entry) => entry.kind === "configuration" && entry.change.level !== undefined);
-  return clusterVersionOf(configuration) > 1 || hasRaiseEntry || bootScan !== null || installing !== null;
+function isRaisedIn({ configuration, log, membership: { bootScan }, installing }: RaftState, from: number): boolean {
+  const hasRaiseEntry = log.tail.some((entry) => entry.kind === "configuration" && (entry.change.level ?? 1) > from);
+  return clusterVersionOf(configuration) > from || hasRaiseEntry || bootScan !== null || installing !== null;
 }

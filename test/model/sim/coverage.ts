@@ -58,6 +58,8 @@ const sometimes = [
   "a lease was kept alive",
   "a lease expired",
   "leases expired together",
+  "a key's ttl counted on under a new leader",
+  "a lease of a mixed cluster expired under a leader after the raise",
   "a command took several steps",
   "a put came too late for its lease",
   "several keys were read as of one revision",

@@ -52,7 +52,7 @@ export class Nemesis {
       this.#cluster.repair(machine);
       machine.setClock({ rate: 1 });
       machine.isRetired = machine.id === staysDown;
-      if (this.#world.swarm.isUpgraded && machine.clusterVersionMax === 1)
+      if (this.#world.swarm.isUpgraded && machine.clusterVersionMax < newestClusterVersion)
         this.#cluster.stop(machine, { withPower: true });
       if (this.#world.swarm.isUpgraded) machine.clusterVersionMax = newestClusterVersion;
       if (machine.isRetired) this.#cluster.stop(machine, { withPower: false });

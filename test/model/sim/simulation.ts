@@ -19,6 +19,7 @@ import { Cluster } from "./cluster.ts";
 import { Coverage } from "./coverage.ts";
 import { withoutProcessTime } from "./forbidden.ts";
 import { Nemesis } from "./nemesis.ts";
+import { newestClusterVersion } from "./node/machine.ts";
 import type { Machine, SimulatedProcess } from "./node/process.ts";
 import { resync } from "./resync.ts";
 import { Schedule } from "./schedule.ts";
@@ -275,7 +276,8 @@ class Simulation {
       return false;
     }
     const areAllUp = this.#members().length === Object.keys(configuration.members).length;
-    if (this.#world.swarm.isUpgraded && areAllUp && clusterVersionOf(configuration) === 1) return false;
+    if (this.#world.swarm.isUpgraded && areAllUp && clusterVersionOf(configuration) < newestClusterVersion)
+      return false;
     const { learners, members } = configuration;
     return learners.every((id) => members[id]?.standing === "learner" || isStandby(configuration, id));
   }
@@ -331,11 +333,9 @@ class Simulation {
   #haveLeasesExpired(): boolean {
     const core = this.#leader()?.raft.core ?? null;
     if (core === null) return false;
-    const { leases, termStartTime } = this.#cluster.ledger.model;
+    const { model } = this.#cluster.ledger;
     const dueBefore = clusterTime(core) - leasesLateMsMax;
-    return [...leases.values()].every(
-      ({ renewedTime, ttlMs }) => Math.max(renewedTime, termStartTime) + ttlMs >= dueBefore,
-    );
+    return [...model.leases.values()].every((lease) => model.dueTimeOf(lease) >= dueBefore);
   }
 
   async #until(what: string, withinUs: number, condition: () => boolean): Promise<void> {

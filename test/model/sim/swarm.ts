@@ -148,6 +148,8 @@ export interface Swarm {
   readonly leaseReads: boolean;
   /** Whether nodes are upgraded one by one to a release that supports all cluster versions. */
   readonly isUpgraded: boolean;
+  /** The highest cluster version of the release that is upgraded: that of the first release, or of the previous one. */
+  readonly oldClusterVersion: number;
   /** The fraction of writes with an idempotency key. */
   readonly idempotentShare: number;
   /** The number of clients that hold leases. */
@@ -216,6 +218,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     readShare: random.next() * 0.8,
     leaseReads,
     isUpgraded: new Random(seed, "upgrade").chance(0.3),
+    oldClusterVersion: new Random(seed, "old release").pick([1, 11]),
     idempotentShare: own.next() * 0.3,
     leaseHolders: own.below(3),
     watches: own.below(3),

@@ -13,6 +13,7 @@ import type {
   Principal,
   SessionPosition,
 } from "../../../src/kv/command.ts";
+import { lastingTtlClusterVersion } from "../../../src/kv/machine/lease-time.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
 import type { RangeTransaction } from "../../../src/kv/ranges/transaction.ts";
 import { indexedHistoryClusterVersion } from "../../../src/kv/rows/history.ts";
@@ -273,13 +274,15 @@ const step: fc.Arbitrary<Step> = fc.record({
 
 const logSteps = fc.array(step, { maxLength: 40, size: "max" });
 
-/** A log. The history changes its format at some entry, which may lie beyond the end. */
+/** A log. The history changes its format at some entry, which may lie beyond the end. Then leases stop restarting. */
 export const entries: fc.Arbitrary<MachineEntry[]> = fc.tuple(logSteps, fc.nat(20)).map(([steps, upgradeAt]) => {
   let time = 0;
   let term = 1;
   return steps.map((each, at): MachineEntry => {
     time += each.elapsed;
     if (each.newTerm) term++;
+    if (at === upgradeAt + 1)
+      return { kind: "configuration", term, time, clusterVersion: lastingTtlClusterVersion, configuration: bytes("c") };
     if (each.command === null) return { kind: "noop", term, time };
     const clusterVersion = at < upgradeAt ? 1 : indexedHistoryClusterVersion;
     return { kind: "command", term, time, clusterVersion, command: { origin, sequence: at + 1, ...each.command } };

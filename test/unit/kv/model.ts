@@ -65,6 +65,10 @@ class RejectionError extends Error {
   }
 }
 
+export function leftByNewLeaderMs({ ttlMs, implicit, renewal }: ModelLease): number {
+  return Math.min(ttlMs, implicit && renewal === 0 ? 2_000 : 5 * 60_000);
+}
+
 export class Model {
   readonly limits: MachineLimits;
   index = 0;
@@ -72,6 +76,9 @@ export class Model {
   time = 0;
   term = 0;
   termStartTime = 0;
+  clusterVersion = 1;
+  /** The start of the last term that restarted all leases. */
+  restartTime = 0;
   compactedRevision = 0;
   records: Map<string, ModelRecord> = new Map();
   leases: Map<number, ModelLease> = new Map();
@@ -97,7 +104,14 @@ export class Model {
     this.time = entry.time;
     if (entry.term !== this.term) this.termStartTime = entry.time;
     this.term = entry.term;
+    if (this.clusterVersion < 12) this.restartTime = this.termStartTime;
+    if (entry.kind === "configuration") this.clusterVersion = Math.max(this.clusterVersion, entry.clusterVersion ?? 1);
     return entry.kind === "command" ? this.#command(entry.command) : null;
+  }
+
+  dueTimeOf(lease: ModelLease): number {
+    const endTime = Math.max(lease.renewedTime, this.restartTime) + lease.ttlMs;
+    return Math.max(endTime, this.termStartTime + leftByNewLeaderMs(lease));
   }
 
   /** The result of a read-only transaction at a past revision. */
@@ -282,7 +296,7 @@ export class Model {
     const lease = work.leases.get(Number(leaseId));
     if (lease === undefined) throw new RejectionError({ kind: "leaseNotFound", leaseId });
     if (operation.kind === "leaseExpire") {
-      const dueTime = Math.max(lease.renewedTime, this.termStartTime) + lease.ttlMs;
+      const dueTime = this.dueTimeOf(lease);
       if (lease.renewal !== operation.renewal || this.time < dueTime) return { kind: "leaseEnded", deleted: 0 };
     }
     const keys = [...work.records].filter(([, record]) => record.leaseId === leaseId).map(([key]) => key);

@@ -121,7 +121,7 @@ for (const [name, open] of [
           const leases = [...model.leases].sort(([one], [other]) => one - other);
           const shown = await view.leases({ after: 0, limit: 100 });
           expect(shown.map(({ leaseId, dueTime }) => [leaseId, dueTime])).to.deep.equal(
-            leases.map(([id, { renewedTime, ttlMs }]) => [id, Math.max(renewedTime, model.termStartTime) + ttlMs]),
+            leases.map(([id, lease]) => [id, model.dueTimeOf(lease)]),
           );
           const paged: number[] = [];
           for (let after = 0; ; after = paged.at(-1) ?? 0) {

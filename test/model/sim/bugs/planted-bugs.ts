@@ -121,8 +121,8 @@ const core: readonly PlantedBug[] = [
   {
     name: "cluster time restarts with each leader",
     file: "raft/replication/append-own",
-    text: "return state.timers.electedAt + state.timers.ticksSinceElected * state.options.tickMs;",
-    replacement: "return state.timers.ticksSinceElected * state.options.tickMs;",
+    text: "return state.timers.electedAt + Math.max(0, state.timers.ticksSinceElected) * state.options.tickMs;",
+    replacement: "return Math.max(0, state.timers.ticksSinceElected) * state.options.tickMs;",
   },
   {
     name: "uncommitted bytes leak from their counter",
@@ -353,14 +353,26 @@ const model: readonly PlantedBug[] = [
   },
   {
     name: "a lease may end by the time that the last leader gave it",
-    file: "kv/machine/lease",
-    text: "return Math.max(renewedTime, termStartTime) + ttlMs;",
-    replacement: "return renewedTime + ttlMs;",
+    file: "kv/machine/lease-time",
+    text: "return Math.max(endTime, termStartTime + leftMs);",
+    replacement: "return endTime;",
+  },
+  {
+    name: "a key's ttl counts on while a member would restart it",
+    file: "kv/machine/lease-time",
+    text: "lastRestartTime ?? termStartTime",
+    replacement: "lastRestartTime ?? 0",
+  },
+  {
+    name: "every leader restarts a key's ttl",
+    file: "kv/machine/lease-time",
+    text: "lastRestartTime ?? termStartTime",
+    replacement: "termStartTime",
   },
   {
     name: "a lease ends although it was kept alive meanwhile",
     file: "kv/machine/lease-end",
-    text: "return lease.renewal === renewal && time >= dueTimeOf(lease, termStartTime);",
+    text: "return lease.renewal === renewal && time >= dueTimeOf(lease, clock);",
     replacement: "return true;",
   },
   {

@@ -66,7 +66,7 @@ const core: readonly PlantedBug[] = [
   {
     name: "cluster time runs ahead: by what a leader had counted before it was deposed",
     file: "raft/role",
-    text: "state.timers.ticksSinceElected = 0;",
+    text: "state.timers.ticksSinceElected = log.lastTime === 0 ? 0 : -gainedTicksMax;",
     replacement: "",
   },
 ];

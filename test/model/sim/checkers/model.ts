@@ -15,6 +15,7 @@ import { decodeCommand, encodeCommand } from "../../../../src/storage/format/com
 import type { ModelMetadataItem } from "../../../unit/kv/metadata-model.ts";
 import {
   latin1Of,
+  leftByNewLeaderMs,
   type ModelChange,
   type ModelLease,
   type ModelRecord,
@@ -50,6 +51,7 @@ export interface ExpectedRecord {
 
 /** The milliseconds by which steps and timers of a simulated process may be early or late. */
 const slackMs = 2;
+const noBytes = new Uint8Array(0);
 const withoutLeases = { records: new Map(), leases: new Map(), owners: new Map() };
 /** A saved result above this size may lack its operations' results. Lower than the production limit. */
 const completeResultBytes = 2000;
@@ -66,12 +68,14 @@ export class Model {
   readonly #records = new Map<string, ExpectedRecord>();
   /** When the leader appended the first entry of the current term, and the last renewal of each lease. */
   #termStartUs = 0;
+  /** The same for the last term that restarted all leases, and when it appended the raise that ended such restarts. */
+  #restartUs = 0;
+  #raisedUs = 0;
   readonly #renewedUs = new Map<LeaseId, { readonly renewal: number; readonly us: number }>();
   /** Values whose writes were reported as not applied. */
   readonly #notApplied = new Set<string>();
   readonly #values = new Set<string>();
   #changesSeen = 0;
-  #clusterVersion = 1;
   readonly #owners = new Map<LeaseId, readonly Uint8Array[]>();
 
   constructor(world: World) {
@@ -91,9 +95,9 @@ export class Model {
     return this.#machine.compactedRevision;
   }
 
-  /** The cluster time at which the current term started. */
-  get termStartTime(): number {
-    return this.#machine.termStartTime;
+  /** The cluster time from which the lease may expire. */
+  dueTimeOf(lease: ModelLease): number {
+    return this.#machine.dueTimeOf(lease);
   }
 
   get leases(): ReadonlyMap<LeaseId, ModelLease> {
@@ -143,9 +147,10 @@ export class Model {
     this.#checkTime(entry, appendedUs);
     const { kind, term, time } = entry;
     if (term !== this.#machine.term) this.#termStartUs = appendedUs;
-    if (kind === "configuration") this.#clusterVersion = Math.max(this.#clusterVersion, entry.change.level ?? 1);
+    if (this.#machine.clusterVersion < 12) [this.#restartUs, this.#raisedUs] = [this.#termStartUs, appendedUs];
     if (kind === "command") this.#execute(entry, decodeCommand(entry.command), appendedUs);
-    else this.#machine.apply({ kind: "noop", term, time });
+    else if (kind === "noop") this.#machine.apply({ kind, term, time });
+    else this.#machine.apply({ kind, term, time, clusterVersion: entry.change.level ?? 1, configuration: noBytes });
     this.#revisions.push(this.revision);
   }
 
@@ -159,7 +164,7 @@ export class Model {
 
   /** From cluster version 5 on, a lease granted with a token belongs to that token's write prefixes. */
   #noteOwners({ principal }: Command, before: ReadonlyMap<LeaseId, ModelLease>): void {
-    if (principal === undefined || this.#clusterVersion < 5) return;
+    if (principal === undefined || this.#machine.clusterVersion < 5) return;
     const document = this.metadata.get(`tokens ${latin1Of(principal.token)}`)?.value ?? "";
     const rights = decodeToken(Buffer.from(document, "latin1"), { decode })?.permissions;
     if (rights === undefined || rights.admin) return;
@@ -254,11 +259,18 @@ export class Model {
     if (lease === undefined) return;
     if (this.leases.has(leaseId)) return;
     coverage.sometimes("a lease expired");
-    const sinceUs = Math.max(this.#renewedUs.get(leaseId)?.us ?? 0, this.#termStartUs);
-    const lastedMs = this.#ticked(appendedUs - sinceUs);
+    const renewedUs = this.#renewedUs.get(leaseId)?.us ?? 0;
+    const lastedMs = this.#ticked(appendedUs - Math.max(renewedUs, this.#restartUs));
     this.#world.check(lastedMs >= lease.ttlMs, "No lease ends early", () => {
       return `lease ${leaseId} of ${lease.ttlMs} ms has lasted ${lastedMs.toFixed(1)} ms at most when it ends`;
     });
+    const ledMs = this.#ticked(appendedUs - this.#termStartUs);
+    this.#world.check(ledMs >= leftByNewLeaderMs(lease), "No lease ends early", () => {
+      return `lease ${leaseId} of ${lease.ttlMs} ms ends when its new leader has led for ${ledMs.toFixed(1)} ms at most`;
+    });
+    if (ledMs < lease.ttlMs) coverage.sometimes("a key's ttl counted on under a new leader");
+    if (renewedUs < this.#raisedUs && this.#raisedUs < this.#termStartUs && this.#machine.clusterVersion >= 12)
+      coverage.sometimes("a lease of a mixed cluster expired under a leader after the raise");
   }
 
   /** Clients never write the same value twice. */

@@ -67,7 +67,7 @@ export class Hardware {
     this.slots = new SimulatedSlotFile(world, this.disk);
     this.states = new StateDisk(world, this.disk);
     this.peerRecords = new PeerRecordDisk(this.disk);
-    this.clusterVersionMax = world.swarm.isUpgraded ? 1 : newestClusterVersion;
+    this.clusterVersionMax = world.swarm.isUpgraded ? world.swarm.oldClusterVersion : newestClusterVersion;
   }
 
   /** Milliseconds on the machine's monotonic clock. */
