@@ -73,7 +73,7 @@ async function confirmRevoke(client: BalsaClient, id: string, flags: Flags): Pro
 
 /**
  * Renews the lease until Ctrl-C, or until the cluster reports that it has expired. Keeps retrying while no node
- * responds or there is no leader, because a new leader resets every lease to its full TTL.
+ * responds or there is no leader, because time without a leader does not count against a lease.
  */
 async function keepAlive(client: BalsaClient, id: string, flags: Flags, progress: Progress): Promise<number> {
   const { text } = progress;

@@ -26,6 +26,8 @@ interface HeldLease {
 
 /** The fraction of rounds in which a client lets several leases expire together. */
 const togetherShare = 0.2;
+/** The fraction of rounds in which a client also writes a key with its own time to live. */
+const keyTtlShare = 0.5;
 
 export class LeaseHolder {
   readonly #world: World;
@@ -43,12 +45,21 @@ export class LeaseHolder {
 
   start(): void {
     const ttlMs = this.#workload.ttlMs(this.#random);
+    if (this.#random.chance(keyTtlShare)) this.#putWithTtl();
     if (this.#random.chance(togetherShare)) return this.#expireTogether(ttlMs, this.#random.between(2, 8));
     this.#write({ kind: "leaseGrant", ttlMs }, (outcome) => {
       const granted = outcome?.kind === "applied" && outcome.result.kind === "leaseGranted" ? outcome.result : null;
       if (granted === null) return this.#after(this.#world.swarm.thinkUs, () => this.start());
       this.#hold(granted, this.#random.below(8));
     });
+  }
+
+  /** The key is rarely overwritten, and lasts longer than the 2 s that a new leader leaves it. */
+  #putWithTtl(): void {
+    const random = this.#random;
+    const [key, value] = [Buffer.from(`own${random.below(100)}`), this.#workload.value(random)];
+    const ttlMs = random.between(2_500, 6_000);
+    this.#write({ kind: "put", key, value, leaseId: 0, ttlMs, condition: { kind: "none" } }, () => undefined);
   }
 
   /** Grants `count` leases at once and renews none, so they expire together. */

@@ -145,7 +145,7 @@ describe("a backup file", () => {
     const text = whole.toString("latin1");
     const newer = Buffer.from(text.replace("balsa backup 1\n", "balsa backup 12\n"), "latin1");
     expect(await errorOf(newer)).to.match(
-      /^is a backup of format 12, and this version of Balsa reads formats up to 5:/,
+      /^is a backup of format 12, and this version of Balsa reads formats up to 6:/,
     );
     expect(await errorOf(gzipSync(whole))).to.match(/^is not a backup, but compressed.* gunzip$/);
     expect(await errorOf(readFileSync(process.execPath).subarray(0, 100))).to.equal("is not a backup");
