@@ -13,21 +13,12 @@ import { textOf } from "../../client/support/bytes.ts";
 import type { Entry } from "../entries.ts";
 import { withPrivateKeys } from "../private-keys.ts";
 import { Updater } from "../updater.ts";
+import { joinWindow, type Usage } from "./join-window.ts";
 import { graceMs, nameOf } from "./windows.ts";
 
-interface Usage {
-  /** The length that started the window; null once windows of several lengths are merged. */
-  readonly windowMs: number | null;
-  readonly hits: number;
-  /** Milliseconds since 1970. */
-  readonly resetAt: number;
-}
-
-/** A key's windows, in the order of their ends: one for each limiter that uses the key. */
+/** A key's windows, in the order of their ends: one for each limit that applies to the key. */
 type Windows = readonly Usage[];
 
-/** More lengths than this for one key mean that the length varies. */
-const windowsMax = 4;
 /** A century. It keeps a window "for ever" within the dates that a key's expiry takes. */
 const windowMsMax = 100 * 365 * 86_400_000;
 
@@ -55,22 +46,22 @@ export class VariableWindowStore {
   }
 
   /**
-   * Adds `by` to the key's count, which stays at 0 or above. `windowMs` applies only if this starts a window. Unless
-   * `ownsAll`, the key's windows of other lengths are those of other limiters.
+   * Adds `by` to the key's count, which stays at 0 or above. `windowMs` selects the window, or starts one. Unless
+   * `mayVary`, the key's windows of other lengths are those of other limiters.
    */
-  async add(key: string, by: number, windowMs: number, ownsAll: boolean): Promise<ClientRateLimitInfo> {
+  async add(key: string, by: number, windowMs: number, mayVary: boolean): Promise<ClientRateLimitInfo> {
+    // A slow read must not move the end of a countdown.
+    const request = { windowMs, endsAt: this.#clock.now() + windowMs, mayVary };
     let usage: Usage = { windowMs, hits: 0, resetAt: 0 };
     const change = (current: Entry<Windows>): Entry<Windows> => {
       const now = this.#clock.now();
       const open = current.value.filter(({ resetAt }) => resetAt > now);
-      const same = open.filter((window) => window.windowMs === null || window.windowMs === windowMs);
-      const own = same.length === 0 && (ownsAll || open.length >= windowsMax) ? open : same;
-      const before = own.reduce((sum, { hits }) => sum + hits, 0);
+      const { joined, others } = joinWindow(open, request);
+      const before = joined?.hits ?? 0;
       const hits = Math.max(0, before + by);
-      const first = own[0] ?? { windowMs, resetAt: hits === 0 ? 0 : Math.ceil(now + Math.min(windowMs, windowMsMax)) };
-      usage = { windowMs: own.length > 1 ? null : first.windowMs, hits, resetAt: first.resetAt };
+      const resetAt = hits === 0 ? 0 : Math.ceil(now + Math.min(windowMs, windowMsMax));
+      usage = joined === undefined ? { windowMs, hits, resetAt } : { ...joined, hits };
       if (hits === before) return current;
-      const others = open.filter((window) => !own.includes(window));
       return { name: current.name, value: [...others, usage].sort((one, other) => one.resetAt - other.resetAt) };
     };
     const name = this.#folder + nameOf(key);

@@ -30,8 +30,8 @@ export class WindowFunction {
     names.set(name, this.#namesakes);
   }
 
-  /** Records a result. Returns whether the key's windows of other lengths are this limiter's too. */
-  ownsAllWindows(key: string, windowMs: number): boolean {
+  /** Records a result. Returns whether the key's windows of other lengths may be this limiter's too. */
+  mayVary(key: string, windowMs: number): boolean {
     this.#hasVaried ||= this.#last?.key === key && this.#last.windowMs !== windowMs;
     this.#last = { key, windowMs };
     return this.#hasVaried || !this.#namesakes.areSeveral;

@@ -127,6 +127,58 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     expect(await cluster.client.get(key)).to.equal(undefined);
   });
 
+  /** The number of requests that are admitted, of `count` at the same time of the cluster. */
+  async function admittedOf(app: FastifyInstance, url: string, count: number): Promise<number> {
+    const statuses = await statusesOf(app, ...Array.from({ length: count }, () => url));
+    return statuses.filter((status) => status === 200).length;
+  }
+
+  for (const longMs of [90_000, 3_600_000]) {
+    it(`counts a minute apart from ${longMs} ms, if one function returns both for a key`, async () => {
+      const { app } = await start({
+        max: ({ url }) => (url === "/?write" ? 2 : 4),
+        timeWindow: ({ url }) => (url === "/?write" ? longMs : 60_000),
+      });
+      expect([await admittedOf(app, "/", 5), await admittedOf(app, "/?write", 3)]).to.eql([4, 2]);
+      await cluster.advance("1m");
+      expect([await admittedOf(app, "/", 5), await admittedOf(app, "/?write", 3)]).to.eql([4, 0]);
+    });
+  }
+
+  for (const jitterMs of [1_000, 12_000, 30_000, 60_000]) {
+    it(`keeps the limit of a minute with up to ${jitterMs} ms of jitter, beside that of an hour`, async () => {
+      let calls = 0;
+      const { app } = await start({
+        max: 5,
+        timeWindow: ({ url }) => (url === "/?write" ? 3_600_000 : 60_000 + ((calls++ * 0.618) % 1) * jitterMs),
+      });
+      expect([await admittedOf(app, "/", 30), await admittedOf(app, "/?write", 6)]).to.eql([5, 5]);
+    });
+  }
+
+  it("merges a key's windows at the fifth length", async () => {
+    const { app } = await start({ max: 4, timeWindow: ({ url }) => 1_000 * 10 ** Number(url.slice(2)) });
+    expect(await statusesOf(app, "/?1", "/?2", "/?3", "/?4", "/?5", "/?1")).to.eql([200, 200, 200, 200, 429, 429]);
+  });
+
+  it("continues the windows of 0.6, also those of similar lengths and merged ones", async () => {
+    const resetAt = cluster.now.getTime() + 30_000;
+    const store = (key: string, ...windows: (readonly [number | null, number])[]) =>
+      cluster.client.put(
+        `rate-limits/variable/global ${key}`,
+        JSON.stringify(windows.map(([windowMs, hits]) => ({ windowMs, hits, resetAt }))),
+      );
+    await store("a", [60_000, 1], [60_001, 2]);
+    await store("b", [null, 3]);
+    const { app } = await start({
+      max: 4,
+      keyGenerator: ({ url }) => url.charAt(2),
+      timeWindow: ({ url }) => Number(url.slice(3)),
+    });
+    for (const [url, admitted] of Object.entries({ "/?a60000": 3, "/?a60001": 2, "/?b5000": 1 }))
+      expect(await admittedOf(app, url, 4), url).to.equal(admitted);
+  });
+
   const limitOf = (max: number, windowMs: number) => ({ max: () => max, timeWindow: () => windowMs });
   const written = [
     { max: () => 2, timeWindow: () => 1_000 },
@@ -157,6 +209,16 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
       expect((await app.inject("/both")).json()).to.eql([1, 1]);
     });
   }
+
+  it("does not take a closure's burst limit for a countdown to the end of another closure's window", async () => {
+    const { app } = await start({ global: false });
+    const limiters = [limitOf(2, 1_000), limitOf(100, 5_000)].map((limit) => app.createRateLimit(limit));
+    app.get("/quota", async (request, reply) => {
+      const results = await Promise.all(limiters.map((limiter) => limiter(request)));
+      return reply.code(results.some((result) => "isExceeded" in result && result.isExceeded) ? 429 : 200).send();
+    });
+    expect(await countAdmitted(app)).to.equal(5);
+  });
 
   it("keeps a daily quota beside another registration's burst limit", async () => {
     const app = fastify();
