@@ -1,79 +1,64 @@
 /**
  * @module
- * Selects the Node.js flags that a node's threads start with.
+ * Parses the flags of Node.js, and finds those that a thread accepts.
  */
 
-/** Flags for module loading and warnings that take a value, after `=` or as the next argument. */
-const withValue: ReadonlySet<string> = new Set([
-  "--conditions",
-  "--disable-warning",
-  "--dns-result-order",
-  "--experimental-loader",
-  "--import",
-  "--loader",
-  "--require",
-  "--unhandled-rejections",
-  "-C",
-  "-r",
-]);
-
-const withoutValue: ReadonlySet<string> = new Set([
-  "--enable-source-maps",
-  "--no-deprecation",
-  "--no-warnings",
-  "--preserve-symlinks",
-  "--preserve-symlinks-main",
-  "--trace-deprecation",
-  "--trace-warnings",
-]);
-
-/** The modules that `tsx` and `node --import tsx` preload. */
-const tsxModule = /^tsx(?:\/(?:cjs|esm))?$|[\\/]node_modules[\\/]tsx[\\/]dist[\\/]/;
-/** Usual flags in development that a thread does not need for itself. */
-const processWide = /^--(?:env-file(?:-if-exists)?=|max-old-space-size=|watch(?:-preserve-output)?$)/;
-
-/**
- * The `execArgv` for a thread; undefined to inherit all of the process's flags.
- *
- * `--input-type` is for code from `--eval` or stdin, and with it Node starts no thread from a file. An explicit list
- * cannot hold every flag either (V8's, for example), so in that case only the flags above are passed on.
- */
-export function threadFlags(processFlags: readonly string[]): string[] | undefined {
-  if (loadsOnlyTsx(processFlags)) return processFlags.filter((flag) => withoutValue.has(flag));
-  if (!processFlags.some((flag) => nameOf(flag) === "--input-type")) return undefined;
-  return passableFlags(processFlags).flatMap(({ words }) => words);
-}
+import { Worker } from "node:worker_threads";
+import { messageOf } from "../../base/errors/caught.ts";
 
 export interface Flag {
+  /** With dashes in place of underscores. */
   readonly name: string;
-  readonly value?: string;
+  readonly value: string | undefined;
   /** As it was given. */
   readonly words: readonly string[];
 }
 
-/** The flags that a thread accepts in an explicit list. */
-export function passableFlags(words: readonly string[]): Flag[] {
+/** Where a thread gets a flag. */
+export type FlagSource = "execArgv" | "NODE_OPTIONS";
+
+/** A value follows its flag after `=`, or as the next word. Node.js takes no word with a leading dash as a value. */
+export function parseFlags(words: readonly string[]): Flag[] {
   return words.flatMap((word, at): Flag[] => {
-    const [name, next] = [nameOf(word), words[at + 1]];
-    if (withoutValue.has(word)) return [{ name, words: [word] }];
-    if (!withValue.has(name)) return [];
-    if (name !== word) return [{ name, value: word.slice(name.length + 1), words: [word] }];
-    return next === undefined ? [] : [{ name, value: next, words: [word, next] }];
+    if (!word.startsWith("-")) return [];
+    const [given = word] = word.split("=", 1);
+    const name = given.replaceAll("_", "-");
+    if (given !== word) return [{ name, value: word.slice(given.length + 1), words: [word] }];
+    const next = words[at + 1];
+    const value = next?.startsWith("-") === false ? next : undefined;
+    return [{ name, value, words: value === undefined ? [word] : [word, value] }];
   });
 }
 
-/**
- * The threads run compiled code. In each of them, tsx would start a loader, which triples the cost of a node's start.
- * It stays beside any unknown flag, because another preloaded module may be in TypeScript.
- */
-function loadsOnlyTsx(processFlags: readonly string[]): boolean {
-  const words = processFlags
-    .filter((flag) => !withoutValue.has(flag) && !processWide.test(flag))
-    .map((flag) => flag.replace(/^(?:--import|--require|-r)(?:=|$)/, ""))
-    .filter((word) => word !== "");
-  return words.length > 0 && words.every((word) => tsxModule.test(word));
+/** Splits as Node.js does: at spaces outside double quotes. Within them, a backslash escapes the next character. */
+export function parseNodeOptions(nodeOptions = ""): Flag[] {
+  const words = nodeOptions.match(/(?:"(?:\\.|[^"\\])*"|[^ "])+/gs) ?? [];
+  const unquote = (_: string, quoted: string): string => quoted.replace(/\\(.)/gs, "$1");
+  return parseFlags(words.map((word) => word.replace(/"((?:\\.|[^"\\])*)"/gs, unquote)).filter((word) => word !== ""));
 }
 
-function nameOf(flag: string): string {
-  return flag.split("=", 1)[0] ?? flag;
+export function formatNodeOptions(flags: readonly Flag[]): string {
+  const quote = (word: string): string => (/[ "]/.test(word) ? `"${word.replace(/["\\]/g, "\\$&")}"` : word);
+  return flags.flatMap(({ words }) => words.map(quote)).join(" ");
+}
+
+const unknownFlag = "--balsa-unknown-flag";
+
+/**
+ * Whether a thread can be given the flag. Node.js rejects those that apply to the whole process, such as `--title`.
+ * They differ between versions, and no API lists them. So this adds an unknown flag, with which no thread starts, and
+ * checks that the error names only that one.
+ */
+export function isThreadFlag(flag: Flag, source: FlagSource): boolean {
+  // The others select the program, as `--eval` does.
+  if (!process.allowedNodeEnvironmentFlags.has(flag.name)) return false;
+  const execArgv = [...(source === "execArgv" ? flag.words : []), unknownFlag];
+  const env = source === "execArgv" ? {} : { NODE_OPTIONS: formatNodeOptions([flag]) };
+  try {
+    // Another runtime may check no flags.
+    void new Worker("", { eval: true, execArgv, env }).on("error", () => undefined).terminate();
+    return true;
+  } catch (cause) {
+    return messageOf(cause).endsWith(`: ${unknownFlag}`);
+  }
 }

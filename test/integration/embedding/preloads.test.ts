@@ -58,6 +58,27 @@ describe("a preload that ends every thread", () => {
     expect(await run(program("second"), [], env)).to.deep.equal({ code: 0, output: "saved\n" });
   });
 
+  for (const source of ["NODE_OPTIONS", "the command line"]) {
+    it(`is the only flag of ${source} that preloads: false takes from a thread`, async () => {
+      const flags = [
+        "--title=app",
+        "-r",
+        "./throws.cjs",
+        "--use-openssl-ca",
+        "--tls-min-v1.3",
+        "--max-old-space-size=300",
+      ];
+      const program = `
+        import { Worker } from "node:worker_threads";
+        const { threadOptions } = await import("${new URL("actors/runtime/preloads.js", library).href}");
+        const code = 'console.log(require("node:tls").DEFAULT_MIN_VERSION)';
+        new Worker(code, { eval: true, ...threadOptions(false) });`;
+      const ended =
+        source === "NODE_OPTIONS" ? run(program, [], { NODE_OPTIONS: flags.join(" ") }) : run(program, flags);
+      expect(await ended).to.deep.equal({ code: 0, output: "TLSv1.3\n" });
+    });
+  }
+
   it("is not loaded with preloads: false while a node that has lost its log heals", async () => {
     const program = `
       import { rmSync } from "node:fs";

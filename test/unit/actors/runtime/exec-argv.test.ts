@@ -1,41 +1,29 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { threadFlags } from "../../../../src/actors/runtime/exec-argv.ts";
+import { formatNodeOptions, isThreadFlag, parseNodeOptions } from "../../../../src/actors/runtime/exec-argv.ts";
 
-describe("the flags of a node's threads", () => {
-  it("are those of the process", () => {
-    expect(threadFlags([])).to.equal(undefined);
-    expect(threadFlags(["--max-old-space-size=4096", "--import", "./a.mjs", "-e", "1"])).to.equal(undefined);
-  });
+describe("the flags of Node.js", () => {
+  const text = String.raw` -r  "/my \"app\"/a\\b.cjs" "" --import=C:\x=1.mjs "--no-warnings" --experimental_loader="a b"`;
 
-  it("omit tsx, unless another flag may need it", () => {
-    const tsx = [
-      "--require",
-      "C:\\a\\node_modules\\tsx\\dist\\preflight.cjs",
-      "--import",
-      "file:///C:/a/node_modules/tsx/dist/loader.mjs",
-    ];
-    expect(threadFlags(tsx)).to.deep.equal([]);
-    expect(threadFlags(["--import=tsx/esm", "--env-file=.env", "--no-warnings"])).to.deep.equal(["--no-warnings"]);
-    expect(threadFlags([...tsx, "--import", "./tracing.ts"])).to.equal(undefined);
-    expect(threadFlags(["--import", "tsx", "--tls-min-v1.3"])).to.equal(undefined);
-  });
-
-  it("omit --input-type and the like when the program is given as text", () => {
-    const flags = [
-      "--input-type=module",
-      "--max-old-space-size=4096",
-      "--no-warnings",
-      "-r",
-      "./a.cjs",
-      "--import=./b.mjs",
-    ];
-    expect(threadFlags([...flags, "--eval", "1"])).to.deep.equal([
-      "--no-warnings",
-      "-r",
-      "./a.cjs",
-      "--import=./b.mjs",
+  it("are read from NODE_OPTIONS with quotes, equals signs, short forms and underscores", () => {
+    expect(parseNodeOptions(text).map(({ name, value }) => [name, value])).to.deep.equal([
+      ["-r", String.raw`/my "app"/a\b.cjs`],
+      ["--import", String.raw`C:\x=1.mjs`],
+      ["--no-warnings", undefined],
+      ["--experimental-loader", "a b"],
     ]);
-    expect(threadFlags(["--input-type", "module", "-e", "1"])).to.deep.equal([]);
+  });
+
+  it("are written back without a change", () => {
+    const flags = parseNodeOptions(text);
+    expect(parseNodeOptions(formatNodeOptions(flags))).to.deep.equal(flags);
+  });
+
+  it("suit a thread unless they apply to the whole process, or select the program", () => {
+    const flags = parseNodeOptions("--title app --tls-min-v1.3 --use-openssl-ca -C edge --stack-trace-limit=20 -e 1");
+    const names = (source: "execArgv" | "NODE_OPTIONS"): string[] =>
+      flags.filter((flag) => isThreadFlag(flag, source)).map(({ name }) => name);
+    expect(names("execArgv")).to.deep.equal(["--tls-min-v1.3", "-C"]);
+    expect(names("NODE_OPTIONS")).to.deep.equal(["--tls-min-v1.3", "-C", "--stack-trace-limit"]);
   });
 });

@@ -14,8 +14,8 @@ describe("the preloads of a thread", () => {
 
   it("are left out on request, unlike the other flags and variables", () => {
     expect(threadOptions(false, parent)).to.deep.equal({
-      execArgv: ["--no-warnings", "--conditions=edge"],
-      env: { TZ: "UTC" },
+      execArgv: ["--conditions=edge"],
+      env: { TZ: "UTC", NODE_OPTIONS: "--no-warnings" },
     });
   });
 
@@ -29,5 +29,33 @@ describe("the preloads of a thread", () => {
       '-r /my "app"/b.cjs, --import ./a.mjs.',
     );
     expect(withPreloads("ended", threadOptions(false, parent), parent)).to.equal("ended");
+  });
+});
+
+describe("the flags of a node's threads", () => {
+  const flagsOf = (...execArgv: string[]) => threadOptions(true, { execArgv, env: {} }).execArgv;
+
+  it("are those of the process", () => {
+    expect(flagsOf()).to.equal(undefined);
+    expect(flagsOf("--max-old-space-size=4096", "--import", "./a.mjs", "-e", "1")).to.equal(undefined);
+  });
+
+  it("omit tsx, unless another preload may need it", () => {
+    const tsx = [
+      "--require",
+      "C:\\a\\node_modules\\tsx\\dist\\preflight.cjs",
+      "--import",
+      "file:///C:/a/node_modules/tsx/dist/loader.mjs",
+    ];
+    expect(flagsOf(...tsx)).to.deep.equal([]);
+    expect(flagsOf("--import=tsx/esm", "--env-file=.env", "--no-warnings")).to.deep.equal(["--no-warnings"]);
+    expect(flagsOf(...tsx, "--import", "./tracing.ts")).to.equal(undefined);
+    expect(flagsOf("--import", "tsx", "--tls-min-v1.3")).to.deep.equal(["--tls-min-v1.3"]);
+  });
+
+  it("omit --input-type and the like when the program is given as text", () => {
+    const kept = ["--no-warnings", "--tls-min-v1.3", "-r", "./a.cjs", "--import=./b.mjs"];
+    expect(flagsOf("--input-type=module", "--max-old-space-size=4096", ...kept, "--eval", "1")).to.deep.equal(kept);
+    expect(flagsOf("--input-type", "module", "-e", "1")).to.deep.equal([]);
   });
 });
