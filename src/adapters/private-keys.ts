@@ -14,16 +14,30 @@ export function warnOfFailure(what: string, cause: unknown): void {
   warnOnce(`${what}: ${cause instanceof BalsaError ? cause.code : messageOf(cause)}`);
 }
 
-/** Runs `work`. Its BalsaErrors name the adapter, and show the keys below the prefix as `"<prefix>…"`. */
+/** Runs `work`. Its errors name the adapter, and show the keys below the prefix as `"<prefix>…"`. */
 export async function withPrivateKeys<T>(adapter: string, prefix: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (cause) {
-    if (!(cause instanceof BalsaError)) throw cause;
-    const start = JSON.stringify(prefix).slice(0, -1);
-    const detail = withoutCall(cause).replace(/"(?:[^"\\]|\\.)*"/g, (text) =>
-      text.startsWith(start) ? `${start}…"` : text,
-    );
-    throw new BalsaError(cause.code, `${adapter}: ${detail}`, cause.outcome);
+    if (cause instanceof BalsaError)
+      throw new BalsaError(cause.code, `${adapter}: ${withoutKeys(withoutCall(cause), prefix)}`, cause.outcome);
+    // The only other error that names a key: a counter's value is not UTF-8.
+    if (cause instanceof TypeError && cause.message.startsWith("getText("))
+      throw new TypeError(`${adapter}: ${withoutKeys(cause.message, prefix)}`, { cause: cause.cause });
+    throw cause;
   }
+}
+
+/**
+ * Any quoted text but a token's name may be a key: messages hide the part of a prefix that looks like a secret. The
+ * `fetch` of some runtimes names the URL in its errors.
+ */
+function withoutKeys(message: string, prefix: string): string {
+  const start = JSON.stringify(prefix).slice(0, -1);
+  return message
+    .replace(/(the token )?"(?:[^"\\]|\\.)*"/g, (text, token: unknown) => {
+      if (token !== undefined) return text;
+      return text.startsWith(start) ? `${start}…"` : '"…"';
+    })
+    .replace(/(:\/\/\S*?\/(?:key|increment)\/)[^\s)]+/g, "$1…");
 }

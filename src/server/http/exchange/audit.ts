@@ -6,6 +6,7 @@
 import type { Clock } from "../../../base/async/clock.ts";
 import { type AuditOutput, AuditWriter } from "../../service/auth/audit-writer.ts";
 import type { Exchange } from "./exchange.ts";
+import { loggedTarget } from "./logged-target.ts";
 
 /** Passed to `Exchange.audit` in place of a status when the connection closed first. */
 export const abandoned = 0;
@@ -42,7 +43,7 @@ export class AuditLog {
   #log({ request, sender, subject, details }: Exchange, outcome: string, from: string): void {
     const [path = ""] = (request.url ?? "").split("?", 1);
     const about = subject === "" ? "" : `of ${subject} `;
-    this.#writer.write(`${request.method} ${path}`, about + outcome, { by: sender, from, ...details });
+    this.#writer.write(`${request.method} ${loggedTarget(path)}`, about + outcome, { by: sender, from, ...details });
   }
 }
 

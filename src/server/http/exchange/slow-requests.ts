@@ -4,6 +4,7 @@
  */
 
 import type { ServiceRequest } from "../../service/request.ts";
+import { loggedTarget } from "./logged-target.ts";
 import type { HttpRequest } from "./message.ts";
 
 type SlowRequestFields = Readonly<Record<string, string | number>>;
@@ -82,7 +83,8 @@ function partsOf({ request }: TimedRequest): {
   readonly client: string;
 } {
   const { method = "", url = "", socket } = request;
-  const target = url.length > targetMax ? `${url.slice(0, targetMax)}…` : url;
+  const logged = loggedTarget(url);
+  const target = logged.length > targetMax ? `${logged.slice(0, targetMax)}…` : logged;
   return { method, target, client: socket.remoteAddress ?? "" };
 }
 

@@ -39,8 +39,8 @@ describeEachMode("http: slow requests", () => {
     const [line, ...more] = node.logged;
     expect(more).to.deep.equal([]);
     expect(line?.level).to.equal("warn");
-    expect(line?.message).to.match(/^PUT \/key\/a was answered 204 after \d+ ms$/);
-    expect(line?.fields).to.include({ method: "PUT", target: "/key/a", status: 204, client: "127.0.0.1" });
+    expect(line?.message).to.match(/^PUT \/key\/… was answered 204 after \d+ ms$/);
+    expect(line?.fields).to.include({ method: "PUT", target: "/key/…", status: 204, client: "127.0.0.1" });
     const stages = { receiveMs: 0, queueMs: 0, raftMs: slowMs, applyMs: 2 * slowMs, answerMs: 0 };
     expect(line?.fields).to.include({ ...stages, totalMs: 3 * slowMs });
   });
@@ -51,7 +51,7 @@ describeEachMode("http: slow requests", () => {
     });
     const rejected = await sendRequest(node.port, "GET", "/key/a", { headers: { "balsa-timeout": `${2 * slowMs}ms` } });
     expect(rejected.status).to.equal(503);
-    expect(node.logged[0]?.message).to.match(/^GET \/key\/a was answered 503/);
+    expect(node.logged[0]?.message).to.match(/^GET \/key\/… was answered 503/);
     expect(node.logged[0]?.fields).to.include.keys("receiveMs", "queueMs");
     expect(node.logged[0]?.fields).not.to.include.keys("raftMs");
   });
@@ -71,7 +71,7 @@ describeEachMode("http: slow requests", () => {
     client.reset();
     await untilTrue("a line", () => node.logged.length > 0);
     const lines = node.logged.map(({ message }) => message);
-    expect(lines).to.deep.equal([`PUT /key/b was abandoned by its client after ${3 * slowMs} ms`]);
+    expect(lines).to.deep.equal([`PUT /key/… was abandoned by its client after ${3 * slowMs} ms`]);
   });
 
   it("are not logged when the option is off", async () => {

@@ -70,7 +70,7 @@ describeEachMode("http: a request target in absolute form", ({ isSecure }) => {
     it("is logged as a path for a slow request", async () => {
       node.onMessage = () => true;
       await requestAs("GET", "/key/slow", { headers: { "balsa-timeout": "60ms" } });
-      expect(node.logged.map(({ fields }) => fields["target"])).to.deep.equal(["/key/slow"]);
+      expect(node.logged.map(({ fields }) => fields["target"])).to.deep.equal(["/key/…"]);
     });
   });
 });

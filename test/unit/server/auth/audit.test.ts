@@ -81,18 +81,18 @@ describe("http: the audit log", () => {
     clock.tick(10_000);
     await sendRequest(node.port, "PUT", "/key/b");
     expect(messages()).to.deep.equal([
-      ...Array.from({ length: 10 }, () => "GET /key/a was denied with 401"),
+      ...Array.from({ length: 10 }, () => "GET /key/… was denied with 401"),
       "POST /compact was denied with 403",
       "3 more requests were denied with 401",
-      "PUT /key/b was denied with 401",
+      "PUT /key/… was denied with 401",
     ]);
     expect(node.logged[10]?.fields).to.deep.equal({ by: "token reader", from: "127.0.0.1" });
   });
 
   it("has no part of a secret at the end of a long path", async () => {
-    await sendRequest(node.port, "GET", `/key/${"k".repeat(160)}balsa_${"S".repeat(43)}`);
+    await sendRequest(node.port, "GET", `/key/${"k".repeat(160)}balsa_${"S".repeat(43)}/a`);
     expect(messages().join()).to.include("balsa_…").and.not.include("SS");
-    await sendRequest(node.port, "GET", `/key/${"k".repeat(170)}/${secrets.body.given.slice(-44)}`);
+    await sendRequest(node.port, "GET", `/key/${"k".repeat(170)}/${secrets.body.given.slice(-44)}/a`);
     expect(leakIn(messages().join(), secrets.body)).to.equal(undefined);
   });
 });
