@@ -7,6 +7,7 @@
 
 import { Logger } from "@nestjs/common";
 import type { ModulesContainer } from "@nestjs/core";
+import { startDrain } from "../auto/hand-over/drain.ts";
 import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { messageOf } from "../base/errors/caught.ts";
@@ -35,7 +36,7 @@ interface CronOptions {
   readonly initialDelay?: number;
 }
 
-/** How long the app's providers stay open for its runs. */
+/** How long the app's providers stay open for its runs, unless the grace period or a final backup leaves less. */
 const drainMsMax = 10_000;
 
 /** The functions of reflect-metadata, which NestJS loads. */
@@ -103,9 +104,10 @@ export class ClusterCron {
     if (this.#closing.signal.aborted) return;
     this.#closing.abort();
     const until = this.settle().then(() => Promise.all(this.#runs.keys()));
-    await sleep(drainMsMax, undefined, { until });
+    const waitMs = startDrain(this.#client, drainMsMax);
+    await sleep(waitMs, undefined, { until });
     for (const name of new Set(this.#runs.values()))
-      this.#logger.warn(`The job ${formatValue(name)} still runs after ${drainMsMax / 1000} s. The shutdown continues`);
+      this.#logger.warn(`The job ${formatValue(name)} still runs after ${waitMs / 1000} s. The shutdown continues`);
   }
 
   /** Resolves when each claimed tick has started, or with `waitForCompletion` has ended. */

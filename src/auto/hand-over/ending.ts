@@ -31,6 +31,16 @@ export function waitMsMax(usualMs: number, time: StopTime & { readonly restore: 
   return remainingMs === null ? usualMs : Math.min(usualMs, Math.floor(remainingMs / 2));
 }
 
+/** Without `grace`, the kill may come after 10 s, as with `docker stop`. */
+const drainMsBeforeBackup = 2_000;
+
+/** The limit of a wait for the app's own work. The app's shutdown, the hand-over and the final backup all follow it. */
+export function drainMsMax(usualMs: number, time: StopTime & { readonly restore: boolean }, wallMs: number): number {
+  const remainingMs = msUntilKill(time, wallMs);
+  if (remainingMs !== null) return Math.min(usualMs, Math.floor(remainingMs / 4));
+  return time.restore ? Math.min(usualMs, drainMsBeforeBackup) : usualMs;
+}
+
 /** Without a final backup, the node and the app get this long to stop. */
 const stopMs = 5_000;
 

@@ -12,6 +12,7 @@ import { type Clock, install } from "@sinonjs/fake-timers";
 import { expect } from "chai";
 import { CronJob, CronTime } from "cron";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { setDrainOf } from "../../../src/auto/hand-over/drain.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { firstDataKey } from "../../../src/cli/command/backup/existing-keys.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
@@ -301,6 +302,19 @@ describe("the jobs of an app that starts or shuts down", () => {
     await pass(10);
     await closed;
     expect(logged.splice(0)).to.deep.equal(['The job "added" still runs after 10 s. The shutdown continues']);
+  });
+
+  it("delay the providers' hooks only as long as the client's instance allows", async () => {
+    const destroyed = gate();
+    const app = await instance([jobs("1 * * * * *", {}, () => destroyed.opened), database(destroyed.open)]);
+    setDrainOf(app.get(BalsaClient), () => 2_500);
+    await pass(1);
+    const { closed } = await startClosing(app);
+    await pass(2);
+    expect(logged).to.deep.equal([]);
+    await pass(1);
+    await closed;
+    expect(logged.splice(0)).to.deep.equal(['The job "Jobs.run" still runs after 2.5 s. The shutdown continues']);
   });
 
   it("with waitForCompletion are awaited for longer, and may be ended by a provider's hook", async () => {

@@ -1,5 +1,11 @@
 import { expect } from "chai";
-import { isFinalBackupDue, msUntilKill, waitMsMax, withStopRequest } from "../../../../src/auto/hand-over/ending.ts";
+import {
+  drainMsMax,
+  isFinalBackupDue,
+  msUntilKill,
+  waitMsMax,
+  withStopRequest,
+} from "../../../../src/auto/hand-over/ending.ts";
 import {
   cancellingSignals,
   noSignal,
@@ -24,6 +30,19 @@ describe("the grace period", () => {
   it("gives a wait half of what remains, and never more than usual", () => {
     const waits = [waitMsMax(20_000, time, 1_000), waitMsMax(20_000, time, 9_000), waitMsMax(3_000, time, 1_000)];
     expect(waits).to.eql([5_000, 1_000, 3_000]);
+  });
+
+  it("gives the app's own work a quarter of what remains, with or without a final backup", () => {
+    for (const restore of [true, false]) {
+      const waits = [1_000, 7_000].map((wallMs) => drainMsMax(10_000, { ...time, restore }, wallMs));
+      expect(waits).to.eql([2_500, 1_000]);
+    }
+    expect(drainMsMax(10_000, { ...time, graceMs: 60_000 }, 1_000)).to.equal(10_000);
+  });
+
+  it("gives that work 2 s before a final backup if it is unknown, and else the usual time", () => {
+    const waits = [true, false].map((restore) => drainMsMax(10_000, { ...time, graceMs: undefined, restore }, 1_000));
+    expect(waits).to.eql([2_000, 10_000]);
   });
 
   it("shortens no wait without grace or without restore", () => {
