@@ -5,7 +5,7 @@
  */
 
 import { BalsaError } from "../base/errors/balsa-error.ts";
-import { messageOf } from "../base/errors/caught.ts";
+import { isError, messageOf } from "../base/errors/caught.ts";
 import { withoutCall } from "../client/support/call-error.ts";
 import { warnOnce } from "../client/support/warn.ts";
 
@@ -22,7 +22,7 @@ export async function withPrivateKeys<T>(adapter: string, prefix: string, work: 
     if (cause instanceof BalsaError)
       throw new BalsaError(cause.code, `${adapter}: ${withoutKeys(withoutCall(cause), prefix)}`, cause.outcome);
     // The only other error that names a key: a counter's value is not UTF-8.
-    if (cause instanceof TypeError && cause.message.startsWith("getText("))
+    if (isError(cause) && cause.message.startsWith("getText("))
       throw new TypeError(`${adapter}: ${withoutKeys(cause.message, prefix)}`, { cause: cause.cause });
     throw cause;
   }
