@@ -18,12 +18,14 @@ export {
   type PutResult,
   type TransactionOptions,
 } from "./client/balsa-client.ts";
+export type { CallOptions } from "./client/call/call.ts";
 export type { ReadLevel, ReadOptions } from "./client/call/range.ts";
 export type { Channel, ChannelOptions, SubscribeOptions } from "./client/recipes/channel/channel.ts";
 export type { Followed } from "./client/recipes/follow.ts";
 export type { Job } from "./client/recipes/queue/attempt.ts";
 export { PermanentError } from "./client/recipes/queue/failure.ts";
 export type { AddOptions, FailedAttempt, WorkOptions } from "./client/recipes/queue/options.ts";
+export type { ClearedState } from "./client/recipes/queue/removal.ts";
 export type {
   AddedItem,
   DeadItem,
@@ -35,6 +37,7 @@ export type {
 } from "./client/recipes/queue/work-queue.ts";
 export type { ScheduledTurn, ScheduleOptions } from "./client/recipes/schedule/schedule.ts";
 export { type KeyLike, textOf } from "./client/support/bytes.ts";
+export type { AddedOptions } from "./client/support/widened.ts";
 export type { Task, TaskOptions, Turn } from "./client/tasks/task.ts";
 export type { Cluster, ClusterOptions } from "./cluster/options/cluster-options.ts";
 export type {

@@ -22,6 +22,7 @@ import type { CheckedOptions } from "./check-options.ts";
 import { makeClusterClient } from "./client.ts";
 import { DefaultLog } from "./default-log.ts";
 import { InstanceDirectory, type Owner } from "./directory.ts";
+import { setDrainOf } from "./hand-over/drain.ts";
 import { keepsDirectory } from "./hand-over/ending.ts";
 import { startExit } from "./hand-over/exit.ts";
 import { HeldFailures } from "./hand-over/held-failures.ts";
@@ -180,6 +181,7 @@ export class AutoProcess implements ExitHook {
         intercept: this.#holdsFailures ? this.#failures.intercept : undefined,
         successorSource: () => directory.readClusterId(),
       });
+      setDrainOf(client, (usualMs) => runner.startDrain(usualMs));
       if (this.#leaseFiles !== null) await startReleasing(client, this.#leaseFiles);
       signal?.throwIfAborted();
       if (isAlone && !isTemporary)

@@ -28,6 +28,7 @@ import { emptyRecord } from "./decide/types.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
 import { PeerList } from "./discovery.ts";
 import {
+  drainMsMax,
   type FinalOutcome,
   isFinalBackupDue,
   type LeaveLimits,
@@ -174,6 +175,12 @@ export class InstanceRunner {
   /** The limit of a wait that comes before the final backup. */
   waitMsMax(usualMs: number): number {
     return waitMsMax(usualMs, { ...this.#time, restore: this.#config.backups?.restore === true }, Date.now());
+  }
+
+  /** Starts the grace period, and returns the limit of a wait for the app's own work. */
+  startDrain(usualMs: number): number {
+    this.markStopTime();
+    return drainMsMax(usualMs, { ...this.#time, restore: this.#config.backups?.restore === true }, Date.now());
   }
 
   #leaveLimits(): LeaveLimits {

@@ -54,6 +54,7 @@ export type { Lock } from "./recipes/lock.ts";
 export type { Job } from "./recipes/queue/attempt.ts";
 export { PermanentError } from "./recipes/queue/failure.ts";
 export type { AddOptions, FailedAttempt, WorkOptions } from "./recipes/queue/options.ts";
+export type { ClearedState } from "./recipes/queue/removal.ts";
 export type {
   AddedItem,
   DeadItem,
@@ -65,4 +66,5 @@ export type {
 } from "./recipes/queue/work-queue.ts";
 export type { ScheduledTurn, ScheduleOptions } from "./recipes/schedule/schedule.ts";
 export { type KeyLike, textOf } from "./support/bytes.ts";
+export type { AddedOptions } from "./support/widened.ts";
 export type { Task, TaskOptions, Turn } from "./tasks/task.ts";

@@ -85,6 +85,15 @@ client.queue<string>("q").add(1);
 mails.work(() => {}, { onError: (_, failed) => failed?.missing });
 `;
 
+/** The declaration of each export has to name the types of its parameters. */
+const exported = (entry: string): string => `import type { BalsaClient } from "${entry}";
+declare const client: BalsaClient;
+export const mails = { ...client.queue<string>("mails") };
+export const channel = client.channel.bind(client);
+export const { revoke } = client.tokens;
+export const { endpoints, remove, transfer } = client.members;
+`;
+
 async function expectToCompile(program: string, options: object): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), "balsa-types-"));
   try {
@@ -110,4 +119,11 @@ describe("the types of the client", function () {
 
   it("accept the overrides, doubles and callbacks of earlier releases", () =>
     expectToCompile(doubles, { module: "nodenext", target: "es2023", skipLibCheck: true }));
+
+  for (const entry of ["balsa", "balsa/client"]) {
+    it(`can be named in the declarations of a program that imports ${entry}`, () => {
+      const options = { module: "nodenext", target: "es2023", skipLibCheck: true };
+      return expectToCompile(exported(entry), { ...options, declaration: true, preserveSymlinks: true });
+    });
+  }
 });
