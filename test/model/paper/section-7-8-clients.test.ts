@@ -269,7 +269,8 @@ describe("cluster time", () => {
     cluster.tick(50);
     cluster.node("a").step({ kind: "transferLeadership", transferee: "b" });
     cluster.settle();
-    cluster.tick(2);
+    // A new leader skips its first two ticks.
+    cluster.tick(4);
     cluster.propose("b", "y");
     cluster.settle();
     expect(cluster.node("c").disk.applied.map(({ time }) => time)).to.deep.equal([0, 500, 500, 700]);
