@@ -5,6 +5,7 @@
 
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { BalsaClient } from "../../../src/client/index.ts";
@@ -16,13 +17,16 @@ import { SmallDisk, whyNoSmallDisk } from "./small-disk.ts";
 
 const diskMebibytes = 256;
 const drainMsMax = 180_000;
+/** Long enough for several retries with the default backoff. */
+const fullMs = 10_000;
 
 export const limits: Experiment = {
   name: "limits",
   claim: "In a shortage, each recipe and adapter goes on working or reports the cause, and recovers when it ends.",
   does:
     "An app uses every recipe and adapter, and starts each once more during the shortage: " +
-    `${shortages.map(({ name }) => name).join("; ")}. Then a backlog fills a disk, and a worker starts.`,
+    `${shortages.map(({ name }) => name).join("; ")}. Then a backlog fills a disk, and a worker starts. Last, workers ` +
+    "that store their results meet a full disk.",
   async run({ log }) {
     const noDisk = whyNoSmallDisk();
     const checks: Check[] = [];
@@ -32,7 +36,7 @@ export const limits: Experiment = {
         checks.push(note(shortage.name, `skipped: ${noDisk}`));
       else checks.push(...(await shortageChecks(shortage)));
     }
-    return noDisk === undefined ? [...checks, ...(await backlogChecks())] : checks;
+    return noDisk === undefined ? [...checks, ...(await backlogChecks()), ...(await repetitionChecks())] : checks;
   },
 };
 
@@ -78,6 +82,38 @@ export async function backlogChecks(): Promise<readonly Check[]> {
   return [
     same("items of a backlog that has filled the disk, run by a new worker", String(added), String(runs)),
     same("the disk then takes new items", "true", String(acceptsData)),
+  ];
+}
+
+/** One worker stores a receipt with `done`. Another has one attempt, and stores a result in `run`. */
+export async function repetitionChecks(): Promise<readonly Check[]> {
+  await using stage = new Stage();
+  const { url, disk } = await startNode(stage, true);
+  await using client = new BalsaClient({ endpoints: [url], timeoutMs: 30_000 });
+  const [mails, reports] = [client.queue("mails"), client.queue("reports")];
+  const items = Array.from({ length: 20 }, (_, value) => ({ value }));
+  await Promise.all([mails.addMany(items), reports.addMany(items)]);
+  disk?.leave(48);
+  const isFull = (): Promise<boolean> =>
+    client.put("probe", "").then(
+      () => false,
+      () => true,
+    );
+  if (!(await eventually(drainMsMax, isFull))) throw new Error("the disk does not count as full");
+  let sent = 0;
+  const options = { concurrency: 2, onError: () => undefined };
+  mails.work((_, job) => job.done([{ put: { key: `sent/${job.id}`, value: String(++sent) } }]), options);
+  reports.work((_, job) => client.put(`results/${job.id}`, ""), { ...options, attempts: 1 });
+  await sleep(fullMs);
+  disk?.free();
+  const left = async (): Promise<number> =>
+    (await Promise.all([mails.counts(), reports.counts()])).reduce((sum, each) => sum + each.waiting + each.running, 0);
+  await eventually(drainMsMax, async () => (await left()) === 0);
+  const { dead } = await reports.counts();
+  return [
+    same("mails sent by a worker whose done() meets a full disk", String(items.length), String(sent)),
+    same("dead items of a worker with one attempt and two slots", "2", String(dead)),
+    none("items left when there is space again", await left()),
   ];
 }
 

@@ -3,7 +3,7 @@
  * One attempt at an item: calls the user's function, and records how it ended.
  */
 
-import { onAbort } from "../../../base/async/abort.ts";
+import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
@@ -16,10 +16,11 @@ import { describeFailure, describeStack, hasCode } from "../../support/thrown.ts
 import { abortError, isAbortOf } from "../../tasks/abort-error.ts";
 import type { Turn, TurnControl } from "../../tasks/task.ts";
 import { isPermanent } from "./failure.ts";
-import { cancelledTtlMs, exists, isLastAttempt, shortReasonOf, writtenAt } from "./layout.ts";
+import { cancelledTtlMs, exists, isLastAttempt, shortReasonOf, wasPostponed, writtenAt } from "./layout.ts";
+import type { SlotCheck } from "./monitors/slot-check.ts";
+import type { SpaceWatch } from "./monitors/space-watch.ts";
 import type { FailedAttempt, WorkSettings } from "./options.ts";
 import type { Decision, Session } from "./session.ts";
-import type { SlotCheck } from "./slot-check.ts";
 import type { Taken } from "./take.ts";
 
 export interface Job extends Turn {
@@ -28,7 +29,7 @@ export interface Job extends Turn {
   readonly attempt: number;
   /**
    * Acknowledges the item now, in one transaction with `operations`, which so happen exactly once. A former holder gets
-   * `PRECONDITION_FAILED`.
+   * `PRECONDITION_FAILED`. On a full disk, it waits for space until the item's `timeout` or `stop()`.
    *
    * @example
    * await job.done([{ put: { key: `receipts/${job.id}`, value: "sent" } }]);
@@ -44,13 +45,10 @@ export type SlotState = "finished" | "empty";
 /** What an attempt needs of its worker's dispatcher. */
 export interface Slots {
   readonly check: SlotCheck;
-  /** Takes no items for a while, because the disks are full. Returns the time until it does again, in milliseconds. */
-  pauseForSpace(): number;
+  readonly space: SpaceWatch;
 }
 
 type Failure = { readonly cause: unknown } | undefined;
-
-const overtakingMs = 1_000;
 
 export class Attempt {
   readonly #session: Session;
@@ -68,6 +66,12 @@ export class Attempt {
   #isAcknowledged = false;
   /** The error of a `done` that may have committed. */
   #undecided: Failure;
+  /** Set once a `done` has met a full disk. A cancellation aborts it. */
+  #spaceWait: AbortController | undefined;
+  /** Whether a `done` waits for space now, and has certainly not committed. */
+  #isDoneIdle = false;
+  /** Set if the attempt has timed out while a `done` waited for space. */
+  #spaceTimeout: Failure;
   #isOver = false;
   /** What `run` returned. */
   #result: unknown;
@@ -126,7 +130,8 @@ export class Attempt {
       if (failure !== undefined && !isAborted) this.#report(failure.cause, dead);
       return "empty";
     }
-    if (failure === undefined) failure = unawaited ?? this.#undecided;
+    if (this.#spaceTimeout !== undefined) failure = this.#spaceTimeout;
+    else if (failure === undefined) failure = unawaited ?? this.#undecided;
     else if (unawaited !== undefined) task.report(unawaited.cause, { subject: this.#subject });
 
     if (isAborted && interrupt.aborted) await this.#giveBack();
@@ -138,9 +143,11 @@ export class Attempt {
 
   /** A `done` empties the slot too. */
   #onChecked(turn: TurnControl, isInSlot: boolean, sentAtMs: number): void {
+    const mayCommit = this.#donesInFlight > 0 && !this.#isDoneIdle;
     if (isInSlot) this.#heldAtMs = sentAtMs;
-    else if (!this.#isAcknowledged && this.#donesInFlight === 0 && this.#undecided === undefined) {
+    else if (!this.#isAcknowledged && !mayCommit && this.#undecided === undefined) {
       this.#isCancelled = true;
+      this.#spaceWait?.abort();
       turn.abort(abortError(`item ${JSON.stringify(this.#taken.running.id)} was cancelled`));
     }
   }
@@ -160,8 +167,8 @@ export class Attempt {
           // A blocked process runs no timers.
           resolve(this.#isLate ? this.#timedOut() : undefined);
         } catch (cause) {
-          // After a timeout, the task reports the error.
-          if (this.#isOver) throw cause;
+          // After a timeout, the task reports the error, unless it is that timeout.
+          if (this.#isOver && !(this.#spaceTimeout !== undefined && hasCode(cause, "TIMEOUT"))) throw cause;
           resolve({ cause });
         } finally {
           timer.cancel();
@@ -179,10 +186,10 @@ export class Attempt {
     task.report(cause, occasion, { id, attempt, dead } satisfies FailedAttempt);
   }
 
-  #timedOut(): Failure {
+  #timedOut(detail = ""): { readonly cause: BalsaError } {
     const { id, attempt } = this.#taken.running;
     const message = `attempt ${attempt} at ${formatValue(id)} exceeded its timeout of ${this.#settings.timeoutMs} ms`;
-    return { cause: new BalsaError("TIMEOUT", message) };
+    return { cause: new BalsaError("TIMEOUT", message + detail) };
   }
 
   #done(given: Parameters<Job["done"]>): Promise<void> {
@@ -211,7 +218,8 @@ export class Attempt {
     try {
       const plain = { if: [this.#held], then: [...operations, ...this.#vacate(), this.#deleteItem()] };
       const kept = this.#settings.keepMs === 0 ? undefined : { ...plain, then: [...plain.then, ...this.#keep()] };
-      const { succeeded, isRepeat } = await session.decide(kept ?? plain, { smaller: kept && plain });
+      const onFullDisk = { smaller: kept && plain, awaitSpace: (error: BalsaError) => this.#awaitSpace(error) };
+      const { succeeded, isRepeat } = await session.decide(kept ?? plain, onFullDisk);
       if (!succeeded && !(isRepeat && (await this.#wasCommitted()))) throw notHeld();
       this.#isAcknowledged = true;
     } catch (cause) {
@@ -219,6 +227,26 @@ export class Attempt {
       this.#undecided = { cause };
       throw cause;
     }
+  }
+
+  /** Keeps the item while the disks reject its `done`, so that the work before that call is not repeated. */
+  async #awaitSpace(error: BalsaError): Promise<void> {
+    const { task, interrupt, lost, context } = this.#session;
+    if (this.#spaceWait === undefined) {
+      this.#spaceWait = new AbortController();
+      task.report(new BalsaError(error.code, `done() waits for space: ${error.message}`), { subject: this.#subject });
+    }
+    const ended = joinSignals([interrupt, lost, this.#spaceWait.signal]);
+    this.#isDoneIdle = error.outcome === "not-applied";
+    const hasSpace = await this.#slots.space.wait(this.#deadline - context.clock.monotonic(), ended.signal);
+    this.#isDoneIdle = false;
+    ended.release();
+    if (this.#isCancelled) throw notHeld();
+    if (hasSpace && !this.#isLate) return;
+    if (ended.signal.aborted) throw error;
+    const { message } = this.#timedOut(", while done() waited for space on nearly full disks").cause;
+    this.#spaceTimeout = { cause: new BalsaError("TIMEOUT", message, error.outcome) };
+    throw this.#spaceTimeout.cause;
   }
 
   /**
@@ -283,10 +311,15 @@ export class Attempt {
     const { layout, clock } = this.#session.context;
     const { running } = this.#taken;
     const kind = isPermanent(cause) ? "permanent" : undefined;
-    if (kind === undefined && hasCode(cause, "STORAGE_FULL")) {
-      const pauseMs = this.#slots.pauseForSpace();
-      // With one attempt, an item must not run twice.
-      if (running.attemptsMax > 1) return await this.#postpone(cause, pauseMs);
+    const lacksSpace = hasCode(cause, "STORAGE_FULL");
+    if (running.attemptsMax === 1) {
+      // An item must not run twice, so each further one would die too.
+      if (lacksSpace || this.#spaceTimeout !== undefined) void this.#slots.space.pauseWithoutLimit();
+    } else if (lacksSpace) {
+      void this.#slots.space.pause();
+      const isDoneStopped = this.#spaceWait !== undefined && this.#session.interrupt.aborted;
+      if (kind === undefined && isDoneStopped) return await this.#giveBack();
+      if (kind === undefined && !wasPostponed(running.from)) return await this.#postpone(cause);
     }
     const reason = { error: describeFailure(cause), stack: describeStack(cause) };
     const operations = layout.fail(running, reason, clock.now(), kind);
@@ -304,11 +337,11 @@ export class Attempt {
     }
   }
 
-  /** The item is due later than the pause ends, so that items which need no space get their turn, and free some. */
-  async #postpone(cause: unknown, pauseMs: number): Promise<void> {
+  /** The item goes behind the others, which may need no space, and free some. */
+  async #postpone(cause: unknown): Promise<void> {
     const { layout, clock } = this.#session.context;
     this.#report(cause, false);
-    await this.#endUnfinished(layout.postpone(this.#taken.running, clock.now() + pauseMs + overtakingMs));
+    await this.#endUnfinished(layout.postpone(this.#taken.running, clock.now()));
   }
 
   async #hasDied({ succeeded, results }: Decision): Promise<boolean> {
@@ -329,7 +362,9 @@ export class Attempt {
   /** `smaller` replaces the operations on a nearly full disk. */
   #end(operations: readonly Operation[], smaller?: readonly Operation[]): Promise<Decision> {
     const ending = (each: readonly Operation[]) => ({ if: [this.#isInSlot()], then: [...each, ...this.#vacate()] });
-    return this.#session.decide(ending(operations), { smaller: smaller && ending(smaller), awaitsSpace: true });
+    // A disk that takes no write at all counts as an outage.
+    const awaitSpace = (error: BalsaError) => this.#session.reportAndPause(error);
+    return this.#session.decide(ending(operations), { smaller: smaller && ending(smaller), awaitSpace });
   }
 
   #isInSlot(): Compare {

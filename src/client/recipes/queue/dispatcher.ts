@@ -11,12 +11,13 @@ import { retryPauseMs } from "../../tasks/requests.ts";
 import type { SlotState, Slots } from "./attempt.ts";
 import { applyChanges } from "./changes.ts";
 import { isUnsupported } from "./count-keys.ts";
-import { IdleWatch } from "./idle-watch.ts";
 import { isSuspect } from "./layout.ts";
+import { IdleWatch } from "./monitors/idle-watch.ts";
+import { SlotCheck } from "./monitors/slot-check.ts";
+import type { SpaceWatch } from "./monitors/space-watch.ts";
 import type { WorkSettings } from "./options.ts";
 import { listRunning, recover, silenceError } from "./orphans.ts";
 import type { Session } from "./session.ts";
-import { SlotCheck } from "./slot-check.ts";
 import { type FreeSlot, slotsMax, type Taken, type TakeRequest, type TakeResponse, takeByCommand } from "./take.ts";
 import { takeByTransaction } from "./take-by-transaction.ts";
 
@@ -31,14 +32,12 @@ const fallbackMs = 10_000;
 /** After starting items for this long, a worker pauses, so that its lease is renewed and finished items are sent. */
 const startingMsMax = 50;
 const startingPauseMs = 5;
-/** The pause after an attempt that has found the disks full. It doubles while all attempts do. */
-const spacePauseMsMin = 1_000;
-const spacePauseMsMax = 8_000;
 
 type Perform = (taken: Taken, slots: Slots) => Promise<SlotState>;
 
 export class Dispatcher implements Slots {
   readonly check: SlotCheck;
+  readonly space: SpaceWatch;
   readonly #session: Session;
   readonly #settings: WorkSettings;
   readonly #perform: Perform;
@@ -61,12 +60,10 @@ export class Dispatcher implements Slots {
   /** The slots in which such an item has finished, until it is acknowledged. */
   readonly #changedSlots = new Set<number>();
   #changeTimer: ClockTimer | undefined;
-  /** Set during a pause for lack of space. */
-  #spacePause: { readonly timer: ClockTimer; readonly endMs: number } | undefined;
-  #nextSpacePauseMs = spacePauseMsMin;
   #resume: (() => void) | undefined;
 
-  constructor(session: Session, settings: WorkSettings, perform: Perform) {
+  constructor(session: Session, settings: WorkSettings, space: SpaceWatch, perform: Perform) {
+    this.space = space;
     this.check = new SlotCheck(session);
     this.#session = session;
     this.#settings = settings;
@@ -83,6 +80,7 @@ export class Dispatcher implements Slots {
     const session = this.#session;
     const { signal: stopped } = session.task;
     const unsubscribers = [stopped, session.lost].map((signal) => onAbort(signal, () => this.#resume?.()));
+    this.space.onResume = () => this.#watch.wake();
     try {
       while (!session.isLost) {
         if (this.#ready.length > 0) await this.#startItems();
@@ -100,26 +98,12 @@ export class Dispatcher implements Slots {
       this.#watch.close();
       this.check.close();
       this.#changeTimer?.cancel();
-      this.#spacePause?.timer.cancel();
+      this.space.onResume = undefined;
     }
-  }
-
-  pauseForSpace(): number {
-    const { clock } = this.#session.context;
-    if (this.#spacePause === undefined) {
-      const pauseMs = this.#nextSpacePauseMs;
-      this.#nextSpacePauseMs = Math.min(2 * pauseMs, spacePauseMsMax);
-      const timer = clock.setTimer(pauseMs, () => {
-        this.#spacePause = undefined;
-        this.#watch.wake();
-      });
-      this.#spacePause = { timer: timer.unref(), endMs: clock.monotonic() + pauseMs };
-    }
-    return Math.max(0, this.#spacePause.endMs - clock.monotonic());
   }
 
   get #fills(): boolean {
-    return !this.#session.task.signal.aborted && this.#spacePause === undefined;
+    return !this.#session.task.signal.aborted && !this.space.isPaused;
   }
 
   /** Starts each item in its own event-loop iteration. Together, short blocking items would outlast the lease. */
@@ -138,7 +122,6 @@ export class Dispatcher implements Slots {
   async #start(taken: Taken): Promise<void> {
     const { slot, fence, running } = taken;
     const state = await this.#perform(taken, this);
-    if (this.#spacePause === undefined) this.#nextSpacePauseMs = spacePauseMsMin;
     if (state === "finished") {
       this.#unsettled.push({ slot, finished: fence });
       if (this.#changed.has(running.id)) this.#changedSlots.add(slot);

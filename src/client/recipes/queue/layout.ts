@@ -49,6 +49,10 @@ export interface Position {
   readonly isDelayed?: boolean;
   /** Whether its last attempt ended with its process. A worker runs one such item at a time. */
   readonly isSuspect?: boolean;
+  /** Whether it has had its free attempt on a full disk. The name has this mark, since a take passes on nothing else. */
+  readonly wasPostponed?: boolean;
+  /** The priority by which it waits. Default: the item's. */
+  readonly lane?: number;
 }
 
 /** The value of a pending change's key: where the item goes when its running attempt has ended. */
@@ -63,6 +67,9 @@ export const cancelledTtlMs = 600_000;
 const timeDigits = 15;
 const delayedSuffix = "-delayed";
 const suspectMark = "-suspect";
+const postponedMark = "-postponed";
+/** A postponed item is due after this time, so that it also follows items from a clock that is slightly ahead. */
+const postponedMs = 1_000;
 /** Doubling stops at a day. A longer `backoff` is kept as it is. */
 const doubledMsMax = 86_400_000;
 const errorLengthMax = 4_096;
@@ -128,16 +135,17 @@ export class QueueLayout {
   }
 
   /** Puts an item in line, with at most three operations. Its key is unique, so no attempt is taken twice. */
-  enqueue(waiting: Waiting, { name: unique, isDelayed = false, isSuspect = false }: Position): Operation[] {
+  enqueue(waiting: Waiting, position: Position): Operation[] {
     const { id, priority = 0 } = waiting;
-    const marked = isSuspect ? unique + suspectMark : unique;
-    const dueName = laneOf(priority) + marked;
+    const { isDelayed = false, isSuspect = false, wasPostponed = false, lane = priority } = position;
+    const marked = position.name + (wasPostponed ? postponedMark : "") + (isSuspect ? suspectMark : "");
+    const dueName = laneOf(lane) + marked;
     // Release 0.3 reads a delayed item's time from the start of its name.
     const name = isDelayed ? marked + delayedSuffix : dueName;
     const value = JSON.stringify({ ...waiting, priority: priority || undefined });
     const operations: Operation[] = [{ put: { key: this.waiting + name, value } }];
     if (name !== id) operations.push({ put: { key: this.pointers + id, value: name } });
-    if (isDelayed && priority !== 0) operations.push({ put: { key: this.timers + name, value: dueName } });
+    if (isDelayed && lane !== 0) operations.push({ put: { key: this.timers + name, value: dueName } });
     return operations;
   }
 
@@ -169,25 +177,27 @@ export class QueueLayout {
     now: number,
     cause?: "crash" | "permanent",
   ): Operation[] {
-    const { id, attempt: attempts, backoffMs, priority } = running;
+    const { id, attempt: attempts, backoffMs, priority, from } = running;
     const failed = { error: reason.error.slice(0, errorLengthMax), attempts, priority, stack: reason.stack };
     if (cause === "permanent" || isLastAttempt(running))
       return [{ put: { key: this.dead + id, value: JSON.stringify({ ...failed, diedAt: now } satisfies Dead) } }];
     const delayMs = Math.max(backoffMs, Math.min(backoffMs * 2 ** Math.min(attempts - 1, 32), doubledMsMax));
     const position = { name: uniqueName(now + delayMs), isDelayed: delayMs > 0, isSuspect: cause === "crash" };
-    return this.enqueue({ id, ...failed }, position);
+    return this.enqueue({ id, ...failed }, { ...position, wasPostponed: wasPostponed(from) });
   }
 
   /** Returns a running item to its position, without counting the attempt. */
   giveBack({ id, attempt, priority, from = "" }: Running, now: number): Operation[] {
     const timeAndSequence = timeOf(from) <= now ? /\d{15}-\w{8}-/.exec(from)?.[0] : undefined;
     const name = timeAndSequence ? timeAndSequence + randomName() : uniqueName(Math.min(now, timeOf(from)));
-    return this.enqueue({ id, attempts: attempt - 1, priority }, { name, isSuspect: isSuspect(from) });
+    const position = { name, isSuspect: isSuspect(from), wasPostponed: wasPostponed(from) };
+    return this.enqueue({ id, attempts: attempt - 1, priority }, position);
   }
 
-  /** Returns a running item behind the waiting ones, without counting the attempt. */
-  postpone({ id, attempt, priority, from }: Running, time: number): Operation[] {
-    const position = { name: uniqueName(time), isDelayed: true, isSuspect: isSuspect(from) };
+  /** Returns a running item behind the waiting ones, without a raised priority, and without counting the attempt. */
+  postpone({ id, attempt, priority = 0, from }: Running, now: number): Operation[] {
+    const marks = { isDelayed: true, isSuspect: isSuspect(from), wasPostponed: true };
+    const position = { name: uniqueName(now + postponedMs), lane: Math.min(priority, 0), ...marks };
     return this.enqueue({ id, attempts: attempt - 1, priority }, position);
   }
 
@@ -231,6 +241,10 @@ export function timeOf(name: string): number {
 
 export function isSuspect(name: string | undefined): boolean {
   return name?.includes(suspectMark) === true;
+}
+
+export function wasPostponed(name: string | undefined): boolean {
+  return name?.includes(postponedMark) === true;
 }
 
 /** Orders the items that this process adds within one millisecond. */

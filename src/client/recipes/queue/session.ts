@@ -12,6 +12,7 @@ import { retryPauseMs } from "../../tasks/requests.ts";
 import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { TaskContext } from "../../tasks/task.ts";
 import { randomName } from "./layout.ts";
+import { isFullDisk } from "./monitors/space-watch.ts";
 import type { QueueContext } from "./orphans.ts";
 
 /** Giving up after a lost response costs the items of that request an attempt. */
@@ -24,8 +25,8 @@ export interface Decision extends TransactionResult {
 
 interface OnFullDisk {
   readonly smaller?: Transaction | undefined;
-  /** Whether a disk that takes no write at all counts as an outage. Default: the call fails. */
-  readonly awaitsSpace?: boolean;
+  /** Called if that is rejected too. The request is sent again when it resolves. Default: the call fails. */
+  readonly awaitSpace?: ((error: BalsaError) => Promise<void>) | undefined;
 }
 
 export class Session {
@@ -97,13 +98,13 @@ export class Session {
    * Sends a transaction until the cluster responds. Its compares must make a second execution harmless. If the disks
    * are nearly full, it sends the `smaller` transaction instead.
    */
-  async decide(transaction: Transaction, { smaller, awaitsSpace = false }: OnFullDisk = {}): Promise<Decision> {
+  async decide(transaction: Transaction, { smaller, awaitSpace }: OnFullDisk = {}): Promise<Decision> {
     const send = (): Promise<TransactionResult> =>
       this.txn(transaction).catch((cause: unknown) => {
         if (smaller === undefined || !isFullDisk(cause) || cause.outcome !== "not-applied") throw cause;
         return this.txn(smaller);
       });
-    const { response, isRepeat } = await this.repeat(send, awaitsSpace);
+    const { response, isRepeat } = await this.repeat(send, awaitSpace);
     return { ...response, isRepeat };
   }
 
@@ -113,7 +114,7 @@ export class Session {
    */
   async repeat<R>(
     send: () => Promise<R>,
-    awaitsSpace = false,
+    awaitSpace?: OnFullDisk["awaitSpace"],
   ): Promise<{ readonly response: R; readonly isRepeat: boolean }> {
     let isRepeat = false;
     for (let requestsAfterStop = 0; ; ) {
@@ -125,10 +126,10 @@ export class Session {
         isRepeat ||= cause.outcome === "unknown";
         const error = isRepeat ? new BalsaError(cause.code, cause.message, "unknown") : cause;
         const isLast = requestsAfterStop >= (cause.code === "CONNECTION_LOST" ? requestsAfterStopMax : 1);
-        const mayPass = cause.outcome === "unknown" || isTransient(cause) || (awaitsSpace && isFullDisk(cause));
-        if (isLast || this.isLost || !mayPass) throw error;
-        this.task.report(cause);
-        await this.#pause();
+        const mayPass = cause.outcome === "unknown" || isTransient(cause);
+        const wait = isFullDisk(cause) ? awaitSpace : mayPass ? () => this.reportAndPause(cause) : undefined;
+        if (isLast || this.isLost || wait === undefined) throw error;
+        await wait(error);
         if (this.isLost) throw error;
       }
     }
@@ -138,15 +139,13 @@ export class Session {
     return this.context.runtime.txn(transaction, { cluster: this.lease.cluster, signal });
   }
 
-  async #pause(): Promise<void> {
+  /** The pause between two requests in an outage. */
+  async reportAndPause(cause: BalsaError): Promise<void> {
+    this.task.report(cause);
     const ended = joinSignals([this.interrupt, this.lost]);
     await sleep(retryPauseMs, ended.signal, { clock: this.context.clock });
     ended.release();
   }
-}
-
-function isFullDisk(cause: unknown): cause is BalsaError {
-  return cause instanceof BalsaError && cause.code === "STORAGE_FULL";
 }
 
 export function unregistered(): BalsaError {

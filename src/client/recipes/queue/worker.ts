@@ -10,6 +10,7 @@ import type { TaskContext } from "../../tasks/task.ts";
 import { Attempt, type Run } from "./attempt.ts";
 import { expireDead } from "./dead-items.ts";
 import { Dispatcher } from "./dispatcher.ts";
+import { SpaceWatch } from "./monitors/space-watch.ts";
 import type { WorkSettings } from "./options.ts";
 import type { QueueContext } from "./orphans.ts";
 import { Session } from "./session.ts";
@@ -33,9 +34,10 @@ export class Worker<T> {
     const detach = onAbort(task.signal, () => void this.#drain(task, interrupt));
     const { keepDeadMs } = this.#settings;
     if (keepDeadMs !== undefined) void expireDead(this.#context, task, keepDeadMs);
+    const space = new SpaceWatch(this.#context, task);
     while (!task.signal.aborted) {
       try {
-        await this.#serve(task, interrupt.signal);
+        await this.#serve(task, space, interrupt.signal);
       } catch (cause) {
         if (!task.signal.aborted) task.report(cause);
       }
@@ -55,12 +57,12 @@ export class Worker<T> {
     interrupt.abort(task.signal.reason);
   }
 
-  async #serve(task: TaskContext, interrupt: AbortSignal): Promise<void> {
+  async #serve(task: TaskContext, space: SpaceWatch, interrupt: AbortSignal): Promise<void> {
     const lease = await this.#context.runtime.lease(this.#settings.ttlMs, task.signal);
     const session = new Session(this.#context, task, lease, interrupt);
     try {
       await session.register();
-      await new Dispatcher(session, this.#settings, (taken, slots) => {
+      await new Dispatcher(session, this.#settings, space, (taken, slots) => {
         const attempt = new Attempt(session, taken, this.#settings, slots).perform(this.#run);
         this.#attempts.add(attempt);
         void attempt.then(() => this.#attempts.delete(attempt));

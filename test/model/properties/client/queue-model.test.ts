@@ -6,11 +6,14 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
+import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 import { type BalsaClient, PermanentError, type Queue, type Task } from "../../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
 import { type HeldRun, queueStage } from "../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../support/until.ts";
 import { type Addition, ReferenceQueue, type Rules } from "./queue-reference.ts";
+
+type RunEnd = "finish" | "done" | "error" | "permanent" | "full";
 
 type Step =
   | ({ readonly kind: "add" } & Addition)
@@ -18,7 +21,7 @@ type Step =
   | { readonly kind: "change"; readonly run: number; readonly addition: Addition }
   | { readonly kind: "remove" | "retry" | "cancel"; readonly id: string }
   | { readonly kind: "clear"; readonly state: "waiting" | "dead" | "done" }
-  | { readonly kind: "finish" | "done" | "error" | "permanent" | "stop" | "crash" | "abort"; readonly choice: number }
+  | { readonly kind: RunEnd | "stop" | "crash" | "abort"; readonly choice: number }
   | { readonly kind: "advance"; readonly ms: number }
   | { readonly kind: "pause" | "resume" | "work" };
 
@@ -39,6 +42,7 @@ const step = fc.oneof(
   { weight: 8, arbitrary: addition },
   { weight: 4, arbitrary: fc.record({ kind: fc.constant("change" as const), run: fc.nat(11), addition }) },
   { weight: 5, arbitrary: choosing("finish", "finish", "done", "error", "error", "permanent") },
+  { weight: 3, arbitrary: choosing("full") },
   {
     weight: 4,
     arbitrary: fc.record({ kind: fc.constant("advance" as const), ms: fc.constantFrom(1, 499, 1_000, 2_000) }),
@@ -136,6 +140,7 @@ class Comparison {
       case "done":
       case "error":
       case "permanent":
+      case "full":
         return await this.#endRun(step.kind, step.choice);
     }
   }
@@ -201,9 +206,13 @@ class Comparison {
     this.#workers.push({ number, client, task });
   }
 
-  async #endRun(kind: "finish" | "done" | "error" | "permanent", choice: number): Promise<void> {
+  async #endRun(kind: RunEnd, choice: number): Promise<void> {
     const [run] = this.#runs.splice(choice % this.#runs.length, 1);
     if (run === undefined) return;
+    if (kind === "full") {
+      this.#reference.lackSpace(run.worker, run.job.id);
+      return run.fail(new BalsaError("STORAGE_FULL", kind));
+    }
     if (kind === "error" || kind === "permanent") {
       this.#reference.fail(run.job.id, kind);
       return run.fail(kind === "error" ? new Error(kind) : new PermanentError(kind));

@@ -36,6 +36,10 @@ interface Item {
   step: number;
   isDelayed: boolean;
   isSuspect: boolean;
+  /** Whether it has had its free attempt on a full disk. */
+  wasPostponed?: boolean;
+  /** Whether it waits after that attempt, and so has no raised priority. */
+  isPostponed?: boolean;
   /** Whether a stopping worker returns it in this step, so that others may not have seen it yet. */
   isReturning?: boolean;
   /** Whether it was a change. A busy worker notices a change late, so other items may overtake it. */
@@ -48,6 +52,8 @@ interface Item {
 export class ReferenceQueue {
   readonly #items = new Map<string, Item>();
   readonly #rules: Rules;
+  /** By worker, the end of its pause for space. */
+  readonly #pauseEnds = new Map<number, number>();
   #step = 0;
   now: number;
   isPaused = false;
@@ -99,7 +105,7 @@ export class ReferenceQueue {
   retry(id: string): boolean {
     const item = this.#items.get(id);
     if (item?.state !== "dead") return false;
-    Object.assign(item, this.#waiting(0), { attempts: 0 });
+    Object.assign(item, this.#waiting(0), { attempts: 0, wasPostponed: false });
     return true;
   }
 
@@ -117,6 +123,16 @@ export class ReferenceQueue {
     else Object.assign(item, this.#waiting(delayMs), { isSuspect: cause === "crash" });
   }
 
+  /** The run has met a full disk. There is space again, which its worker notices within a second. */
+  lackSpace(worker: number, id: string): void {
+    if (!this.#awaitsSpace(worker)) this.#pauseEnds.set(worker, this.now + 1_000);
+    const item = this.#itemOf(id);
+    if (item.wasPostponed === true || item.change !== undefined) return this.fail(id, "error");
+    const { isSuspect, attempts } = item;
+    Object.assign(item, this.#waiting(1_000), { isSuspect, attempts: attempts - 1 });
+    Object.assign(item, { wasPostponed: true, isPostponed: true });
+  }
+
   giveBack(id: string): void {
     if (this.#applyChange(id)) return;
     const item = this.#itemOf(id);
@@ -132,7 +148,7 @@ export class ReferenceQueue {
       (other) => other.isReturning !== true && other.isChange !== true && this.#compare(other, item) < 0,
     );
     expect(overtaken, `the items before ${id}`).to.deep.equal([]);
-    Object.assign(item, { state: "running", worker, attempts: item.attempts + 1, isChange: false });
+    Object.assign(item, { state: "running", worker, attempts: item.attempts + 1, isChange: false, isPostponed: false });
     expect(run).to.deep.equal({ value: item.value, attempt: item.attempts });
   }
 
@@ -162,7 +178,12 @@ export class ReferenceQueue {
     return change !== undefined;
   }
 
+  #awaitsSpace(worker: number): boolean {
+    return this.now < (this.#pauseEnds.get(worker) ?? 0);
+  }
+
   #candidatesOf(worker: number): readonly Item[] {
+    if (this.#awaitsSpace(worker)) return [];
     const running = this.#inState("running");
     const own = running.filter((item) => item.worker === worker);
     const { concurrency, globalConcurrency } = this.#rules;
@@ -172,8 +193,10 @@ export class ReferenceQueue {
   }
 
   #compare(one: Item, other: Item): number {
-    const priorityOf = ({ priority, isDelayed }: Item): number =>
-      isDelayed && this.#rules.isOldCluster ? 0 : priority;
+    const priorityOf = ({ priority, isDelayed, isPostponed }: Item): number => {
+      if (isDelayed && this.#rules.isOldCluster) return 0;
+      return isPostponed === true ? Math.min(priority, 0) : priority;
+    };
     return priorityOf(other) - priorityOf(one) || one.time - other.time || one.step - other.step;
   }
 

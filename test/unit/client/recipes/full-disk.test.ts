@@ -74,41 +74,6 @@ describe("recipes on a full disk", () => {
     expect([runs[2]?.job.id, await stage.queue.clear("waiting")]).to.deep.equal(["item/0", 1]);
   });
 
-  it("count no attempt that fails for lack of space, and let the other items pass", async () => {
-    await stage.queue.add("writes", { id: "a", priority: 1 });
-    await stage.queue.addMany(items(3));
-    stage.setFreeSpace("scarce");
-    const attempts: number[] = [];
-    stage.work(
-      async (value, job) => {
-        if (value !== "writes") return;
-        attempts.push(job.attempt);
-        await job.done([{ put: { key: "receipt", value: "1" } }]).catch((cause: unknown) => {
-          throw new Error("wrapped", { cause });
-        });
-      },
-      { attempts: 2 },
-    );
-    await stage.cluster.advance("1m");
-    expect(await stage.queue.counts()).to.deep.equal({ ...empty, waiting: 1 });
-    expect([new Set(attempts).size, attempts.length < 15, stage.errors.length]).to.deep.equal([
-      1,
-      true,
-      attempts.length,
-    ]);
-    stage.setFreeSpace("ample");
-    await stage.cluster.advance("10s");
-    expect([await stage.queue.counts(), await stage.cluster.client.getText("receipt")]).to.deep.equal([empty, "1"]);
-  });
-
-  it("count it with one attempt, and pause too", async () => {
-    await stage.queue.addMany(items(3));
-    stage.setFreeSpace("scarce");
-    stage.work(() => stage.cluster.client.put("a", "1"), { attempts: 1 });
-    await stage.cluster.advance(999);
-    expect(await stage.queue.counts()).to.deep.equal({ ...empty, waiting: 2, dead: 1 });
-  });
-
   it("run locks, singletons, schedules and node-cron's ticks", async () => {
     const { client } = stage.cluster;
     stage.setFreeSpace("scarce");
@@ -121,6 +86,18 @@ describe("recipes on a full disk", () => {
     expect(await client.getJson("balsa/schedule/a/error")).to.include({ error: "tick", stack: "" });
     const coordinator = runCoordinator(client, { prefix: "ticks/" });
     expect(await coordinator.shouldRun(`a:${stage.cluster.now.toISOString()}`)).to.equal(true);
+  });
+
+  it("call the function of a lock, an update or a tick once if it lacks space", async () => {
+    const { client } = stage.cluster;
+    stage.setFreeSpace("scarce");
+    const calls: string[] = [];
+    const write = (name: string) => client.put("a", String(calls.push(name)));
+    expect(await failureOf(client.lock("a", () => write("lock")))).to.include(full);
+    expect(await failureOf(client.update("a", () => calls.push("update")))).to.include(full);
+    client.schedule("a", "1 * * * *", () => write("tick"), { onError: () => undefined });
+    await stage.cluster.advance("5m");
+    expect(calls).to.deep.equal(["lock", "update", "tick"]);
   });
 
   it("only delete below the floor, and keep their running items until there is space", async () => {

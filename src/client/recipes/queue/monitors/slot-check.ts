@@ -4,10 +4,10 @@
  * periodically. An idle worker sends nothing.
  */
 
-import type { ClockTimer } from "../../../base/async/clock.ts";
-import { textOf } from "../../support/bytes.ts";
-import { exists } from "./layout.ts";
-import type { Session } from "./session.ts";
+import type { ClockTimer } from "../../../../base/async/clock.ts";
+import { textOf } from "../../../support/bytes.ts";
+import { exists } from "../layout.ts";
+import type { Session } from "../session.ts";
 
 /** Half of the ten seconds within which a cancelled attempt's signal fires. */
 const periodMs = 5_000;

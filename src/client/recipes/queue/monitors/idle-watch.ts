@@ -4,13 +4,13 @@
  * If it gets none, the worker polls.
  */
 
-import type { ClockTimer } from "../../../base/async/clock.ts";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import type { Change } from "../../api/change.ts";
-import { textOf } from "../../support/bytes.ts";
-import { retryPauseMs } from "../../tasks/requests.ts";
-import { type Session, unregistered } from "./session.ts";
-import type { TakeResponse } from "./take.ts";
+import type { ClockTimer } from "../../../../base/async/clock.ts";
+import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import type { Change } from "../../../api/change.ts";
+import { textOf } from "../../../support/bytes.ts";
+import { retryPauseMs } from "../../../tasks/requests.ts";
+import { type Session, unregistered } from "../session.ts";
+import type { TakeResponse } from "../take.ts";
 
 /** A worker closes its watch once it has been busy this long. Opening one for each short pause would cost more. */
 const lingerMs = 250;
