@@ -6,10 +6,18 @@
 
 import type { Socket } from "node:net";
 import type { Server, TLSSocket, TlsOptions } from "node:tls";
+import { codeOf } from "../errors/caught.ts";
 import { createTrustingServer, setTrustingContext } from "./trust.ts";
 
 /** Many clients just close the connection when they reject a certificate. */
 const closedMessage = "the connection was closed; the other end gave up, or does not trust this node's certificate";
+
+class ClosedError extends Error {}
+
+/** Whether the connection of a failed handshake just ended, without an alert that names a cause. */
+export function isAbandoned(error: Error): boolean {
+  return error instanceof ClosedError || codeOf(error) === "ECONNRESET" || codeOf(error) === "EPIPE";
+}
 
 export class SecureServer {
   /** Never listens. */
@@ -46,7 +54,7 @@ export class SecureServer {
   accept(socket: Socket, onSecure: (socket: TLSSocket) => void): void {
     const [key, { remoteAddress = "" }] = [connectionKeyOf(socket), socket];
     const onClose = (): void => {
-      if (this.#waiting.delete(key)) this.#onFailed(new Error(closedMessage), remoteAddress);
+      if (this.#waiting.delete(key)) this.#onFailed(new ClosedError(closedMessage), remoteAddress);
     };
     this.#waiting.set(key, (secure) => {
       this.#waiting.delete(key);

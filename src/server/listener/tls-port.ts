@@ -8,7 +8,7 @@ import type { Socket } from "node:net";
 import type { TLSSocket, TlsOptions } from "node:tls";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import { handshakeFaultOf } from "../../base/tls/fault.ts";
-import { SecureServer } from "../../base/tls/secure-server.ts";
+import { isAbandoned, SecureServer } from "../../base/tls/secure-server.ts";
 
 export interface HandshakeLog {
   warn(message: string, fields: { readonly client: string }): void;
@@ -16,6 +16,7 @@ export interface HandshakeLog {
 
 /** Failed handshakes are logged at most this often, since any client can cause them. */
 const warningMs = 10_000;
+const trustingClientsMax = 4_096;
 
 /** Selects the CAs whose certificate every client must present. Undefined if a client needs none. */
 type RequiredCa = (credentials: Credentials) => string | undefined;
@@ -25,6 +26,8 @@ export class TlsPort {
   readonly #secure: SecureServer;
   readonly #protocols: string[];
   readonly #log: HandshakeLog;
+  /** The addresses that have completed a handshake with the current credentials, the latest one last. */
+  readonly #trustingClients = new Set<string>();
   #credentials: Credentials;
   #peerCas: string;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
@@ -48,12 +51,17 @@ export class TlsPort {
 
   /** See `SecureServer.accept`. */
   accept(socket: Socket, onSecure: (socket: TLSSocket) => void): void {
-    this.#secure.accept(socket, onSecure);
+    const { remoteAddress = "" } = socket;
+    this.#secure.accept(socket, (secure) => {
+      this.#noteTrust(remoteAddress);
+      onSecure(secure);
+    });
   }
 
   /** Applies to new connections. */
   setCredentials(credentials: Credentials): void {
     this.#credentials = credentials;
+    this.#trustingClients.clear();
     this.#secure.setOptions(this.#tlsOptions());
   }
 
@@ -67,14 +75,25 @@ export class TlsPort {
     this.#isClosing = true;
   }
 
+  #noteTrust(client: string): void {
+    const clients = this.#trustingClients;
+    clients.delete(client);
+    clients.add(client);
+    const [oldest = ""] = clients;
+    if (clients.size > trustingClientsMax) clients.delete(oldest);
+  }
+
   #onFailed(error: Error, client: string): void {
+    const requiresCertificate = this.#requiredCaOf(this.#credentials) !== undefined;
+    // A client closes its new connection when it cancels a request, as a stopping worker does with its watch. That
+    // looks like a rejected certificate, of either end.
+    if (!requiresCertificate && isAbandoned(error) && this.#trustingClients.has(client)) return;
     const nowMs = performance.now();
     if (this.#isClosing || nowMs - this.#warnedAtMs < warningMs) return;
     this.#warnedAtMs = nowMs;
-    const hint =
-      this.#requiredCaOf(this.#credentials) === undefined
-        ? ""
-        : " (this port requires a client certificate of its client CA that has not expired)";
+    const hint = requiresCertificate
+      ? " (this port requires a client certificate of its client CA that has not expired)"
+      : "";
     this.#log.warn(`a TLS handshake with ${client} failed: ${handshakeFaultOf(error)}${hint}`, { client });
   }
 

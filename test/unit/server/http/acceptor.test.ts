@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { connect as connectPlain, type Socket } from "node:net";
+import { Duplex } from "node:stream";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -10,6 +11,7 @@ import {
   ManualServer,
   manualOptions,
 } from "../../../support/server/manual-backend.ts";
+import { untilTrue } from "../../../support/until.ts";
 
 const request = "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
@@ -125,6 +127,30 @@ describe("http: a port with TLS", () => {
     for (const options of [{}, { cert: client?.cert, key: client?.key }] as readonly ConnectionOptions[])
       expect(await responseOn(await secure(options))).match(/^HTTP\/1\.1 200 /);
   });
+
+  /** Ends a connection when the server has responded to the first message of its handshake. */
+  async function abandonHandshake(end: "destroy" | "resetAndDestroy"): Promise<void> {
+    const [socket, before] = [plain(), server.connections];
+    const outgoing = new Duplex({ read: () => undefined, write: (chunk, _, done) => socket.write(chunk, done) });
+    sockets.push(connect({ socket: outgoing }).on("error", () => undefined));
+    await once(socket, "data");
+    socket[end]();
+    await untilTrue("the server has noticed", () => server.connections === before);
+  }
+
+  for (const end of ["destroy", "resetAndDestroy"] as const) {
+    it(`logs a handshake that ends by ${end} only if its address has completed none with this certificate`, async () => {
+      await serve("required");
+      await responseOn(await secure());
+      await abandonHandshake(end);
+      await responseOn(await secure());
+      expect(warnings).deep.equal([]);
+      server.setCredentials({ cert: second?.cert ?? "", key: second?.key ?? "" });
+      await abandonHandshake(end);
+      await untilTrue("it is logged", () => warnings.length > 0);
+      expect(warnings[0]).match(/^a TLS handshake with 127\.0\.0\.1 failed: /);
+    });
+  }
 
   it("supports TLS 1.2 and newer, and logs failed handshakes at a limited rate", async () => {
     await serve("required");
