@@ -74,16 +74,17 @@ export class Lock implements AsyncDisposable {
 
 /** Resolves when the lock is held. Waiters acquire it in order of arrival. */
 export async function lock(context: QueueContext, name: string, options: QueueOptions): Promise<Lock> {
-  return new Lock(name, await acquire(context, name, options));
+  const held = await acquire(context, name, options);
+  // Only this form can serve as a cool-down. The lock of `runLocked` ends with its run.
+  if (ttlMsOfOptions(options) !== undefined) context.link.onLockWithTtl?.(held.queueKey.lease);
+  return new Lock(name, held);
 }
 
 function acquire(context: QueueContext, name: string, options: QueueOptions): Promise<HeldKey> {
   return runCall("lock", name, async () => {
     const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
-    const held = await waitInQueue(context, { prefix, value: context.link.holderTag }, options);
-    if (ttlMsOfOptions(options) !== undefined) context.link.onLockWithTtl?.(held.queueKey.lease);
-    return held;
+    return await waitInQueue(context, { prefix, value: context.link.holderTag }, options);
   });
 }
 

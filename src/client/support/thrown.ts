@@ -33,9 +33,10 @@ export function describeStack(thrown: unknown): string {
   return (texts.join("\n") || cut(messageOf(thrown), stackLengthMax)).replace(unprintable, " ");
 }
 
-/** Whether the error, or one of its causes, has this code. */
+/** Whether the error, or one of its causes, is Balsa's and has this code. A process may load several copies of the class. */
 export function hasCode(thrown: unknown, code: string): boolean {
-  return describeEach(thrown, (cause) => isObject(cause) && cause["code"] === code).includes(true);
+  const matches = (cause: unknown) => isObject(cause) && cause["name"] === "BalsaError" && cause["code"] === code;
+  return describeEach(thrown, matches).includes(true);
 }
 
 function describeEach<T>(thrown: unknown, describe: (cause: unknown) => T): T[] {

@@ -128,6 +128,7 @@ describe("auto, when a process that ran alone has ended", function () {
       const SETUP = `(async () => {
         await client.lock("${name}", { ttl });
         await client.lock("${name}-default");
+        await new Promise((resolve) => client.lock("${name}-run", { ttl }, () => new Promise(() => resolve())));
         if ("${name}" === "kept-exit") {
           await new Promise((resolve) => client.singleton("bot", () => { resolve(); return hold("bot"); }, { ttl }));
           client.lock("busy", { ttl });

@@ -260,6 +260,14 @@ describe("a work queue under faults", () => {
     });
   }
 
+  it("takes only Balsa's own STORAGE_FULL for a full disk", async () => {
+    await stage.queue.add(1, { id: "a" });
+    const error = Object.assign(new Error("the customer's quota is used up"), { code: "STORAGE_FULL" });
+    stage.work(() => Promise.reject(error), { attempts: 3, backoff: "0s" });
+    await stage.settle();
+    expect([stage.errors.length, (await stage.queue.get("a"))?.state]).to.deep.equal([3, "dead"]);
+  });
+
   it("can be stopped from inside `run`", async () => {
     for (const value of [1, 2]) await stage.queue.add(value);
     const task = stage.work(async () => await task.stop());
