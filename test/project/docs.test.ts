@@ -130,7 +130,9 @@ describe("versions in the docs", () => {
       (text.match(/`(?=\d*[a-f])[0-9a-f]{7}`/g) ?? []).map((hash) => `${page} ${hash}`),
     );
     expect(hashes).to.deep.equal(
-      ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af"].map((hash) => `docs/reference/formats.md \`${hash}\``),
+      ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af", "07e531d"].map(
+        (hash) => `docs/reference/formats.md \`${hash}\``,
+      ),
     );
   });
 });

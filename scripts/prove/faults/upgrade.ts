@@ -31,6 +31,7 @@ const releases: readonly Release[] = [
   { commit: "33f8503", clusterVersion: 8, hasQueues: true },
   { commit: "d024c77", clusterVersion: 10, hasQueues: true },
   { commit: "37187af", clusterVersion: 11, hasQueues: true },
+  { commit: "07e531d", clusterVersion: 11, hasQueues: true },
 ];
 const writers = 16;
 const gapMsMax = 5_000;
