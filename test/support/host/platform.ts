@@ -5,11 +5,15 @@
 
 import { afterEach, beforeEach, type Context } from "mocha";
 
+/** Skips the test, and prints why. */
+export function skip(test: Context, reason: string): never {
+  process.stdout.write(`    skipped: ${reason}\n`);
+  return test.skip();
+}
+
 /** Skips the test on Windows, and prints what that system lacks. */
 export function skipOnWindows(test: Context, lacked: string): void {
-  if (process.platform !== "win32") return;
-  process.stdout.write(`    skipped: Windows has no ${lacked}\n`);
-  test.skip();
+  if (process.platform === "win32") skip(test, `Windows has no ${lacked}`);
 }
 
 /** Only administrators, and users in developer mode, may create them. */

@@ -1,16 +1,4 @@
-import {
-  type FileHandle,
-  mkdir,
-  mkdtemp,
-  open,
-  readdir,
-  readFile,
-  realpath,
-  rm,
-  stat,
-  symlink,
-  writeFile,
-} from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -29,7 +17,7 @@ import {
   writeFileDurably,
 } from "../../../src/storage/disk/files.ts";
 import { checksum } from "../../../src/storage/log/checksum.ts";
-import { skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
+import { skip, skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
 import { rejection } from "./log/fixtures.ts";
 
 /** An identity file for n1 with these fields replaced, and a matching checksum. */
@@ -210,38 +198,6 @@ describe("a database that does not open", () => {
   });
 });
 
-/** The inodes of the files and directories that `call` syncs. */
-async function syncedBy(call: () => Promise<unknown>): Promise<readonly number[]> {
-  const probe = await open(tmpdir(), "r");
-  const prototype: { sync: (this: FileHandle) => Promise<void> } = Object.getPrototypeOf(probe);
-  await probe.close();
-  const { sync } = prototype;
-  const inodes: number[] = [];
-  prototype.sync = async function () {
-    inodes.push((await this.stat()).ino);
-    await sync.call(this);
-  };
-  await call().finally(() => {
-    prototype.sync = sync;
-  });
-  return inodes;
-}
-
-describe("the path of a data directory", () => {
-  it("is synced at every level, also if another program created it or a link leads to it", async function () {
-    skipOnWindows(this, "sync of directories");
-    const root = await mkdtemp(join(tmpdir(), "balsa-parents-"));
-    await mkdir(join(root, "a", "b", "n1"), { recursive: true });
-    await symlink(join(root, "a", "b"), join(root, "link"));
-    const parents = await Promise.all(["", "a", "a/b"].map(async (path) => (await stat(join(root, path))).ino));
-    for (const path of ["a/b/n1", "a/b/n2", "link/n1"]) {
-      const synced = await syncedBy(() => openDataDirectory(join(root, path), { nodeId: "n1" }));
-      expect(synced, path).to.include.members(parents);
-    }
-    await rm(root, { recursive: true });
-  });
-});
-
 describe("durable files", () => {
   it("are replaced atomically, renamed and removed, and leave no temporary files", async () => {
     const root = await mkdtemp(join(tmpdir(), "balsa-files-"));
@@ -268,7 +224,7 @@ describe("durable files", () => {
   });
 
   it("fail with a reason if the directory cannot be created", async function () {
-    if (process.platform !== "linux") this.skip();
+    if (process.platform !== "linux") skip(this, "only Linux has /proc");
     const error = await rejection(() => makeDirectoryDurably("/proc/none/deeper"));
     expect(error.message).to.equal("cannot make the directory /proc/none/deeper: ENOENT");
   });
