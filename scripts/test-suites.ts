@@ -12,12 +12,12 @@ export type Suite = "quick" | "slow";
 export const slowPaths: readonly string[] = [
   // Real nodes in every variant. `test/features` has one test for each feature.
   "test/integration",
-  // Fresh seeds, fuzzing and long searches.
+  // Many seeds, fuzzing and long searches.
   "test/model/auto",
   "test/model/etcd",
   "test/model/fuzz",
   "test/model/properties",
-  "test/model/sim/fresh",
+  "test/model/sim/long",
   // Deployments, the package, and the tools that start nodes or builds.
   "test/project/app-examples.test.ts",
   "test/project/bench",

@@ -5,6 +5,7 @@
 
 import { type Clock, install } from "@sinonjs/fake-timers";
 import { afterEach } from "mocha";
+import { monotonicMs } from "../../src/actors/runtime/clock.ts";
 
 export type FakeClock = Pick<Clock, "tick" | "countTimers">;
 
@@ -35,5 +36,25 @@ export function fakeClocks({ withNow = false }: FakeClockOptions = {}): () => Fa
     if (withNow) performance.now = () => installed.now;
     clock = installed;
     return clock;
+  };
+}
+
+/**
+ * Returns a function that a test calls to stop `process.hrtime`, the clock of the actors. That function returns another,
+ * which advances the clock by some milliseconds. Timers stay real, and the clock is restored after the test.
+ */
+export function fakeMonotonicClocks(): () => (ms: number) => void {
+  let clock: Clock | undefined;
+  afterEach(() => {
+    clock?.uninstall();
+    clock = undefined;
+  });
+  return () => {
+    const realMs = Math.ceil(monotonicMs());
+    const installed = install({ toFake: ["hrtime"] });
+    // It starts at zero, and must not go back.
+    installed.tick(realMs);
+    clock = installed;
+    return (ms) => void installed.tick(ms);
   };
 }

@@ -7,14 +7,14 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { inspect } from "node:util";
 import fc from "fast-check";
 import type { Context, RootHookObject, Suite } from "mocha";
+import { testSeed } from "./host/seed.ts";
 import { recordWarnings, takeUnexpectedWarnings } from "./warnings.ts";
 
 let currentTest = "";
 
 recordWarnings(() => currentTest);
 
-// Property tests draw the same cases in every run. `TEST_SEED` selects others.
-fc.configureGlobal({ seed: Number(process.env["TEST_SEED"] ?? 1) });
+fc.configureGlobal({ seed: testSeed });
 
 /**
  * A task's run that a test never ends leaves its storage enabled. Before Node 24, that would slow every promise of all

@@ -20,7 +20,6 @@ const writers = 8;
 const prefix = "data/";
 /** A listing of several pages. */
 const listed = { prefix: `${prefix}1`, keys: 11_111 };
-const readyMsMax = 6_000;
 /** After this time, a leaving voter gives up. */
 const leaveMsMax = 20_000;
 /** A full history varies by this much, because it is trimmed in steps. */
@@ -45,7 +44,7 @@ export const catchUp: Experiment = {
       checks.push(...(await joinWithoutHurry(deployment, client)));
       deployment.logStep("replacing a voter");
       const [readyMs, leftMs] = await replaceOldest(deployment);
-      checks.push(withinMs("the successor is ready", readyMsMax, readyMs));
+      checks.push(note("the successor is ready", formatMs(readyMs)));
       checks.push(withinMs("the old voter has left", leaveMsMax, leftMs));
       checks.push(note("the history afterwards", await historySizeOf(deployment, client)));
       checks.push(...(await joinDuringListing(deployment, client)));

@@ -7,6 +7,7 @@
 import { sleep } from "../../../src/base/async/timer.ts";
 import type { Recorded } from "../../history/json-lines.ts";
 import type { Value } from "../../history/operation.ts";
+import { Random } from "../../stage/random.ts";
 
 export interface ClientsOptions {
   readonly nodes: readonly { readonly id: string; readonly url: string }[];
@@ -15,6 +16,8 @@ export interface ClientsOptions {
   readonly clientsPerLane: number;
   readonly prefix: string;
   readonly protocol: KeyProtocol;
+  /** Selects the operations and nodes. Default: a fresh one. */
+  readonly seed?: number;
 }
 
 export interface KeyProtocol {
@@ -59,6 +62,7 @@ export type Completion = Pick<Recorded, "outcome" | "value" | "answer" | "revisi
 export class HistoryClients {
   readonly recorded: Recorded[] = [];
   readonly #options: ClientsOptions;
+  readonly #random: Random;
   readonly #avoidUntil = new Map<string, number>();
   readonly #running: Promise<void>;
   #stopping = false;
@@ -66,6 +70,7 @@ export class HistoryClients {
 
   constructor(options: ClientsOptions) {
     this.#options = options;
+    this.#random = new Random(options.seed ?? Date.now());
     const clients = Array.from({ length: options.lanes }, (_, at) => {
       const lane: Lane = { name: `${options.prefix}-${at}`, keys: 0, operations: 0, unknown: 0 };
       return Array.from({ length: options.clientsPerLane }, (_none, client) => this.#run(`c${at}.${client}`, lane));
@@ -109,7 +114,7 @@ export class HistoryClients {
       lane.unknown = 0;
     }
     const key = `${lane.name}-${lane.keys}`;
-    const roll = Math.random();
+    const roll = this.#random.next();
     if (roll < 0.4) return { key, do: "get" };
     if (roll < 0.5) return { key, do: "delete" };
     this.#values += 1;
@@ -140,8 +145,8 @@ export class HistoryClients {
     const { nodes } = this.#options;
     const now = performance.now();
     const good = nodes.filter(({ id }) => (this.#avoidUntil.get(id) ?? 0) < now);
-    const from = good.length === 0 || Math.random() < 0.02 ? nodes : good;
-    const node = from[Math.floor(Math.random() * from.length)];
+    const from = good.length === 0 || this.#random.next() < 0.02 ? nodes : good;
+    const node = from[Math.floor(this.#random.next() * from.length)];
     if (node === undefined) throw new RangeError("there are no nodes to ask");
     return node;
   }

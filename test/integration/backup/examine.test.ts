@@ -6,6 +6,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { examine } from "../../../src/cluster/offline/examine.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
+import { skip } from "../../support/host/platform.ts";
 import { failureOf } from "../../support/until.ts";
 
 function digestOf(directory: string): string {
@@ -39,7 +40,7 @@ describe("the examination of a data directory", function () {
 
   it("fails while a node runs on it, and when it does not exist", async function () {
     expect(String(await failureOf(examine(join(parent, "n2"))))).to.match(/^StartError: .*n2 cannot be read/);
-    if (process.platform !== "linux") this.skip();
+    if (process.platform !== "linux") skip(this, "the check for a running node is tested only on Linux");
     expect(String(await failureOf(examine(data)))).to.match(/^StartError: a node runs on .*n1: stop it first/);
   });
 

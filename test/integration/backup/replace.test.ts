@@ -27,6 +27,7 @@ import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
 import { type BalsaClient, type BalsaNode, startNode } from "../../../src/index.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { skip } from "../../support/host/platform.ts";
 import { collect } from "../../support/streams.ts";
 import { untilTrue } from "../../support/until.ts";
 
@@ -299,7 +300,8 @@ describe("a restore with --replace", function () {
 
   describe("on a terminal", () => {
     before(function () {
-      if (process.platform !== "linux" || spawnSync("script", ["--version"]).status !== 0) this.skip();
+      if (process.platform !== "linux" || spawnSync("script", ["--version"]).status !== 0)
+        skip(this, "there is no `script` of Linux, which provides the terminal");
     });
 
     /** `meanwhile` runs between the question and the reply. */

@@ -8,6 +8,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { completionScript, type Shell } from "../../../src/cli/command/completion/completion.ts";
 import { makeProgram } from "../../../src/cli/command/program.ts";
+import { skip } from "../../support/host/platform.ts";
 
 /** The expected completions at the end of each line. */
 const completed: readonly (readonly [words: readonly string[], candidates: readonly string[]])[] = [
@@ -57,7 +58,7 @@ describe("balsa completion", () => {
   for (const shell of ["bash", "fish"] as const) {
     it(`completes commands, options and their values in ${shell}`, function () {
       const { plain, request } = shellDrivers[shell];
-      if (runShell(shell, [...plain, "-c", "exit"]) === undefined) this.skip();
+      if (runShell(shell, [...plain, "-c", "exit"]) === undefined) skip(this, `there is no ${shell} on the PATH`);
       const script = completionScript(makeProgram({ code: 0 }), shell);
       for (const [words, candidates] of completed) {
         const printed = runShell(shell, [...plain, "-c", `${script}\n${request(words)}`]) ?? "";
@@ -74,6 +75,7 @@ describe("balsa completion", () => {
       expect(script).to.include(`'${command.name()}:`);
       for (const { long } of command.options) expect(script).to.include(`'${long}:`);
     }
-    if (runShell("zsh", ["-f", "-n"], script) === undefined) this.skip();
+    if (runShell("zsh", ["-f", "-n"], script) === undefined)
+      skip(this, "there is no zsh on the PATH to check the syntax");
   });
 });

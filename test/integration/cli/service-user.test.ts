@@ -12,6 +12,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { skip } from "../../support/host/platform.ts";
 
 const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
 /** Root ignores file modes unless it drops these capabilities. */
@@ -40,7 +41,7 @@ describe("a service user", function () {
   }
 
   before(async function () {
-    if (run(["true"]).status !== 0) this.skip();
+    if (run(["true"]).status !== 0) skip(this, "this user cannot run a program as the service user");
     parent = mkdtempSync(join(tmpdir(), "balsa-service-"));
     data = join(parent, "n1");
     const first = await startNode({ id: "n1", data, begin: { kind: "bootstrap" }, tickMs: 20 });

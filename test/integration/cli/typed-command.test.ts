@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { skip } from "../../support/host/platform.ts";
 
 const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
 const listed = { httpAddr: "127.0.0.1:1", raftAddr: "127.0.0.1:2", role: "voter", leader: false, matchIndex: 1 };
@@ -31,7 +32,8 @@ describe("the question before a healthy voter is removed", function () {
   });
 
   before(async function () {
-    if (process.platform !== "linux" || spawnSync("script", ["--version"]).status !== 0) this.skip();
+    if (process.platform !== "linux" || spawnSync("script", ["--version"]).status !== 0)
+      skip(this, "there is no `script` of Linux, which provides the terminal");
     directory = mkdtempSync(join(tmpdir(), "balsa-typed-"));
     mkdirSync(join(directory, "node_modules/.bin"), { recursive: true });
     writeFileSync(join(directory, "package.json"), "{}");

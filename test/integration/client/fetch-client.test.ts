@@ -15,6 +15,7 @@ import { BalsaClient } from "../../../src/client/fetch-client.ts";
 import type { BalsaNode } from "../../../src/cluster/options/options.ts";
 import { startNode } from "../../../src/index.ts";
 import { expectedOf, runScenario } from "../../support/cluster/fetch-scenario.ts";
+import { skip } from "../../support/host/platform.ts";
 
 const built = new URL("../../../", import.meta.url);
 
@@ -82,7 +83,7 @@ describe("the client over fetch", () => {
 
   it("works in a browser on another origin", async function () {
     const browser = ["chromium", "google-chrome", "chrome"].find((name) => spawnSync(name, ["--version"]).status === 0);
-    if (browser === undefined) return this.skip();
+    if (browser === undefined) skip(this, "there is no Chromium or Chrome on the PATH");
     this.timeout(60_000);
     const profile = await mkdtemp(join(tmpdir(), "balsa-browser-"));
     const findings = new Promise((resolve) => {

@@ -12,9 +12,10 @@ import { BalsaClient } from "../../../src/client/index.ts";
 import type { BalsaNode } from "../../../src/cluster/options/options.ts";
 import { startNode } from "../../../src/index.ts";
 import { writeKeys } from "../../support/client/every-call.ts";
+import { testSeed } from "../../support/host/seed.ts";
 
 const program = fileURLToPath(new URL("../../support/client/interrupted-calls.js", import.meta.url));
-const seed = process.env["INTERRUPT_SEED"] ?? "1";
+const seed = process.env["INTERRUPT_SEED"] ?? String(testSeed);
 const rounds = process.env["INTERRUPT_ROUNDS"] ?? "64";
 
 describe("an app whose calls are aborted, timed out, reset and closed at random points", function () {

@@ -5,8 +5,9 @@ import { FaultProxy, type ProxyFaults } from "../../../scripts/stage/fault-proxy
 import { Random } from "../../../scripts/stage/random.ts";
 import { BalsaClient, BalsaError, type BalsaNode, startNode } from "../../../src/index.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
+import { testSeed } from "../../support/host/seed.ts";
 
-const seed = Number(process.env["BALSA_FUZZ_SEED"] ?? 4_211);
+const seed = Number(process.env["BALSA_FUZZ_SEED"] ?? 4_210 + testSeed);
 const tickMs = 50;
 
 /** Three nodes that reach each other only through proxies. */

@@ -9,6 +9,7 @@ import { httpKeys } from "../../../scripts/prove/faults/http-keys.ts";
 import { PeerNetwork } from "../../../scripts/prove/faults/peer-network.ts";
 import { leaderOf, Stage, type StagedNode, until } from "../../../scripts/stage/stage.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
+import { testSeed } from "../../support/host/seed.ts";
 
 /** Resolves when `count` more operations have completed. */
 async function moreResponses(clients: HistoryClients, count: number): Promise<void> {
@@ -36,7 +37,14 @@ describe("what clients of three processes see", function () {
   });
 
   it("is linearizable while the leader is killed, and its successor cut off", async () => {
-    const clients = new HistoryClients({ nodes, lanes: 2, clientsPerLane: 6, prefix: "seen", protocol: httpKeys() });
+    const clients = new HistoryClients({
+      nodes,
+      lanes: 2,
+      clientsPerLane: 6,
+      prefix: "seen",
+      protocol: httpKeys(),
+      seed: testSeed,
+    });
     try {
       await moreResponses(clients, 200);
       const killed = await leaderOf(nodes);

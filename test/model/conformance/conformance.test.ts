@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { skip } from "../../support/host/platform.ts";
 import { formats } from "./formats.ts";
 import { type Outcome, runFolder, summaryOf } from "./run-folder.ts";
 import { divergences, sentBeforeWrite } from "./transcript/divergence.ts";
@@ -23,7 +24,7 @@ describe("conformance with published test cases", () => {
 
   it("further transcripts are met, but for the divergences that docs/architecture/raft.md lists", function () {
     const folder = join(`${published}-more`, "etcd-raft");
-    if (!existsSync(folder)) this.skip();
+    if (!existsSync(folder)) skip(this, `${folder} is not there`);
     const outcome = runFolder(folder, formats);
     expect(summaryOf(outcome), outcome.lines.join("\n")).to.equal("8 passed, 0 failed, 5 skipped");
     const reasons = outcome.lines.filter((line) => line.startsWith("skipped")).map((line) => line.split(": ").at(-1));

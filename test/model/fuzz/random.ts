@@ -4,9 +4,10 @@
  */
 
 import { type Random } from "../../../scripts/stage/random.ts";
+import { testSeed } from "../../support/host/seed.ts";
 
-/** The seed of this run: given, or drawn once. */
-export const fuzzSeed: number = Number(process.env["BALSA_FUZZ_SEED"] ?? Math.floor(Math.random() * 2 ** 32));
+/** The seed of the fuzz tests. `npm run fuzz` draws its own. */
+export const fuzzSeed: number = Number(process.env["BALSA_FUZZ_SEED"] ?? testSeed);
 
 /** Heads that have hurt CBOR decoders: bignums, references, indefinite, huge and deep lists. */
 const nastyHeads: readonly (readonly number[])[] = [

@@ -9,7 +9,7 @@ import { managedSeedsFrom } from "./swarm.ts";
 
 /** A rolled-back node reaches the replaced process that its copy names, instead of the voter. */
 const replacedVoterSeed = 1_200_001_795;
-/** Clusters with fixed members, and two managed ones. fresh/seeds.test.ts draws others on every run. */
+/** Clusters with fixed members, and two managed ones. Add each seed that has found a bug. */
 const fixedSeeds = [1, 2, 3, 4, 5, 6, 7, 8, replacedVoterSeed, managedSeedsFrom + 1, managedSeedsFrom + 2];
 
 describe("simulated clusters", function () {

@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { before, describe, it } from "mocha";
 import { flawsOfDocument } from "../../../scripts/tidy/documents.ts";
+import { skip } from "../../support/host/platform.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 
@@ -125,7 +126,7 @@ describe("the package", () => {
   });
 
   it("keeps its build in the Dockerfile, which builds only a repository again", function () {
-    if (process.platform === "win32") this.skip();
+    if (process.platform === "win32") skip(this, "Windows has no POSIX shell");
     expect(dockerBuildCommands(packed)).to.deep.equal(["npm pkg delete devDependencies", "npm install --omit=dev"]);
     const sources = readdirSync(join(root, "src"), { encoding: "utf8", recursive: true })
       .filter((path) => path.endsWith(".ts"))

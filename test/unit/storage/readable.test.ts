@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { requireReadable } from "../../../src/storage/directory/readable.ts";
-import { skipOnWindows } from "../../support/host/platform.ts";
+import { skip, skipOnWindows } from "../../support/host/platform.ts";
 
 /** Root can read everything unless it drops these capabilities. */
 const unprivileged =
@@ -44,7 +44,8 @@ describe("a data directory", () => {
   for (const name of ["log", "log/1.segment"]) {
     it(`is rejected with advice if this user may not read ${name}`, function () {
       skipOnWindows(this, "file modes");
-      if (spawnSync(command, [...args, "true"]).status !== 0) this.skip();
+      if (spawnSync(command, [...args, "true"]).status !== 0)
+        skip(this, `${command} cannot run a program without privileges here`);
       expect(errorMessage()).to.equal("");
       const path = join(directory, name);
       chmodSync(path, 0);

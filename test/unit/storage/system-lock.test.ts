@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { tryLockDirectory } from "../../../src/storage/disk/system-lock.ts";
-import { skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
+import { skip, skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
 
 describe("the system's lock on a directory", function () {
   this.timeout(30_000);
@@ -48,7 +48,7 @@ describe("the system's lock on a directory", function () {
   });
 
   it("still excludes on Linux without the flock program, and reports that", async function () {
-    if (process.platform !== "linux") this.skip();
+    if (process.platform !== "linux") skip(this, "only Linux has this fallback");
     const absent = join(parent, "flock");
     const weak = await tryLockDirectory(path, { flockProgram: absent });
     expect(weak?.weakness).to.contain("flock cannot be run");
@@ -61,7 +61,8 @@ describe("the system's lock on a directory", function () {
 
   it("excludes a process in other PID and network namespaces", async function () {
     const namespaces = ["--map-root-user", "--pid", "--net", "--fork"];
-    if (spawnSync("unshare", [...namespaces, "true"]).status !== 0) this.skip();
+    if (spawnSync("unshare", [...namespaces, "true"]).status !== 0)
+      skip(this, "this user cannot create PID and network namespaces");
     const module = new URL("../../../src/storage/disk/system-lock.js", import.meta.url).href;
     const program = `import("${module}").then(async (m) => console.log(await m.tryLockDirectory(process.argv[1]) ? "free" : "held"))`;
     const attempt = (): string =>

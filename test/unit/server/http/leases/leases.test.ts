@@ -1,9 +1,11 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { fakeMonotonicClocks } from "../../../../support/fake-clock.ts";
 import { problemOf, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 
 describe("http: leases", () => {
+  const stopMonotonicClock = fakeMonotonicClocks();
   let node: FakeNode;
   const json = async (method: string, path: string, body?: string) => {
     const reply = await sendRequest(node.port, method, path, body === undefined ? {} : { body });
@@ -52,14 +54,17 @@ describe("http: leases", () => {
   });
 
   it("counts the remaining time down while nothing is applied, and resets it on a keep-alive", async () => {
+    const advance = stopMonotonicClock();
     const { id } = await json("POST", "/lease", '{"ttl":"2s"}');
-    let remaining = 2000;
-    while (remaining > 1900) remaining = (await json("GET", `/lease/${id}`)).remainingMs;
+    const remainingMs = async (): Promise<number> => (await json("GET", `/lease/${id}`)).remainingMs;
+    expect(await remainingMs()).to.equal(2000);
+    advance(100);
+    expect(await remainingMs()).to.equal(1900);
     node.view.timeMs += 1500;
     await sendRequest(node.port, "PUT", "/key/a");
-    expect((await json("GET", `/lease/${id}`)).remainingMs).to.be.within(0, 500);
+    expect(await remainingMs()).to.equal(500);
     expect(await json("POST", `/lease/${id}/keepalive`)).to.deep.equal({ id, ttlMs: 2000 });
-    expect((await json("GET", `/lease/${id}`)).remainingMs).to.be.within(1000, 2000);
+    expect(await remainingMs()).to.equal(2000);
   });
 
   it("renews many leases at once, and gives each request its own lease's result", async () => {

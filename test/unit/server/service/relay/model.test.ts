@@ -6,9 +6,10 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { Random } from "../../../../../scripts/stage/random.ts";
+import { testSeed } from "../../../../support/host/seed.ts";
 import { SimulatedCluster, type SimulatedNode, stepMs } from "./simulated-cluster.ts";
 
-const firstSeed = Number(process.env["TEST_SEED"] ?? 1) * 1_000;
+const firstSeed = testSeed * 1_000;
 const seeds = 60;
 const ids = ["n1", "n2", "n3", "n4"] as const;
 /** The time between two gaps, and then that until the last one for a removed sender. */

@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { DamageError, StorageError } from "../../../../../src/base/errors/balsa-error.ts";
 import { DiskSlotFile } from "../../../../../src/storage/log/watermark/slot-file.ts";
-import { skipOnWindows } from "../../../../support/host/platform.ts";
+import { skip, skipOnWindows } from "../../../../support/host/platform.ts";
 import { rejection } from "../fixtures.ts";
 
 const openFiles = "/proc/self/fd";
@@ -79,7 +79,7 @@ describe("the watermark file", () => {
 
   it("is opened once for any number of writes, and never after it is closed", async function () {
     skipOnWindows(this, openFiles);
-    if (!existsSync(openFiles)) this.skip();
+    if (!existsSync(openFiles)) skip(this, `${openFiles} is not there`);
     await file.create(Buffer.from("0123456789"));
     for (let position = 0; position < 5; position += 1) file.write(Buffer.from("x"), position);
     await file.sync();

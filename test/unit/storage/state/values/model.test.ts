@@ -8,6 +8,7 @@ import { indexedHistoryClusterVersion } from "../../../../../src/kv/rows/history
 import { currentKey, rangeOf, rowPrefixes } from "../../../../../src/kv/rows/keys.ts";
 import { ownerRange } from "../../../../../src/storage/state/values/stub.ts";
 import { valueFilePath } from "../../../../../src/storage/state/values/value-files.ts";
+import { testSeed } from "../../../../support/host/seed.ts";
 import { compact } from "../../../kv/support.ts";
 import { bytes, cleansUp, del, put } from "../support.ts";
 import { allRows, described, drain, rowsIn, unlimited, ValueState } from "./support.ts";
@@ -117,7 +118,7 @@ class Run {
 describe("a state with value files", () => {
   cleansUp();
 
-  const firstSeed = 100 * Number(process.env["TEST_SEED"] ?? 1);
+  const firstSeed = 100 * testSeed;
   for (let seed = firstSeed; seed < firstSeed + 8; seed++)
     it(`has the rows of a plain state, under collection, readers, restarts and damage (seed ${seed})`, async () => {
       const state = await ValueState.open();

@@ -10,6 +10,7 @@ import {
   publishedPins,
   type ValueCells,
 } from "../../../../../src/storage/state/values/pins.ts";
+import { testSeed } from "../../../../support/host/seed.ts";
 
 const epochs = 60;
 const allEpochs = Array.from({ length: epochs + 1 }, (_, epoch) => epoch);
@@ -36,7 +37,7 @@ function run(cells: ValueCells, seed: number, check: (started: number[]) => void
 }
 
 describe("the pins of ingress", () => {
-  const seed = Number(process.env["TEST_SEED"] ?? 1);
+  const seed = testSeed;
 
   it(`show the store exactly the epochs in which open readers started (seed ${seed})`, () => {
     const memory = createCounterMemory();
