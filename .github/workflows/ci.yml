@@ -16,7 +16,7 @@ jobs:
   test:
     name: Node.js ${{ matrix.node }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 75
     strategy:
       fail-fast: false
       matrix:
@@ -25,6 +25,8 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          # .ci/run builds earlier releases, and upgrades their clusters.
+          fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
           node-version: ${{ matrix.node }}

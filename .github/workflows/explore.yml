@@ -1,0 +1,37 @@
+name: Explore
+
+# Weekly, and by hand before a release. It never decides whether a change lands.
+on:
+  schedule:
+    - cron: "17 3 * * 0"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  explore:
+    name: ${{ matrix.part }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [suites, simulate, torture, prove]
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          # The upgrade experiment builds earlier releases.
+          fetch-depth: 0
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          cache: npm
+      # The experiment on Windows gets node.exe with it.
+      - if: matrix.part == 'prove'
+        uses: mamba-org/setup-micromamba@v2
+      - run: sudo apt-get update
+      - run: npm ci
+      # Only root can mount disks and install Wine.
+      - run: sudo env "PATH=$PATH" .ci/explore ${{ matrix.part }}
