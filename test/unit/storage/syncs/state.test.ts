@@ -9,6 +9,7 @@ import { writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.t
 import {
   damagedGenerationPath,
   makeGeneration,
+  removeOtherGenerations,
   writeCurrentGeneration,
 } from "../../../../src/storage/state/generation.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
@@ -181,6 +182,11 @@ describe("syncs of the state", () => {
       `rename state/1 ${aside}`,
       synced,
     ]);
+  });
+
+  it("cover the removal of a replaced generation", async () => {
+    for (const name of ["1", "2"]) await mkdir(at(name));
+    expect(await callsOf(() => removeOtherGenerations(at(), 2))).to.deep.equal(["remove 1", "sync ."]);
   });
 
   it("cover the removal of the redo file", async () => {
