@@ -3,42 +3,54 @@
  * Parses durations: what people type, such as `1h30m` or `30 seconds`, and the plain form that requests carry.
  */
 
+const nsPerMs = 1_000_000n;
 /** Largest first. `M` is missing on purpose: it may mean months. */
-const units: readonly (readonly [names: RegExp, ms: number])[] = [
-  [/^(w|weeks?)$/, 604_800_000],
-  [/^(d|days?)$/, 86_400_000],
-  [/^(h|hrs?|hours?)$/, 3_600_000],
-  [/^(m|mins?|minutes?)$/, 60_000],
-  [/^(s|secs?|seconds?)$/, 1_000],
-  [/^(ms|msecs?|milliseconds?)$/, 1],
+const units: readonly (readonly [names: RegExp, ns: bigint])[] = [
+  [/^(w|weeks?)$/, 604_800_000n * nsPerMs],
+  [/^(d|days?)$/, 86_400_000n * nsPerMs],
+  [/^(h|hrs?|hours?)$/, 3_600_000n * nsPerMs],
+  [/^(m|mins?|minutes?)$/, 60_000n * nsPerMs],
+  [/^(s|secs?|seconds?)$/, 1_000n * nsPerMs],
+  [/^(ms|msecs?|milliseconds?)$/, nsPerMs],
+  [/^[u\u00b5\u03bc]s$/, 1_000n],
+  [/^ns$/, 1n],
 ];
-const partPattern = /(\d{1,12}(?:\.\d{1,3})?) ?([A-Za-z]+)(?:(?:,? and |, | )(?=\d))?/gy;
-const plainPattern = /^\d{1,12}(ms|s|m|h|d)$/;
+const partPattern = /(\d{1,12})(?:\.(\d{1,24}))? ?([A-Za-z\u00b5\u03bc]+)(?:(?:,? and |, | )(?=\d))?/gy;
+const plainPattern = /^(?:[\d.]+(?:[mu\u00b5\u03bcn]s|[smhd]))+$/;
+/** Nodes of every version read this form. */
+const oneUnitPattern = /^\d{1,12}(ms|s|m|h|d)$/;
 
-/** Returns whole milliseconds, or undefined if the text is not a duration. The units of its parts have to fall. */
+/**
+ * Returns milliseconds, rounded up, or undefined if the text is not a duration. The units of its parts have to fall.
+ * It counts in integers, because floating point would round `1.1h` up to a millisecond more.
+ */
 export function parseDurationMs(text: string): number | undefined {
-  let totalMs = 0;
+  let totalNs = 0n;
   let length = 0;
-  let lastUnitMs = Number.POSITIVE_INFINITY;
-  for (const [part, count, name = ""] of text.matchAll(partPattern)) {
-    const unitMs = units.find(([names]) => names.test(name.length > 2 ? name.toLowerCase() : name))?.[1];
-    if (unitMs === undefined || unitMs >= lastUnitMs || (unitMs === 1 && !Number.isInteger(Number(count))))
-      return undefined;
-    totalMs += Math.round(Number(count) * unitMs);
+  let lastUnitNs: bigint | undefined;
+  for (const [part, whole = "", fraction = "", name = ""] of text.matchAll(partPattern)) {
+    const unitNs = units.find(([names]) => names.test(name.length > 2 ? name.toLowerCase() : name))?.[1];
+    if (unitNs === undefined || (lastUnitNs !== undefined && unitNs >= lastUnitNs)) return undefined;
+    totalNs += divideUp(BigInt(whole + fraction) * unitNs, 10n ** BigInt(fraction.length));
     length += part.length;
-    lastUnitMs = unitMs;
+    lastUnitNs = unitNs;
   }
+  const totalMs = Number(divideUp(totalNs, nsPerMs));
   return length > 0 && length === text.length && Number.isSafeInteger(totalMs) ? totalMs : undefined;
 }
 
-/** Accepts only a whole number and one of `ms`, `s`, `m`, `h` and `d`. Nodes of every version read this form. */
+function divideUp(dividend: bigint, divisor: bigint): bigint {
+  return (dividend + divisor - 1n) / divisor;
+}
+
+/** Accepts only units from `ns` to `d`, without spaces: `30s`, or as Go prints durations, `1m0s` and `1.5s`. */
 export function parsePlainDurationMs(text: string): number | undefined {
   return plainPattern.test(text) ? parseDurationMs(text) : undefined;
 }
 
-/** Rewrites a duration in the plain form. Returns anything else unchanged, for the node to reject. */
+/** Rewrites a duration as a whole number with one unit. Returns anything else unchanged, for the node to reject. */
 export function toPlainDuration(text: string | undefined): string | undefined {
-  const ms = typeof text === "string" && !plainPattern.test(text) ? parseDurationMs(text) : undefined;
+  const ms = typeof text === "string" && !oneUnitPattern.test(text) ? parseDurationMs(text) : undefined;
   if (ms === undefined) return text;
   return ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`;
 }

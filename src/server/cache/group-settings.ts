@@ -5,7 +5,7 @@
 
 import { originUrl } from "../../base/cache/group-rules.ts";
 import { isError } from "../../base/errors/caught.ts";
-import { parsePlainDurationMs } from "../../base/json/duration.ts";
+import { parsePlainDurationMs, toPlainDuration } from "../../base/json/duration.ts";
 import { badRequest, Fields } from "../parse/fields.ts";
 import { textOrBase64 } from "../parse/item-json.ts";
 import { parseJsonObject } from "../parse/json-text.ts";
@@ -106,7 +106,8 @@ function parseDurationField(fields: Fields, name: string, msMax: number): string
   const text = fields.text(name);
   if (text === undefined) return undefined;
   const ms = parsePlainDurationMs(text) ?? 0;
-  if (ms >= 1 && ms <= msMax) return text;
+  // The text is stored, and nodes before 0.7 read only a whole number with one unit.
+  if (ms >= 1 && ms <= msMax) return toPlainDuration(text);
   throw badRequest(
     `${name} of the group takes a duration from 1ms to ${msMax === durationMsMax ? "365d" : "60s"}, such as 30s`,
   );

@@ -24,7 +24,7 @@ describe("durations", () => {
     for (const [text, ms] of Object.entries(typed)) expect(parseDurationMs(text), text).to.equal(ms);
   });
 
-  it("rejects what is ambiguous, incomplete or inexact", () => {
+  it("rejects what is ambiguous or incomplete", () => {
     const wrong = [
       "",
       "30",
@@ -35,7 +35,7 @@ describe("durations", () => {
       "30m1h",
       "1m1m",
       "-1s",
-      "1.5ms",
+      "1.s",
       "1e3s",
       "1,5s",
       "1s ",
@@ -44,8 +44,30 @@ describe("durations", () => {
     for (const text of [...wrong, "999999999999d"]) expect(parseDurationMs(text), text).to.equal(undefined);
   });
 
-  it("keeps requests to the form that older nodes read", () => {
-    expect(["90m", "1h30m", "1w"].map(parsePlainDurationMs)).to.deep.equal([5_400_000, undefined, undefined]);
+  it("accepts what Go prints, in requests too, and rounds only a fraction of a millisecond up", () => {
+    const printed = {
+      "1m0s": 60_000,
+      "1h0m0s": 3_600_000,
+      "1.1h": 3_960_000,
+      "2.007s": 2_007,
+      "4.999999875s": 5_000,
+      "1m0.000000001s": 60_001,
+      "0.30000000000000004s": 301,
+      "1.5ms": 2,
+      "1.0ms": 1,
+      "250µs": 1,
+      "2000us": 2,
+      "1ns": 1,
+    };
+    for (const parse of [parseDurationMs, parsePlainDurationMs])
+      for (const [text, ms] of Object.entries(printed)) expect(parse(text), text).to.equal(ms);
+  });
+
+  it("takes no words, spaces or weeks in requests", () => {
+    for (const text of ["1 s", "1min", "1h 30m", "1w", "1..5s"]) expect(parsePlainDurationMs(text)).to.equal(undefined);
+  });
+
+  it("keeps the client's requests to the form that older nodes read", () => {
     const rewritten = ["90m", "1h30m", "1.5s", "soon", undefined].map(toPlainDuration);
     expect(rewritten).to.deep.equal(["90m", "5400s", "1500ms", "soon", undefined]);
   });

@@ -47,6 +47,13 @@ describe("http: /cache", () => {
     expect(node.view.revision()).to.equal(1);
   });
 
+  it("takes durations as Go prints them, and stores them as every release reads them", async () => {
+    const body = JSON.stringify({ source: { store: { prefix: "p/" } }, ttl: "1m0s", timeout: "1.5s" });
+    const made = await sendRequest(node.port, "PUT", "/cache/g", { body, headers: { "balsa-timeout": "1m0s" } });
+    expect(made.status).to.equal(201);
+    expect(await json("/cache/g")).to.include({ ttl: "60s", timeout: "1500ms" });
+  });
+
   it("lists all groups in order", async () => {
     for (const name of ["z", "b"]) await put(name, { source: { store: { prefixBase64: "/w==" } } });
     const { groups } = await json("/cache");
