@@ -3,6 +3,7 @@
  * Admits each call, authenticates it, and passes it to the handler of its method.
  */
 
+import { ambientFields } from "../../base/http/cors.ts";
 import type { Guard, GuardedRequest } from "../../server/listener/guard.ts";
 import type { Call } from "../../server/service/auth/access.ts";
 import type { EtcdContext } from "../context.ts";
@@ -30,7 +31,7 @@ interface Route extends Signature {
 const gatewayPrefixes = ["/v3/", "/v3beta/", "/v3alpha/"];
 const preflightHeaders = {
   "access-control-allow-methods": "GET, POST",
-  "access-control-allow-headers": "Authorization, Content-Type, Accept, Grpc-Timeout, Grpc-Metadata-Hasleader",
+  "access-control-allow-headers": `Authorization, Content-Type, Accept, Grpc-Timeout, Grpc-Metadata-Hasleader, ${ambientFields}`,
   "access-control-max-age": "600",
 };
 

@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { ambientFields } from "../../base/http/cors.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import { Guard } from "../listener/guard.ts";
 import type { Service } from "../service/service.ts";
@@ -148,8 +149,7 @@ function identifyCluster(exchange: Exchange, current: CurrentClusterId): void {
 
 // Responds to the CORS preflight requests of browsers.
 
-const allowedFields =
-  "Authorization, Content-Type, Accept, If-Match, If-None-Match, Balsa-Timeout, Balsa-Min-Revision, Idempotency-Key, Balsa-Session, Balsa-Cluster-Id, Last-Event-ID, Range, If-Range";
+const allowedFields = `Authorization, Content-Type, Accept, If-Match, If-None-Match, Balsa-Timeout, Balsa-Min-Revision, Idempotency-Key, Balsa-Session, Balsa-Cluster-Id, Last-Event-ID, Range, If-Range, ${ambientFields}`;
 
 /** Whether this is a browser's CORS preflight request (Fetch standard). */
 function isPreflight(request: HttpRequest): boolean {

@@ -64,7 +64,12 @@ describe("http: Balsa-Cluster-Id", () => {
     expect(reply.headers["access-control-expose-headers"]).to.include("Balsa-Cluster-Id").and.include("Date");
     const headers = { origin, "access-control-request-method": "PUT" };
     const preflight = await sendRequest(node.port, "OPTIONS", "/key/a", { headers });
-    expect(preflight.headers["access-control-allow-headers"]).to.include("Balsa-Cluster-Id");
+    expect(preflight.headers["access-control-allow-headers"]?.split(", ")).to.include.members([
+      "Balsa-Cluster-Id",
+      "traceparent",
+      "tracestate",
+      "Cache-Control",
+    ]);
   });
 
   it("is only for authenticated callers where tokens are required", async () => {
