@@ -54,6 +54,13 @@ describe("/openapi.json", () => {
     expect(await new Validator().validate({ ...document })).to.deep.equal({ valid: true });
   });
 
+  it("gives every integer 64 bits, which generators would not choose", () => {
+    const text = JSON.stringify(document);
+    expect(text)
+      .to.include('"integer","format":"int64"')
+      .and.not.match(/"integer"(?!,"format":"int64")/);
+  });
+
   it("has every endpoint of the API, each under its own id", () => {
     const endpoints = everyEndpoint();
     expect(Object.keys(operations)).to.have.members(endpoints.map(({ method, path }) => `${method} ${path}`));

@@ -8,7 +8,8 @@ import { errorKinds } from "../../../base/errors/codes.ts";
 export type Schema = Readonly<Record<string, unknown>>;
 
 export const text: Schema = { type: "string" };
-export const integer: Schema = { type: "integer" };
+/** Without a format, generators choose 32 bits, which times, counters and the revisions after a restore exceed. */
+export const integer: Schema = { type: "integer", format: "int64" };
 export const flag: Schema = { type: "boolean" };
 export const base64: Schema = { type: "string", contentEncoding: "base64" };
 export const duration: Schema = { type: "string", examples: ["30s"] };
@@ -75,7 +76,7 @@ export const schemas: Readonly<Record<string, Schema>> = {
     ...bytes("key"),
     target: oneOf("value", "version", "createRevision", "modRevision"),
     op: oneOf("=", "!=", "<", ">"),
-    "operand?": { type: ["string", "integer"] },
+    "operand?": { anyOf: [text, integer] },
     "operandBase64?": base64,
   }),
   Operation: {
