@@ -1,3 +1,4 @@
+import { totalmem } from "node:os";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { actorNames } from "../../../src/actors/runtime/context.ts";
@@ -18,9 +19,21 @@ const unlimited = Number.POSITIVE_INFINITY;
 describe("the container's memory", () => {
   it("is unlimited in each way that runtimes report that", () => {
     for (const bytes of [undefined, 0, 2 ** 63 - 4096, 2 ** 64])
-      expect(readContainerBytes({ constrainedMemory: () => bytes })).to.equal(unlimited);
-    expect(readContainerBytes({})).to.equal(unlimited);
-    expect(readContainerBytes({ constrainedMemory: () => 512e6 })).to.equal(512e6);
+      expect(readContainerBytes({ constrainedMemory: () => bytes }, 0)).to.equal(unlimited);
+    expect(readContainerBytes({}, 0)).to.equal(unlimited);
+    expect(readContainerBytes({ constrainedMemory: () => 512e6 }, 0)).to.equal(512e6);
+  });
+
+  it("is the machine's memory where that is less", () => {
+    for (const bytes of [undefined, 2 ** 64, 1e9])
+      expect(readContainerBytes({ constrainedMemory: () => bytes }, 256e6)).to.equal(256e6);
+    expect(readContainerBytes({ constrainedMemory: () => 256e6 }, 1e9)).to.equal(256e6);
+    expect(readContainerBytes({})).to.equal(totalmem());
+  });
+
+  it("causes a warning on a small machine, but not for what the kernel reserves of 512 MB", () => {
+    expect(smallContainerWarning(256 * mebibyte, 256 * mebibyte)).to.include("this machine has 256 MiB");
+    expect(smallContainerWarning(450 * mebibyte, 450 * mebibyte)).to.equal(null);
   });
 
   it("scales bounds by each node's part of it, from an eighth to their full size", () => {
