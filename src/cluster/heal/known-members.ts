@@ -16,23 +16,33 @@ export async function knownEndpoints(
   { nodeId, begin }: DirectoryIdentity,
   peers: readonly string[],
 ): Promise<readonly NodeEndpoint[]> {
-  const members = await membersInState(directory.stateDirectory).catch(() => null); // The state may be the damaged part.
-  const addresses = Object.entries(members ?? {}).flatMap(([id, { httpAddr }]) => (id === nodeId ? [] : [httpAddr]));
+  const state = await readMembership(directory.stateDirectory).catch(() => null); // The state may be the damaged part.
+  const addresses = Object.entries(state?.members ?? {}).flatMap(([id, { httpAddr }]) =>
+    id === nodeId ? [] : [httpAddr],
+  );
   const joined = begin.kind === "join" ? [begin.url] : [];
   return [...new Set([...addresses, ...peers, ...joined])];
 }
 
-async function membersInState(stateDirectory: string): Promise<Configuration["members"] | null> {
+export interface AppliedMembership {
+  readonly members: Configuration["members"];
+  readonly appliedIndex: number;
+}
+
+/** Reads the state of a stopped node. Null if it has no members yet. */
+export async function readMembership(stateDirectory: string): Promise<AppliedMembership | null> {
   const generation = await readCurrentGeneration(stateDirectory);
   if (generation === null) return null;
   // Imported lazily: it loads the state machine, which the main thread needs for nothing else.
-  const { configurationIn } = await import("../../storage/state/configuration-in.ts");
+  const { appliedIndexIn, configurationIn } = await import("../../storage/state/configuration-in.ts");
   const Database = loadLevel();
   const path = await realpath(generationPath(stateDirectory, generation));
   const database = new Database<Uint8Array, Uint8Array>(path, { ...stateDatabaseOptions, createIfMissing: false });
   await database.open();
   try {
-    return configurationIn({ get: (key) => database.getSync(key) })?.members ?? null;
+    const rows = { get: (key: Uint8Array) => database.getSync(key) };
+    const configuration = configurationIn(rows);
+    return configuration === null ? null : { members: configuration.members, appliedIndex: appliedIndexIn(rows) };
   } finally {
     await database.close();
   }

@@ -14,6 +14,7 @@ import { Fleet, joinArgs, type Plan } from "./fleet.ts";
 import type { LauncherLog } from "./launcher-log.ts";
 import { Faults } from "./playground/faults.ts";
 import { PlaygroundServer } from "./playground/server.ts";
+import { findRemoved } from "./removed-nodes.ts";
 import { onStopSignal } from "./stop-signal.ts";
 
 export interface LaunchOptions {
@@ -49,12 +50,11 @@ export interface LaunchOptions {
  * playground could restart one.
  */
 export async function launch(options: LaunchOptions): Promise<number> {
-  const plans = plan(options);
-  requireMajority(plans, leftOut(options), options.log);
+  const plans = await planMembers(options);
   await requireFreePorts(plans);
   const fleet = new Fleet(commonArgs(options), options.log);
   const signalled = onSignal(fleet, options.log);
-  warnIfEven(options.nodes, options.log);
+  warnIfEven(plans.length, options.log);
   const playground = options.playground ? new PlaygroundServer(new Faults(plans, fleet, options.log)) : undefined;
   try {
     const playgroundUrl = await playground?.listen();
@@ -78,6 +78,21 @@ function commonArgs({ logLevel, logFormat, leaseReads, ui, config }: LaunchOptio
     ...(ui ? [] : ["--no-ui"]),
     ...(config === undefined ? [] : ["--config", config]),
   ];
+}
+
+/** The nodes to start. A removed node is left out, because it would never be ready. */
+async function planMembers(options: LaunchOptions): Promise<readonly Plan[]> {
+  const { data, log } = options;
+  const [wanted, absent] = [plan(options), leftOut(options)];
+  const removed = await findRemoved(data, [...wanted.filter(({ used }) => used).map(({ id }) => id), ...absent]);
+  const plans = wanted.filter(({ id }) => !removed.includes(id));
+  const absentMembers = absent.filter((id) => !removed.includes(id));
+  requireMajority(plans, absentMembers, log);
+  for (const { id, directory } of wanted) {
+    if (!removed.includes(id)) continue;
+    log.write("warn", `${id} was removed from the cluster, and is not started. Delete ${directory} to add it again`);
+  }
+  return plans;
 }
 
 function plan(options: LaunchOptions): readonly Plan[] {

@@ -1,12 +1,13 @@
 /**
  * @module
- * Reads the applied configuration from a state.
+ * Reads the applied configuration from a state, and how recent it is.
  */
 
 import { crc32 } from "node:zlib";
 import { decode } from "../../base/cbor/codec.ts";
 import { configurationOf } from "../../kv/machine/machine.ts";
-import { configurationKey } from "../../kv/rows/keys.ts";
+import { configurationKey, metaKey } from "../../kv/rows/keys.ts";
+import { decodeMeta } from "../../kv/rows/meta.ts";
 import type { RowReader } from "../../kv/rows/row.ts";
 import type { Configuration } from "../../raft/types.ts";
 
@@ -14,4 +15,10 @@ import type { Configuration } from "../../raft/types.ts";
 export function configurationIn(rows: Pick<RowReader, "get">): Configuration | null {
   const row = rows.get(configurationKey);
   return row === undefined ? null : (decode(configurationOf(row, crc32)) as Configuration);
+}
+
+/** 0 for an empty state. */
+export function appliedIndexIn(rows: Pick<RowReader, "get">): number {
+  const row = rows.get(metaKey);
+  return row === undefined ? 0 : decodeMeta(row, crc32).appliedIndex;
 }

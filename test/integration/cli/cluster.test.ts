@@ -142,6 +142,28 @@ describe("balsa cluster", function () {
     expect(await cluster.end()).to.equal(0);
   });
 
+  it("leaves out a removed node, whether or not that knows of it, and does not count it", async () => {
+    const remove = async (id: string) => {
+      const args = ["member", "remove", id, "--yes", "--endpoints", `http://127.0.0.1:${httpPort}`];
+      expect(await runCli(args)).to.include({ code: 0 });
+    };
+    await runBefore(3);
+    const withoutThird = await start(2);
+    await remove("n3");
+    await remove("n2");
+    expect(await withoutThird.end()).to.equal(0);
+
+    for (const nodes of [3, 1]) {
+      const cluster = await start(nodes);
+      expect(cluster.stdout).to.include(`cluster ready http://127.0.0.1:${httpPort}\n`);
+      expect(cluster.stderr.match(/n\d(?= was removed from the cluster, and is not started)/g) ?? []).to.deep.equal(
+        ["n2", "n3"].slice(0, nodes - 1),
+      );
+      expect(await (await fetch(`http://127.0.0.1:${httpPort}/key/a`)).text()).to.equal("kept");
+      expect(await cluster.end()).to.equal(0);
+    }
+  });
+
   it("continues at other ports, all of them changed at once", async () => {
     await runBefore(3);
     await choosePorts();
