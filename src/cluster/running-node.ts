@@ -34,6 +34,7 @@ import { isTestRunner } from "./host/process.ts";
 import { removeDirectory } from "./host/temporary-directory.ts";
 import { type AnnounceDependencies, announce, discoverMembers, type NodeLocation } from "./join/announce.ts";
 import type { JsonResponse, Method } from "./join/http-exchange.ts";
+import { warnOfIgnoredJoin } from "./join/ignored-join.ts";
 import { join } from "./join/join.ts";
 import { ManagedMember, type ManagedOptions, type MemberContact } from "./join/managed-member.ts";
 import { type CallLimits, type NodeCalls, type NodeEndpoint, readinessPauseMs } from "./join/node-calls.ts";
@@ -381,6 +382,7 @@ export class RunningNode implements BalsaNode {
       const check = { ...localNode, clusterId, calls, own, peers, silenceMs: healSilenceMs(this.#options), signal };
       watchForReplacement(check).catch((cause: unknown) => this.#fail(cause));
     };
+    void warnOfIgnoredJoin(this.#options, begin, membership);
     try {
       if ((await this.#hasNeverJoined()) && begin.kind === "join") {
         const request = { ...localNode, role: begin.learner ? "learner" : "voter" } as const;

@@ -60,11 +60,12 @@ export async function announce(localNode: NodeLocation, dependencies: AnnounceDe
       (ownMember.httpAddr !== localNode.httpAddr || ownMember.raftAddr !== localNode.raftAddr)
     ) {
       await dialMovedPeers(members, localNode.id, dependencies);
-      const others = members.filter(({ id }) => id !== localNode.id).map(({ httpAddr }) => httpAddr);
+      const others = members.filter(({ id }) => id !== localNode.id);
       const leader = (await calls.tryGet(ownEndpoint, "/status", { timeoutMs, signal }))?.body["leader"] ?? null;
       const reason =
         leader !== null
-          ? await trySendAddresses([ownEndpoint, ...others], localNode, dependencies)
+          ? ((await findConflict(others, localNode, dependencies)) ??
+            (await trySendAddresses([ownEndpoint, ...others.map(({ httpAddr }) => httpAddr)], localNode, dependencies)))
           : adviceWithoutLeader(ownMember, dependencies.peerUrls);
       if (reason === null || signal.aborted) return;
       if (performance.now() - startedAt >= adviceDelayMs && lastLogged !== reason) {
@@ -111,13 +112,34 @@ export async function dialMovedPeers(
 }
 
 /**
+ * Returns what to log if another running member advertises one of this node's addresses, as after a copied flag; else
+ * null. An address that a member is only listed at is free: nodes may have swapped theirs.
+ */
+async function findConflict(
+  others: readonly MemberEndpoints[],
+  { id, httpAddr, raftAddr }: NodeLocation,
+  { calls, clusterId, signal }: AnnounceDependencies,
+): Promise<string | null> {
+  const sharedWith = (addresses: readonly unknown[]) => [httpAddr, raftAddr].find((own) => addresses.includes(own));
+  for (const other of others) {
+    if (sharedWith([other.httpAddr, other.raftAddr]) === undefined) continue;
+    const status = (await calls.tryGet(other.httpAddr, "/status", { timeoutMs, signal, memberOf: clusterId }))?.body;
+    if (status?.["clusterId"] !== clusterId || status["id"] !== other.id) continue;
+    const shared = sharedWith([status["httpAddr"], status["raftAddr"]]);
+    if (shared !== undefined)
+      return `${shared} is the address of ${other.id}, which runs: give ${id} an address of its own`;
+  }
+  return null;
+}
+
+/**
  * Sends the update to each node in turn. Returns null once it is accepted or permanently rejected, else what to log
  * before a retry.
  */
 async function trySendAddresses(
   nodes: readonly NodeEndpoint[],
   localNode: NodeLocation,
-  { calls, clusterId, signal, log }: AnnounceDependencies,
+  { calls, clusterId, own, signal, log }: AnnounceDependencies,
 ): Promise<string | null> {
   const { id, httpAddr, raftAddr, incarnation } = localNode;
   const failures: string[] = [];
@@ -134,7 +156,8 @@ async function trySendAddresses(
       log.info(`told the cluster through ${response.url} that this node is at ${httpAddr} / ${raftAddr} now`);
       return null;
     }
-    if (typeof response === "object" && response.status < 500) {
+    // A node before 0.7 rejects an address that another member is listed at, so only this node's own 409 is final.
+    if (typeof response === "object" && response.status < 500 && (response.status !== 409 || node === own)) {
       log.error(`the cluster rejects ${httpAddr} / ${raftAddr} for ${id}: ${detailOf(response)}`);
       return null;
     }

@@ -31,7 +31,19 @@ describe("nodes that have all moved at once", function () {
     return await startNode({ tickMs: 50, ...options, id, data: join(directory, id) });
   }
 
-  it("find each other at the URLs that they are given, and tell the cluster where they are", async () => {
+  async function untilAllAreListed(): Promise<void> {
+    const actual = nodes.map(({ id, httpUrl, raftAddr }) => `${id} ${new URL(httpUrl).host} ${raftAddr}`);
+    for (const node of nodes) {
+      await until(`${node.id} knows all new addresses`, async () => {
+        const listed = (await node.client.members.list()).map(
+          ({ id, httpAddr, raftAddr }) => `${id} ${httpAddr} ${raftAddr}`,
+        );
+        return listed.sort().join() === actual.join() ? true : undefined;
+      });
+    }
+  }
+
+  it("find each other at the URLs that they are given, and tell the cluster where they are, also after a swap", async () => {
     const first = await start(0, { begin: { kind: "bootstrap" } });
     await first.ready();
     const begin = { kind: "join", url: first.httpUrl, learner: false } as const;
@@ -42,22 +54,50 @@ describe("nodes that have all moved at once", function () {
 
     const ports = await freePorts(6);
     const [https, rafts] = [ports.slice(0, 3), ports.slice(3)].map((row) => row.map((port) => `127.0.0.1:${port}`));
-    nodes = await Promise.all(
-      ids.map((_, at) => {
-        const peers = (https ?? []).filter((_http, other) => other !== at).map((http) => `http://${http}`);
-        return start(at, { begin: { kind: "continue" }, http: https?.[at] ?? "", raft: rafts?.[at] ?? "", peers });
-      }),
-    );
+    const startAt = (slots: readonly number[]) =>
+      Promise.all(
+        slots.map((slot, at) => {
+          const peers = (https ?? []).filter((_http, other) => other !== slot).map((http) => `http://${http}`);
+          return start(at, {
+            begin: { kind: "continue" },
+            http: https?.[slot] ?? "",
+            raft: rafts?.[slot] ?? "",
+            peers,
+          });
+        }),
+      );
+    nodes = await startAt([0, 1, 2]);
     await Promise.all(nodes.map((node) => node.ready()));
     const [, second] = nodes;
     expect(await second?.client.getText("kept")).to.equal("1");
-    for (const node of nodes) {
-      await until(`${node.id} knows all new addresses`, async () => {
-        const members = await node.client.members.list();
-        const shown = members.map(({ raftAddr }) => raftAddr).sort();
-        return shown.join() === [...(rafts ?? [])].sort().join() ? true : undefined;
-      });
-    }
+    await untilAllAreListed();
+
+    await Promise.all(nodes.map((node) => node.crash()));
+    nodes = await startAt([0, 2, 1]); // n2 and n3 swap their addresses.
+    await untilAllAreListed();
+  });
+
+  it("warn that a directory of another cluster does not join", async () => {
+    const warnings: string[] = [];
+    const log: StartOptions["log"] = ({ message }) => void (/does not join/.test(message) && warnings.push(message));
+    const bootstrap = { begin: { kind: "bootstrap" } } as const;
+    const joining = ({ httpUrl }: BalsaNode) =>
+      ({ begin: { kind: "join", url: httpUrl, learner: true }, log }) as const;
+    const [first, second] = await Promise.all([start(0, bootstrap), start(1, bootstrap)]);
+    nodes = [first, second];
+    await Promise.all(nodes.map((node) => node.ready()));
+    const third = await start(2, joining(second));
+    nodes.push(third);
+    await third.ready();
+    await Promise.all([first.close(), third.close()]);
+
+    const alone = await start(0, joining(second));
+    nodes.push(alone, await start(2, joining(alone)));
+    await until("both have warned", async () => (warnings.length >= 2 ? true : undefined));
+    expect(warnings).to.have.length(2);
+    expect(warnings.join("\n"))
+      .to.match(/n1 has bootstrapped a cluster of its own/)
+      .and.match(/n3 belongs to another cluster/);
   });
 
   it("send nothing to their original join URL, which may belong to another server by now", async () => {

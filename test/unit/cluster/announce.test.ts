@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { loggerOf } from "../../../src/base/logger.ts";
 import { announce } from "../../../src/cluster/join/announce.ts";
 import type { NodeCalls } from "../../../src/cluster/join/node-calls.ts";
@@ -8,19 +8,30 @@ import { untilTrue } from "../../support/until.ts";
 
 describe("a node that has moved", () => {
   const useClock = fakeClocks({ withNow: true });
+  let clock: ReturnType<typeof useClock>;
+
+  beforeEach(() => {
+    clock = useClock();
+  });
 
   /** The first line that it logs while every change of its addresses fails. */
-  async function adviceOf(leader: object | null, peerUrls: readonly string[]): Promise<string> {
-    const clock = useClock();
-    const members = [{ id: "n1", httpAddr: "old:1", raftAddr: "old:2" }];
-    const request = async (method: string) => ({ status: method === "GET" ? 200 : 503, body: { members, leader } });
+  async function adviceOf(leader: object | null, peerUrls: readonly string[], other?: object): Promise<string> {
+    const members = [
+      { id: "n1", httpAddr: "old:1", raftAddr: "old:2" },
+      { id: "n2", httpAddr: "n2:1", raftAddr: "new:2" },
+    ];
+    const request = async (method: string, node: string) => {
+      if (method === "GET") return { status: 200, body: { members, leader, ...(node === "n2:1" ? other : null) } };
+      // n2 is of a release that rejects an address at which another member is listed.
+      return { status: node === "n2:1" ? 409 : 503, body: {} };
+    };
     const stop = new AbortController();
     const lines: string[] = [];
     const done = announce(
       { id: "n1", httpAddr: "new:1", raftAddr: "new:2", incarnation: "i" },
       {
         clusterId: "c",
-        calls: { request, tryGet: () => request("GET") } as unknown as NodeCalls,
+        calls: { request, tryGet: (node: string) => request("GET", node) } as unknown as NodeCalls,
         own: "new:1",
         peerUrls,
         expectPeers: async () => undefined,
@@ -49,5 +60,11 @@ describe("a node that has moved", () => {
 
   it("names balsa member update if there is a leader", async () => {
     expect(await adviceOf({ id: "n2" }, [])).to.include("Run: balsa member update n1 --http new:1 --raft new:2");
+  });
+
+  it("does not announce an address that a running member advertises, but one that the member has left", async () => {
+    const n2 = { clusterId: "c", id: "n2", httpAddr: "n2:1" };
+    expect(await adviceOf(n2, [], { ...n2, raftAddr: "new:2" })).to.include("new:2 is the address of n2, which runs");
+    expect(await adviceOf(n2, [], { ...n2, raftAddr: "old:2" })).to.include("could not tell the cluster");
   });
 });

@@ -65,7 +65,9 @@ function decideJoin(joining: JoiningMember, inputs: DecisionInputs): Decision {
   const { configuration } = inputs.leadership;
   const { nodeId } = joining;
   const existing = memberOf(configuration, nodeId);
-  const taken = mayShareAddress(configuration, joining) ? null : takenAddress(configuration, nodeId, joining);
+  const isListed = existing?.httpAddr === joining.httpAddr && existing.raftAddr === joining.raftAddr;
+  const taken =
+    isListed || mayShareAddress(configuration, joining) ? null : takenAddress(configuration, nodeId, joining);
   if (taken !== null) return exists(taken);
   // The node was promoted, and that configuration has not fully arrived here yet.
   if (existing === null && isVoter(configuration, nodeId)) return wait;
@@ -191,7 +193,9 @@ function decideUpdate(change: Update, inputs: DecisionInputs): Decision {
     return exists(replaceAdvice({ ...member, nodeId, incarnation: change.incarnation }, existing));
   }
   const same = existing.httpAddr === member.httpAddr && existing.raftAddr === member.raftAddr;
-  const taken = same || mayShareAddress(configuration, change) ? null : takenAddress(configuration, nodeId, member);
+  // A node that names its incarnation reports where it runs. The member that is listed there has moved or stopped, and
+  // may be waiting for this node's old address. Handshakes name the recipient, so no node counts as the other.
+  const taken = same || change.incarnation !== "" ? null : takenAddress(configuration, nodeId, member);
   if (taken !== null) return exists(taken);
   if (same && existing.incarnation === member.incarnation && existing.standing === member.standing)
     return done(inputs, nodeId);

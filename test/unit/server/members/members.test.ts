@@ -142,6 +142,16 @@ describe("http: cluster", () => {
     expect([removed.status, removed.body.length]).to.deep.equal([204, 0]);
   });
 
+  it("lets a node report addresses that another member is listed at, and then repeat its join", async () => {
+    await sendRequest(node.port, "POST", "/join", joinBody("n4", 8094, { incarnation: "i4" }));
+    const { httpAddr, raftAddr } = node.configuration.members["n2"] ?? {};
+    const moved = { httpAddr, raftAddr, incarnation: "i4" };
+    const reply = await sendRequest(node.port, "PATCH", "/cluster/members/n4", { body: JSON.stringify(moved) });
+    expect(reply.status).to.equal(200);
+    expect(node.configuration.members["n4"]).to.include(moved);
+    expect((await sendRequest(node.port, "POST", "/join", joinBody("n4", 8094, moved))).status).to.equal(200);
+  });
+
   it("moves a member only if its incarnation matches", async () => {
     await sendRequest(node.port, "POST", "/join", joinBody("n4", 8094, { incarnation: "i4" }));
     const body = (incarnation: string): string => JSON.stringify({ httpAddr: "h:8194", incarnation });
