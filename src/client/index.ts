@@ -20,7 +20,7 @@ export type { Lease, Leases } from "./api/leases.ts";
 export type { Page } from "./api/listing.ts";
 export type { ListedMember, Member, MemberAddresses, MemberRole, Members, NewMember } from "./api/members.ts";
 export type { DeleteRangeOptions } from "./api/paged-deletion.ts";
-export type { Condition, DeleteOptions, PutOptions } from "./api/put.ts";
+export type { Condition, DeleteOptions, Expiry, PutOptions, TimedPutOptions } from "./api/put.ts";
 export type { Snapshot, SnapshotOptions } from "./api/snapshot.ts";
 export type { Identity, TokenInfo, TokenRights, Tokens } from "./api/tokens.ts";
 export type {
@@ -30,10 +30,13 @@ export type {
   OperationResult,
   PutOperation,
   RangeOperation,
+  TimedOperation,
+  TimedPutOperation,
+  TimedTransaction,
   Transaction,
   TransactionResult,
 } from "./api/transaction.ts";
-export type { UpdateOptions } from "./api/update.ts";
+export type { TimedUpdateOptions, UpdateOptions } from "./api/update.ts";
 export type { Watch, Watched } from "./api/watch.ts";
 export {
   BalsaClient,

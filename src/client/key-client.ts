@@ -10,15 +10,16 @@ import { type DeleteResult, getItem, type KeyValue, type PutResult, undefinedIfM
 import { Leases } from "./api/leases.ts";
 import { Listings, type Page } from "./api/listing.ts";
 import { type DeleteRangeOptions, PagedDeletion } from "./api/paged-deletion.ts";
-import { conditionHeaders, type DeleteOptions, incrementCall, type PutOptions, putCall } from "./api/put.ts";
+import { conditionHeaders, type DeleteOptions, incrementCall, putCall, type TimedPutOptions } from "./api/put.ts";
 import {
   isReadOnly,
-  type Transaction,
+  type TimedTransaction,
   type TransactionResult,
   transactionRequest,
   transactionResultOf,
+  withExpiryTimes,
 } from "./api/transaction.ts";
-import { type Changer, type UpdateOptions, Updates } from "./api/update.ts";
+import { type Changer, type TimedUpdateOptions, Updates } from "./api/update.ts";
 import { type Watch, type Watched, watch } from "./api/watch.ts";
 import type { Call, WriteOptions } from "./call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, jsonBody, storeRevisionOf } from "./call/cluster-link.ts";
@@ -41,7 +42,7 @@ import {
 } from "./check/call-options.ts";
 import { checkRange } from "./check/range.ts";
 import { checkTransaction } from "./check/transaction.ts";
-import { checkBytes, checkKey, checkPairs, checkRevision } from "./check/value.ts";
+import { checkBytes, checkKey, checkPairs, checkRevision, withExpiryTime } from "./check/value.ts";
 import { bytesOf, type KeyLike, keyPath, textOf } from "./support/bytes.ts";
 import { badRequest, formatValue, runCall } from "./support/call-error.ts";
 import { decodeJson, encodeJson } from "./support/json-value.ts";
@@ -127,15 +128,16 @@ export class KeyClient {
    * Writes a key. Resolves once a quorum has it on disk and the responding node has applied it.
    *
    * @example
-   * await client.put("greeting", "hello", { ttl: "30s", condition: "absent" });
+   * await client.put("greeting", "hello", { expires: "30s", condition: "absent" });
    */
-  async put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
+  async put(key: KeyLike, value: KeyLike, options: TimedPutOptions = {}): Promise<PutResult> {
     checkArguments(arguments, 3, "put(key, value, { ttl, condition, … })");
     return await runCall("put", key, async () => {
       checkKey(key);
       checkBytes("the value", value);
       checkPutOptions(options);
-      const response = expectStatus(await this.#link.write(putCall(key, value, options), options), 204);
+      const call = putCall(key, value, withExpiryTime(options, this.#link.clock.now()));
+      const response = expectStatus(await this.#link.write(call, options), 204);
       const lease = response.headers.get("balsa-lease");
       const result = { modRevision: revisionIn(response, "etag"), revision: storeRevisionOf(response) };
       return lease === undefined ? result : { ...result, lease };
@@ -148,7 +150,7 @@ export class KeyClient {
    * @example
    * await client.putJson("settings", { theme: "dark" });
    */
-  async putJson(key: KeyLike, value: unknown, options: PutOptions = {}): Promise<PutResult> {
+  async putJson(key: KeyLike, value: unknown, options: TimedPutOptions = {}): Promise<PutResult> {
     checkArguments(arguments, 3, "putJson(key, value, { ttl, condition, … })");
     return await runCall("putJson", key, () => this.put(key, encodeJson(value), options));
   }
@@ -160,7 +162,7 @@ export class KeyClient {
    * @example
    * await client.update<string[]>("admins", (admins = []) => [...admins, "ada"]);
    */
-  async update<T>(key: KeyLike, change: Changer<T>, options: UpdateOptions = {}): Promise<T> {
+  async update<T>(key: KeyLike, change: Changer<T>, options: TimedUpdateOptions = {}): Promise<T> {
     checkArguments(arguments, 3, "update(key, change, options)");
     return await this.#updates.update(key, change, options);
   }
@@ -170,15 +172,16 @@ export class KeyClient {
    * apply only if this creates the key; otherwise it keeps its expiry.
    *
    * @example
-   * const attempts = await client.increment("logins/ada", 1, { ttl: "15m" });
+   * const attempts = await client.increment("logins/ada", 1, { expires: "15m" });
    */
-  async increment(key: KeyLike, by = 1, options: PutOptions = {}): Promise<number> {
+  async increment(key: KeyLike, by = 1, options: TimedPutOptions = {}): Promise<number> {
     checkArguments(arguments, 3, "increment(key, by, options)");
     return await runCall("increment", key, async () => {
       checkKey(key);
       if (!Number.isSafeInteger(by)) throw badRequest(`by is ${formatValue(by)}, and has to be a safe integer`);
       checkPutOptions(options);
-      const { value } = expectJson(await this.#link.write(incrementCall(key, by, options), options));
+      const call = incrementCall(key, by, withExpiryTime(options, this.#link.clock.now()));
+      const { value } = expectJson(await this.#link.write(call, options));
       if (typeof value === "number") return value;
       throw new BalsaError("INTERNAL", "the response's value is not a number");
     });
@@ -289,12 +292,12 @@ export class KeyClient {
    * const isNew = { key: "a", target: "version", op: "=", operand: 0 } as const;
    * const { succeeded } = await client.txn({ if: [isNew], then: [{ put: { key: "a", value: "1" } }] });
    */
-  async txn(transaction: Transaction, options: TransactionOptions = {}): Promise<TransactionResult> {
+  async txn(transaction: TimedTransaction, options: TransactionOptions = {}): Promise<TransactionResult> {
     checkArguments(arguments, 2, "txn({ if, then, else }, options)");
     return await runCall("txn", undefined, async () => {
       checkTransaction(transaction);
       checkTransactionOptions(options);
-      const call = transactionRequest(transaction);
+      const call = transactionRequest(withExpiryTimes(transaction, this.#link.clock.now()));
       const response = isReadOnly(transaction) ? this.#readTxn(call, options) : this.#link.write(call, options);
       return transactionResultOf(expectJson(await response));
     });

@@ -30,7 +30,7 @@ const forBrowsers = {
   ...{ lib: ["es2022", "dom", "dom.asynciterable"], types: [] },
 };
 
-const doubles = `import { BalsaClient, type FailedAttempt, type ManagedQueue, type WorkOptions, type WorkQueue } from "balsa/client";
+const doubles = `import { BalsaClient, type FailedAttempt, type ManagedQueue, type PutOptions, type Transaction, type WorkOptions, type WorkQueue } from "balsa/client";
 import { type ConditionalSessionStore, type SessionStore, sessionStore } from "balsa/express-session";
 declare const client: BalsaClient;
 declare function workQueue<T>(name: string): WorkQueue<T>;
@@ -76,7 +76,34 @@ const channels: Pick<BalsaClient, "channel"> = { channel: (name, options) => cli
 
 // Release 0.6.
 const cancelled: Promise<boolean> = client.queue("q").cancel("a");
+const seen: (PutOptions | Transaction | number | undefined)[] = [({} as PutOptions).expires?.getTime()];
+const writer: Pick<BalsaClient, "put" | "txn" | "update"> = {
+  put: (key, value, options = {}) => (seen.push(options, options.expires?.getTime()), client.put(key, value, options)),
+  txn: (transaction) => (seen.push(transaction), client.txn(transaction)),
+  update: (key, change, options) => client.update(key, change, { ...options, timeoutMs: 1 }),
+};
+class Logging extends BalsaClient {
+  override put(key: string, value: string, options?: PutOptions) {
+    return super.put(key, value, options);
+  }
+}
+let last: number | undefined;
+for (const value of ["a", "b"]) {
+  const { modRevision } = await client.put("k", value, { condition: last === undefined ? "absent" : { modRevision: last } });
+  last = modRevision;
+}
 
+// Release 0.7.
+await client.put("k", "v", { ...({} as PutOptions), expires: "10m" });
+await client.update<number>("k", (count = 0) => count + 1, { expires: "10m" });
+await client.txn({ else: [{ txn: { then: [{ put: { key: "k", value: "v", expires: "10m" } }] } }] });
+
+// @ts-expect-error: a number is neither a time nor a duration.
+await client.put("k", "v", { expires: 600 });
+// @ts-expect-error: in a transaction too.
+await client.txn({ then: [{ put: { key: "k", value: "v", expires: 600 } }] });
+// @ts-expect-error: another store's name is still unknown.
+await client.put("k", "v", { expiresIn: "10m" });
 // @ts-expect-error: the names of the options still count.
 client.channel("a", { durabel: false });
 // @ts-expect-error: the type of the items still counts.

@@ -17,7 +17,8 @@ export type Condition = "absent" | "present" | { readonly modRevision: number };
 export interface PutOptions extends WriteOptions {
   readonly condition?: Condition | undefined;
   /**
-   * Deletes the key after this time, as `"30s"`, unless it is put again: 1 s to a year. Excludes `ttlMs` and `lease`.
+   * Gives the key a lease of its own, as `"30s"`: 1 s to a year. This is for what a process keeps alive; for data, use
+   * `expires`. Excludes `ttlMs` and `lease`.
    */
   readonly ttl?: string | undefined;
   /** Like `ttl`, in milliseconds. */
@@ -27,6 +28,23 @@ export interface PutOptions extends WriteOptions {
   /** Deletes the key at this time, by the leader's clock, unless it is put again. Excludes `ttl` and `lease`. */
   readonly expires?: Date | undefined;
 }
+
+// Test doubles and wrappers of earlier releases read `expires` as a Date, which only `any` allows beside a string. So
+// the index signature checks what callers pass. A generic or overloaded method would break their loops instead: the
+// compiler could no longer infer a result that the next call's options depend on.
+export interface Expiry {
+  /**
+   * Deletes the key at this `Date`, or after a duration such as `"10m"`, unless it is put again. The client adds a
+   * duration to its own clock, once for each call, so a call that is repeated under an `idempotencyKey` needs a `Date`.
+   * Excludes `ttl` and `lease`.
+   */
+  // oxlint-disable-next-line typescript/no-explicit-any -- See above.
+  readonly expires?: any;
+  readonly [name: `${string}expires`]: Date | string | undefined;
+}
+
+/** `PutOptions` whose `expires` may be a duration. */
+export type TimedPutOptions = PutOptions | (Omit<PutOptions, "expires"> & Expiry);
 
 export interface DeleteOptions extends WriteOptions {
   readonly condition?: Exclude<Condition, "absent"> | undefined;

@@ -7,9 +7,10 @@ import type { Call } from "../call/call.ts";
 import { jsonBody } from "../call/cluster-link.ts";
 import { type KeyRange, type Order, rangeFields } from "../call/range.ts";
 import type { JsonObject } from "../call/response.ts";
-import { expiresTextOf, ttlMsOfOptions } from "../check/value.ts";
+import { expiresTextOf, ttlMsOfOptions, withExpiryTime } from "../check/value.ts";
 import { jsonField, type KeyLike, valueField } from "../support/bytes.ts";
 import { anyItemOf, arrayIn, type Item, itemOf, type KeyHead, numberIn, objectOf } from "./item.ts";
+import type { Expiry } from "./put.ts";
 
 export type CompareOperator = "=" | "!=" | "<" | ">";
 
@@ -34,7 +35,10 @@ export type Compare =
 export interface PutOperation {
   readonly key: KeyLike;
   readonly value: KeyLike;
-  /** Deletes the key after this time, as `"30s"`: 1 s to a year. Excludes `ttlMs` and `lease`. */
+  /**
+   * Gives the key a lease of its own, as `"30s"`: 1 s to a year. This is for what a process keeps alive; for data, use
+   * `expires`. Excludes `ttlMs` and `lease`.
+   */
   readonly ttl?: string | undefined;
   /** Like `ttl`, in milliseconds. */
   readonly ttlMs?: number | undefined;
@@ -72,6 +76,22 @@ export interface Transaction {
   readonly else?: readonly Operation[] | undefined;
 }
 
+/** A `PutOperation` whose `expires` may be a duration. */
+export type TimedPutOperation = PutOperation | (Omit<PutOperation, "expires"> & Expiry);
+
+export type TimedOperation =
+  | Exclude<Operation, { readonly put: unknown } | { readonly txn: unknown }>
+  | { readonly put: TimedPutOperation }
+  | { readonly txn: TimedTransaction };
+
+/** A `Transaction` whose puts may have a duration as `expires`. */
+export interface TimedTransaction extends Pick<Transaction, "if"> {
+  /** Runs if all compares are true. */
+  readonly then?: readonly TimedOperation[] | undefined;
+  /** Runs otherwise. */
+  readonly else?: readonly TimedOperation[] | undefined;
+}
+
 /** One for each operation of the branch that was taken, in order, under the same name. */
 export type OperationResult =
   | { readonly put: { readonly modRevision: number; readonly lease?: string } }
@@ -91,6 +111,15 @@ export interface TransactionResult {
    * repeated.
    */
   readonly results: readonly OperationResult[] | null;
+}
+
+/** Replaces each duration in `expires` with the time at which it ends, counted from `nowMs`. */
+export function withExpiryTimes(transaction: TimedTransaction, nowMs: number): Transaction {
+  const resolve = (operation: TimedOperation): Operation => {
+    if ("put" in operation) return { put: withExpiryTime(operation.put, nowMs) };
+    return "txn" in operation ? { txn: withExpiryTimes(operation.txn, nowMs) } : operation;
+  };
+  return { if: transaction.if, then: transaction.then?.map(resolve), else: transaction.else?.map(resolve) };
 }
 
 /** Whether no branch contains a write. */

@@ -8,16 +8,19 @@ import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ClusterLink, expectStatus } from "../call/cluster-link.ts";
 import { checkPutOptions } from "../check/call-options.ts";
-import { checkKey } from "../check/value.ts";
+import { checkKey, withExpiryTime } from "../check/value.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
 import { badRequest, formatValue, runCall, withCallName, withoutCall } from "../support/call-error.ts";
 import { decodeJson, encodeJson } from "../support/json-value.ts";
 import type { Item } from "./item.ts";
 import { getItem } from "./key-values.ts";
-import { type Condition, lifetimePairs, type PutOptions, putCall } from "./put.ts";
+import { type Condition, type Expiry, lifetimePairs, type PutOptions, putCall } from "./put.ts";
 
 /** With `ttl`, `lease` or `expires`, the key gets that in place of the expiry that it has. */
 export type UpdateOptions = Omit<PutOptions, "idempotencyKey">;
+
+/** `UpdateOptions` whose `expires` may be a duration. */
+export type TimedUpdateOptions = UpdateOptions | (Omit<UpdateOptions, "expires"> & Expiry);
 
 export type Changer<T> = (now: T | undefined) => T | Promise<T>;
 
@@ -46,12 +49,13 @@ export class Updates {
     this.#link = link;
   }
 
-  async update<T>(key: KeyLike, change: Changer<T>, options: UpdateOptions): Promise<T> {
+  async update<T>(key: KeyLike, change: Changer<T>, given: TimedUpdateOptions): Promise<T> {
     const timeoutMs = await runCall("update", key, async () => {
-      checkUpdate(key, change, options);
-      return this.#link.timeoutMsOf(options);
+      checkUpdate(key, change, given);
+      return this.#link.timeoutMsOf(given);
     });
     const { clock } = this.#link;
+    const options = withExpiryTime(given, clock.now());
     const timeout = new AbortController();
     const joined = joinSignals([options.signal, timeout.signal]);
     const deadline = clock.monotonic() + timeoutMs;

@@ -13,9 +13,10 @@ import { checkOptions, namesOf, type OptionNames } from "./options.ts";
 import {
   checkBytes,
   checkChoice,
+  checkExpires,
+  checkMilliseconds,
   checkName,
   checkWholeNumber,
-  expiresTextOf,
   isWholeNumber,
   ttlMsOfOptions,
 } from "./value.ts";
@@ -110,7 +111,7 @@ const queue = namesOf<QueueOptions>({ signal: true, ttl: true, ttlMs: true, wait
 const revisionHint = "use condition: { modRevision }";
 const absentHint = 'use condition: "absent"';
 const presentHint = 'use condition: "present"';
-const ttlHint = 'use ttl: "30s", or ttlMs';
+const durationHint = 'use expires: "30s" for data, or ttl for what a process keeps alive';
 /** The names that other stores and HTTP use for conditions. */
 const conditionAliases: Readonly<Record<string, string>> = {
   ...{
@@ -126,9 +127,15 @@ const conditionAliases: Readonly<Record<string, string>> = {
 };
 const expiresHint = "use expires, with a Date";
 const ttlAliases: Readonly<Record<string, string>> = {
-  ...{ expiresin: ttlHint, expiry: ttlHint, expire: ttlHint, expiration: ttlHint, maxage: ttlHint },
+  ...{
+    expiresin: durationHint,
+    expiry: durationHint,
+    expire: durationHint,
+    expiration: durationHint,
+    maxage: durationHint,
+  },
   ...{ expires: expiresHint, expiresat: expiresHint, expireat: expiresHint, exat: expiresHint, pxat: expiresHint },
-  ...{ ex: ttlHint, px: ttlHint, ttlseconds: ttlHint, leaseid: "use lease" },
+  ...{ ex: durationHint, px: durationHint, ttlseconds: durationHint, leaseid: "use lease" },
 };
 
 const resultFieldsWithCondition = {
@@ -265,7 +272,8 @@ export function checkTtlOrLease(options: Pick<PutOptions, "ttl" | "ttlMs" | "lea
   if (ttlMsOfOptions(options) !== undefined && lease !== undefined)
     throw badRequest("a time to live and a lease exclude each other");
   if (lease !== undefined) checkName("lease", lease);
-  if (expiresTextOf(options.expires) !== undefined && (lease ?? ttlMsOfOptions(options)) !== undefined)
+  checkExpires(options.expires);
+  if (options.expires !== undefined && (lease ?? ttlMsOfOptions(options)) !== undefined)
     throw badRequest(`expires and ${lease === undefined ? "a time to live" : "a lease"} exclude each other`);
 }
 
@@ -313,7 +321,7 @@ export function checkOrder({ order, limit }: ListOptions): void {
 
 function checkReadValues({ level, maxAgeMs, minRevision, revision }: ReadOptions): void {
   checkChoice("level", level, ["linearizable", "lease", "stale", "consistent", "default"]);
-  checkWholeNumber("maxAgeMs", maxAgeMs);
+  checkMilliseconds("maxAgeMs", maxAgeMs);
   if (maxAgeMs !== undefined && level !== "stale") throw badRequest('maxAgeMs belongs to level: "stale"');
   checkWholeNumber("minRevision", minRevision ?? undefined);
   checkWholeNumber("revision", revision);
@@ -335,7 +343,7 @@ export function checkWatchOptions(options: WatchOptions): void {
     throw badRequest(`since is ${formatValue(since)}, and takes a revision, or the id of a change`);
   checkFlag("previous", options.previous);
   checkDuration("patienceMs", patienceMs);
-  checkWholeNumber("maxAgeMs", maxAgeMs);
+  checkMilliseconds("maxAgeMs", maxAgeMs);
 }
 
 export function checkQueueOptions(what: "lock" | "elect", options: ElectionOptions): void {

@@ -28,6 +28,11 @@ export function checkWholeNumber(name: string, value: unknown): void {
   throw badRequest(`${name} is ${formatValue(value)}, and has to be a whole number`);
 }
 
+/** Like `checkWholeNumber`, but a number may have a fraction, which is rounded up when it is sent. */
+export function checkMilliseconds(name: string, value: unknown): void {
+  checkWholeNumber(name, typeof value === "number" && value > 0 ? Math.ceil(value) : value);
+}
+
 /** Like `checkWholeNumber`, but the value is required. */
 export function checkRevision(revision: unknown): void {
   if (!isWholeNumber(revision))
@@ -68,11 +73,39 @@ export function ttlMsOfOptions({ ttl, ttlMs }: TtlOptions): number | undefined {
   return ttl === undefined ? millisecondsOf(ttlMs) : durationMsOf("ttl", ttl);
 }
 
+/**
+ * Replaces a duration in `expires` with the time at which it ends. A call does this once, so that its retries are the
+ * same request.
+ */
+export function withExpiryTime<Options extends { readonly expires?: unknown }>(
+  options: Options,
+  nowMs: number,
+): Options {
+  const { expires } = options;
+  return typeof expires === "string" ? { ...options, expires: new Date(nowMs + expiresMsOf(expires)) } : options;
+}
+
+/** Accepts a Date, a duration or undefined. */
+export function checkExpires(expires: unknown): void {
+  if (typeof expires === "string") expiresMsOf(expires);
+  else expiresTextOf(expires);
+}
+
+function expiresMsOf(duration: string): number {
+  const ms = parseDurationMs(duration);
+  if (ms === undefined) throw invalidExpires(duration);
+  if (ms > timeMsMax) throw badRequest("expires is after the year 9999");
+  return ms;
+}
+
+function invalidExpires(expires: unknown): Error {
+  return badRequest(`expires is ${formatValue(expires)}, and takes a Date, or a duration such as "10m"`);
+}
+
 /** Returns the option `expires` in RFC 3339. A time before 1970 counts as 1970. */
 export function expiresTextOf(expires: unknown): string | undefined {
   if (expires === undefined) return undefined;
-  if (classOf(expires) !== "Date")
-    throw badRequest(`expires is ${formatValue(expires)}, and takes a Date; for a duration, use ttl: "30s"`);
+  if (classOf(expires) !== "Date") throw invalidExpires(expires);
   const ms = (expires as Date).getTime();
   if (ms <= timeMsMax) return new Date(Math.max(0, ms)).toISOString();
   throw badRequest(`expires is ${Number.isNaN(ms) ? "an invalid Date" : "after the year 9999"}`);
@@ -98,7 +131,7 @@ export function durationMsOf(name: string, value: unknown, msMin: number = ttlMs
 
 function millisecondsOf(value: unknown, name = "ttlMs"): number | undefined {
   if (value === undefined) return undefined;
-  const ms = isWholeNumber(value) ? Number(value) : Number.NaN;
+  const ms = typeof value === "number" || isWholeNumber(value) ? Math.ceil(Number(value)) : Number.NaN;
   if (ms >= ttlMsMin && ms <= ttlMsMax) return ms;
   throw badRequest(
     `${name} is ${formatValue(value)}, and takes milliseconds from ${ttlMsMin} (1 s) to ${ttlMsMax} (a year)`,

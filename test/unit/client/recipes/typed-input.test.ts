@@ -64,4 +64,41 @@ describe("what programs pass to the client", () => {
     await client.caches.put("users", { source: { store: { prefix: "users/" } }, ttl: "1h30m" });
     expect(await client.caches.get("users")).to.include({ ttl: "5400s" });
   });
+
+  it("adds a duration in expires to the client's clock, in every write", async () => {
+    await cluster.advance("1h");
+    const expires = "10m";
+    await client.put("put", "", { expires });
+    await client.putJson("putJson", 1, { expires });
+    await client.increment("increment", 1, { expires });
+    await client.update("update", () => 1, { expires });
+    const put = (key: string) => ({ put: { key, value: "", expires } });
+    await client.txn({ then: [put("txn"), { txn: { then: [put("nested")] } }] });
+    await client.txn({ if: [{ key: "put", target: "version", op: "=", operand: 0 }], else: [put("else")] });
+    const times = (await client.keysPage({ prefix: "" })).items.map((item) => item.expires?.toISOString());
+    expect(times).to.deep.equal(Array.from({ length: 7 }, () => "2030-01-01T01:10:00.000Z"));
+    await cluster.advance(expires);
+    expect((await client.keysPage({ prefix: "" })).items).to.deep.equal([]);
+  });
+
+  it("counts a duration in expires from the call, however often update tries", async () => {
+    const change = async (now: unknown): Promise<number> => {
+      if (now === undefined) await client.putJson("k", 1).then(() => cluster.advance("1s"));
+      return 2;
+    };
+    await client.update("k", change, { expires: "1m0s" });
+    expect((await client.get("k"))?.expires).to.deep.equal(new Date("2030-01-01T00:01:00Z"));
+  });
+
+  it("rounds a fraction of a millisecond up", async () => {
+    await client.put("text", "", { ttl: "1500.2ms" });
+    await client.put("number", "", { ttlMs: 1_500.2 });
+    await client.leases.grant(1_500.2);
+    const lives = [];
+    for await (const { ttlMs } of client.leases.list()) lives.push(ttlMs);
+    expect(lives).to.deep.equal([1_501, 1_501, 1_501]);
+    await client.put("expires", "", { expires: "0.2ms" });
+    const found = await client.get("expires", { level: "stale", maxAgeMs: 5_000.2 });
+    expect(found?.expires).to.deep.equal(new Date("2030-01-01T00:00:00.001Z"));
+  });
 });
