@@ -12,7 +12,7 @@ const { modRevision } = await client.put("config/port", "8080");
 await client.put("config/port", "8081", { condition: { modRevision } }); // Compare-and-set.
 await client.txn({
   if: [{ key: "config/port", target: "value", op: "=", operand: "8081" }],
-  then: [{ put: { key: "config/host", value: "a", ttl: "30s" } }, { get: { key: "config/port" } }],
+  then: [{ put: { key: "config/host", value: "a", expires: "30s" } }, { get: { key: "config/port" } }],
 });
 
 for await (const { key, value } of client.list({ prefix: "config/" })) {
