@@ -36,7 +36,7 @@ export type {
   Transaction,
   TransactionResult,
 } from "./api/transaction.ts";
-export type { TimedUpdateOptions, UpdateOptions } from "./api/update.ts";
+export type { Changer, TimedUpdateOptions, UpdateOptions } from "./api/update.ts";
 export type { Watch, Watched } from "./api/watch.ts";
 export {
   BalsaClient,
