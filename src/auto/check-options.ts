@@ -120,7 +120,7 @@ export function requireSecured(options: StartOptions, addresses: readonly (strin
 }
 
 function durationMsOf(name: string, value: string | number): number {
-  const ms = typeof value === "string" ? parseDurationMs(value) : value;
+  const ms = typeof value === "number" ? Math.ceil(value) : typeof value === "string" ? parseDurationMs(value) : value;
   if (ms === undefined || !Number.isSafeInteger(ms) || ms <= 0) rejectOption(name, value, 'a time above 0, as "30s"');
   return ms;
 }

@@ -119,7 +119,7 @@ function watchPath(watched: Watched, options: WatchOptions): string {
   const { previous, maxAgeMs } = options;
   const optionPairs = [
     previous === true ? "prev=true" : [],
-    maxAgeMs === undefined ? [] : `max-age=${maxAgeMs}ms`,
+    maxAgeMs === undefined ? [] : `max-age=${Math.ceil(maxAgeMs)}ms`,
   ].flat();
   return queryOf("/watch", [...pairs, ...optionPairs]);
 }

@@ -52,7 +52,7 @@ export function rangeFields(range: KeyRange): Record<string, string> {
 
 export function levelPairs({ level, maxAgeMs, revision }: ReadOptions): string[] {
   const pairs = [`level=${level ?? "linearizable"}`];
-  if (maxAgeMs !== undefined) pairs.push(`max-age=${maxAgeMs}ms`);
+  if (maxAgeMs !== undefined) pairs.push(`max-age=${Math.ceil(maxAgeMs)}ms`);
   if (revision !== undefined) pairs.push(`revision=${revision}`);
   return pairs;
 }

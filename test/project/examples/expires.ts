@@ -8,8 +8,8 @@ import { BalsaClient } from "balsa/client";
 
 await using client = new BalsaClient({ endpoints: ["127.0.0.1:8091"] });
 
-const inThirtyDays = new Date(Date.now() + 30 * 24 * 3600 * 1000);
-await client.put("invitations/ada", "pending", { expires: inThirtyDays });
+await client.put("invitations/ada", "pending", { expires: "30d" });
 const invitation = await client.getItem("invitations/ada");
 
-console.log(invitation?.expires?.getTime() === inThirtyDays.getTime() ? "expires" : "stays");
+const days = Math.round((Number(invitation?.expires) - Date.now()) / 86_400_000);
+console.log(days === 30 ? "expires" : "stays");

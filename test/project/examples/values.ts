@@ -11,7 +11,7 @@ await using client = new BalsaClient({ endpoints: ["127.0.0.1:8091"] });
 await client.putJson("admins", ["ada"]);
 await client.update<string[]>("admins", (admins = []) => [...admins, "grace"]);
 const admins = await client.getJson<string[]>("admins");
-const attempts = await client.increment("logins/ada", 1, { ttl: "15m" });
+const attempts = await client.increment("logins/ada", 1, { expires: "15m" });
 
 console.log(`${admins?.join()} ${attempts}`);
 
