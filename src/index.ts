@@ -11,7 +11,7 @@ export { BalsaError, StartError } from "./base/errors/balsa-error.ts";
 export type { ErrorCode, Outcome } from "./base/errors/codes.ts";
 export type { LogFields, LogLine } from "./base/logger.ts";
 export type { Expiry, TimedPutOptions } from "./client/api/put.ts";
-export type { TimedTransaction } from "./client/api/transaction.ts";
+export type { TimedOperation, TimedPutOperation, TimedTransaction } from "./client/api/transaction.ts";
 export type { TimedUpdateOptions } from "./client/api/update.ts";
 export {
   BalsaClient,

@@ -6,7 +6,7 @@
 import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
-import type { Compare, Operation } from "../../api/transaction.ts";
+import { type Compare, type Operation, type TimedOperation, withExpiryTimes } from "../../api/transaction.ts";
 import { isTransient } from "../../call/call.ts";
 import { checkArguments } from "../../check/arguments.ts";
 import { checkTransaction } from "../../check/transaction.ts";
@@ -34,7 +34,7 @@ export interface Job extends Turn {
    * @example
    * await job.done([{ put: { key: `receipts/${job.id}`, value: "sent" } }]);
    */
-  done(operations?: readonly Operation[]): Promise<void>;
+  done(operations?: readonly TimedOperation[]): Promise<void>;
 }
 
 export type Run<T> = (value: T, job: Job) => unknown;
@@ -201,8 +201,9 @@ export class Attempt {
       checkTransaction({ then: operations });
       if (this.#undecided !== undefined) throw this.#undecided.cause;
       if (this.#isOver || this.#isLate) throw notHeld();
+      const resolved = withExpiryTimes({ then: operations }, this.#session.context.clock.now()).then ?? [];
       this.#donesInFlight += 1;
-      const committed = this.#lastDone.then(() => this.#commit(operations));
+      const committed = this.#lastDone.then(() => this.#commit(resolved));
       this.#lastDone = committed.then(
         () => undefined,
         (cause: unknown) => ({ cause }),

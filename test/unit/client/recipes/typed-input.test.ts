@@ -81,6 +81,16 @@ describe("what programs pass to the client", () => {
     expect((await client.keysPage({ prefix: "" })).items).to.deep.equal([]);
   });
 
+  it("takes a duration in expires among the operations of job.done", async () => {
+    const queue = client.queue<number>("mail");
+    const done = new Promise<void>((resolve, reject) => {
+      queue.work((_, job) => job.done([{ put: { key: "receipt", value: "", expires: "10m" } }]).then(resolve, reject));
+    });
+    await queue.add(1);
+    await done;
+    expect((await client.get("receipt"))?.expires).to.deep.equal(new Date("2030-01-01T00:10:00Z"));
+  });
+
   it("counts a duration in expires from the call, however often update tries", async () => {
     const change = async (now: unknown): Promise<number> => {
       if (now === undefined) await client.putJson("k", 1).then(() => cluster.advance("1s"));
