@@ -202,6 +202,11 @@ export class Instance {
     };
   }
 
+  /** See `RunningNode.prepareExit`. */
+  prepareExit(): () => boolean {
+    return this.#node?.running?.prepareExit() ?? (() => true);
+  }
+
   /** While the process exits: frees the ports at once. Returns the paths of the databases that stay open. */
   abandon(): readonly string[] {
     void this.#server.close();

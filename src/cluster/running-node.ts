@@ -49,6 +49,8 @@ import { ProgramLoader } from "./options/program-caches.ts";
 /** Ingress stops first, so no new requests arrive. Then raft transfers leadership, and then the disk actors stop. */
 const stopOrder: readonly ActorName[] = ["ingress", "raft", "store", "log"];
 const stopGraceMs = 4_000;
+/** Raft gives up sooner, unless its thread hangs. */
+const prepareExitMsMax = 1_000;
 const startPollMs = 10;
 /** How long a ready node waits for the response to its join request. */
 const joinResponseMsMax = 1_000;
@@ -201,6 +203,17 @@ export class RunningNode implements BalsaNode {
   /** Sets what the HTTP port reports about the instance of `auto`. Rejects if the node has stopped. */
   setInstance(report: InstanceReport): Promise<void> {
     return this.#threads.setInstance(report);
+  }
+
+  /**
+   * For a main thread that will not return to its event loop: has the cluster time recorded, so that leases keep their
+   * remaining time. Returns a function that tells whether the process may end.
+   */
+  prepareExit(): () => boolean {
+    if (this.counters.get("leases") === 0) return () => true;
+    const giveUpAt = performance.now() + prepareExitMsMax;
+    this.#threads.prepareExit().catch(() => undefined);
+    return () => this.counters.get("exitPrepared") === 1 || performance.now() >= giveUpAt;
   }
 
   /** Closes the node once `signal` aborts. */

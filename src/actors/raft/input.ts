@@ -76,6 +76,8 @@ export type RaftActorInput =
   | { readonly kind: "stallChanged"; readonly isStalled: boolean }
   /** Transfers leadership to the best successor, because this node is about to stop. */
   | { readonly kind: "handOver" }
+  /** The process exits without stopping the node. */
+  | { readonly kind: "exiting" }
   /** See `RaftActorEffects.startsDeferral`. */
   | { readonly kind: "deferralOver" }
   | { readonly kind: "tick" };

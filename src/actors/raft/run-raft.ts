@@ -158,6 +158,14 @@ export class RaftRunner {
     for (const channel of [this.#ingress, this.#log, this.#store]) channel.close();
   }
 
+  /** For a process that exits without `stop`. Its main thread sees the end in `exitPrepared`. */
+  async prepareExit(): Promise<void> {
+    this.#mailbox.pushAndStep({ kind: "exiting" });
+    const giveUpAt = this.#now() + timeRecordMs;
+    while (isRecordingTime(this.#state) && this.#now() < giveUpAt) await sleep(stopPollMs);
+    this.#context.counters.set("exitPrepared", 1);
+  }
+
   setCuts(cuts: LinkCuts): void {
     this.#links.setCuts(cuts);
   }
@@ -338,6 +346,7 @@ export async function startRaft(context: ActorContext<RaftConfig>): Promise<Runn
   await runner.start();
   return {
     stop: () => runner.stop(),
+    prepareExit: () => runner.prepareExit(),
     setCuts: (cuts) => runner.setCuts(cuts),
     setAddresses: (advertised) => runner.setAddresses(advertised),
     setCredentials: (port, credentials) => {

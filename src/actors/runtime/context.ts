@@ -82,6 +82,8 @@ export interface RunningActor {
   stop(): Promise<void>;
   /** Called when the thread has become idle after a load, before its garbage is collected. */
   dropCaches?(): void;
+  /** Raft actor only. Records the cluster time, as `stop` does. */
+  prepareExit?(): Promise<void>;
   /** Raft actor only. Fault injection: replaces the previous cuts. */
   setCuts?(cuts: LinkCuts): void;
   /** Ingress and raft only. Sets this node's advertised addresses, once both of its listeners are bound. */

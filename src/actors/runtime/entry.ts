@@ -91,6 +91,10 @@ function controlOf(started: Promise<RunningActor>): ThreadControl {
       // passed.
       setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds));
     },
+    async prepareExit() {
+      const actor = await started;
+      await actor.prepareExit?.();
+    },
     async setCuts(cuts) {
       const actor = await started;
       actor.setCuts?.(cuts);

@@ -44,6 +44,8 @@ export const counterCells = [
   "installingSnapshot",
   /** 1 while this node, whose disk was rolled back, waits for the responses of all voters. */
   "checkingRollback",
+  /** 1 once the cluster time is recorded for a process that exits, or cannot be. */
+  "exitPrepared",
   // store
   /** The number of the batch that is applied, and in the redo file, while LevelDB may lack it; 0 for none. */
   "pendingBatch",

@@ -45,6 +45,7 @@ export interface ThreadControl {
   /** Ends the thread without stopping its actor. Never responds. */
   exit(): void;
   stall(milliseconds: number): void;
+  prepareExit(): Promise<void>;
   /** In effect when it resolves. */
   setCuts(cuts: LinkCuts): Promise<void>;
   setAddresses(advertised: AdvertisedAddresses): Promise<void>;

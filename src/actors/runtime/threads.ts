@@ -216,6 +216,11 @@ export class Threads {
     await Promise.all(names.map((name) => this.#callActor(name, (control) => control.setInstance(report))));
   }
 
+  /** Posts the request before it returns, so it also works in an `exit` listener. */
+  async prepareExit(): Promise<void> {
+    await this.#callActor("raft", (control) => control.prepareExit());
+  }
+
   /** Rejects if the thread ends before it responds. */
   async #callActor(name: ActorName, call: (control: Remote<ThreadControl>) => Promise<void>): Promise<void> {
     const { worker, control } = this.#actor(name);

@@ -25,11 +25,15 @@ export const slackMs = 5_000;
 
 export function startExit(runner: InstanceRunner, write: WriteLine): ExitPoll {
   const pollLeave = startLeave(runner, write);
+  let outcome: LeaveOutcome | null = null;
+  let isPrepared: (() => boolean) | undefined;
   let pollBackup: ExitPoll | null = null;
   return () => {
     if (pollBackup !== null) return pollBackup();
-    const outcome = pollLeave();
+    outcome ??= pollLeave();
     if (outcome === null) return null;
+    if (outcome !== "left") isPrepared ??= runner.instance?.prepareExit();
+    if (isPrepared?.() === false) return null;
     const final = runner.finalBackup(outcome);
     if (final === null) return runner.finalOutcome;
     pollBackup = startFinalBackup(final, () => runner.terminateNow(), write);

@@ -91,6 +91,19 @@ describe("auto, running alone", function () {
     expect([await readdir(env.TMPDIR), await readdir(join(root, "a"))]).to.eql([[], []]);
   });
 
+  it("lets a ttl count on when a signal ends the process without close()", async () => {
+    const leftMs = `async () => (await client.leases.get((await client.getItem("token")).lease)).remainingMs`;
+    const idle = `const leftMs = ${leftMs};
+      if (process.env.PUT) await client.put("token", "t", { ttl: "200s" });
+      while (process.env.PUT && (await leftMs()) > 197_000) await new Promise((resolve) => setTimeout(resolve, 100));
+      console.log(await leftMs());`;
+    await writeFile(join(root, "app.mjs"), `${program}\n${idle}`);
+    const first = start("a", { PUT: "1" });
+    const before = await countOf(first, 1);
+    await stop(first, "SIGTERM");
+    expect(await countOf(start("a"), 1)).to.be.below(before + 2_000);
+  });
+
   it("keeps its port and its data, and moves if the port is taken", async () => {
     const first = start("a");
     await countOf(first);

@@ -125,6 +125,9 @@ function onInput(
     case "stallChanged":
       state.health.isStalled = input.isStalled;
       return;
+    case "exiting":
+      if (state.core !== null) recordTimeBeforeStop(state, state.core);
+      return;
     case "handOver":
       if (state.core === null) return;
       recordTimeBeforeStop(state, state.core);
