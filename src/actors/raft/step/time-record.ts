@@ -21,8 +21,12 @@ export function recordTimeBeforeStop(state: RaftActorState, core: RaftState): vo
   step(core, { kind: "propose", proposalId: ownProposalId, proposal: { kind: "commands", commands: [] } });
 }
 
-/** Whether a stopping node still waits for the entry with the time. Without a leader, none will come. */
-export function isRecordingTime({ core, timeRecordedAfter }: RaftActorState): boolean {
+/** Whether a stopping node still waits for the entry with the time. None comes without a leader, or after a removal. */
+export function isRecordingTime({
+  core,
+  timeRecordedAfter,
+}: Pick<RaftActorState, "core" | "timeRecordedAfter">): boolean {
   if (core === null || timeRecordedAfter === null || core.leaderId === null) return false;
+  if (!Object.hasOwn(core.configuration.members, core.id)) return false;
   return (core.role === "leader" ? core.log.commitIndex : core.log.persistedIndex) <= timeRecordedAfter;
 }
