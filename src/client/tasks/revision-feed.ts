@@ -6,7 +6,7 @@
 
 import { type Change, changeOf } from "../api/change.ts";
 import { positionOf } from "../api/watch-position.ts";
-import { type ClusterLink, jsonBody } from "../call/cluster-link.ts";
+import { type ClusterLink, jsonBody, storeRevisionOf } from "../call/cluster-link.ts";
 import { queryOf } from "../call/range.ts";
 import { readEvents, type WatchRequest } from "../call/read-events.ts";
 import { queryPair } from "../support/bytes.ts";
@@ -17,6 +17,8 @@ export type Target = { readonly prefix: string } | { readonly key: string };
 export interface FeedListener {
   /** `changes` is empty for mere progress. */
   onRevision(revision: number, changes: readonly Change[]): void;
+  /** A node has accepted the watch. The changes up to its `revision` come from the history. */
+  onAccepted(revision: number): void;
   onConnection(isOpen: boolean): void;
   /** A connection has failed. Another one is tried. */
   onFailure(cause: unknown): void;
@@ -42,6 +44,7 @@ export function readRevisions(
     silenceMs: maxAgeMs,
     pauseMsMax,
     request: () => ({ ...requestOf(targets, revision), cluster }),
+    onResponse: (response) => listener.onAccepted(storeRevisionOf(response)),
     onConnection: (isOpen) => {
       changes = [];
       listener.onConnection(isOpen);

@@ -2,6 +2,9 @@
  * @module
  * Spreads the subscriptions of one client over few connections. The targets of a connection are fixed, so a new target
  * opens a new connection, which then takes over the subscriptions of those that it replaces.
+ *
+ * A replacement reads the history from the position of its oldest subscription, and new targets may arrive faster than
+ * that read ends. So the connection that is furthest behind stays until it has caught up, beside one for the others.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
@@ -132,18 +135,29 @@ export class SharedWatch {
   #openNext(): void {
     const plan = new Plan(this.#link.clock.monotonic() < this.#fallbackUntilMs ? 1 : targetsMax);
     for (const subscription of this.#waiting) plan.tryAdd([subscription]);
-    const streams = this.#opensAlone ? [] : [...this.#streams];
+    const streams = this.#opensAlone ? [] : this.#replaceable();
     this.#opensAlone = false;
     const replaced = streams.filter((stream) => stream.isWasteful && plan.tryAdd([...stream.subscriptions]));
-    if (plan.targets.size === 0) return;
-    replaced.push(...streams.filter((stream) => !stream.isWasteful && plan.tryAdd([...stream.subscriptions])));
+    const isNeeded = plan.targets.size > 0;
+    const others = streams.filter((stream) => !stream.isWasteful && (isNeeded || stream.targetCount < targetsMax));
+    if (!isNeeded && others.length < 2) return;
+    replaced.push(...others.filter((stream) => plan.tryAdd([...stream.subscriptions])));
+    // Without a new target or waste, a stream is opened only to save a connection.
+    if (!isNeeded && replaced.length < 2) return;
     const stream = new WatchStream(this.#link, plan.targets, plan.since, {
       onOpen: (opened) => this.#onOpen(opened),
-      onWaste: () => this.#schedule(),
+      onReplaceable: () => this.#schedule(),
       onFailure: (cause) => this.#shortage.setCause(cause),
       onEnd: (ended, cause) => this.#onEnd(ended, cause),
     });
     this.#opening = { stream, planned: plan.subscriptions, replaced };
+  }
+
+  /** All streams but the one that is furthest behind in catching up. Of several such streams, the oldest stays. */
+  #replaceable(): WatchStream[] {
+    const streams = [...this.#streams];
+    const [last] = streams.filter((each) => each.isCatchingUp).sort((one, other) => one.revision - other.revision);
+    return streams.filter((each) => each !== last);
   }
 
   #onOpen(stream: WatchStream): void {

@@ -38,8 +38,8 @@ export interface Subscription {
 
 export interface StreamListener {
   onOpen(stream: WatchStream): void;
-  /** A change arrived that no subscription wants. */
-  onWaste(): void;
+  /** Replacing the stream may pay now: it has caught up, or a change arrived that no subscription wants. */
+  onReplaceable(): void;
   /** A connection has failed. The stream tries another one. */
   onFailure(cause: unknown): void;
   onEnd(stream: WatchStream, cause: unknown): void;
@@ -61,6 +61,8 @@ export class WatchStream {
   readonly #prefixLengths = new Set<number>();
   readonly #subscriptions = new Set<Subscription>();
   #progressAtMs = Number.NEGATIVE_INFINITY;
+  /** The node's revision when it accepted the connection. */
+  #acceptedAt = 0;
 
   /** `targets` are by their ids. */
   constructor(link: ClusterLink, targets: ReadonlyMap<string, Target>, since: number, listener: StreamListener) {
@@ -72,11 +74,14 @@ export class WatchStream {
       if ("prefix" in target) this.#prefixLengths.add(id.length - 1);
     }
     const reading = readRevisions(link, { targets: [...targets.values()], since }, this.#closing.signal, {
+      onAccepted: (revision) => (this.#acceptedAt = revision),
       onConnection: (isOpen) => this.#onConnection(isOpen),
       onFailure: (cause) => listener.onFailure(cause),
       onRevision: (revision, changes) => {
+        const wasCatchingUp = this.isCatchingUp;
         if (changes.length > 0) this.#deliver(revision, changes);
         else this.#reportProgress(revision);
+        if (!this.isCatchingUp && (wasCatchingUp || this.isWasteful)) listener.onReplaceable();
       },
     });
     reading.catch((cause: unknown) => {
@@ -86,6 +91,11 @@ export class WatchStream {
 
   get subscriptions(): ReadonlySet<Subscription> {
     return this.#subscriptions;
+  }
+
+  /** Whether the node is reading the history for it. A replacement would start the current read again. */
+  get isCatchingUp(): boolean {
+    return this.isConnected && this.revision < this.#acceptedAt;
   }
 
   get targetCount(): number {
@@ -135,7 +145,6 @@ export class WatchStream {
     this.revision = revision;
     for (const [subscription, batch] of batches) subscription.deliver(revision, batch);
     if (this.#link.clock.monotonic() - this.#progressAtMs >= progressMsMin) this.#reportProgress(revision);
-    if (this.isWasteful) this.#listener.onWaste();
   }
 
   #reportProgress(revision: number): void {

@@ -58,6 +58,8 @@ export class WatchHistory {
 
   async #replay(watcher: Watcher): Promise<void> {
     let caughtUp = false;
+    // A client that limits the age of its state learns at once that the history has nothing more for it.
+    let owesProgress = Number.isFinite(watcher.options.maxAgeMs);
     for (;;) {
       while (this.#feed.reading !== null) await this.#feed.reading;
       // The feed would drop a watcher that is behind with its next event.
@@ -73,6 +75,10 @@ export class WatchHistory {
         this.#readers.release();
       }
       caughtUp = result.kind === "delivered" && result.caughtUp;
+      if (caughtUp && owesProgress) {
+        owesProgress = false;
+        watcher.keepAlive(null);
+      }
       // A watcher with a backlog of its own waits for that to drain, instead of queuing for the budget.
       if (result.kind === "full" && watcher.backlog === 0) await this.#budget.wait(watcher, result.bytes);
       // The read may have completed without I/O, so yield to other work before the next one.
