@@ -9,6 +9,7 @@ import type { SubscribeRequest } from "../../service/relay/streams.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import { conditionHeaders, rejectHeaders } from "../exchange/header.ts";
 import { parseQuery, parseRevision, parseWholeNumber } from "../exchange/query.ts";
+import { eventStreamHeaders } from "../watch/event.ts";
 import { RelayEventStream } from "./event.ts";
 
 const publishParameters: readonly string[] = ["key", "publisher", "number", "after"];
@@ -44,8 +45,7 @@ export function subscribeToMessages(context: Context, call: ExchangeCall, { quer
   parseQuery(query, []);
   context.receiveJson(call, (body) => {
     service.relay.subscribe(call, parseSubscription(body, options.keyBytesMax), (start) => {
-      const headers = ["Content-Type", "text/event-stream", "Cache-Control", "no-store", "X-Accel-Buffering", "no"];
-      const response = exchange.stream(headers);
+      const response = exchange.stream([...eventStreamHeaders]);
       if (response === null) return;
       // Writing to a connection that has just closed emits an error; `close` follows.
       response.on("error", () => undefined);

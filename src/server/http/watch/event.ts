@@ -15,6 +15,13 @@ const retryMs = 1000;
 /** How long a client has to read the remaining events after its watch has ended. */
 const lingerMs = 10_000;
 
+/** The headers of every event stream. Without the charset, Python's `requests` decodes the events as Latin-1. */
+export const eventStreamHeaders: readonly string[] = Object.entries({
+  "Content-Type": "text/event-stream; charset=utf-8",
+  "Cache-Control": "no-store",
+  "X-Accel-Buffering": "no",
+}).flat();
+
 /** What a watch needs of the response that it streams to. */
 export interface EventSink {
   /** Bytes that were written, but not yet sent. */
@@ -38,8 +45,10 @@ export class EventStream implements WatchSink {
   #chunks: Buffer[] = [];
   readonly #clock: Clock;
   #linger: ClockTimer | undefined;
+  /** The writes that are not reported as sent. Under Bun, `writableLength` still includes a write during its callback. */
+  #pendingWrites = 0;
   readonly #onFlushed = (error?: Error | null): void => {
-    if (!error && this.backlog === 0) this.onDrained?.();
+    if (!error && --this.#pendingWrites === 0) this.onDrained?.();
   };
 
   constructor(output: EventSink, withPrevious: boolean, clock: Clock = systemClock) {
@@ -49,7 +58,7 @@ export class EventStream implements WatchSink {
   }
 
   get backlog(): number {
-    return this.#output.writableLength;
+    return this.#pendingWrites === 0 ? 0 : this.#output.writableLength;
   }
 
   sizeOf(event: ChangeEvent): number {
@@ -105,6 +114,7 @@ export class EventStream implements WatchSink {
   #write(bytes: Buffer): void {
     // Without corking, node:http defers the write, and its cost would fall outside every time slice.
     const { socket } = this.#output;
+    this.#pendingWrites++;
     socket?.cork();
     this.#output.write(bytes, this.#onFlushed);
     socket?.uncork();

@@ -15,7 +15,7 @@ import type { Context, ExchangeCall, Target } from "../context.ts";
 import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { parseFlag, parseQuery, parseRevision, type QueryParameters } from "../exchange/query.ts";
 import { hasRange, parseKeyRange, rangeParameters } from "../keys/key.ts";
-import { EventStream } from "./event.ts";
+import { EventStream, eventStreamHeaders } from "./event.ts";
 
 const watchedSockets = new WeakSet<Socket>();
 
@@ -44,8 +44,7 @@ export function watchRanges(context: Context, call: ExchangeCall, target: Target
 function startWatch({ service }: Context, call: ExchangeCall, query: WatchQuery): void {
   const exchange = call.request;
   service.watches.watch(call, query, (revision, start) => {
-    const headers = ["Content-Type", "text/event-stream", "Cache-Control", "no-store", "X-Accel-Buffering", "no"];
-    const response = exchange.stream([...headers, ...revisionHeaders(revision)]);
+    const response = exchange.stream([...eventStreamHeaders, ...revisionHeaders(revision)]);
     if (response === null) return;
     // Writing to a connection that has just closed emits an error; `close` follows.
     response.on("error", () => undefined);

@@ -1,7 +1,13 @@
 import { expect } from "chai";
 import { EventSource } from "eventsource";
 import { describe, it } from "mocha";
-import { encodeLagged, encodeProgress, encodeStreamStart } from "../../../../src/server/http/watch/event.ts";
+import {
+  EventStream,
+  encodeLagged,
+  encodeProgress,
+  encodeStreamStart,
+} from "../../../../src/server/http/watch/event.ts";
+import { SinkDouble } from "../../../support/server/watch-double.ts";
 
 /**
  * Reads a stream as Balsa's first clients do: they skip an id that is not above the last one, only advance the position
@@ -25,6 +31,22 @@ function followAsFirstClients(text: string, since: number): { readonly position:
 function textOf(...pieces: readonly Buffer[]): string {
   return Buffer.concat(pieces).toString();
 }
+
+describe("http: the stream of a watch", () => {
+  it("is drained by its last write's callback, although Bun still counts that write then", () => {
+    const callbacks: (() => void)[] = [];
+    const write = (_: Uint8Array, onFlushed: () => void): number => callbacks.push(onFlushed);
+    const stream = new EventStream(Object.assign(new SinkDouble(), { writableLength: 36, write }), false);
+    const backlogs: number[] = [];
+    stream.onDrained = () => backlogs.push(stream.backlog);
+    stream.sendCreated(1);
+    stream.sendProgress(2);
+    callbacks[0]?.();
+    expect([stream.backlog, backlogs]).to.deep.equal([36, []]);
+    callbacks[1]?.();
+    expect(backlogs).to.deep.equal([0]);
+  });
+});
 
 describe("http: progress events in a watch", () => {
   it("advance the first clients, which do not know that event", () => {

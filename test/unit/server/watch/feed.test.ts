@@ -305,8 +305,9 @@ describe("watches of a node", () => {
   it("do not count the backlog of disconnected clients", () => {
     const sink = watch({ prefix: "" }, 0);
     sink.stalled = true;
-    sink.write(Buffer.alloc(2 * bytesMax));
     const [watcher] = watchers;
+    watcher?.keepAlive(null);
+    sink.writableLength = 2 * bytesMax;
     expect(watcher?.isBehind).to.equal(true);
     expect(backlogs.total).to.equal(2 * bytesMax);
     watcher?.close();

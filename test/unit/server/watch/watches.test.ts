@@ -54,7 +54,7 @@ describeEachMode("GET /watch", () => {
     const connection = watch("key=a");
     const head = await connection.until("id: 1\n\n");
     expect(head).to.match(/^HTTP\/1\.1 200 OK\r\n/);
-    expect(head).to.include("Content-Type: text/event-stream\r\n");
+    expect(head).to.include("Content-Type: text/event-stream; charset=utf-8\r\n");
     expect(head).to.include("Balsa-Revision: 1\r\n");
     command(["a", "2"]);
     command(["b", "2"]);
@@ -199,7 +199,7 @@ describeEachMode("GET /watch", () => {
 
   it("serves HEAD without a stream, and HTTP/1.0 without chunks", async () => {
     const reply = await sendRequest(node.port, "HEAD", "/watch?key=a");
-    expect([reply.status, reply.headers["content-type"]]).to.deep.equal([200, "text/event-stream"]);
+    expect([reply.status, reply.headers["content-type"]]).to.deep.equal([200, "text/event-stream; charset=utf-8"]);
     expect(reply.body.length).to.equal(0);
     const old = watch("key=a&since=0", [], "1.0");
     command(["a", "1"]);
@@ -267,6 +267,16 @@ describeEachMode("GET /watch", () => {
     await sendRequest(node.port, "GET", "/livez");
     clock.tick(2_999);
     await connection.until("event: progress", 2);
+  });
+
+  it("reports the end of the history at once to a watch with a maximum age, and to no other", async () => {
+    node.markFresh();
+    useFakeClock();
+    command(["b", "1"]);
+    const [bounded, plain] = [watch("key=a&since=0&max-age=1h"), watch("key=a&since=0")];
+    await Promise.all([bounded.until('event: progress\ndata: {"revision":1}'), plain.until("event: progress")]);
+    command(["a", "1"]);
+    expect(await plain.until("event: put")).not.to.include('{"revision":1}');
   });
 
   it("ends cleanly when the node stops", async () => {
