@@ -10,6 +10,7 @@ import { type Check, type Experiment, note, same } from "../experiment.ts";
 import { queueLengthChecks } from "../features/queue-length.ts";
 import { AppProcesses } from "./app-processes.ts";
 import { ofKind } from "./reports.ts";
+import { togetherChecks } from "./together/together.ts";
 import { appCount, underFaults } from "./under-faults.ts";
 import { schedules } from "./work.ts";
 
@@ -17,6 +18,8 @@ const callers = 64;
 const warmUpMs = 3_000;
 const measureMs = 5_000;
 const takeovers = 20;
+/** Allows for an election, and for a key that a new leader gives more time. */
+const progressMsMax = 10_000;
 
 export const apps: Experiment = {
   name: "apps",
@@ -24,12 +27,14 @@ export const apps: Experiment = {
     "While holders, workers and the leader are killed and paused, no tick runs twice, no increment or queue item is lost, and no `done` commits twice.",
   does:
     `Three nodes; ${appCount} processes run a singleton, ${schedules.length} schedules, a counter and a queue, and go on writing after they have lost a turn. ` +
+    "Next, one client uses every recipe at once, with changing names, beside large deletions and leader changes. " +
     `Then, without faults: ${callers} callers increment one key, two processes pass a singleton back and forth, and workers take from a long queue.`,
   async run(stage: Stage, { seconds = 45, keys }) {
     const nodes = await stage.cluster(3);
     await leaderOf(nodes);
     return [
       ...(await underFaults(stage, nodes, seconds * 1_000)),
+      ...(await togetherChecks(nodes, { forMs: seconds * 1_000, limitMs: progressMsMax })),
       ...(await incrementChecks(await leaderOf(nodes))),
       ...(await takeoverChecks(stage, nodes)),
       ...(await queueLengthChecks(nodes, keys)),
