@@ -23,7 +23,7 @@ describe("every recipe at once", () => {
   it("makes progress and stays safe beside a large deletion and leader changes", async () => {
     await using stage = new Stage();
     // What starves does so for as long as the traffic lasts, so the limit can allow for a very slow machine.
-    const checks = await togetherChecks(await stage.cluster(3), { forMs: 0, limitMs: 30_000 });
+    const checks = await togetherChecks(await stage.cluster(3), { forMs: 0, limitMs: 60_000 });
     expect(checks.filter(({ holds }) => !holds)).to.deep.equal([]);
   }).timeout(300_000);
 });

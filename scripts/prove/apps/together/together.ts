@@ -122,7 +122,8 @@ class Traffic {
     const from = this.#started;
     const pending = (): Probe[] => probes.filter((probe) => (this.#ended.get(probe) ?? 0) <= from);
     if (await eventually(2 * timeoutMs, () => pending().length === 0)) return;
-    throw new Error(`no round ends: ${pending().map(({ name }) => name)}`);
+    const names = pending().map(({ name }) => name);
+    throw new Error(`no round ends: ${names.join(", ")}`);
   }
 
   /** Waits for the running rounds, unless one hangs. */
