@@ -24,7 +24,7 @@ const progressMsMax = 10_000;
 export const apps: Experiment = {
   name: "apps",
   claim:
-    "While holders, workers and the leader are killed and paused, no tick runs twice, no increment or queue item is lost, and no `done` commits twice.",
+    "While holders, workers and the leader are killed and paused, no tick runs twice, no increment or queue item is lost, and no `done` commits twice. Beside large deletions and leader changes, a free lock is granted, a change is delivered, a due item starts and an expired key goes within 10 s.",
   does:
     `Three nodes; ${appCount} processes run a singleton, ${schedules.length} schedules, a counter and a queue, and go on writing after they have lost a turn. ` +
     "Next, one client uses every recipe at once, with changing names, beside large deletions and leader changes. " +
