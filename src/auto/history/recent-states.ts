@@ -8,11 +8,14 @@ import type { NamedBackup } from "../decide/backup-name.ts";
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
-/** For each span before the latest backup, the time between two checkpoints. Each step divides the next. */
+/**
+ * For each span before the latest backup, the time between two checkpoints, and between two anchors. Each step divides
+ * the next, and so does each `anchorMs`. An anchor is a checkpoint that a budget of 12 backups holds anyway.
+ */
 const tiers = [
-  { spanMs: 10 * minuteMs, stepMs: minuteMs },
-  { spanMs: 2 * hourMs, stepMs: 10 * minuteMs },
-  { spanMs: 24 * hourMs, stepMs: hourMs },
+  { spanMs: 10 * minuteMs, stepMs: minuteMs, anchorMs: 40 * minuteMs },
+  { spanMs: 2 * hourMs, stepMs: 10 * minuteMs, anchorMs: 80 * minuteMs },
+  { spanMs: 24 * hourMs, stepMs: hourMs, anchorMs: 8 * hourMs },
 ] as const;
 
 /** The backups of this span show how large a backup is. */
@@ -62,18 +65,32 @@ export function recentStates(
 }
 
 /**
- * The last backup before each checkpoint, and then all others of the first tier. The most important come first.
+ * The last backup before each anchor and checkpoint, and then all others of the first tier. The most important come
+ * first.
  *
  * Checkpoints are round times, not ages. So the backup for a full hour is also the one for that ten minutes and for that
  * minute, and it stays as it ages. And voters that prune at once cannot each rely on a backup that the other deletes.
  */
 function wantedBackups(newestFirst: readonly NamedBackup[], nowMs: number): NamedBackup[] {
   // A checkpoint may precede all backups. The times just after it then need the oldest.
-  const atCheckpoints = checkpoints(nowMs).flatMap(
+  const atCheckpoints = [...anchors(nowMs), ...checkpoints(nowMs)].flatMap(
     (atMs) => newestFirst.find(({ timeMs }) => timeMs <= atMs) ?? newestFirst.slice(-1),
   );
   const [{ spanMs, stepMs }] = tiers;
   return [...new Set([...atCheckpoints, ...newestFirst.filter(({ timeMs }) => timeMs > nowMs - spanMs - stepMs)])];
+}
+
+/**
+ * One time for each tier, so that a small budget holds a state of each. A tier takes its next anchor only when the
+ * previous tier gives that up. So the anchors differ in age, and each one's backup has been kept until then.
+ */
+function anchors(nowMs: number): number[] {
+  let beforeMs = nowMs;
+  return tiers.map(({ anchorMs }) => {
+    const atMs = Math.floor(beforeMs / anchorMs) * anchorMs;
+    beforeMs -= anchorMs;
+    return atMs;
+  });
 }
 
 /**

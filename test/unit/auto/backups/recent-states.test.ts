@@ -147,6 +147,20 @@ describe("the recent states", function () {
       expect(destination.times, "with two of the intervals, and the latest").to.have.length(count + 3);
     });
 
+  for (const count of [3, 4, 6])
+    it(`hold a state for each tier at all times if the budget holds ${count}`, () => {
+      const destination = Object.assign(new Destination(), { limits: { bytes: count * 10 } });
+      destination.run(3 * hour, 10);
+      while (destination.nowMs < startMs + 2 * day) {
+        destination.save(3 * minute + second, 10);
+        const { times, nowMs } = destination;
+        const ageAt = (agoMs: number): number => nowMs - (times.find((timeMs) => timeMs <= nowMs - agoMs) ?? 0);
+        expect(ageAt(15 * minute)).to.be.at.most(124 * minute);
+        expect(ageAt(2 * hour)).to.be.at.most(10 * hour + 4 * minute);
+        expect(destination.assess().recent.kept.length).to.be.at.most(count);
+      }
+    });
+
   it("are none if the budget is 0, or below one backup", () => {
     for (const bytes of [0, 9]) {
       const destination = Object.assign(new Destination(), { limits: { bytes } });
