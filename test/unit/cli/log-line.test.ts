@@ -28,10 +28,10 @@ describe("a log line for people", () => {
   const lines: string[] = [];
   const { print: log } = new LogPrinter({ node: "n1", level: "info", format: "pretty" }, (text) => lines.push(text));
 
-  it("is its time of day, level, node, actor, message and fields", () => {
+  it("is its time of day in UTC, level, node, actor, message and fields", () => {
     log({ level: "warn", actor: "log", message: "the disk is slow", fields: { term: 3, path: "a b", leader: null } });
     expect(lines.at(-1)).to.match(
-      /^\d\d:\d\d:\d\d\.\d{3} warn {2}n1 log {5}the disk is slow term=3 path="a b" leader=null\n$/,
+      /^\d\d:\d\d:\d\d\.\d{3}Z warn {2}n1 log {5}the disk is slow term=3 path="a b" leader=null\n$/,
     );
   });
 

@@ -80,7 +80,10 @@ export function addDestinationCommands(program: Command, exit: { code: number })
     new Option("--all", "read every backup"),
   ]);
   const restoreOptions = [
-    new Option("--at <time>", "an ISO time, local unless it has an offset; or a duration ago, such as 2h"),
+    new Option(
+      "--at <time>",
+      "an ISO time, local unless it has a zone; a time from a log or a backup's name; or a duration ago, such as 2h",
+    ),
     new Option("--into <url>", "a node of the running cluster to change"),
     ...replaceOptions(),
   ];

@@ -17,7 +17,9 @@ import { conflictError, historyOf, pathOf, type SeriesLocation } from "./series.
 /** Returns the exit code. Throws a UsageError, or a StartError if there is no such backup. */
 export async function restoreAt(series: SeriesLocation, flags: Flags): Promise<number> {
   const [at, into] = [textFlag(flags, "at"), textFlag(flags, "into")];
-  const examples = "a time such as 2030-01-31T12:00, local unless it has an offset, or a duration ago such as 2h";
+  const examples =
+    "a time such as 2030-01-31T12:00 (local), 12:00:00.000Z (UTC, as in logs) or 20300131T120000000Z (as in the " +
+    "names of backups), or a duration ago such as 2h";
   if (at === undefined) throw new UsageError(`--at is required: ${examples}`);
   const atMs = parsePastTimeMs(at, Date.now());
   if (atMs === undefined) throw new UsageError(`--at: ${JSON.stringify(at)} is not ${examples}`);

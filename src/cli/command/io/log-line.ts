@@ -59,7 +59,8 @@ function renderJson(line: LogLine, node: string, time: Date): string {
 }
 
 function renderPretty(line: LogLine, node: string, time: Date): string {
-  const clock = time.toISOString().slice(11, 23);
+  // With its Z, because people and `--at` take a time without a zone as local.
+  const clock = time.toISOString().slice(11);
   const fields = Object.entries(line.fields).map(([name, value]) => ` ${name}=${prettyValue(value)}`);
   const text = `${line.level.padEnd(5)} ${node} ${line.actor.padEnd(7)} ${line.message}${fields.join("")}`;
   return `${clock} ${escapeControls(text)}`;

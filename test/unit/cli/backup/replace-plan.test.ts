@@ -7,13 +7,14 @@ import { Readable } from "node:stream";
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { parsePastTimeMs } from "../../../src/cli/command/args/past-time.ts";
-import { Comparison, type Scope } from "../../../src/cli/command/backup/comparison.ts";
-import { planOf, planText } from "../../../src/cli/command/backup/replace-plan.ts";
-import type { BackupKey } from "../../../src/storage/backup/format.ts";
-import { backupBytes, backupKey, backupTime } from "../../support/backup-bytes.ts";
-import { collect } from "../../support/streams.ts";
-import { failureOf } from "../../support/until.ts";
+import { parsePastTimeMs } from "../../../../src/cli/command/args/past-time.ts";
+import { Comparison, type Scope } from "../../../../src/cli/command/backup/comparison.ts";
+import { planOf, planText } from "../../../../src/cli/command/backup/replace-plan.ts";
+import { LogPrinter } from "../../../../src/cli/command/io/log-line.ts";
+import type { BackupKey } from "../../../../src/storage/backup/format.ts";
+import { backupBytes, backupKey, backupTime } from "../../../support/backup-bytes.ts";
+import { collect } from "../../../support/streams.ts";
+import { failureOf } from "../../../support/until.ts";
 
 type Keys = readonly BackupKey[];
 
@@ -159,11 +160,35 @@ describe("a time in the past", () => {
     "2030-06-30T12:00:01,5": "2030-06-30T10:00:01.500Z",
     "2030-01-31": "2030-01-30T23:00:00.000Z",
     "2029-10-28T02:30": "2029-10-28T00:30:00.000Z",
+    "20300131T120007123Z": "2030-01-31T12:00:07.123Z",
+    "20300131T120007Z": "2030-01-31T12:00:07.000Z",
+    "11:45:07.123Z": "2030-07-01T11:45:07.123Z",
+    "12:01Z": "2030-07-01T12:01:00.000Z",
+    "23:59:00Z": "2030-06-30T23:59:00.000Z",
   }))
     it(`is ${time} for ${text} in Berlin`, () => expect(parseInBerlin(text)).to.equal(time));
 
+  it("is the time of a line in a text log", () => {
+    let line = "";
+    const startMs = Date.now();
+    const printer = new LogPrinter({ node: "n1", level: "info", format: "pretty" }, (text) => (line = text));
+    printer.print({ level: "info", actor: "main", message: "ready", fields: {} });
+    expect(parsePastTimeMs(line.split(" ")[0] ?? "", Date.now())).to.be.within(startMs, Date.now());
+  });
+
   it("is nothing that would need a guess", () => {
-    for (const text of ["", "10", "12:00", "yesterday", "-2h", "2030-02-30T12:00", "2030-01-31T25:00", "01/02/2030"])
+    const malformed = ["12:00:00.123", "25:00Z", "20300230T120000Z", "20300131T120000"];
+    for (const text of [
+      ...malformed,
+      "",
+      "10",
+      "12:00",
+      "yesterday",
+      "-2h",
+      "2030-02-30T12:00",
+      "2030-01-31T25:00",
+      "01/02/2030",
+    ])
       expect(parseInBerlin(text), text).to.equal(undefined);
   });
 });
