@@ -337,7 +337,9 @@ describe("a restore with --replace", function () {
       expect([code, await state()]).to.eql([1, { ...restored, ...late, leased: "late" }]);
       const named = [...text.matchAll(/"(.*)" was left as it is/g)].map(([, key]) => key);
       expect(named).to.have.members([...Object.keys(late), "leased", "k/99"]);
-      expect(text).to.include("written=148 deleted=1 skipped=0 left=6");
+      expect(text)
+        .to.include("written=148 deleted=1 skipped=0 left=6")
+        .and.include("stop the programs that write them");
       expect(printed("undo", text)).to.not.include("--yes");
     });
 

@@ -44,7 +44,8 @@ key. Neither replaces a key that has a lease, or moves a schedule's last tick ba
 With --into and --replace, the cluster's keys become equal to the backup's: it writes those that differ, and deletes those
 that the backup lacks. It first saves the present state in the working directory, prints what would change, and asks. Then it
 prints the commands to repeat and to undo the restore. It skips keys with a lease or an expiry, and never changes balsa/, the
-ticks under cron/, tokens or members. It is not atomic: a key that changes after the plan was made is left (exit 1).
+ticks under cron/, tokens or members. It is not atomic: a key that changes after the plan was made is left (exit 1), so stop
+the writers of a busy key. On a full disk, it deletes first, and then waits for space.
 
 The file - is stdin, and s3://bucket/prefix/FILE is a file in a bucket. A backup from there or from a pipe is first copied to
 the temporary directory (TMPDIR).

@@ -32,6 +32,8 @@ export interface ComparedKey {
   readonly wanted: BackupKey | undefined;
   /** The key's present `modRevision`; 0 if it is absent. */
   readonly modRevision: number;
+  /** The size of the key's present value; 0 if it is absent. */
+  readonly presentBytes: number;
 }
 
 export class Comparison implements AsyncDisposable {
@@ -100,6 +102,7 @@ function compare({ key, saved, present }: Pair, withExpiring: boolean, nowMs: nu
     key,
     wanted,
     modRevision: present?.modRevision ?? 0,
+    presentBytes: present?.value.byteLength ?? 0,
   });
   if ((saved?.leaseId ?? 0) !== 0 || (present?.leaseId ?? 0) !== 0) return as("leased");
   if (!withExpiring && (saved?.expiresAt ?? present?.expiresAt) !== undefined) return as("expiring");

@@ -127,7 +127,9 @@ class Replacement {
   async #replace(): Promise<number> {
     const safetyBackup = await this.#saveSafetyBackup();
     try {
-      const writer = new ReplaceWriter(this.#config.client);
+      const { client, signal } = this.#config;
+      const compare = (): Promise<Comparison> => this.#compareAgain(plan, safetyBackup);
+      const writer = new ReplaceWriter(client, { compare, signal, notify: printNotice });
       const plan = await this.#plan(safetyBackup);
       if (countOf(plan.total) === 0) return 0;
       return (await this.#confirm(plan)) ? await this.#write(writer, plan, safetyBackup) : 1;
@@ -175,11 +177,17 @@ class Replacement {
     return reportIfDeclined(await confirm(terminal, `${changes} at ${urlOf(client.endpoints)}?`, signal));
   }
 
+  /** Throws if the backup is no longer that of the plan. */
+  async #compareAgain(plan: Plan, present: BackupInput): Promise<Comparison> {
+    const comparison = await Comparison.open({ ...this.#config, present });
+    if (isDeepStrictEqual(comparison.backup.header, plan.backup)) return comparison;
+    await comparison[Symbol.asyncDispose]();
+    throw new BackupFormatError(this.#config.backup, "was overwritten after the plan was made");
+  }
+
   async #write(writer: ReplaceWriter, plan: Plan, safetyBackup: string): Promise<number> {
-    const { client, file, backup, flags, signal } = this.#config;
-    await using comparison = await Comparison.open({ ...this.#config, present: safetyBackup });
-    if (!isDeepStrictEqual(comparison.backup.header, plan.backup))
-      throw new BackupFormatError(backup, "was overwritten after the plan was made");
+    const { client, file, flags, signal } = this.#config;
+    await using comparison = await this.#compareAgain(plan, safetyBackup);
     await writer.checkCluster();
     signal.throwIfAborted();
     // The commands come before the first write, because the process may be killed.
@@ -190,7 +198,7 @@ class Replacement {
     try {
       await withProgress(
         () => `restoring: ${changes()}`,
-        () => writer.write(comparison.keys(), signal),
+        () => writer.write(comparison),
       );
     } catch (cause) {
       const isUnknown = cause instanceof BalsaError && cause.outcome !== "not-applied";
@@ -204,7 +212,10 @@ class Replacement {
     const skipped = plan.skipped.leased + plan.skipped.expiring;
     if (!this.#isJson) printFields(outputOf(flags), { written, deleted, skipped, left });
     if (left > 0)
-      printNotice(`keys that changed after the plan was made: ${left}. To replace them too, repeat the restore`);
+      printNotice(
+        `keys that changed after the plan was made: ${left}. To replace them too, stop the programs that write them, ` +
+          "and repeat the restore",
+      );
     return left === 0 ? 0 : 1;
   }
 

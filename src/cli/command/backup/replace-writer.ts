@@ -7,9 +7,9 @@
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { internalsOf } from "../../../client/internals.ts";
 import { type KeyChange, KeyLoader, quoteKey } from "../import/key-loader.ts";
-import { printNotice } from "../io/open-client.ts";
-import type { ComparedKey } from "./comparison.ts";
+import type { ComparedKey, Comparison } from "./comparison.ts";
 import { readExisting } from "./existing-keys.ts";
+import { FullDisk, type FullDiskOptions, isGrown } from "./full-disk.ts";
 
 export interface WriteCounts {
   readonly written: number;
@@ -18,23 +18,42 @@ export interface WriteCounts {
   readonly left: number;
 }
 
+interface Change extends KeyChange {
+  readonly isGrown: boolean;
+}
+
 export class ReplaceWriter {
   readonly #client: BalsaClient;
-  readonly #loader: KeyLoader<KeyChange>;
+  readonly #options: FullDiskOptions;
+  readonly #fullDisk: FullDisk;
+  readonly #loader: KeyLoader<Change>;
+  /** For the deletions that come first on a full disk. */
+  readonly #deleter: KeyLoader<Change>;
   readonly #replaced: AbortSignal;
-  #changed = 0;
+  /** The keys that were left, in Latin-1. Both loaders may meet the same key. */
+  readonly #left = new Set<string>();
 
   /** The client's last response has to be from the cluster of the plan. */
-  constructor(client: BalsaClient) {
+  constructor(client: BalsaClient, options: FullDiskOptions) {
     this.#client = client;
-    this.#loader = new KeyLoader<KeyChange>(client, (changes) => this.#withoutChanged(changes));
+    this.#options = options;
     this.#replaced = internalsOf(client).link.cluster.replaced;
+    this.#fullDisk = new FullDisk(options, {
+      extra: (comparison) => this.#deleteExtra(comparison),
+      grown: (comparison) => this.#deleteGrown(comparison),
+    });
+    const writes: Pick<BalsaClient, "put" | "txn"> = {
+      put: (...args) => this.#retry(() => client.put(...args)),
+      txn: (...args) => this.#retry(() => client.txn(...args)),
+    };
+    this.#loader = new KeyLoader<Change>(writes as BalsaClient, (changes) => this.#stillToWrite(changes));
+    this.#deleter = new KeyLoader<Change>(client, (changes) => this.#stillToWrite(changes));
   }
 
   /** Counts only what the cluster has acknowledged. */
   get counts(): WriteCounts {
-    const { loaded, deleted, contended } = this.#loader;
-    return { written: loaded, deleted, left: this.#changed + contended.length };
+    const { loaded, deleted } = this.#loader;
+    return { written: loaded, deleted: deleted + this.#deleter.deleted, left: this.#left.size };
   }
 
   /** Throws `COMPACTED` if another cluster has taken over the address, as it may have during the question. */
@@ -43,41 +62,91 @@ export class ReplaceWriter {
     this.#replaced.throwIfAborted();
   }
 
-  /** `signal` stops it between requests, so the counts are exact. Names each key that it leaves. */
-  async write(keys: AsyncIterable<ComparedKey>, signal: AbortSignal): Promise<void> {
-    for await (const compared of keys) {
-      signal.throwIfAborted();
-      this.#replaced.throwIfAborted();
-      if (["create", "update", "delete"].includes(compared.kind)) await this.#loader.add(changeOf(compared));
-    }
-    await this.#loader.flush();
-    this.#replaced.throwIfAborted();
-    for (const key of this.#loader.contended) reportLeft(key);
+  /** Names each key that it leaves. After the signal, the counts are exact. */
+  async write(comparison: Comparison): Promise<void> {
+    await this.#load(comparison, this.#loader, (compared) => {
+      const { kind } = compared;
+      const isDue = kind === "create" || kind === "update" || (kind === "delete" && !this.#fullDisk.hasDeletedExtra);
+      return isDue ? changeOf(compared) : undefined;
+    });
   }
 
-  async #withoutChanged(changes: readonly KeyChange[]): Promise<readonly KeyChange[]> {
+  async #deleteExtra(comparison: Comparison): Promise<void> {
+    await this.#load(comparison, this.#deleter, (one) => (one.kind === "delete" ? changeOf(one) : undefined));
+  }
+
+  /** These deletions are not counted. A key that has changed is already restored, or its put will name it. */
+  async #deleteGrown(comparison: Comparison): Promise<void> {
+    const loader = new KeyLoader<Change>(this.#client, async (changes) => {
+      const revisions = await this.#modRevisionsOf(changes);
+      return changes.filter(({ modRevision }, at) => modRevision === revisions[at]);
+    });
+    await this.#load(comparison, loader, (one) => (isGrown(one) ? changeOf({ ...one, wanted: undefined }) : undefined));
+  }
+
+  async #load(
+    comparison: Comparison,
+    loader: KeyLoader<Change>,
+    select: (compared: ComparedKey) => Change | undefined,
+  ): Promise<void> {
+    for await (const compared of comparison.keys()) {
+      this.#options.signal.throwIfAborted();
+      this.#replaced.throwIfAborted();
+      const change = select(compared);
+      if (change !== undefined) await loader.add(change);
+    }
+    await loader.flush();
+    this.#replaced.throwIfAborted();
+    for (const key of loader.contended) this.#leave(key);
+  }
+
+  /** Another cluster may take over the address during a wait. */
+  #retry<Result>(write: () => Promise<Result>): Promise<Result> {
+    let isRepeated = false;
+    return this.#fullDisk.retry(async () => {
+      if (isRepeated) await this.checkCluster();
+      isRepeated = true;
+      return await write();
+    });
+  }
+
+  /** Drops the changes of keys that others have changed since the plan, and the deletions that are already made. */
+  async #stillToWrite(changes: readonly Change[]): Promise<readonly Change[]> {
+    const revisions = await this.#modRevisionsOf(changes);
+    const remaining: Change[] = [];
+    for (const [at, change] of changes.entries()) {
+      const isAbsent = revisions[at] === 0;
+      if (revisions[at] === change.modRevision) remaining.push(change);
+      else if (isAbsent && change.isGrown && this.#fullDisk.hasDeletedGrown)
+        remaining.push({ ...change, modRevision: 0 });
+      else if (!isAbsent || change.value !== null) this.#leave(change.key);
+    }
+    return remaining;
+  }
+
+  /** 0 for a key that is absent. */
+  async #modRevisionsOf(changes: readonly Change[]): Promise<number[]> {
     const existing = await readExisting(this.#client, changes);
     this.#replaced.throwIfAborted();
-    const unchanged: KeyChange[] = [];
-    for (const [at, change] of changes.entries()) {
-      if ((existing[at]?.modRevision ?? 0) === change.modRevision) unchanged.push(change);
-      else reportLeft(change.key);
-    }
-    this.#changed += changes.length - unchanged.length;
-    return unchanged;
+    return existing.map((head) => head?.modRevision ?? 0);
+  }
+
+  #leave(key: Uint8Array): void {
+    const name = Buffer.from(key).toString("latin1");
+    if (this.#left.has(name)) return;
+    this.#left.add(name);
+    this.#options.notify(`${quoteKey(key)} was left as it is: it has changed since the plan was made`);
   }
 }
 
 /** Copies the bytes. A batch of views could keep a hundred blocks in memory, each with a large value of another key. */
-function changeOf({ key, wanted, modRevision }: ComparedKey): KeyChange {
+function changeOf(compared: ComparedKey): Change {
+  const { key, wanted, modRevision } = compared;
   return {
     key: Buffer.from(key),
     value: wanted === undefined ? null : Buffer.from(wanted.value),
     expires: wanted?.expiresAt === undefined ? undefined : new Date(wanted.expiresAt),
     modRevision,
+    isGrown: isGrown(compared),
   };
-}
-
-function reportLeft(key: Uint8Array): void {
-  printNotice(`${quoteKey(key)} was left as it is: it has changed since the plan was made`);
 }

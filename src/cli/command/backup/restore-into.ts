@@ -50,6 +50,7 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
     if (skipped > 0)
       printNotice(`keys left as they are, because they have a lease or a schedule's last tick: ${skipped}`);
     for (const key of contended) printNotice(`${quoteKey(key)} was not restored: another client keeps changing it`);
+    if (contended.length > 0) printNotice("stop the programs that write them, and repeat the command with --overwrite");
     printFields(outputOf(flags), { keys: loaded, prefix, revision });
     return contended.length === 0 ? 0 : 1;
   });
