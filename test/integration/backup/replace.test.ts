@@ -174,10 +174,28 @@ describe("a restore with --replace", function () {
     expect(await state()).to.eql({ ...kept, "sessions/new": session });
     const { stdout } = await replace("--yes", "--with-expiring", "-o", "json");
     const report = JSON.parse(stdout) as { undo: string };
-    expect(report).to.include({ written: 1, deleted: 1, left: 0 });
+    expect(report).to.include({ written: 2, deleted: 2, left: 0 });
     expect(report.undo).to.include("--with-expiring");
-    expect(await state()).to.eql({ ...kept, "sessions/old": "ada" });
+    const { "holder/new": _, ...reserved } = kept;
+    expect(await state()).to.eql({ ...reserved, "sessions/old": "ada", "holder/old": "" });
     expect((await client.getItem("sessions/old"))?.expires).to.eql(expires);
+  });
+
+  it("restores keys with their own ttl, and says that a lock stays skipped", async () => {
+    await client.put("token", "old", { ttl: "1h" });
+    await save({ user: "good" });
+    await client.put("token", "new");
+    for (const key of ["user", "renewed"]) await client.put(key, "bad", { ttl: "1d" });
+    await client.leases.keepAlive((await client.getItem("renewed"))?.lease ?? "");
+    await client.put("granted", "held", { lease: (await client.leases.grant("1h")).id });
+    const { code, stdout } = await replace("--yes", "--with-expiring");
+    expect([code, stdout.split("\n").at(-2)]).to.eql([0, "written=2 deleted=0 skipped=2 left=0"]);
+    expect(await state()).to.eql({ token: "old", user: "good", renewed: "bad", granted: "held" });
+    expect((await client.getItem("user"))?.lease).to.equal(null);
+    expect((await client.leases.get((await client.getItem("token"))?.lease ?? "")).ttlMs).to.be.below(3_600_000);
+    expect((await replace("--dry-run", "--with-expiring", "--only", "granted")).stdout)
+      .to.include("all keys that differ are skipped")
+      .and.not.include("nothing to change");
   });
 
   it("restores binary keys, the longest key, and the largest values, from stdin", async () => {

@@ -3,7 +3,7 @@
  * `balsa snapshot restore --into` beside the keys of a running app, with and without `--overwrite`.
  */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -11,6 +11,7 @@ import { after, before, beforeEach, describe, it } from "mocha";
 import { resolveConflicts } from "../../../src/cli/command/backup/existing-keys.ts";
 import { KeyLoader } from "../../../src/cli/command/import/key-loader.ts";
 import { type BalsaClient, type BalsaNode, startNode, textOf } from "../../../src/index.ts";
+import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import type { CliResult } from "../../support/cluster/run-cli.ts";
 import { failureOf, until } from "../../support/until.ts";
@@ -77,6 +78,19 @@ describe("a restore into a running cluster", () => {
     } finally {
       await Promise.all([task.stop(), lock.release()]);
     }
+  });
+
+  it("continues a key's own ttl, and gives any other leased key the whole TTL", async () => {
+    const keys = ["own", "renewed"].map((key, at) => backupKey(key, "", { leaseId: at + 1 }));
+    const lease = { ttlMs: 3_600_000, implicit: true };
+    const leases = [
+      { ...lease, leaseId: 1, remainingMs: 600_000 },
+      { ...lease, leaseId: 2 },
+    ];
+    writeFileSync(file, backupBytes(keys, { keepsTtls: true, leases }), { mode: 0o600 });
+    expect(await restore()).to.include({ code: 0 });
+    const ttlOf = async (key: string) => (await client.leases.get((await client.getItem(key))?.lease ?? "")).ttlMs;
+    expect([await ttlOf("own"), await ttlOf("renewed")]).to.deep.equal([600_000, 3_600_000]);
   });
 
   it("finds data behind a page of leased keys, and under a schedule's name", async () => {

@@ -84,7 +84,7 @@ Examples:
 export function replaceOptions(condition = ""): Option[] {
   return [
     listOption("--only <prefix>", `${condition}change only the keys with this prefix (may be repeated)`),
-    new Option("--with-expiring", `${condition}also change the keys that have an expiry`),
+    new Option("--with-expiring", `${condition}also change the keys that have an expiry, or their own ttl`),
     new Option("--dry-run", `${condition}only print what would change`),
     yesOption(`${condition}do not ask; required without a terminal`),
   ];

@@ -4,13 +4,17 @@
  * one pass over them finds every difference, with one block of each in memory.
  */
 
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { BackupFile, BackupFormatError } from "../../../storage/backup/backup-file.ts";
 import type { BackupKey } from "../../../storage/backup/format.ts";
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import { isScheduleNote, isScheduleState } from "./existing-keys.ts";
+import { type KeyTtls, readKeyTtls } from "./key-ttls.ts";
 
 /** The keys of locks, queues and schedules. */
 export const reservedPrefix = "balsa/";
+/** Two `ttl`s that end within this time are equal. So a repeated restore does not write its own keys again. */
+const ttlToleranceMs = 5_000;
 
 export interface Scope {
   /** The prefixes of the keys to compare. Empty for all keys. */
@@ -22,6 +26,14 @@ export interface ComparisonOptions extends Scope {
   readonly backup: BackupInput;
   readonly present: BackupInput;
   readonly signal: AbortSignal;
+  /** Those of an earlier comparison of the same files, which saves a pass over both. */
+  readonly ttls?: ComparedTtls | undefined;
+}
+
+/** Both are empty if all leased keys are skipped. */
+export interface ComparedTtls {
+  readonly saved: KeyTtls;
+  readonly present: KeyTtls;
 }
 
 export interface ComparedKey {
@@ -30,6 +42,12 @@ export interface ComparedKey {
   readonly key: Uint8Array;
   /** The backup's key. Undefined if the key is to be absent. */
   readonly wanted: BackupKey | undefined;
+  /** The time that the wanted key's own `ttl` had left when the present state was saved. */
+  readonly ttlMs: number | undefined;
+  /** Whether the key is not as in the backup, even if it is skipped. */
+  readonly differs: boolean;
+  /** The key's present lease; 0 if it has none. */
+  readonly leaseId: LeaseId;
   /** The key's present `modRevision`; 0 if it is absent. */
   readonly modRevision: number;
   /** The size of the key's present value; 0 if it is absent. */
@@ -40,6 +58,7 @@ export class Comparison implements AsyncDisposable {
   readonly backup: BackupFile;
   readonly present: BackupFile;
   readonly #options: ComparisonOptions;
+  #ttls: ComparedTtls = { saved: new Map(), present: new Map() };
 
   private constructor(backup: BackupFile, present: BackupFile, options: ComparisonOptions) {
     this.backup = backup;
@@ -49,12 +68,24 @@ export class Comparison implements AsyncDisposable {
 
   static async open(options: ComparisonOptions): Promise<Comparison> {
     const backup = await BackupFile.open(options.backup);
+    let present: BackupFile | undefined;
     try {
-      return new Comparison(backup, await BackupFile.open(options.present), options);
+      present = await BackupFile.open(options.present);
+      const comparison = new Comparison(backup, present, options);
+      if (options.withExpiring && backup.header.keepsTtls === true && present.header.keepsTtls === true)
+        comparison.#ttls = options.ttls ?? {
+          saved: await readKeyTtls(options.backup, options.signal),
+          present: await readKeyTtls(options.present, options.signal),
+        };
+      return comparison;
     } catch (cause) {
-      await backup.close();
+      await Promise.all([backup.close(), present?.close()]);
       throw cause;
     }
+  }
+
+  get ttls(): ComparedTtls {
+    return this.#ttls;
   }
 
   /** How much of both files has been read. */
@@ -72,13 +103,18 @@ export class Comparison implements AsyncDisposable {
     const prefixes = only.map((prefix) => Buffer.from(prefix));
     // The cluster's clock, which gives the same result in every pass.
     const nowMs = Date.parse(this.present.header.time);
+    const { time, clusterId } = this.backup.header;
+    // The backup's clock may have been ahead.
+    const ageMs = Math.max(0, nowMs - Date.parse(time));
+    const isSameCluster = clusterId === this.present.header.clusterId;
+    const rules = { withExpiring, ttls: this.#ttls, nowMs, ageMs, isSameCluster };
     const pairs = pairsOf(
       keysOf(this.backup, this.#options.backup, signal),
       keysOf(this.present, this.#options.present, signal),
     );
     for await (const pair of pairs) {
       const isInScope = prefixes.length === 0 || prefixes.some((prefix) => startsWith(pair.key, prefix));
-      if (isInScope && !isReserved(pair)) yield compare(pair, withExpiring, nowMs);
+      if (isInScope && !isReserved(pair)) yield compare(pair, rules);
     }
   }
 
@@ -94,22 +130,51 @@ interface Pair {
   readonly present?: BackupKey;
 }
 
-function compare({ key, saved, present }: Pair, withExpiring: boolean, nowMs: number): ComparedKey {
+interface Rules {
+  readonly withExpiring: boolean;
+  readonly ttls: ComparedTtls;
+  readonly nowMs: number;
+  /** The backup's age. */
+  readonly ageMs: number;
+  readonly isSameCluster: boolean;
+}
+
+function compare(pair: Pair, rules: Rules): ComparedKey {
+  const { key, saved, present } = pair;
+  const savedMs = rules.ttls.saved.get(saved?.leaseId ?? 0);
+  const remainingMs = savedMs === undefined ? undefined : savedMs - rules.ageMs;
   // A key that has expired since the backup must not return, even until the leader deletes it.
-  const wanted = (saved?.expiresAt ?? Number.POSITIVE_INFINITY) > nowMs ? saved : undefined;
-  const as = (kind: ComparedKey["kind"]): ComparedKey => ({
-    kind,
+  const hasExpired = (remainingMs ?? (saved?.expiresAt ?? Number.POSITIVE_INFINITY) - rules.nowMs) <= 0;
+  const [wanted, ttlMs] = hasExpired ? [] : [saved, remainingMs];
+  const differs =
+    wanted === undefined || present === undefined ? wanted !== present : !isEqual(wanted, ttlMs, present, rules);
+  const change = wanted === undefined ? "delete" : present === undefined ? "create" : "update";
+  return {
+    kind: skipOf(pair, rules) ?? (differs ? change : "equal"),
     key,
     wanted,
+    ttlMs,
+    differs,
+    leaseId: present?.leaseId ?? 0,
     modRevision: present?.modRevision ?? 0,
     presentBytes: present?.value.byteLength ?? 0,
-  });
-  if ((saved?.leaseId ?? 0) !== 0 || (present?.leaseId ?? 0) !== 0) return as("leased");
-  if (!withExpiring && (saved?.expiresAt ?? present?.expiresAt) !== undefined) return as("expiring");
-  if (wanted === undefined) return as(present === undefined ? "equal" : "delete");
-  if (present === undefined) return as("create");
-  const isEqual = wanted.expiresAt === present.expiresAt && Buffer.compare(wanted.value, present.value) === 0;
-  return as(isEqual ? "equal" : "update");
+  };
+}
+
+function skipOf({ saved, present }: Pair, { withExpiring, ttls }: Rules): "leased" | "expiring" | undefined {
+  const mayBeLock = (item: BackupKey | undefined, own: KeyTtls): boolean =>
+    item !== undefined && item.leaseId !== 0 && !own.has(item.leaseId);
+  if (mayBeLock(saved, ttls.saved) || mayBeLock(present, ttls.present)) return "leased";
+  return !withExpiring && (saved?.expiresAt ?? present?.expiresAt) !== undefined ? "expiring" : undefined;
+}
+
+function isEqual(wanted: BackupKey, ttlMs: number | undefined, present: BackupKey, rules: Rules): boolean {
+  if (wanted.expiresAt !== present.expiresAt || Buffer.compare(wanted.value, present.value) !== 0) return false;
+  const presentMs = rules.ttls.present.get(present.leaseId);
+  if (ttlMs === undefined || presentMs === undefined) return (wanted.leaseId === 0) === (present.leaseId === 0);
+  // Time without a leader has moved the end of a key that nothing has written.
+  const isUntouched = rules.isSameCluster && wanted.modRevision === present.modRevision;
+  return isUntouched || Math.abs(ttlMs - presentMs) <= ttlToleranceMs;
 }
 
 const reservedBytes = Buffer.from(reservedPrefix);

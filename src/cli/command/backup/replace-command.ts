@@ -24,7 +24,7 @@ import { writeStdoutOrFail } from "../io/stdout.ts";
 import { safeText } from "../io/terminal.ts";
 import { printFields, sizeOf } from "./backup-print.ts";
 import { backupInputOf, type OpenBackup, openBackup, temporaryCopyOf } from "./backup-stream.ts";
-import { Comparison, type ComparisonOptions, reservedPrefix, type Scope } from "./comparison.ts";
+import { type ComparedTtls, Comparison, type ComparisonOptions, reservedPrefix, type Scope } from "./comparison.ts";
 import { adviceOf, urlOf } from "./replace-advice.ts";
 import { countOf, type Plan, planOf, planText } from "./replace-plan.ts";
 import { ReplaceWriter } from "./replace-writer.ts";
@@ -89,6 +89,9 @@ class Replacement {
   /** What `-o json` prints at the end, even after a failure. Undefined until there is a plan. */
   #report: object | undefined;
   #hasStartedWriting = false;
+  #ttls: ComparedTtls | undefined;
+  /** When the first bytes of the safety backup arrived, by `performance.now()`. */
+  #presentAtMs: number | undefined;
 
   constructor(config: ReplacementConfig) {
     this.#config = config;
@@ -129,7 +132,9 @@ class Replacement {
     try {
       const { client, signal } = this.#config;
       const compare = (): Promise<Comparison> => this.#compareAgain(plan, safetyBackup);
-      const writer = new ReplaceWriter(client, { compare, signal, notify: printNotice });
+      const presentAtMs = this.#presentAtMs ?? performance.now();
+      const ageMs = (): number => performance.now() - presentAtMs;
+      const writer = new ReplaceWriter(client, { compare, ageMs, signal, notify: printNotice });
       const plan = await this.#plan(safetyBackup);
       if (countOf(plan.total) === 0) return 0;
       return (await this.#confirm(plan)) ? await this.#write(writer, plan, safetyBackup) : 1;
@@ -145,7 +150,14 @@ class Replacement {
     const path = resolve(`before-restore-${time}-${randomBytes(4).toString("hex")}.balsa`);
     try {
       await withSize("saving the present state", (onBytes) =>
-        saveBackup(path, () => client.snapshot({ signal }), onBytes),
+        saveBackup(
+          path,
+          () => client.snapshot({ signal }),
+          (bytes) => {
+            if (bytes > 0) this.#presentAtMs ??= performance.now();
+            onBytes(bytes);
+          },
+        ),
       );
     } catch (cause) {
       if (!(cause instanceof StorageError)) throw cause;
@@ -158,7 +170,11 @@ class Replacement {
   /** Makes the plan, and prints it. */
   async #plan(present: BackupInput): Promise<Plan> {
     const { client, backup, only, withExpiring } = this.#config;
-    await using comparison = await Comparison.open({ ...this.#config, present });
+    await using comparison = await withProgress(
+      () => "reading the leases",
+      () => Comparison.open({ ...this.#config, present }),
+    );
+    this.#ttls = comparison.ttls;
     const plan = await withProgress(
       () => `comparing the keys: ${comparison.percent} %`,
       () => planOf(comparison),
@@ -179,7 +195,7 @@ class Replacement {
 
   /** Throws if the backup is no longer that of the plan. */
   async #compareAgain(plan: Plan, present: BackupInput): Promise<Comparison> {
-    const comparison = await Comparison.open({ ...this.#config, present });
+    const comparison = await Comparison.open({ ...this.#config, present, ttls: this.#ttls });
     if (isDeepStrictEqual(comparison.backup.header, plan.backup)) return comparison;
     await comparison[Symbol.asyncDispose]();
     throw new BackupFormatError(this.#config.backup, "was overwritten after the plan was made");

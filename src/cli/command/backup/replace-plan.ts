@@ -30,6 +30,8 @@ export interface Plan {
   /** The number of keys that need no change. */
   readonly equal: number;
   readonly skipped: { readonly leased: number; readonly expiring: number };
+  /** How many of the skipped keys are not as in the backup. */
+  readonly skippedDiffering: number;
 }
 
 /** Reads the comparison to its end. */
@@ -37,7 +39,9 @@ export async function planOf(comparison: Comparison): Promise<Plan> {
   const segments = new LargestSegments();
   const total = noChanges();
   const unchanged = { equal: 0, leased: 0, expiring: 0 };
-  for await (const { kind, key } of comparison.keys()) {
+  let skippedDiffering = 0;
+  for await (const { kind, key, differs } of comparison.keys()) {
+    if (differs && (kind === "leased" || kind === "expiring")) skippedDiffering += 1;
     if (kind === "equal" || kind === "leased" || kind === "expiring") unchanged[kind] += 1;
     else {
       total[kind] += 1;
@@ -46,7 +50,15 @@ export async function planOf(comparison: Comparison): Promise<Plan> {
   }
   const { equal, ...skipped } = unchanged;
   const { backup, present } = comparison;
-  return { backup: backup.header, present: present.header, ...segments.finish(), total, equal, skipped };
+  return {
+    backup: backup.header,
+    present: present.header,
+    ...segments.finish(),
+    total,
+    equal,
+    skipped,
+    skippedDiffering,
+  };
 }
 
 export function countOf(changes: Changes): number {
@@ -109,14 +121,28 @@ export function planText(plan: Plan, subject: PlanSubject): string {
   const advice = skipped.expiring > 0 ? " (--with-expiring includes these)" : "";
   const notes = [
     `Keys that are equal: ${equal}. Skipped: ${skipped.leased} with a lease, ${skipped.expiring} with an expiry${advice}.`,
+    ...(plan.skippedDiffering === 0 ? [] : [skippedNote(plan, subject)]),
     `Never changed: ${reservedPrefix}, the ticks under cron/, tokens and members.`,
     "Queues stay as they are, so finished items will not write their results again.",
   ];
-  return [linesOf(head), tableOf(plan), linesOf(notes)].join("\n");
+  const nothing =
+    subject.withExpiring && plan.skippedDiffering > 0
+      ? "No key can be changed: all keys that differ are skipped.\n"
+      : "There is nothing to change.\n";
+  return [linesOf(head), countOf(plan.total) === 0 ? nothing : tableOf(plan), linesOf(notes)].join("\n");
+}
+
+function skippedNote({ backup, present, skippedDiffering }: Plan, { withExpiring }: Scope): string {
+  const count = `Skipped keys that differ from the backup: ${skippedDiffering}.`;
+  if (backup.keepsTtls === true && present.keepsTtls === true)
+    return withExpiring
+      ? `${count} Their leases were granted or have been renewed, so they may be locks.`
+      : `${count} --with-expiring also includes keys with their own ttl.`;
+  const earlier = present.keepsTtls === true ? "The backup is from before" : "The cluster is below";
+  return withExpiring ? `${count} ${earlier} cluster version 12, so a ttl cannot be told from a lock.` : count;
 }
 
 function tableOf({ segments, others, total }: Plan): string {
-  if (countOf(total) === 0) return "There is nothing to change.\n";
   const rowOf = (name: string, changes: Changes): string[] => [
     name,
     ...[changes.create, changes.update, changes.delete].map(String),

@@ -6,10 +6,12 @@
 
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { internalsOf } from "../../../client/internals.ts";
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { type KeyChange, KeyLoader, quoteKey } from "../import/key-loader.ts";
 import type { ComparedKey, Comparison } from "./comparison.ts";
 import { readExisting } from "./existing-keys.ts";
 import { FullDisk, type FullDiskOptions, isGrown } from "./full-disk.ts";
+import { renewedLeases, ttlMsFor } from "./key-ttls.ts";
 
 export interface WriteCounts {
   readonly written: number;
@@ -18,13 +20,18 @@ export interface WriteCounts {
   readonly left: number;
 }
 
+export interface WriterOptions extends FullDiskOptions {
+  /** The time since the present state was saved. */
+  readonly ageMs: () => number;
+}
+
 interface Change extends KeyChange {
   readonly isGrown: boolean;
 }
 
 export class ReplaceWriter {
   readonly #client: BalsaClient;
-  readonly #options: FullDiskOptions;
+  readonly #options: WriterOptions;
   readonly #fullDisk: FullDisk;
   readonly #loader: KeyLoader<Change>;
   /** For the deletions that come first on a full disk. */
@@ -32,9 +39,11 @@ export class ReplaceWriter {
   readonly #replaced: AbortSignal;
   /** The keys that were left, in Latin-1. Both loaders may meet the same key. */
   readonly #left = new Set<string>();
+  /** The keys' own leases that were renewed after the plan was made, and so may be locks. */
+  #renewed: ReadonlySet<LeaseId> = new Set();
 
   /** The client's last response has to be from the cluster of the plan. */
-  constructor(client: BalsaClient, options: FullDiskOptions) {
+  constructor(client: BalsaClient, options: WriterOptions) {
     this.#client = client;
     this.#options = options;
     this.#replaced = internalsOf(client).link.cluster.replaced;
@@ -64,15 +73,17 @@ export class ReplaceWriter {
 
   /** Names each key that it leaves. After the signal, the counts are exact. */
   async write(comparison: Comparison): Promise<void> {
+    const { ageMs, signal } = this.#options;
+    this.#renewed = await renewedLeases(this.#client, comparison.ttls.present, ageMs(), signal);
     await this.#load(comparison, this.#loader, (compared) => {
       const { kind } = compared;
       const isDue = kind === "create" || kind === "update" || (kind === "delete" && !this.#fullDisk.hasDeletedExtra);
-      return isDue ? changeOf(compared) : undefined;
+      return isDue ? this.#changeOf(compared) : undefined;
     });
   }
 
   async #deleteExtra(comparison: Comparison): Promise<void> {
-    await this.#load(comparison, this.#deleter, (one) => (one.kind === "delete" ? changeOf(one) : undefined));
+    await this.#load(comparison, this.#deleter, (one) => (one.kind === "delete" ? this.#changeOf(one) : undefined));
   }
 
   /** These deletions are not counted. A key that has changed is already restored, or its put will name it. */
@@ -81,7 +92,9 @@ export class ReplaceWriter {
       const revisions = await this.#modRevisionsOf(changes);
       return changes.filter(({ modRevision }, at) => modRevision === revisions[at]);
     });
-    await this.#load(comparison, loader, (one) => (isGrown(one) ? changeOf({ ...one, wanted: undefined }) : undefined));
+    await this.#load(comparison, loader, (one) =>
+      isGrown(one) ? this.#changeOf({ ...one, wanted: undefined }) : undefined,
+    );
   }
 
   async #load(
@@ -93,7 +106,9 @@ export class ReplaceWriter {
       this.#options.signal.throwIfAborted();
       this.#replaced.throwIfAborted();
       const change = select(compared);
-      if (change !== undefined) await loader.add(change);
+      if (change === undefined) continue;
+      if (this.#renewed.has(compared.leaseId)) this.#leave(change.key);
+      else await loader.add(change);
     }
     await loader.flush();
     this.#replaced.throwIfAborted();
@@ -137,16 +152,17 @@ export class ReplaceWriter {
     this.#left.add(name);
     this.#options.notify(`${quoteKey(key)} was left as it is: it has changed since the plan was made`);
   }
-}
 
-/** Copies the bytes. A batch of views could keep a hundred blocks in memory, each with a large value of another key. */
-function changeOf(compared: ComparedKey): Change {
-  const { key, wanted, modRevision } = compared;
-  return {
-    key: Buffer.from(key),
-    value: wanted === undefined ? null : Buffer.from(wanted.value),
-    expires: wanted?.expiresAt === undefined ? undefined : new Date(wanted.expiresAt),
-    modRevision,
-    isGrown: isGrown(compared),
-  };
+  /** Copies the bytes. A batch of views could keep a hundred blocks in memory, each with a large value of another key. */
+  #changeOf(compared: ComparedKey): Change {
+    const { key, wanted, ttlMs, modRevision } = compared;
+    return {
+      key: Buffer.from(key),
+      value: wanted === undefined ? null : Buffer.from(wanted.value),
+      expires: wanted?.expiresAt === undefined ? undefined : new Date(wanted.expiresAt),
+      ttlMs: ttlMs === undefined ? undefined : ttlMsFor(ttlMs - this.#options.ageMs()),
+      modRevision,
+      isGrown: isGrown(compared),
+    };
+  }
 }

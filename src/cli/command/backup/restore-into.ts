@@ -12,10 +12,11 @@ import { KeyLoader, quoteKey } from "../import/key-loader.ts";
 import { outputOf, printNotice, withClient } from "../io/open-client.ts";
 import { printFields, updateReadProgress } from "./backup-print.ts";
 import { firstDataKey, resolveConflicts } from "./existing-keys.ts";
+import { ttlMsFor } from "./key-ttls.ts";
 
 /**
  * Verifies the entire file first. Without `--overwrite`, the prefix must hold no data. A key that had a lease gets that
- * lease's TTL as its own.
+ * lease's TTL as its own, and a key's own `ttl` continues with the time that remained.
  */
 export async function restoreInto(input: BackupInput, flags: Flags, prefix: string): Promise<number> {
   const overwrite = flags["overwrite"] === true;
@@ -24,7 +25,9 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
     const ttls = new Map<number | bigint, number>();
     const { revision, keys } = await readBackup(input, (block, file) => {
       updateReadProgress(progress, input, file);
-      if (block.kind === "leases") for (const { leaseId, ttlMs } of block.leases) ttls.set(leaseId, ttlMs);
+      if (block.kind !== "leases") return;
+      for (const { leaseId, ttlMs, remainingMs } of block.leases)
+        ttls.set(leaseId, remainingMs === undefined ? ttlMs : ttlMsFor(remainingMs));
     });
     progress.text = waiting;
     const found = overwrite ? undefined : await firstDataKey(client, prefix);

@@ -49,7 +49,12 @@ describe("the writer of --replace on a full disk", function () {
     };
     const notices: string[] = [];
     const compare = () => Comparison.open(options);
-    const writer = new ReplaceWriter(client, { ...options, compare, notify: (notice) => notices.push(notice) });
+    const writer = new ReplaceWriter(client, {
+      ...options,
+      compare,
+      ageMs: () => 0,
+      notify: (notice) => notices.push(notice),
+    });
     const write = async (eachSecond: (second: number) => unknown): Promise<void> => {
       const clock = useFakeClock();
       await using comparison = await compare();
