@@ -4,12 +4,11 @@
  * one pass over them finds every difference, with one block of each in memory.
  */
 
-import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { BackupFile, BackupFormatError } from "../../../storage/backup/backup-file.ts";
 import type { BackupKey } from "../../../storage/backup/format.ts";
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import { isScheduleNote, isScheduleState } from "./existing-keys.ts";
-import { type KeyTtls, readKeyTtls } from "./key-ttls.ts";
+import { type KeyTtls, type LeaseId, readKeyTtls } from "./key-ttls.ts";
 
 /** The keys of locks, queues and schedules. */
 export const reservedPrefix = "balsa/";

@@ -4,9 +4,11 @@
  */
 
 import type { BalsaClient } from "../../../client/balsa-client.ts";
-import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { readBackup } from "../../../storage/backup/backup-file.ts";
+import type { BackupLease } from "../../../storage/backup/format.ts";
 import type { BackupInput } from "../../../storage/backup/source.ts";
+
+export type LeaseId = BackupLease["leaseId"];
 
 /** The shortest `ttl` of a put. */
 const ttlMsMin = 1_000;

@@ -6,12 +6,11 @@
 
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { internalsOf } from "../../../client/internals.ts";
-import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { type KeyChange, KeyLoader, quoteKey } from "../import/key-loader.ts";
 import type { ComparedKey, Comparison } from "./comparison.ts";
 import { readExisting } from "./existing-keys.ts";
 import { FullDisk, type FullDiskOptions, isGrown } from "./full-disk.ts";
-import { renewedLeases, ttlMsFor } from "./key-ttls.ts";
+import { type LeaseId, renewedLeases, ttlMsFor } from "./key-ttls.ts";
 
 export interface WriteCounts {
   readonly written: number;
