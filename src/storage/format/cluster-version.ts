@@ -10,6 +10,8 @@ import type { MetadataSpace } from "../../kv/rows/keys.ts";
 import { isWideLeaseId } from "../../kv/rows/lease-id.ts";
 import type { TransactionOperation } from "../../kv/transaction.ts";
 
+export { lastingTtlClusterVersion } from "../../kv/machine/lease-time.ts";
+
 /**
  * The highest supported cluster version. Version 1 is what release 0.1 reads. Version 2 adds peer records. Version 3
  * adds write sessions and commands that expire many leases. Version 4 adds cluster metadata and commands that name

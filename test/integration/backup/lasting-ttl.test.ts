@@ -90,7 +90,7 @@ describe("a key's own ttl", function () {
     await restoreCluster({ backup: path, data, nodeId: "n1", withTokens: false, onRead: ignore, onVerified: ignore });
     const { signal } = new AbortController();
     await saveOfflineBackup({ data, path, withTokens: false, signal, onBytes: ignore });
-    const summary = (leases: readonly BackupLease[]) => leases.map(({ leaseId: _, ...lease }) => lease);
+    const summary = (leases: readonly BackupLease[]) => leases.map((lease) => ({ ...lease, leaseId: 0 }));
     expect(summary(await leasesIn(path))).to.have.deep.members(summary(saved));
 
     await using node = await startNode({ id: "n1", data, http: "127.0.0.1:0", raft: "127.0.0.1:0" });

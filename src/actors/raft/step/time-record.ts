@@ -3,10 +3,10 @@
  * Decides when the core records the cluster time: while leases exist and keep their remaining time under a new leader.
  */
 
-import { lastingTtlClusterVersion } from "../../../kv/machine/lease-time.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { step } from "../../../raft/step.ts";
+import { lastingTtlClusterVersion } from "../../../storage/format/cluster-version.ts";
 import { ownProposalId, type RaftActorState } from "../state.ts";
 
 export function onLeaseCount(core: RaftState, leases: number): void {

@@ -54,7 +54,7 @@ export class ReplaceWriter {
       put: (...args) => this.#retry(() => client.put(...args)),
       txn: (...args) => this.#retry(() => client.txn(...args)),
     };
-    this.#loader = new KeyLoader<Change>(writes as BalsaClient, (changes) => this.#stillToWrite(changes));
+    this.#loader = new KeyLoader<Change>(writes, (changes) => this.#stillToWrite(changes));
     this.#deleter = new KeyLoader<Change>(client, (changes) => this.#stillToWrite(changes));
   }
 

@@ -37,7 +37,7 @@ export interface LoadedKey extends KeyChange {
 export type ConflictResolver<Change> = (changes: readonly Change[]) => Promise<readonly Change[]>;
 
 export class KeyLoader<Change extends KeyChange = LoadedKey> {
-  readonly #client: BalsaClient;
+  readonly #client: Pick<BalsaClient, "put" | "txn">;
   readonly #resolve: ConflictResolver<Change>;
   #batch = new Map<string, Change>();
   #bytes = 0;
@@ -49,7 +49,10 @@ export class KeyLoader<Change extends KeyChange = LoadedKey> {
   readonly contended: Uint8Array[] = [];
 
   /** Only changes with a condition need `resolve`. */
-  constructor(client: BalsaClient, resolve: ConflictResolver<Change> = (changes) => Promise.resolve(changes)) {
+  constructor(
+    client: Pick<BalsaClient, "put" | "txn">,
+    resolve: ConflictResolver<Change> = (changes) => Promise.resolve(changes),
+  ) {
     this.#client = client;
     this.#resolve = resolve;
   }

@@ -59,7 +59,12 @@ describe("the cluster time of an idle cluster", () => {
   it("does not run fast when each leader ticks twice right after its election", () => {
     const cluster = idleCluster(true);
     cluster.tick(10);
-    for (const [leader, next] of ["ab", "bc", "ca", "ab"].map((pair) => [...pair] as [string, string])) {
+    for (const [leader, next] of [
+      ["a", "b"],
+      ["b", "c"],
+      ["c", "a"],
+      ["a", "b"],
+    ] as const) {
       cluster.propose(leader, "now");
       cluster.node(leader).step({ kind: "transferLeadership", transferee: next });
       cluster.settle();
