@@ -8,7 +8,7 @@ import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
-import type { CallOptions } from "../call/call.ts";
+import type { Call, CallOptions } from "../call/call.ts";
 import { warnOfCallback } from "../check/arguments.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { withoutCall } from "../support/call-error.ts";
@@ -24,7 +24,7 @@ export type HoldOptions = CallOptions;
 /** The requests for one lease, which only the cluster that granted it accepts. */
 export interface LeaseCalls {
   keepAlive(options: CallOptions): Promise<unknown>;
-  revoke(): Promise<void>;
+  revoke(options: Pick<Call, "background">): Promise<void>;
   /** Fires when that cluster is replaced. */
   readonly replaced: AbortSignal;
 }
@@ -98,11 +98,20 @@ export class HeldLease implements AsyncDisposable {
    */
   async release(): Promise<void> {
     warnOfCallback(arguments, "await lease.release()");
+    await this.#release({});
+  }
+
+  /** For Balsa's own use: like `release`, but neither the caller nor the process waits for the revocation. */
+  static releaseInBackground(lease: HeldLease): void {
+    lease.#release({ background: true }).catch(() => undefined);
+  }
+
+  async #release(options: Pick<Call, "background">): Promise<void> {
     if (this.#ended) return;
     this.#end();
     this.#lost.retire();
     try {
-      await this.#requests.revoke();
+      await this.#requests.revoke(options);
     } catch (cause) {
       // The lease has already ended, or will expire without keep-alives.
       if (!(cause instanceof BalsaError)) throw cause;

@@ -3,7 +3,7 @@
  * Leases: a time to live for keys, renewed by keep-alives.
  */
 
-import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
+import { type Call, type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import type { ReadOptions } from "../call/range.ts";
@@ -120,10 +120,10 @@ export class Leases {
     await this.#revoke(id, options);
   }
 
-  async #revoke(id: string, options: WriteOptions, cluster?: KnownCluster): Promise<void> {
+  async #revoke(id: string, options: WriteOptions, extras: Pick<Call, "cluster" | "background"> = {}): Promise<void> {
     await runCall("leases.revoke", id, async () => {
       checkWriteOptions("leases.revoke", options);
-      expectStatus(await this.#link.write({ method: "DELETE", path: pathOf(id), cluster }, options), 204);
+      expectStatus(await this.#link.write({ method: "DELETE", path: pathOf(id), ...extras }, options), 204);
     });
   }
 
@@ -142,9 +142,10 @@ export class Leases {
     const { id } = grantedOf(expectJson(response, 201));
     // In another cluster, the same id may be another program's lease.
     const cluster = this.#link.clusterOf(response);
+    cluster.version = Number(response.headers.get("balsa-cluster-version")) || 0;
     const calls: LeaseCalls = {
       keepAlive: (limits) => this.#keepAlive(id, limits, cluster),
-      revoke: () => this.#revoke(id, {}, cluster),
+      revoke: ({ background }) => this.#revoke(id, {}, { cluster, background }),
       replaced: cluster.replaced,
     };
     const lease = new HeldLease(calls, { id, ttlMs: ttlMsOf(ttl) }, sentAtMs, this.#link.clock);

@@ -40,6 +40,8 @@ export interface Call extends CallOptions {
   readonly waits?: boolean | undefined;
   /** Called when every endpoint has failed, before the pause that precedes the next round. */
   readonly onPause?: ((cause: BalsaError) => void) | undefined;
+  /** Called when an attempt has failed that may have been applied. The response may then be that attempt's. */
+  readonly onDoubt?: (() => void) | undefined;
   readonly retryPolicy: RetryPolicy;
   /** Assigns the write a request id just before it is sent, which replaces `retryPolicy`. */
   readonly requestIds?: RequestIds | undefined;

@@ -255,6 +255,7 @@ export class Caller {
       if (error === undefined || !mayRetry(retryPolicy, error))
         return finalResponse(result, retryPolicy, failures.uncertainError);
       failures.add(error, { responded: response !== undefined, isWrite: retryPolicy.kind !== "read" });
+      if (failures.uncertainError !== undefined) call.onDoubt?.();
       // Only the cluster that may have applied the write can recognize a repeat. A restored one would apply it again.
       if (failures.uncertainError !== undefined && retryPolicy.kind !== "idempotent")
         cluster ??= response === undefined ? sentTo : this.clusters.of(response);
@@ -264,8 +265,9 @@ export class Caller {
     throw failures.finalError(this.closed ? "this client is closed" : "timed out before the request was sent");
   }
 
-  async #awaitPrerequisite(follows: Promise<unknown>, { signal, timeoutMs = this.#timeoutMs }: Call): Promise<void> {
-    await sleep(timeoutMs / 2, signal, { until: follows, clock: this.clock });
+  async #awaitPrerequisite(follows: Promise<unknown>, call: Call): Promise<void> {
+    const { signal, background, timeoutMs = this.#timeoutMs } = call;
+    await sleep(timeoutMs / 2, signal, { until: follows, background, clock: this.clock });
     signal?.throwIfAborted();
   }
 

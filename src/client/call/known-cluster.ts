@@ -17,6 +17,8 @@ export class KnownCluster {
   id: string | undefined;
   /** The newest store revision of its responses; 0 before the first. */
   revision = 0;
+  /** The cluster version in the response that granted the last held lease; 0 if that had none. */
+  version = 0;
   readonly #replaced = new AbortController();
 
   constructor(id?: string) {

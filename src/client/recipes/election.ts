@@ -10,7 +10,8 @@ import { checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkQueueOptions, type ElectionOptions } from "../check/call-options.ts";
 import type { KeyLike } from "../support/bytes.ts";
 import { runCall } from "../support/call-error.ts";
-import { type HeldKey, heldCompare, putQueueKey } from "./held-key.ts";
+import { type HeldKey, heldCompare } from "./held-key.ts";
+import { putQueueKey } from "./queue-key.ts";
 import { type QueueContext, queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
 
 export interface Leader {

@@ -6,50 +6,18 @@
 import { onAbort } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
 import type { Change } from "../api/change.ts";
-import type { HeldLease } from "../api/held-lease.ts";
+import { HeldLease } from "../api/held-lease.ts";
 import { itemOf } from "../api/item.ts";
-import { type PutOptions, putCall } from "../api/put.ts";
-import type { Compare } from "../api/transaction.ts";
+import { type Compare, transactionRequest, transactionResultOf } from "../api/transaction.ts";
 import { type Call, isTransient } from "../call/call.ts";
-import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
-import type { KnownCluster } from "../call/known-cluster.ts";
-import { revisionIn } from "../call/response.ts";
-import { checkBytes, checkKey } from "../check/value.ts";
+import { type ClusterLink, expectJson, storeRevisionOf } from "../call/cluster-link.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
-import { type KeyLike, keyPath } from "../support/bytes.ts";
+import { keyPath } from "../support/bytes.ts";
 import { retryPauseMs } from "../tasks/requests.ts";
 import type { Deletions } from "./deletions.ts";
-
-/** A key in a wait queue, with its lease. */
-export interface QueueKey {
-  /** The prefix of the queue. */
-  readonly prefix: string;
-  readonly key: string;
-  /** The key's create revision. Later arrivals have a higher one. */
-  readonly fence: number;
-  readonly lease: HeldLease;
-  /** The cluster that granted the lease. */
-  readonly cluster: KnownCluster;
-}
-
-/** Puts a queue key with its lease, and returns its `modRevision`. Fails with `LEASE_NOT_FOUND` in another cluster. */
-export async function putQueueKey(
-  link: ClusterLink,
-  { key, lease, cluster }: Omit<QueueKey, "fence">,
-  value: KeyLike,
-  options: Pick<PutOptions, "condition" | "signal" | "timeoutMs">,
-): Promise<number> {
-  checkKey(key);
-  checkBytes("the value", value);
-  try {
-    const call = { ...putCall(key, value, { ...options, lease: lease.id }), cluster };
-    return revisionIn(expectStatus(await link.write(call, options), 204), "etag");
-  } catch (cause) {
-    if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
-    throw new BalsaError("LEASE_NOT_FOUND", `lease ${lease.id} is lost: ${cause.message}`, cause.outcome);
-  }
-}
+import type { QueueKey } from "./queue-key.ts";
 
 /** A transaction compare that is true while the key is still held. */
 export function heldCompare({ key, fence }: Pick<QueueKey, "key" | "fence">): Compare {
@@ -92,21 +60,23 @@ export class HeldKey {
   }
 
   /**
-   * Like `release`, and returns the reason if the key is certain to have been lost before. It reads the key first: the
-   * end of a lease does not show whether its key existed, and a repeated request would meet its own effect.
+   * Like `release`, and returns the reason if the key is certain to have been lost before. It checks the key itself:
+   * the end of a lease does not show whether its key existed.
    */
   async verifyAndRelease(): Promise<BalsaError | undefined> {
     if (this.lost.aborted) return this.lost.reason;
     if (this.#cancellation.signal.aborted) return undefined;
     this.#end();
     this.#lost.retire();
+    const { usesTransactions, cluster } = this.queueKey;
     let loss: BalsaError | undefined;
     try {
-      if ((await this.#revisionIfHeld({})) === undefined) loss = this.#deletedError();
+      const wasHeld = usesTransactions ? await this.#deleteIfHeld() : (await this.#revisionIfHeld({})) !== undefined;
+      if (!wasHeld) loss = this.#deletedError();
     } catch (cause) {
-      if (cause instanceof BalsaError && cause.code === "COMPACTED")
-        loss = new BalsaError("LEASE_NOT_FOUND", cause.message);
-      if (cause instanceof BalsaError && isTransient(cause)) {
+      if (cluster.replaced.aborted || (cause instanceof BalsaError && cause.code === "COMPACTED")) {
+        loss = new BalsaError("LEASE_NOT_FOUND", messageOf(cause));
+      } else if (cause instanceof BalsaError && isTransient(cause)) {
         // An outage is waited out only once.
         this.queueKey.lease.release().catch(() => undefined);
         return undefined;
@@ -114,6 +84,18 @@ export class HeldKey {
     }
     await this.release();
     return loss;
+  }
+
+  /** Returns whether the key was held. If so, it is deleted, and the revocation of its lease has started. */
+  async #deleteIfHeld(): Promise<boolean> {
+    const { key, lease, cluster } = this.queueKey;
+    const call = transactionRequest({ if: [heldCompare(this.queueKey)], then: [{ delete: { key } }] });
+    // A write is repeated only with a request id, so a repeat does not mistake its own deletion for a loss.
+    if (!transactionResultOf(expectJson(await this.#link.write({ ...call, cluster }, {}))).succeeded) return false;
+    HeldLease.releaseInBackground(lease);
+    // Lets the request leave, since the program may close the client or exit next.
+    await this.#link.nextIteration();
+    return true;
   }
 
   async #watchKey(deletions: Deletions, from: number): Promise<void> {

@@ -26,7 +26,8 @@ import { OptionError } from "../support/call-error.ts";
 import { kindPrefixOf } from "../tasks/options.ts";
 import type { Target } from "../tasks/watch-stream.ts";
 import type { Deletions } from "./deletions.ts";
-import { HeldKey, putQueueKey, type QueueKey } from "./held-key.ts";
+import { HeldKey } from "./held-key.ts";
+import { joinQueue, type QueueKey } from "./queue-key.ts";
 
 /** The part of the client that locks and elections are built on. */
 export interface RecipeClient {
@@ -86,9 +87,9 @@ export async function waitInQueue(
     if (!lease.lost.aborted) link.onRecipeLease?.(lease, own.cluster);
     cancellation = joinSignals([lease.lost, call.signal]);
     const { signal } = cancellation;
-    const queueKey = { ...own, fence: await putQueueKey(link, own, value, { condition: "absent", signal, timeoutMs }) };
-    for (;;) {
-      const place = await findPlace(client, queueKey, { signal, timeoutMs });
+    const { queueKey, queue } = await joinQueue(link, own, value, { signal, timeoutMs });
+    for (let known = queue && placeIn(queue, queueKey.fence, queueKey); ; known = undefined) {
+      const place = known ?? (await findPlace(client, queueKey, { signal, timeoutMs }));
       lease.lost.throwIfAborted();
       const firstAt = await advance(context, queueKey, place, { deadlineMs, signal });
       lease.lost.throwIfAborted();
@@ -139,24 +140,23 @@ interface Place {
 }
 
 /** Throws if this key no longer exists. */
-async function findPlace(
-  client: RecipeClient,
-  { prefix, key, fence, lease }: QueueKey,
-  limits: CallOptions,
-): Promise<Place> {
-  const ahead: KeyHead[] = [];
-  let hasOwnKey = false;
+async function findPlace(client: RecipeClient, queueKey: QueueKey, limits: CallOptions): Promise<Place> {
+  const { prefix } = queueKey;
   let page = await client.keysPage({ prefix }, limits);
   const { revision } = page;
-  for (;;) {
-    for (const head of page.items) {
-      if (head.createRevision === fence) hasOwnKey = true;
-      if (head.createRevision < fence) ahead.push(head);
-    }
-    if (page.cursor === undefined) break;
+  const queue = [...page.items];
+  while (page.cursor !== undefined) {
     page = await client.keysPage({ prefix }, { ...limits, cursor: page.cursor });
+    queue.push(...page.items);
   }
-  if (!hasOwnKey) throw new BalsaError("LEASE_NOT_FOUND", `the key ${key} and lease ${lease.id} no longer exist`);
+  return placeIn(queue, revision, queueKey);
+}
+
+/** `queue` has all keys at the revision. Throws if this key is not among them. */
+function placeIn(queue: readonly KeyHead[], revision: number, { key, fence, lease }: QueueKey): Place {
+  if (!queue.some((head) => head.createRevision === fence))
+    throw new BalsaError("LEASE_NOT_FOUND", `the key ${key} and lease ${lease.id} no longer exist`);
+  const ahead = queue.filter((head) => head.createRevision < fence);
   ahead.sort((one, other) => other.createRevision - one.createRevision);
   return { revision, ahead: ahead.map((head) => head.key) };
 }

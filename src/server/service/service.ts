@@ -9,6 +9,7 @@
 
 import type { ServerClock } from "../../base/async/server-clock.ts";
 import { fingerprintOf } from "../../base/tls/fingerprint.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import { Access } from "./auth/access.ts";
 import type { Backend } from "./backend.ts";
 import { CacheService } from "./caches.ts";
@@ -80,6 +81,11 @@ export class Service {
   get clusterId(): string | null {
     const { backend, options } = this.#dispatcher;
     return backend.isBootstrapping() ? null : options.clusterId;
+  }
+
+  /** The cluster version that this node has applied. */
+  get clusterVersion(): number {
+    return clusterVersionOf(this.#dispatcher.backend.node.leadership.configuration);
   }
 
   /** Public, unlike the cluster id. */

@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { codeOf } from "../../../src/base/errors/caught.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { runProgram, startProgram } from "../../support/client/program.ts";
 import { livenessResponder, stillRuns } from "../../support/still-runs.ts";
@@ -47,6 +48,21 @@ describe("a program with a lock", function () {
       expect(await program.end).to.deep.equal({ code: 0, stdout: `${key}\nruns\nLEASE_NOT_FOUND\n`, stderr: "" });
     });
   }
+
+  it("leaves no lease behind if it ends right after a function that held the lock", async () => {
+    for (const end of ["", "client.close();", "process.exit();"]) {
+      const body = `console.log(await client.lock("ended", { ttl: "1h" }, ({ key }) => key)); ${end}`;
+      const { code, stdout, stderr } = await runProgram(httpUrl, body);
+      expect({ code, stderr }, end).to.deep.equal({ code: 0, stderr: "" });
+      const id = /^balsa\/lock\/ended\/(\d+)\n$/.exec(stdout)?.[1] ?? expect.fail(stdout);
+      const isRevoked = () =>
+        cluster.client.leases.get(id).then(
+          () => undefined,
+          (cause) => codeOf(cause) === "LEASE_NOT_FOUND" || undefined,
+        );
+      await until(`the revocation before "${end}"`, isRevoked);
+    }
+  });
 
   it("exits although it holds the lock, and after a release although it has a listener", async () => {
     for (const [name, rest] of Object.entries({

@@ -26,7 +26,14 @@ import { parseLeaseId, tryParseLeaseId } from "./lease-id.ts";
 const listParameters: readonly string[] = [...levelParameters, "limit", "cursor"];
 
 export function grantLease(context: Context, call: ExchangeCall, { query }: Target): void {
-  writeBody(context, call, query, parseGrant, sendLeaseResult);
+  writeBody(context, call, query, parseGrant, (exchange, revision, result) => {
+    const headers = revisionHeaders(revision);
+    if (result.kind !== "leaseGranted") return sendRejection(exchange, result, headers);
+    const id = String(result.leaseId);
+    // A lock starts with a grant, and so learns the version without a request of its own.
+    headers.push("Location", `/lease/${id}`, "Balsa-Cluster-Version", String(context.service.clusterVersion));
+    exchange.json(201, { id, ttlMs: result.ttlMs }, headers);
+  });
 }
 
 export function keepLeaseAlive(context: Context, call: ExchangeCall, { id, query }: Target): void {
@@ -87,11 +94,7 @@ function leaseObject({ leaseId, ttlMs, remainingMs, keys }: LeaseInfo): object {
 
 function sendLeaseResult(exchange: Exchange, revision: number, result: Result): void {
   const headers = revisionHeaders(revision);
-  if (result.kind === "leaseGranted") {
-    const id = String(result.leaseId);
-    headers.push("Location", `/lease/${id}`);
-    exchange.json(201, { id, ttlMs: result.ttlMs }, headers);
-  } else if (result.kind === "leasesRenewed") {
+  if (result.kind === "leasesRenewed") {
     const [renewed] = result.leases;
     if (renewed === undefined || renewed.ttlMs === 0) throw leaseNotFound(renewed?.leaseId ?? 0, revision);
     exchange.json(200, { id: String(renewed.leaseId), ttlMs: renewed.ttlMs }, headers);

@@ -141,7 +141,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   "POST /lease": {
     summary: "Grant a lease",
     parameters: write,
-    headers: ["Balsa-Revision", "Location"],
+    headers: ["Balsa-Revision", "Balsa-Cluster-Version", "Location"],
     body: fields({ ttl: duration }),
     responses: { 201: lease },
   },

@@ -62,6 +62,7 @@ export const responseHeaders: Readonly<Record<string, Parameter>> = {
   "Balsa-Lease": [text, "The lease that ttl granted"],
   "Balsa-Deleted": [integer, "The number of deleted keys"],
   "Balsa-Cluster-Id": [text, "The cluster that responded"],
+  "Balsa-Cluster-Version": [integer, "The cluster version that this node has applied"],
 };
 
 export const read: readonly string[] = ["level", "max-age", "redirect", "Balsa-Min-Revision"];

@@ -192,12 +192,12 @@ describe("the wait queue of a lock", () => {
   useNode();
   const prefix = "balsa/lock/a/";
 
-  it("is listed once for each holder, and watched once for all", async () => {
+  it("is listed only as each holder joins, and watched once for all", async () => {
     const first = await client.lock("a");
     const waiters = [await enqueue(), await enqueue()];
     await first.release();
     for (const { result } of waiters) await (await result).release();
-    expect(count(/^GET \/keys/)).to.equal(3);
+    expect([count(/^POST \/txn/), count(/^GET \/keys/)]).to.deep.equal([3, 0]);
     expect(own.watched).to.deep.equal([prefix]);
     expect(own.openStreams).to.equal(1);
     await world.clock.advance(1_000);
@@ -315,14 +315,12 @@ describe("a lock with a function", () => {
 
   it("succeeds if its release is applied, and then repeated", async () => {
     const run = (): string => {
-      // The read, and then the release.
-      let requests = 0;
-      own.onNext(() => ++requests === 2, "lose response");
+      own.onNext((body) => body.includes('"delete"'), "lose response");
       return "done";
     };
     const result = client.lock("a", run);
     await world.clock.advance(1_000);
-    expect([await result, count(/^DELETE \/lease/), await keys()]).to.deep.equal(["done", 2, []]);
+    expect([await result, count(/^POST \/txn/), await keys(), await leases()]).to.deep.equal(["done", 3, [], []]);
   });
 
   it("succeeds after one timeout if the outcome of its release is unknown", async () => {

@@ -61,7 +61,10 @@ describe("http: Balsa-Cluster-Id", () => {
     const origin = "https://app.example";
     node = await FakeNode.start({ corsOrigins: [origin] });
     const reply = await sendRequest(node.port, "GET", "/key/a", { headers: { origin } });
-    expect(reply.headers["access-control-expose-headers"]).to.include("Balsa-Cluster-Id").and.include("Date");
+    expect(reply.headers["access-control-expose-headers"])
+      .to.include("Balsa-Cluster-Id")
+      .and.include("Balsa-Cluster-Version")
+      .and.include("Date");
     const headers = { origin, "access-control-request-method": "PUT" };
     const preflight = await sendRequest(node.port, "OPTIONS", "/key/a", { headers });
     expect(preflight.headers["access-control-allow-headers"]?.split(", ")).to.include.members([
