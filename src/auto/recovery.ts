@@ -5,11 +5,12 @@
 
 import { messageOf } from "../base/errors/caught.ts";
 import { type Logger } from "../base/logger.ts";
+import type { LaterBackup } from "../cluster/offline/later-backup.ts";
 import { readIdentity, recoveryPathOf } from "../storage/directory/data-directory.ts";
 import { replaceCluster } from "./offline/thread.ts";
 
 /** Returns why the conversion could not start, or null once it is finished. Throws if it has to be tried again. */
-export async function convertDirectory(root: string, isRetry: boolean): Promise<string | null> {
+export async function convertDirectory(root: string, isRetry: boolean, later?: LaterBackup): Promise<string | null> {
   if (isRetry) {
     if (await isConverting(root)) await replaceCluster(root);
     return null;
@@ -17,7 +18,7 @@ export async function convertDirectory(root: string, isRetry: boolean): Promise<
   const before = await readIdentity(root).catch((cause: unknown) => messageOf(cause));
   if (typeof before === "string") return before;
   try {
-    await replaceCluster(root);
+    await replaceCluster(root, later);
     return null;
   } catch (cause) {
     if ((await isConverting(root)) || (await readIdentity(root))?.clusterId !== before?.clusterId) throw cause;

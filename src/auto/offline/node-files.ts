@@ -53,7 +53,7 @@ export async function writeRestoredNode({
   await fillFromBackup(directory, scanned, identity, {
     voters: voters.map((voter) => voter.nodeId),
     members,
-    level: Math.max(scanned.clusterVersion, policyClusterVersion),
+    level: policyClusterVersion,
     policy: { expect, dropAfterMs },
     ...(revoked && { revoked }),
   });

@@ -29,10 +29,10 @@ export async function runOffline(task: OfflineTask | ExitTask, write: (line: Log
   if (task.kind === "finalBackup") return await saveFinalBackup(task.final, loggerOf(write));
   if (task.kind === "restore") return await writeRestoredNode(task);
   if (task.kind === "finalFile") return await writeFinalFile(task);
-  const { kind, root } = task;
-  if (kind === "readLogEnd") return await withStoppedNode(root, readLogEnd);
+  if (task.kind === "readLogEnd") return await withStoppedNode(task.root, readLogEnd);
   await recover({
-    data: root,
+    data: task.root,
+    later: task.later,
     nodeId: undefined,
     areOthersStopped: true,
     // The logs were compared, so one that turns out damaged may no longer be the latest.

@@ -5,6 +5,7 @@
 
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
+import type { LaterBackup } from "../../cluster/offline/later-backup.ts";
 import type { Series } from "../decide/backup-name.ts";
 import { type Founding, type LogPosition } from "../decide/types.ts";
 import { awaitTask } from "./task-thread.ts";
@@ -44,7 +45,8 @@ export type FinalFile =
   | { readonly kind: "impossible"; readonly reason: string };
 
 export type OfflineTask =
-  | { readonly kind: "readLogEnd" | "replace"; readonly root: string }
+  | { readonly kind: "readLogEnd"; readonly root: string }
+  | { readonly kind: "replace"; readonly root: string; readonly later: LaterBackup | undefined }
   | ({ readonly kind: "restore" } & RestoreTask)
   | ({ readonly kind: "finalFile" } & FinalTask);
 
@@ -53,9 +55,9 @@ export function readLogEnd(root: string): Promise<LogPosition> {
   return runOnThread({ kind: "readLogEnd", root });
 }
 
-/** Does what `balsa recover --data` does, and also finishes an interrupted one. */
-export async function replaceCluster(root: string): Promise<void> {
-  await runOnThread({ kind: "replace", root });
+/** Does what `balsa recover --data` does, but from `later` if that is set. Also finishes an interrupted recovery. */
+export async function replaceCluster(root: string, later?: LaterBackup): Promise<void> {
+  await runOnThread({ kind: "replace", root, later });
 }
 
 /** As `writeRestoredNode`. */

@@ -41,6 +41,7 @@ import { withStoppedNode } from "../host/directory-claim.ts";
 import { exchangeJson } from "../join/http-exchange.ts";
 import { type InlineLog, lastEntryOf, withLogUnlessLost } from "./inline-log.ts";
 import { withInlineStore } from "./inline-store.ts";
+import { type LaterBackup, laterBackupChunks, withLaterRevocations } from "./later-backup.ts";
 import { fillFromBackup, type Restored, readRevocations, restoredFrom, saveRevocations } from "./restore.ts";
 
 /** The surviving node's data, for the operator's decision. */
@@ -60,6 +61,8 @@ export interface RecoverOptions {
   readonly nodeId: string | undefined;
   /** Whether the caller has made sure that no other voter runs. Otherwise they are probed. */
   readonly areOthersStopped?: boolean;
+  /** If set, the new cluster starts from it. An interrupted recovery has its own copy, and needs it no more. */
+  readonly later?: LaterBackup | undefined;
   /** Called before anything changes. Returning false cancels the recovery. */
   readonly shouldProceed: (survivor: Survivor) => Promise<boolean>;
   /** Called for each block while the backup is verified. */
@@ -96,13 +99,13 @@ async function recoverLocked(root: string, options: RecoverOptions): Promise<Rec
 
 /** Writes the backup and, after confirmation, the new identity. Returns null if the confirmation is declined. */
 async function prepare(root: string, options: RecoverOptions): Promise<DirectoryIdentity | null> {
-  const { nodeId, shouldProceed, areOthersStopped = false } = options;
+  const { nodeId, shouldProceed } = options;
   const old = await readIdentity(root);
   if (old === null) throw new StartError(`${root} holds no node: identity.json is missing`);
   const directory = await openDataDirectory(root, { nodeId: nodeId ?? old.nodeId });
   // The log stays open, and thus locked, until the new identity prevents nodes from starting here.
   return await withLogUnlessLost(directory, old, async (log, logLoss) => {
-    const survivor = { ...(await saveAll(directory, old, log, areOthersStopped)), logLoss };
+    const survivor = { ...(await saveAll(directory, old, log, options)), logLoss };
     requireClockAbove(survivor, Date.now()); // Checked now, while the old directory is still usable.
     if (!(await shouldProceed(survivor))) return null;
     await removeReplaced(root);
@@ -119,7 +122,7 @@ async function saveAll(
   directory: DataDirectory,
   old: DirectoryIdentity,
   log: InlineLog | null,
-  areOthersStopped: boolean,
+  { areOthersStopped = false, later }: RecoverOptions,
 ): Promise<Omit<Survivor, "logLoss">> {
   const { path, stateDirectory } = directory;
   const { nodeId, clusterId } = old;
@@ -132,13 +135,17 @@ async function saveAll(
     if (others.length === 0)
       throw new StartError(`${nodeId} is the only voter of its cluster, so nothing is lost: start it as it is`);
     if (!areOthersStopped) await requireNoneRunning(old, others);
-    await saveRevocations(path, configurations.at(-1) ?? {});
     const backup = await store.withReadView((view) =>
-      saveBackup(backupIn(path), async () => backupChunks(view, { clusterId, withTokens: true })),
+      saveBackup(backupIn(path), async () =>
+        later === undefined
+          ? backupChunks(view, { clusterId, withTokens: true })
+          : laterBackupChunks(later, view.metadata()),
+      ),
     );
+    await saveRevocations(path, withLaterRevocations(configurations.at(-1) ?? {}, backup.revoked ?? [], nodeId));
     const { appliedTerm, appliedIndex } = store.opened;
-    const last = log === null ? { term: appliedTerm, index: appliedIndex } : lastEntryOf(log);
-    return { ...backup, nodeId, others: others.map(({ id }) => id), position: { clusterId, ...last } };
+    const { term, index } = later ?? (log === null ? { term: appliedTerm, index: appliedIndex } : lastEntryOf(log));
+    return { ...backup, nodeId, others: others.map(({ id }) => id), position: { clusterId, term, index } };
   });
   await removeDurably(copy);
   return survivor;

@@ -99,6 +99,8 @@ export async function fillFromBackup(
   const { nodeId, incarnation } = identity;
   // The node announces its addresses when it starts.
   const member = { httpAddr: "", raftAddr: "", incarnation, standing: "voter" } as const;
+  // The backup may be later than the configuration that the overrides come from.
+  const level = Math.max(survey.clusterVersion, overrides.level ?? 1);
   const configuration: Configuration = {
     voters: [nodeId],
     votersOutgoing: [],
@@ -106,8 +108,8 @@ export async function fillFromBackup(
     learnersNext: [],
     autoLeave: false,
     members: { [nodeId]: member },
-    ...(survey.clusterVersion > 1 ? { level: survey.clusterVersion } : {}),
     ...overrides,
+    ...(level > 1 ? { level } : {}),
   };
   const jobs = openJobPool();
   try {
@@ -141,7 +143,7 @@ function isLostAndFound(name: string): boolean {
 }
 
 // A recovered cluster keeps its policy, and the revoked node ids, so that the certificate of a removed node stays invalid.
-// A backup has neither, so they are saved beside it in `recovery/`, where an interrupted recovery finds them again.
+// They are saved beside the backup in `recovery/`, where an interrupted recovery finds them again.
 
 /** The ids and the policy, with a cluster version that supports them. Empty if there are none. */
 export type Revocations = Pick<Configuration, "level" | "revoked" | "policy">;

@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
+import { formatBackupName, rankBackups, seriesOf } from "../../../src/auto/decide/backup-name.ts";
 import { emptyRecord } from "../../../src/auto/decide/types.ts";
 import { InstanceDirectory } from "../../../src/auto/directory.ts";
 import { recover } from "../../../src/cluster/offline/recover.ts";
@@ -73,6 +74,37 @@ describe("balsa recover --endpoints", () => {
     expect(code, stderr).to.equal(0);
     expect(stderr).to.include(`given up the cluster ${stage.clusterId}`).and.include("has started from the backup");
     for (const { client } of await started) expect(await client.getText("greeting")).to.equal("hello");
+  });
+
+  it("continues from the best intact backup that is ahead of the log, and says so", async () => {
+    const backups = { directory: join(instances.root, "backups"), restore: true };
+    const [behind, ...others] = (await instances.startAll([0, 1, 2], { backups })) as [AutoInstance, AutoInstance];
+    await behind.close();
+    await others[0].client.put("later", "paid");
+    await Promise.all(others.map((other) => other.close()));
+    const [best] = rankBackups(await readdir(backups.directory));
+    if (best === undefined) return expect.fail("there is no backup");
+    // A damaged backup outranks it.
+    const truncated = formatBackupName(seriesOf("shop"), { ...best, index: best.index + 1, final: null });
+    const bytes = await readFile(join(backups.directory, best.name));
+    await writeFile(join(backups.directory, truncated), bytes.subarray(0, -8));
+
+    const started = instances.start(0, { backups });
+    await until("the node has no leader", async () => {
+      const status = await fetchJson(`http://${instances.address(0)}/cluster/instance`).catch(() => null);
+      return (status?.["node"] as { logEnd?: object } | null | undefined)?.logEnd;
+    });
+    const dead = ["--dead", ...instances.addresses(1, 2)];
+    const { code, stderr } = await callCli(["recover", "--endpoints", instances.address(0), "--yes", ...dead]);
+    expect(code, stderr).to.equal(0);
+    expect(stderr).to.include(`could not check the backup ${truncated}`);
+    expect(stderr).to.include(`continues from the backup ${best.name}`);
+    expect(await (await started).client.getText("later")).to.equal("paid");
+    const { stage } = JSON.parse(await readFile(join(instances.data(0), "auto", "instance.json"), "utf8"));
+    const { clusterId, term, index } = best;
+    expect(stage.lineage.origin.parent).to.include({ clusterId, term, index });
+    const work = join(instances.data(0), "auto");
+    await until("the download is removed", async () => !(await readdir(work)).includes("restore") || undefined);
   });
 
   it("sets a node's files aside at the next start, if a crash followed the record that gave its cluster up", async () => {

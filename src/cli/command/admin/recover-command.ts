@@ -135,19 +135,30 @@ function clusterToForget(status: InstanceStatus): string | undefined {
   return restores !== undefined && holdsNoData(status) ? stage.clusterId : undefined;
 }
 
+/** The highest cluster version of release 0.7, the first whose recovery looks at the backups. */
+const comparesBackupsFrom = 12;
+
+/** What the operator confirms. */
+function replacementNotice({ httpAddr, name, restores, clusterVersionMax }: InstanceStatus): string {
+  const start = `${httpAddr} begins a new cluster "${name}" with its data`;
+  const loss = "Writes that only the lost voters had are lost, also acknowledged ones.";
+  if (restores === true && clusterVersionMax >= comparesBackupsFrom)
+    return `${start}, or with the cluster's best backup if that is ahead. The other instances follow. ${loss}`;
+  const caveat = " It runs Balsa 0.6 or earlier, and so ignores backups that are ahead of it: upgrade it to use them.";
+  return `${start}, and the other instances follow. ${loss}${restores === true ? caveat : ""}`;
+}
+
 async function replace({ send, before, path }: Target, flags: Flags): Promise<number> {
-  printNotice(
-    `${before.httpAddr} begins a new cluster "${before.name}" with its data, and the other instances follow. ` +
-      "Writes that only the lost voters had are lost, also acknowledged ones.",
-  );
+  printNotice(replacementNotice(before));
   if (!(await confirmLoss(flags))) return 1;
   await send("POST", path);
   const oldId = before.stage.kind === "settled" ? before.stage.clusterId : undefined;
   const isReplaced = ({ stage }: InstanceStatus): boolean => stage.kind === "settled" && stage.replaces === oldId;
-  const { node } = await withProgress(
+  const { node, recoveryNotes = [] } = await withProgress(
     () => `recovering ${before.httpAddr}`,
     () => awaitOutcome(send, before, isReplaced, (status) => status.node?.hasLeader === true),
   );
+  for (const note of recoveryNotes) printNotice(note);
   printFields(outputOf(flags), { clusterId: node?.clusterId ?? "" });
   printNotice(`${before.httpAddr} leads a new cluster. Each instance keeps its old files, and logs where`);
   return 0;

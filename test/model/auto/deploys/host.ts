@@ -329,7 +329,8 @@ export class Host {
       case "readLogEnd":
         return { ...task, position: this.#files.storedEnd };
       case "replaceCluster":
-        disk.core = createRecovered(this.#world, this.#files, this.#addresses);
+        if (task.backup !== null && disk.download?.name !== task.backup.name) throw new Error("nothing was fetched");
+        disk.core = createRecovered(this.#world, this.#files, this.#addresses, task.backup && disk.download);
         return { ...task, rejection: null };
       case "announce":
       case "publishServer":

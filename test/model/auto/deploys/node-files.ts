@@ -3,6 +3,7 @@
  * Creates the files of a simulated node: empty, from a backup, or for `balsa recover`.
  */
 
+import { parseBackupName } from "../../../../src/auto/decide/backup-name.ts";
 import type { Founding, NodeIdentity, Restore } from "../../../../src/auto/decide/types.ts";
 import type { Creation, NodeState } from "../../../../src/auto/loop/node.ts";
 import { type Configuration, emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
@@ -40,17 +41,23 @@ export function createRestored(world: World, founding: Founding, identity: NodeI
   return world.cores.createFrom(identity, clusterId, world.plan.standbys, configuration, backup.writes);
 }
 
-/** The stopped node becomes the only voter of a new cluster, with its whole log. */
-export function createRecovered(world: World, old: Core, addresses: Pick<Member, "httpAddr" | "raftAddr">): Core {
+/** The stopped node becomes the only voter of a new cluster, with its whole log or with a later backup. */
+export function createRecovered(
+  world: World,
+  old: Core,
+  addresses: Pick<Member, "httpAddr" | "raftAddr">,
+  later: StoredBackup | null,
+): Core {
   const { cores, random, plan, backups, nowMs } = world;
   const identity = { nodeId: old.id, incarnation: randomId(random) };
   const clusterId = randomId(random);
   const { level = policyClusterVersion, policy = { expect: plan.expect, dropAfterMs: 30_000 } } = old.lastConfiguration;
   const member = { ...addresses, incarnation: identity.incarnation, standing: "voter" } as const;
-  const source = { clusterId: old.clusterId, writes: cores.writesOf(old, "logged") };
+  const source = later ?? { clusterId: old.clusterId, writes: cores.writesOf(old, "logged") };
   const configuration = configurationOf([[old.id, member]], { level, policy });
   const core = cores.createFrom(identity, clusterId, plan.standbys, configuration, source.writes);
-  core.recoveredFrom = { clusterId: old.clusterId, ...old.storedEnd };
+  const { term, index } = parseBackupName(later?.name ?? "") ?? old.storedEnd;
+  core.recoveredFrom = { clusterId: old.clusterId, term, index };
   backups?.witness.created(world, { clusterId, source, decidedAtMs: nowMs, isRecovery: true });
   return core;
 }

@@ -18,6 +18,8 @@ const uploadWaitMs = 29_000;
 const foundingMs = 45_000;
 /** The time by which a founding has seen that a node saves its final backup. */
 const noticeMs = 10_000;
+/** A recovery lists the destination at most this long before it converts, even with a slow store. */
+const searchMs = 10_000;
 
 export class Checker implements Witness {
   readonly #ledger: Ledger;
@@ -83,6 +85,7 @@ export class Checker implements Witness {
     ledger.clusters.set(id, cluster);
     if (previous !== undefined && !isRecovery && !ledger.hasForked && !isUnmarked(previous))
       this.#checkOrigin(world, cluster, previous);
+    if (isRecovery && parent !== undefined) this.#checkRecovery(cluster, parent);
   }
 
   deleted(world: World, backup: StoredBackup, pruner: Core | null): void {
@@ -166,6 +169,17 @@ export class Checker implements Witness {
     for (const { writes, madeAtMs, finalOf } of this.#store.finalUploads)
       if (madeAtMs < cluster.foundedAtMs - noticeMs && ledger.acknowledgedAmong(writes).some(isMissed))
         ledger.fail("uploads get their time", `${cluster.id} lacks writes that ${finalOf} is still uploading`);
+  }
+
+  /** A recovery has the acknowledged writes of all its cluster's backups, or has said what it could not check. */
+  #checkRecovery(cluster: Cluster, parent: Cluster): void {
+    const ledger = this.#ledger;
+    if (ledger.rolledBackAtMs.has(parent.id) || hasWarned(parent, /^could not check/)) return;
+    for (const { name, clusterId, writes, arrivedAtMs } of this.#store.backups) {
+      if (clusterId !== parent.id || arrivedAtMs > cluster.foundedAtMs - searchMs) continue;
+      if (ledger.acknowledgedAmong(writes).some((write) => !cluster.inherited.has(write)))
+        ledger.fail("best backup", `the recovered cluster ${cluster.id} lacks writes of ${name}`);
+    }
   }
 
   /** The oldest periodic backup goes only if another reaches back `keep - 1` intervals. */

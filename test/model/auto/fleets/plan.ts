@@ -19,6 +19,7 @@ export const storyNames = [
   "crashLoop",
   "lostQuorum",
   "absentVoter",
+  "staleSurvivor",
   "laptop",
   "staging",
   "overlap",

@@ -195,6 +195,15 @@ export const fleetsBugs: readonly FleetsBug[] = [
     seed: 1,
   },
   {
+    name: "a recovery ignores a later backup",
+    file: `${auto}/backups/recovering`,
+    text: "comparePositions(backup, logEnd) > 0",
+    replacement: "false",
+    only: "best backup",
+    plan: { ...three, endings: ["close"], stories: ["staleSurvivor"] },
+    seed: 1,
+  },
+  {
     name: "an unreachable store counts as empty",
     file: `${auto}/backups/step`,
     text: "onListEnded(files, input.failure, step.nowMs)",

@@ -112,6 +112,16 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     stage.production.start({ disks });
   },
 
+  /** One voter is killed, and the others go on. They then stop, and only the first one's disk remains. */
+  *staleSurvivor(stage) {
+    const { production, random } = stage;
+    const disks = yield* stage.stop(production, { processes: stage.voters().slice(0, 1), ending: "kill" });
+    yield* stage.pause(random.below(10_000));
+    const lost = yield* stage.stop(production);
+    production.start({ disks });
+    production.start({ count: lost.length });
+  },
+
   /** The same code runs alone elsewhere, also while production is redeployed. */
   *laptop(stage) {
     const { production, random } = stage;

@@ -1,0 +1,86 @@
+/**
+ * @module
+ * The last step of `balsa recover --endpoints` before the conversion: with `restore`, it looks for a backup of the
+ * cluster that is ahead of the instance's log, and downloads it (docs/architecture/backups.md).
+ */
+
+import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
+import { comparePositions, type LogPosition } from "../decide/types.ts";
+import { isDismissed } from "../history/history.ts";
+import { assessmentOf, ensureListedAfter } from "./files.ts";
+import type { BackupsState, BackupsStep } from "./state.ts";
+
+/** How long a recovery waits for a listing, and for each part of a download. */
+export const recoverySilenceMsMax = 10_000;
+/** Each voter saves a final backup, so another file often has the writes of a damaged one. */
+const downloadsMax = 3;
+
+export interface BackupSearch {
+  readonly sinceMs: number;
+  /** The backups that are still to be tried, the best first. Null until the listing has ended or is given up. */
+  candidates: NamedBackup[] | null;
+  /** What could not be checked. */
+  readonly problems: string[];
+}
+
+export type SearchResult =
+  | { readonly kind: "wait"; readonly reason: string }
+  /** `backup` is downloaded and verified; null if the log counts. `notes` are for the operator. */
+  | { readonly kind: "done"; readonly backup: NamedBackup | null; readonly notes: readonly string[] };
+
+export function newSearch(nowMs: number): BackupSearch {
+  return { sinceMs: nowMs, candidates: null, problems: [] };
+}
+
+/** Call it in every step until it is done. `logEnd` is that of the stopped node. */
+export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: LogPosition): SearchResult {
+  const { files, seeking, config } = step.state;
+  if (search.candidates === null) {
+    if (!ensureListedAfter(step, search.sinceMs)) {
+      if (step.nowMs - search.sinceMs < recoverySilenceMsMax)
+        return { kind: "wait", reason: `recovering: listing the backups in ${config.location}` };
+      const failure = files.listFailure ?? `no response within ${recoverySilenceMsMax / 1_000} s`;
+      search.problems.push(`could not check whether ${config.location} has a later backup: ${failure}`);
+    }
+    // After a failure, an earlier listing may still show one.
+    search.candidates = backupsAhead(step, logEnd).slice(0, downloadsMax);
+  }
+  for (const backup of [...search.candidates]) {
+    const { name } = backup;
+    if (seeking.fetch?.name !== name) {
+      seeking.fetch = { name, state: "running", failure: null, retryAtMs: step.nowMs };
+      step.effects.push({ kind: "fetch", name, isForRecovery: true });
+    }
+    const { state, failure } = seeking.fetch;
+    if (failure === null && state === "running")
+      return { kind: "wait", reason: `recovering: fetching the backup ${name}` };
+    if (failure === null) return { kind: "done", backup, notes: [...search.problems, choiceNote(backup, logEnd)] };
+    search.problems.push(`could not check the backup ${name}, which is ahead of this instance's log: ${failure}`);
+    search.candidates.shift();
+  }
+  const fallback =
+    "the recovery continues from this instance's log. If a backup has writes that the log lacks, it is kept, and " +
+    "raises the alarm unrestored-backup";
+  return { kind: "done", backup: null, notes: search.problems.length === 0 ? [] : [...search.problems, fallback] };
+}
+
+/** The next tick cancels the download, and removes its file. */
+export function endSearch({ seeking }: BackupsState): void {
+  seeking.fetch = null;
+  seeking.mayHaveDownload = true;
+}
+
+/** The best first. A cluster's `backups` leave out those that are marked as abandoned. */
+function backupsAhead(step: BackupsStep, logEnd: LogPosition): NamedBackup[] {
+  const assessment = assessmentOf(step.state, step);
+  if (assessment === null || assessment.member === null) return [];
+  const unmarked = step.state.run?.abandoned ?? [];
+  return assessment.member.cluster.backups
+    .filter((backup) => comparePositions(backup, logEnd) > 0)
+    .filter((backup) => !isDismissed(assessment.history, backup) && !unmarked.includes(backup.name + abandonedSuffix));
+}
+
+function choiceNote({ name, term, index }: NamedBackup, logEnd: LogPosition): string {
+  const ends = `term ${term}, index ${index}; the log ends at term ${logEnd.term}, index ${logEnd.index}`;
+  return `the recovery continues from the backup ${name}, which is ahead of this instance's log (${ends})`;
+}
