@@ -331,8 +331,10 @@ export class Instance {
         return { ...task, path: await directory.retireNode(task.fate === "replaced" ? "replaced" : "dropped") };
       case "readLogEnd":
         return { ...task, position: await readLogEnd(directory.root) };
-      case "replaceCluster":
-        return { ...task, rejection: await convertDirectory(directory.root, task.isRetry) };
+      case "replaceCluster": {
+        const later = task.backup === null ? undefined : this.#backups?.downloaded(task.backup);
+        return { ...task, rejection: await convertDirectory(directory.root, task.isRetry, later) };
+      }
       case "leave":
         return { ...task, outcome: await withKeepAlive(this.#interimBackup(), () => this.#leave(task.departing)) };
       case "resumeRecovery":

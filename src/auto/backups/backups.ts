@@ -11,12 +11,13 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
 import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import { saveBackup } from "../../cluster/backup/save-backup.ts";
+import type { LaterBackup } from "../../cluster/offline/later-backup.ts";
 import type { RunningNode } from "../../cluster/running-node.ts";
-import { BackupFile } from "../../storage/backup/backup-file.ts";
+import { BackupFile, type VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { BackupFormatError } from "../../storage/backup/source.ts";
 import { isAccessible, makeDirectoryDurably, openModeWarning, removeDurably } from "../../storage/disk/files.ts";
 import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
-import { type BackupFacts, seriesOf } from "../decide/backup-name.ts";
+import { type BackupFacts, type NamedBackup, parseBackupName, seriesOf } from "../decide/backup-name.ts";
 import type { Founding } from "../decide/types.ts";
 import type { InstanceDirectory } from "../directory.ts";
 import { restoredLine, restoreWarnings } from "../founding-line.ts";
@@ -26,6 +27,7 @@ import type { CheckedBackups } from "./check-options.ts";
 import { directoryOf, isOverHalfFull, listBackups, locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { savePeriodicBackup } from "./periodic-backup.ts";
+import { recoverySilenceMsMax } from "./recovering.ts";
 import type { BackupsConfig, BackupsInput, SavedBackup, StoreEffect } from "./state.ts";
 import { watchedStore } from "./watched-store.ts";
 
@@ -48,7 +50,7 @@ export class Backups {
   /** The cluster ids in the headers of `Listing.older`. */
   readonly #clusterIds = new Map<string, string | null>();
   #lastRequest: Promise<unknown> = Promise.resolve();
-  #download = { cancellation: new AbortController(), ended: Promise.resolve() };
+  #download = { cancellation: new AbortController(), ended: Promise.resolve<unknown>(undefined) };
 
   constructor(dependencies: BackupsDependencies) {
     const { name, isAlone, plan, log } = dependencies;
@@ -111,6 +113,11 @@ export class Backups {
     return true;
   }
 
+  /** Describes a backup that was fetched for a recovery. */
+  downloaded({ name, term, index, final }: NamedBackup): LaterBackup {
+    return { path: this.#pathOf(name), term, index, includesTokens: final !== null || this.#dependencies.plan.tokens };
+  }
+
   /** Does not wait for the program's store, which may ignore the signal. */
   stop(): void {
     this.#stop.abort();
@@ -134,7 +141,7 @@ export class Backups {
         return { kind: "deleted", name: effect.name, failure };
       }
       case "fetch":
-        return await this.#fetch(effect.name);
+        return await this.#fetch(effect.name, effect.isForRecovery === true);
       case "measure":
         return { kind: "measured", name: effect.name, bytes: await this.#measure(effect, signal).catch(() => null) };
       case "discard":
@@ -202,24 +209,35 @@ export class Backups {
   }
 
   /** Null if a later download has cancelled this one. */
-  async #fetch(name: string): Promise<BackupsInput | null> {
+  async #fetch(name: string, isForRecovery: boolean): Promise<BackupsInput | null> {
     const previous = this.#download;
     const cancellation = new AbortController();
     const { signal, release } = joinSignals([this.#stop.signal, cancellation.signal]);
     previous.cancellation.abort();
-    const download = previous.ended.then(() => this.#downloadTo(this.#pathOf(name), name, signal));
+    const download = previous.ended.then<unknown>(() =>
+      isForRecovery ? this.#downloadForRecovery(name, signal) : this.#downloadTo(this.#pathOf(name), name, signal),
+    );
     const ended = download.catch(() => undefined).finally(release);
     this.#download = { cancellation, ended };
-    const failure = await download.then(() => null, describeFetchFailure);
+    const failure = await download.then(() => null, isForRecovery ? messageOf : describeFetchFailure);
     return cancellation.signal.aborted ? null : { kind: "fetched", name, failure };
   }
 
+  /** No node runs meanwhile, so even a directory gets a time limit. */
+  async #downloadForRecovery(name: string, signal: AbortSignal): Promise<void> {
+    const limits = { warn: this.#dependencies.log.warn, hasTimeLimits: true, stallMs: recoverySilenceMsMax };
+    const { clusterId } = await this.#downloadTo(this.#pathOf(name), name, signal, watchedStore(this.#store, limits));
+    if (clusterId !== parseBackupName(name)?.clusterId) throw new Error(`it belongs to the cluster ${clusterId}`);
+  }
+
   /** The file appears only once it is verified and durable. */
-  async #downloadTo(path: string, name: string, signal: AbortSignal): Promise<void> {
+  async #downloadTo(path: string, name: string, signal: AbortSignal, store = this.#store): Promise<VerifiedBackup> {
     signal.throwIfAborted();
     await removeDurably(dirname(path));
     await makeDirectoryDurably(dirname(path));
-    requireClockAbove(await saveBackup(path, async () => this.#store.read(name, signal)), Date.now());
+    const verified = await saveBackup(path, async () => store.read(name, signal));
+    requireClockAbove(verified, Date.now());
+    return verified;
   }
 
   #pathOf(name: string): string {

@@ -76,7 +76,7 @@ export type StoreEffect =
   /** Write an empty file, or delete a file. */
   | { readonly kind: "mark" | "delete"; readonly name: string }
   /** Download and verify a backup. It cancels an earlier download, which then has no result. */
-  | { readonly kind: "fetch"; readonly name: string }
+  | { readonly kind: "fetch"; readonly name: string; readonly isForRecovery?: true }
   /** Find the size of a backup. Any size from `bytesMax` on may be reported as that. */
   | { readonly kind: "measure"; readonly name: string; readonly bytesMax: number }
   /** Cancel the download, and remove its file. */

@@ -18,10 +18,15 @@ export interface StallOptions {
   readonly warn: (message: string) => void;
   /** Whether a stalled call fails, so that its caller tries again. */
   readonly hasTimeLimits: boolean;
+  /** The limit for all calls but the upload of a backup. Default: 2 minutes. */
+  readonly stallMs?: number;
 }
 
-export function watchedStore(store: BackupStore, { warn, hasTimeLimits }: StallOptions): BackupStore {
-  const watch = (action: string, signal: AbortSignal, limitMs = stallMsMax): WatchedCall =>
+export function watchedStore(
+  store: BackupStore,
+  { warn, hasTimeLimits, stallMs = stallMsMax }: StallOptions,
+): BackupStore {
+  const watch = (action: string, signal: AbortSignal, limitMs = stallMs): WatchedCall =>
     new WatchedCall(signal, hasTimeLimits ? limitMs : null, () =>
       warn(`still waiting for ${locationOf(store)} to ${action}, after ${quietMs / 1_000} s without progress`),
     );
@@ -34,7 +39,7 @@ export function watchedStore(store: BackupStore, { warn, hasTimeLimits }: StallO
       yield* watch(`read ${name}`, signal).iterate((own) => store.read(name, own));
     },
     write(name, chunks, signal) {
-      const call = watch(`write ${name}`, signal, name.endsWith(".balsa") ? uploadStallMsMax : stallMsMax);
+      const call = watch(`write ${name}`, signal, name.endsWith(".balsa") ? uploadStallMsMax : stallMs);
       return call.run((own) => store.write(name, call.supply(chunks), own));
     },
     delete: (name, signal) => watch(`delete ${name}`, signal).run((own) => store.delete(name, own)),
@@ -52,7 +57,8 @@ class WatchedCall {
     ({ signal: this.#signal, release: this.#release } = joinSignals([signal, timeout.signal]));
     this.#timers = [startBackgroundTimer(onQuiet, quietMs)];
     if (limitMs === null) return;
-    const expire = (): void => timeout.abort(new Error(`the store made no progress for ${limitMs / 60_000} minutes`));
+    const limit = limitMs < 60_000 ? `${limitMs / 1_000} s` : `${limitMs / 60_000} minutes`;
+    const expire = (): void => timeout.abort(new Error(`the store made no progress for ${limit}`));
     this.#timers.push(startBackgroundTimer(expire, limitMs));
   }
 

@@ -191,6 +191,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
   wantsSlot: flag,
   restores: optional(flag),
   rejection: optional(objectOf<Rejection>({ count, reason: anyText })),
+  recoveryNotes: optional(listOf(anyText)),
   backups: optional(
     objectOf<BackupView>({
       names: listOf(backupName),

@@ -225,6 +225,8 @@ export interface InstanceStatus extends InstanceRecord, ProcessView {
   /** Whether it is about to take a free slot, if there is one. */
   readonly wantsSlot: boolean;
   readonly rejection?: Rejection;
+  /** Which backup this process's latest recovery has used, and what it could not check. Absent before 0.7. */
+  readonly recoveryNotes?: readonly string[];
   /** Whether it has `backups.restore`. Releases 0.3 and 0.4, which cannot forget a cluster, do not send it. */
   readonly restores?: boolean;
   readonly backups?: BackupView;

@@ -44,7 +44,7 @@ export function recordedNode({ node, record: { stage } }: LoopState): BackupsCon
   return { id: node.id, clusterId: node.clusterId, lineage: stage.lineage };
 }
 
-function withBackups<Result>(step: Step, state: BackupsState, run: (inner: BackupsStep) => Result): Result {
+export function withBackups<Result>(step: Step, state: BackupsState, run: (inner: BackupsStep) => Result): Result {
   const node = recordedNode(step.state);
   const voter = node && voterOf(step.state, step);
   const inner: BackupsStep = {

@@ -7,6 +7,7 @@
 import type { InstanceReport, RecoveryOrder } from "../../actors/runtime/context.ts";
 import type { Observation } from "../../cluster/join/observation.ts";
 import type { BackupsInput, StoreEffect } from "../backups/state.ts";
+import type { NamedBackup } from "../decide/backup-name.ts";
 import type { DepartingNode } from "../decide/departure.ts";
 import {
   type Founding,
@@ -59,8 +60,8 @@ export type Task =
     }
   /** Read the end of the stopped node's log. */
   | { readonly kind: "readLogEnd"; readonly attempts: readonly Participant[]; readonly voters: readonly string[] }
-  /** Make the stopped node the only voter of a new cluster. */
-  | { readonly kind: "replaceCluster"; readonly isRetry: boolean }
+  /** Make the stopped node the only voter of a new cluster, with the data of the downloaded `backup` or its own. */
+  | { readonly kind: "replaceCluster"; readonly isRetry: boolean; readonly backup: NamedBackup | null }
   /** Run `stepLeaving` to its end. */
   | { readonly kind: "leave"; readonly departing: DepartingNode }
   | { readonly kind: "startBackups" };

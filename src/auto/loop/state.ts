@@ -4,6 +4,7 @@
  */
 
 import type { StartError } from "../../base/errors/balsa-error.ts";
+import type { BackupSearch } from "../backups/recovering.ts";
 import type { BackupsState, Election } from "../backups/state.ts";
 import type { InstanceOptions, InstanceRecord, Poll, ProcessView, Rejection } from "../decide/types.ts";
 import type { Effect, Failure, Task } from "./effects.ts";
@@ -33,10 +34,13 @@ export interface LoopConfig {
 export type Phase = "loading" | "starting" | "running" | "leaving" | "stopping" | "ended";
 
 export interface RecoveryState {
-  /** The operator's request. */
-  request: { dead: readonly string[]; readonly forget: string | undefined; readonly atMs: number } | null;
+  /** The operator's request. Its time limits count from `atMs`. */
+  request: { dead: readonly string[]; readonly forget: string | undefined; atMs: number } | null;
   /** The latest rejection, which the command polls for. */
   rejection: Rejection | undefined;
+  /** The request's search for a backup, and what the latest one has to report. */
+  search: BackupSearch | null;
+  notes: readonly string[];
   /** Whether the directory may be partly converted. No other step is safe then. */
   isUnfinished: boolean;
 }
@@ -139,7 +143,7 @@ export function newLoop(start: LoopStart, nowMs: number): LoopState {
     queue: [],
     node: null,
     server: "closed",
-    recovery: { request: null, rejection: undefined, isUnfinished: false },
+    recovery: { request: null, rejection: undefined, search: null, notes: [], isUnfinished: false },
     isNewcomer: true,
     isReady: false,
     isCalm: false,

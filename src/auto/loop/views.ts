@@ -51,7 +51,7 @@ export function reportOf(state: LoopState, context: Context): Report {
   const situation = situationOf(state, context);
   // A ready node has checks of its own. A client is ready while it sees a leader.
   const waitsFor = state.isReady && state.node?.isRunning === true ? null : state.waitsFor;
-  const { rejection } = state.recovery;
+  const { rejection, notes } = state.recovery;
   const isBackingUp = state.backups === null ? undefined : state.backups.saving.savingSinceMs !== null;
   const isComparing = state.backups === null ? undefined : state.backups.run?.hasCompared !== true;
   const { progress, awaitsSnapshot = false } = context;
@@ -61,6 +61,7 @@ export function reportOf(state: LoopState, context: Context): Report {
     status: {
       ...statusOf(situation),
       ...(rejection && { rejection }),
+      ...(notes.length > 0 && { recoveryNotes: notes }),
       ...(copy && { copy }),
       isBackingUp,
       isComparing,
