@@ -15,6 +15,7 @@ import { scansOf } from "../../kv/machine/execute.ts";
 import { type AppliedBatch, applyBatch, type MachineEntry, type OwnResult } from "../../kv/machine/machine.ts";
 import type { Trim } from "../../kv/machine/trim.ts";
 import { resultToWire } from "../../kv/result.ts";
+import type { KnownSpans } from "../../kv/rows/known-spans.ts";
 import type { WantedRows } from "../../kv/rows/read-ahead.ts";
 import type { RowReader, Scan } from "../../kv/rows/row.ts";
 import { fitsRedo } from "../../storage/state/redo-file.ts";
@@ -44,7 +45,7 @@ export function startBatch(state: StoreState, stateAwaited: boolean): void {
 }
 
 function createBatchRun(state: StoreState): BatchRun {
-  const { options, generation, readAhead, queueHeads, trim } = state;
+  const { options, generation, readAhead, queueHeads, spans, trim } = state;
   const { origin, batchEntriesMax, itemsPerStep } = options;
   const entries = state.waiting.slice(0, batchEntriesMax);
   const steps = applyBatch(state.meta, generation.reader, entries, {
@@ -54,6 +55,7 @@ function createBatchRun(state: StoreState): BatchRun {
     limits: machineLimits,
     readAhead,
     queueHeads,
+    spans,
     changesMax: batchChangesMax,
     itemsPerStep,
     trim,
@@ -83,23 +85,23 @@ function startWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null, s
 
 /**
  * The missing rows, plus those that later commands of the batch will need. So the keys of leases that expire together
- * are read together, as are those of leases that tokens use.
+ * are read together, as are those of leases that tokens use, and the ranges of concurrent transactions.
  */
 function wantedRows(
-  { readAhead, generation }: StoreState,
+  { readAhead, generation, spans }: StoreState,
   { entries }: BatchRun,
   missing: WantedRows,
 ): readonly WantedRows[] {
   return readAhead.wanted(
     missing,
-    entries.flatMap((entry) => scansOfEntry(entry, generation.reader)),
+    entries.flatMap((entry) => scansOfEntry(entry, generation.reader, spans)),
   );
 }
 
-function scansOfEntry(entry: MachineEntry, reader: RowReader): readonly Scan[] {
+function scansOfEntry(entry: MachineEntry, reader: RowReader, spans: KnownSpans): readonly Scan[] {
   if (entry.kind !== "command") return [];
   const { command } = entry;
-  return [...scansOf(command.operation), ...authorizationScans(command, reader, { crc32, codec: { decode } })];
+  return [...scansOf(command.operation, spans), ...authorizationScans(command, reader, { crc32, codec: { decode } })];
 }
 
 /** Resumes the executing batch after it has yielded. */

@@ -207,6 +207,7 @@ function startBuild(state: StoreState): void {
   state.awaited = [];
   state.readAhead.clear();
   state.queueHeads.clear();
+  state.spans.clear();
   state.trim = null;
   state.installation = { kind: "building", snapshot: installation.snapshot };
   state.outbox.tasks.push({ kind: "build", snapshot: installation.snapshot });

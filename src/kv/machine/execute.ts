@@ -13,12 +13,13 @@ import type { MetadataChange } from "../metadata.ts";
 import { draftTake } from "../queue/draft.ts";
 import { draftRangeTransaction } from "../ranges/draft.ts";
 import type { Rejection, Result } from "../result.ts";
-import { attachmentScan, currentScan } from "../rows/keys.ts";
+import { attachmentScan, currentScan, type KeyRange } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
 import type { ValueRecord } from "../rows/record.ts";
-import type { Scan } from "../rows/row.ts";
+import type { KnownSpans } from "../rows/known-spans.ts";
+import type { Order, Scan } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
-import { changesKeyTwice, type Transaction } from "../transaction.ts";
+import { changesKeyTwice, isEmptyRange, type Transaction } from "../transaction.ts";
 import { ownerOfNewLeases } from "./authorize.ts";
 import {
   type Execution,
@@ -35,12 +36,17 @@ import { type Draft, draftTransaction } from "./transaction-run.ts";
 
 const noCondition: Condition = { kind: "none" };
 
-/** The scans that the operation certainly needs. It may turn out to need more. */
-export function scansOf(operation: Operation): readonly Scan[] {
+/** The scans that the operation most likely needs. It may turn out to need more. */
+export function scansOf(operation: Operation, spans: KnownSpans): readonly Scan[] {
   if (isSmall(operation)) return [];
   switch (operation.kind) {
     case "deleteRange":
-      return [currentScan(operation.range, "asc")];
+      return unknownStartOf(operation.range, "asc", spans);
+    case "txn":
+      return operation.transaction.success.flatMap((each) => {
+        if (each.kind === "range") return unknownStartOf(each.range, each.order, spans);
+        return each.kind === "deleteRange" ? unknownStartOf(each.range, "asc", spans) : [];
+      });
     case "leaseRevoke":
     case "leaseExpire":
       return [attachmentScan(operation.leaseId)];
@@ -48,11 +54,16 @@ export function scansOf(operation: Operation): readonly Scan[] {
       return operation.leases.map(({ leaseId }) => attachmentScan(leaseId));
     case "keysExpire":
     case "putAll":
-    case "txn":
     case "rangeTxn":
     case "take":
       return [];
   }
+}
+
+function unknownStartOf(range: KeyRange, order: Order, spans: KnownSpans): readonly Scan[] {
+  if (isEmptyRange(range)) return [];
+  const { part, names } = spans.firstPart(currentScan(range, order));
+  return names === null ? [part] : [];
 }
 
 /** Whether an operation is small: it needs no scan and changes few keys. */

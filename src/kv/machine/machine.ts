@@ -17,6 +17,7 @@ import type { RangeOperationResult } from "../ranges/transaction.ts";
 import type { Result, TransactionResult } from "../result.ts";
 import { chunkFormats, indexedHistoryClusterVersion } from "../rows/history.ts";
 import { configurationKey } from "../rows/keys.ts";
+import { KnownSpans } from "../rows/known-spans.ts";
 import type { StateMeta } from "../rows/meta.ts";
 import type { ReadAhead } from "../rows/read-ahead.ts";
 import { type Crc32, type KeyItem, RecordFormatError } from "../rows/record.ts";
@@ -101,6 +102,8 @@ export interface BatchOptions {
   readonly readAhead: ReadAhead;
   /** Passed from batch to batch, as long as each is written. Default: an empty cache. */
   readonly queueHeads?: QueueHeads;
+  /** Likewise. */
+  readonly spans?: KnownSpans;
   /** A batch ends after the entry that brings it to this many key changes. */
   readonly changesMax: number;
   /** The number of keys that a large command processes between two yields. */
@@ -129,8 +132,8 @@ export function* applyBatch(
   entries: readonly MachineEntry[],
   options: BatchOptions,
 ): Steps<AppliedBatch> {
-  const { crc32, readAhead, queueHeads = new QueueHeads() } = options;
-  const batch = new StagedBatch(before, { reader, readAhead, queueHeads, crc32 }, options.changesMax);
+  const { crc32, readAhead, queueHeads = new QueueHeads(), spans = new KnownSpans() } = options;
+  const batch = new StagedBatch(before, { reader, readAhead, queueHeads, spans, crc32 }, options.changesMax);
   const idempotencyTable = new IdempotencyTable(batch.rows, before, options);
   let { appliedIndex, appliedTerm, time, termStartTime } = before;
   const execution = createExecution(before, batch, options);

@@ -14,6 +14,7 @@ import {
   encodeChunk,
 } from "../rows/history.ts";
 import {
+  bytesOfName,
   type ChangePosition,
   currentKey,
   currentScan,
@@ -22,6 +23,7 @@ import {
   keyOfCurrent,
   metaKey,
 } from "../rows/keys.ts";
+import { type KnownSpans, type ScanPart, SpanRecorder } from "../rows/known-spans.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
 import { addNumberedRow, encodeMeta, exchangeHash, type StateMeta } from "../rows/meta.ts";
 import type { PackedRows } from "../rows/packed-rows.ts";
@@ -36,11 +38,14 @@ import {
   hashOfRow,
   isDeletedRow,
   leaseIdOfRow,
+  RecordFormatError,
   type ValueRecord,
 } from "../rows/record.ts";
-import type { Order, RowChange, RowChanges, RowReader } from "../rows/row.ts";
+import type { Order, RowChange, RowChanges, RowReader, Scan } from "../rows/row.ts";
 import { changesWithin, StagedRows } from "../rows/staged-rows.ts";
+import { isEmptyRange } from "../transaction.ts";
 import { LeaseTable } from "./lease.ts";
+import type { Keyed } from "./transaction-run.ts";
 import type { Trim } from "./trim.ts";
 
 /** A key that the batch has read. */
@@ -60,6 +65,7 @@ export interface BatchSource {
   readonly reader: RowReader;
   readonly readAhead: ReadAhead;
   readonly queueHeads: QueueHeads;
+  readonly spans: KnownSpans;
   readonly crc32: Crc32;
 }
 
@@ -76,6 +82,7 @@ export class StagedBatch {
   chunkFormat: ChunkFormat = chunkFormats.complete;
   readonly #reader: RowReader;
   readonly #readAhead: ReadAhead;
+  readonly #spans: KnownSpans;
   readonly #crc32: Crc32;
   readonly #changesMax: number;
   readonly #staged = new Map<string, Staged>();
@@ -95,10 +102,11 @@ export class StagedBatch {
   #changes = 0;
 
   /** The batch gets no further command after `changesMax` changes. */
-  constructor(before: StateMeta, { reader, readAhead, queueHeads, crc32 }: BatchSource, changesMax: number) {
+  constructor(before: StateMeta, { reader, readAhead, queueHeads, spans, crc32 }: BatchSource, changesMax: number) {
     this.#changesMax = changesMax;
     this.#reader = reader;
     this.#readAhead = readAhead;
+    this.#spans = spans;
     this.#crc32 = crc32;
     this.queueHeads = queueHeads;
     this.rows = new StagedRows(reader, readAhead);
@@ -211,18 +219,49 @@ export class StagedBatch {
   }
 
   /** The existing keys in the range, in order. Throws `RowsMissingError` on reaching rows that are not loaded. */
-  *records(range: KeyRange, order: Order): Generator<{ readonly key: Uint8Array; readonly value: ValueRecord }> {
-    const scan = currentScan(range, order);
+  *records(range: KeyRange, order: Order): Generator<Keyed<ValueRecord>> {
+    if (isEmptyRange(range)) return;
+    for (let scan: Scan | null = currentScan(range, order); scan !== null; ) {
+      const { part, names, rest }: ScanPart = this.#spans.firstPart(scan);
+      if (names === null) yield* this.#scan(part, new SpanRecorder(this.#spans, part));
+      else for (const name of names) yield this.#existing(name);
+      scan = rest;
+    }
+  }
+
+  /** Like `records`, ascending, for a caller that caches the keys itself. */
+  uncachedRecords(range: KeyRange): Generator<Keyed<ValueRecord>> {
+    return this.#scan(currentScan(range, "asc"), null);
+  }
+
+  *#scan(scan: Scan, recorder: SpanRecorder | null): Generator<Keyed<ValueRecord>> {
     const changed: RowChange[] = [];
     for (const { rowKey, row, changed: isChanged } of this.#staged.values())
       if (isChanged) changed.push({ key: rowKey, value: row });
     const read = this.#readAhead.rows(scan);
-    const rows = changed.length === 0 ? read : overlaid(read, changesWithin(scan, changed), isBefore(order));
-    for (const row of rows) {
-      const key = keyOfCurrent(row.key);
-      const record = decodeRecord(key, row.value, this.#crc32);
-      if (record.kind === "value") yield { key, value: record };
+    const rows = changed.length === 0 ? read : overlaid(read, changesWithin(scan, changed), isBefore(scan.order));
+    let isComplete = false;
+    try {
+      for (const row of rows) {
+        const key = keyOfCurrent(row.key);
+        const record = decodeRecord(key, row.value, this.#crc32);
+        recorder?.pass(row.key, record.kind === "value");
+        if (record.kind === "value") yield { key, value: record };
+      }
+      isComplete = true;
+    } finally {
+      recorder?.end(isComplete);
     }
+  }
+
+  /** Reads a key of a known span. It is not staged, so that the batch does not hold every value that it passes. */
+  #existing(rowName: string): Keyed<ValueRecord> {
+    const rowKey = bytesOfName(rowName);
+    const key = keyOfCurrent(rowKey);
+    const row = this.#staged.get(rowName.slice(1))?.row ?? this.#reader.get(rowKey);
+    const record = row === undefined ? undefined : decodeRecord(key, row, this.#crc32);
+    if (record?.kind !== "value") throw new RecordFormatError("the state has lost the row of a key");
+    return { key, value: record };
   }
 
   putRow(row: RowChange): void {
@@ -310,7 +349,9 @@ export class StagedBatch {
     time: number,
   ): void {
     this.#changes++;
-    this.queueHeads.onChange(change.key, !isDeletedRow(change.after));
+    const exists = !isDeletedRow(change.after);
+    this.queueHeads.onChange(change.key, exists);
+    if (exists !== (change.before !== null && !isDeletedRow(change.before))) this.#spans.onChange(change.key, exists);
     this.changedBytes += change.after.length;
     if (this.#chunk.length === 0) this.#chunkFirst = position;
     this.#chunk.push(change);

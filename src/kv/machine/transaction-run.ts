@@ -7,7 +7,7 @@
 import type { MachineLimits } from "../limits.ts";
 import { holdsFor } from "../ranges/compare.ts";
 import type { Rejection, TransactionResult } from "../result.ts";
-import { compareBytes, type KeyRange, keyName, keyOfCurrent } from "../rows/keys.ts";
+import { compareBytes, type KeyRange, keyName, keyOfCurrent, rowPrefixes } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
@@ -235,32 +235,38 @@ class DraftBuilder {
   }
 }
 
-interface RecordScan<Value> {
+/** A scan also pauses after values of this size. */
+const bytesPerStep = 4 * 1024 * 1024;
+
+interface RecordScan {
   readonly itemsPerStep: number;
   readonly range: KeyRange;
   readonly order: Order;
-  readonly records: (range: KeyRange) => Iterable<Keyed<Value>>;
+  readonly records: (range: KeyRange) => Iterable<Keyed<ValueRecord>>;
 }
 
 /** Visits records until `visit` returns false. If rows are missing, it resumes after the ones already visited. */
-export function* forEachRecord<Value>(
-  { itemsPerStep, range, order, records }: RecordScan<Value>,
-  visit: (found: Keyed<Value>) => boolean,
+export function* forEachRecord(
+  { itemsPerStep, range, order, records }: RecordScan,
+  visit: (found: Keyed<ValueRecord>) => boolean,
 ): Steps<void> {
   let remaining = range;
-  for (let visited = 0; ; ) {
+  for (let visited = 0, bytes = 0; ; ) {
     try {
       for (const found of records(remaining)) {
         if (!visit(found)) return;
-        if (++visited % itemsPerStep === 0) yield null;
+        bytes += found.value.row.length;
+        if (++visited % itemsPerStep !== 0 && bytes < bytesPerStep) continue;
+        bytes = 0;
+        yield null;
       }
       return;
     } catch (error) {
       if (!(error instanceof RowsMissingError)) throw error;
       const { scan, rest } = error;
+      if (order === "asc") remaining = { ...remaining, from: keyOfCurrent(rest.from) };
+      else if (rest.to[0] === rowPrefixes.current) remaining = { ...remaining, to: keyOfCurrent(rest.to) };
       if (rest === scan) yield error;
-      else if (order === "asc") remaining = { ...remaining, from: keyOfCurrent(rest.from) };
-      else remaining = { ...remaining, to: keyOfCurrent(rest.to) };
     }
   }
 }

@@ -7,6 +7,7 @@
  */
 
 import { bytesOfName, type KeyRange, keyName } from "../rows/keys.ts";
+import { countBefore } from "../rows/sorted.ts";
 import { queuesPrefix } from "./take.ts";
 
 const queuesMax = 4096;
@@ -60,7 +61,7 @@ export class Head {
   onChange(name: string, exists: boolean): void {
     if (name < this.#from || name >= this.#boundary) return;
     const { names } = this;
-    const at = this.#positionOf(name);
+    const at = countBefore(names, (each) => each < name);
     if ((names[at] === name) === exists) return;
     if (exists) names.splice(at, 0, name);
     else names.splice(at, 1);
@@ -68,18 +69,6 @@ export class Head {
     if (names.length <= this.#capacity) return;
     this.#boundary = names.pop() ?? this.#from;
     this.#size.bytes -= this.#boundary.length;
-  }
-
-  /** The position of the first name that is not below `name`. */
-  #positionOf(name: string): number {
-    let low = 0;
-    let high = this.names.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.names[middle] ?? name) < name) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
 

@@ -57,7 +57,7 @@ export class QueueKeys {
     if (head.names.length >= count || head.isComplete) return;
     const { batch, itemsPerStep } = this.#execution;
     const target = count + loadedKeys;
-    const records = (range: KeyRange) => batch.records(range, "asc");
+    const records = (range: KeyRange) => batch.uncachedRecords(range);
     yield* forEachRecord({ itemsPerStep, range: head.rest, order: "asc", records }, ({ key }) => {
       head.extend(key);
       return head.names.length < target;

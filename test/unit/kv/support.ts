@@ -18,6 +18,7 @@ import {
 import type { Trim } from "../../../src/kv/machine/trim.ts";
 import { type Chunk, decodeChunk } from "../../../src/kv/rows/history.ts";
 import { compareBytes, keyName, keyOfCurrent, rowPrefixes } from "../../../src/kv/rows/keys.ts";
+import { KnownSpans, type SpanLimits } from "../../../src/kv/rows/known-spans.ts";
 import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { ReadAhead } from "../../../src/kv/rows/read-ahead.ts";
 import { type CurrentRecord, decodeRecord } from "../../../src/kv/rows/record.ts";
@@ -43,6 +44,9 @@ export function options(limits: MachineLimits = machineLimits): Omit<BatchOption
 /** Small, so that commands must resume after missing rows are read. */
 const rowsPerRead = 3;
 
+/** Small, so that spans are split, shrunk and dropped. */
+export const tinySpans: SpanLimits = { namesMax: 2, cheapNamesMax: 1, bytesMax: 2000 };
+
 /** Runs all steps to completion. `read` returns all rows of a scan, in its order. */
 export function runToCompletion<Result>(
   steps: Steps<Result>,
@@ -64,6 +68,9 @@ export class Rows implements RowReader {
   readonly rows: Map<string, { key: Uint8Array; value: Uint8Array }> = new Map();
   meta: StateMeta = emptyMeta;
   readonly limits: MachineLimits;
+
+  /** Outlives the batches, as in the store. */
+  spans: KnownSpans = new KnownSpans(tinySpans);
 
   /** A batch ends after this many key changes. */
   readonly #changesMax: number;
@@ -113,6 +120,7 @@ export class Rows implements RowReader {
       ...options(this.limits),
       changesMax: this.#changesMax,
       readAhead,
+      spans: this.spans,
       trim,
     });
     const batch = runToCompletion(steps, readAhead, (scan) => this.scan(scan));

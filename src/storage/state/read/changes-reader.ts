@@ -11,14 +11,18 @@ import {
   type StoredChange,
   verifyChunk,
 } from "../../../kv/rows/history.ts";
-import { afterRevision, type ChangePosition, positionOfHistory } from "../../../kv/rows/keys.ts";
+import { afterRevision, type ChangePosition, currentKey, keyName, positionOfHistory } from "../../../kv/rows/keys.ts";
+import { isDeletedRow } from "../../../kv/rows/record.ts";
 import type { ChangesQuery, ChangesRead, KeyChange } from "../../../kv/state-view.ts";
 import { isInRange } from "../../../kv/transaction.ts";
 import type { Row, RowCursor } from "../state-storage.ts";
+import type { Flip } from "./deleted-runs.ts";
 import type { HistoryChunk, HistoryReader } from "./history-reader.ts";
 
 /** Each step of a cursor takes a turn of the event loop, in which a busy node accepts many writes. */
 const chunksPerRead = 256;
+/** This much history costs about as much to check as one row to scan. */
+const historyBytesPerRow = 256;
 
 /** Reads up to `revision`, the revision of the read view. */
 export async function readChanges(history: HistoryReader, revision: number, query: ChangesQuery): Promise<ChangesRead> {
@@ -27,6 +31,39 @@ export async function readChanges(history: HistoryReader, revision: number, quer
   const chunks = await chunksAbove(history, revision, after);
   try {
     return await readFrom(history, chunks, revision, query);
+  } finally {
+    await chunks.close();
+  }
+}
+
+export interface FlipsQuery {
+  readonly after: number;
+  readonly through: number;
+  /** The effort that the result is worth, in rows of a scan. */
+  readonly rowsMax: number;
+}
+
+/**
+ * The creations and deletions above `after` and up to `through`, in order. Null if they cost too much. `revision` is
+ * that of the read view. Throws `RecordFormatError`.
+ */
+export async function readFlips(history: HistoryReader, revision: number, query: FlipsQuery): Promise<Flip[] | null> {
+  const flips: Flip[] = [];
+  const chunks = await chunksAbove(history, revision, afterRevision(query.after));
+  try {
+    for (let rows = 0; rows <= query.rowsMax; ) {
+      const row = await chunks.next();
+      if (row === undefined) return flips;
+      verifyChunk(row.key, row.value, crc32, row.gaps);
+      for (const { key, revision: changedAt, before, after } of changesOfChunk(row.key, row.value, row.gaps)) {
+        if (changedAt > query.through) return flips;
+        const exists = after === null || !isDeletedRow(after);
+        if (changedAt > query.after && exists !== (before !== null && !isDeletedRow(before)))
+          flips.push({ name: keyName(currentKey(key)), revision: changedAt, exists });
+      }
+      rows += 1 + row.value.length / historyBytesPerRow;
+    }
+    return null;
   } finally {
     await chunks.close();
   }

@@ -23,6 +23,7 @@ import {
   type ChangePosition,
   compareBytes,
   historyKey,
+  keyName,
   positionOfHistory,
   rangeOf,
   rowPrefixes,
@@ -49,6 +50,8 @@ export class HistoryReader {
   readonly #rows: RowView;
   /** The newest last. */
   #cached: HistoryChunk[] = [];
+  /** The changes of the cached chunks that were needed again, by `keyName`. */
+  readonly #indexes = new WeakMap<HistoryChunk, Map<string, StoredChange[]>>();
 
   constructor(rows: RowView) {
     this.#rows = rows;
@@ -107,21 +110,57 @@ export class HistoryReader {
     const changedAt = isNewer ? record.createRevision : record.modRevision;
     for (const chunk of this.#cached) {
       const mayHoldIt = chunk.first.revision <= changedAt && changedAt <= chunk.lastRevision;
-      const replaced = mayHoldIt ? replacedAfter(chunk, key, revision) : undefined;
-      if (replaced !== undefined) return replaced;
+      const change = mayHoldIt ? this.#changesOf(chunk, key).find((each) => each.revision > revision) : undefined;
+      if (change !== undefined) return change.before === null ? null : decodeRecord(key, change.before, crc32);
     }
-    for (let position = afterRevision(changedAt); ; ) {
-      const chunk = await this.chunkBefore(position);
-      const replaced = chunk === undefined ? undefined : replacedAfter(chunk, key, revision);
-      if (chunk !== undefined && replaced !== undefined) {
-        this.#cached = [...this.#cached.slice(1 - cachedChunksMax), chunk];
-        return replaced;
+    for await (const chunk of this.#chunksToSearch(key, changedAt)) {
+      const replaced = replacedAfter(chunk, key, revision);
+      if (replaced === undefined) continue;
+      this.#cached = [...this.#cached.slice(1 - cachedChunksMax), chunk];
+      return replaced;
+    }
+    throw new RecordFormatError(`the history has lost what was changed at revision ${changedAt}`);
+  }
+
+  /**
+   * A command's changes may fill many chunks. The largest commands delete a range in the order of its keys, so a binary
+   * search comes first. Then all chunks follow.
+   */
+  async *#chunksToSearch(key: Uint8Array, revision: number): AsyncGenerator<HistoryChunk> {
+    const last = await this.chunkBefore(afterRevision(revision));
+    if (last === undefined) return;
+    yield last;
+    if (last.first.revision !== revision) return;
+    for (let low = 0, high = last.first.ordinal; low < high; ) {
+      const middle = (low + high) >>> 1;
+      const chunk = await this.chunkBefore({ revision, ordinal: middle + 1 });
+      if (chunk === undefined) break;
+      yield chunk;
+      const end = [...changesOfChunk(chunk.key, chunk.value)].at(-1);
+      if (end !== undefined && compareBytes(end.key, key) < 0) low = Math.max(middle, end.ordinal) + 1;
+      else high = chunk.first.revision === revision ? chunk.first.ordinal : 0;
+    }
+    for (let { first } = last; first.revision === revision && first.ordinal > 0; ) {
+      const chunk = await this.chunkBefore(first);
+      if (chunk === undefined) return;
+      yield chunk;
+      first = chunk.first;
+    }
+  }
+
+  #changesOf(chunk: HistoryChunk, key: Uint8Array): readonly StoredChange[] {
+    let index = this.#indexes.get(chunk);
+    if (index === undefined) {
+      index = new Map();
+      for (const change of changesOfChunk(chunk.key, chunk.value)) {
+        const name = keyName(change.key);
+        const changes = index.get(name);
+        if (changes === undefined) index.set(name, [change]);
+        else changes.push(change);
       }
-      // A command's changes may fill several chunks.
-      if (chunk === undefined || chunk.first.revision !== changedAt || chunk.first.ordinal === 0)
-        throw new RecordFormatError(`the history has lost what was changed at revision ${changedAt}`);
-      position = chunk.first;
+      this.#indexes.set(chunk, index);
     }
+    return index.get(keyName(key)) ?? [];
   }
 }
 

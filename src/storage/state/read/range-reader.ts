@@ -10,9 +10,10 @@ import { currentScan, keyOfCurrent } from "../../../kv/rows/keys.ts";
 import { type CurrentRecord, decodeRecord, type KeyItem } from "../../../kv/rows/record.ts";
 import type { RangeCursor, RangeQuery, RangeStep, StepBounds } from "../../../kv/state-view.ts";
 import { isEmptyRange } from "../../../kv/transaction.ts";
-import type { Row, RowCursor, RowView } from "../state-storage.ts";
+import type { Row, RowCursor } from "../state-storage.ts";
 import { verified, verifiedSync } from "../verify/verified.ts";
 import type { HistoryReader } from "./history-reader.ts";
+import { isGoneAt, KeyCursor, type KeySource } from "./key-cursor.ts";
 import { PastSearch } from "./past-search.ts";
 
 /** The most history search steps in one step of a listing. */
@@ -28,11 +29,12 @@ export class RangeReader implements RangeCursor {
   /** The key whose history is being searched. */
   #searching: { readonly key: Uint8Array; readonly search: PastSearch } | null = null;
 
-  constructor(query: RangeQuery, rows: RowView, history: HistoryReader) {
+  constructor(query: RangeQuery, source: KeySource) {
     this.#query = query;
-    this.#history = history;
-    const { range, order, values } = query;
-    this.#rows = isEmptyRange(range) ? null : rows.scan({ ...currentScan(range, order), allowsGaps: !values });
+    this.#history = source.history;
+    const { range, order, values, revision } = query;
+    const scan = { ...currentScan(range, order), allowsGaps: !values };
+    this.#rows = isEmptyRange(range) ? null : new KeyCursor(source, scan, revision);
   }
 
   async next({ rowsMax, bytesMax }: StepBounds): Promise<RangeStep> {
@@ -53,6 +55,8 @@ export class RangeReader implements RangeCursor {
       if (rows >= rowsMax || bytes >= bytesMax) return { items, done: false };
       const row = await this.#nextRow(rowsMax - rows);
       if (row === undefined) return { items, done: true };
+      // It stands for many tombstones.
+      if (isGoneAt(row, this.#query.revision)) return { items, done: false };
       rows++;
       bytes += row.key.length + row.value.length;
       // Callers also learn from a step how much a reader of whole rows would read.

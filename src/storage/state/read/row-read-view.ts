@@ -30,7 +30,7 @@ import {
 } from "../../../kv/rows/keys.ts";
 import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { decodeMeta, emptyMeta, type StateMeta } from "../../../kv/rows/meta.ts";
-import { ReadAhead } from "../../../kv/rows/read-ahead.ts";
+import { ReadAhead, type WantedRows } from "../../../kv/rows/read-ahead.ts";
 import { type CurrentRecord, decodeRecord, type KeyRecord, type ValueRecord } from "../../../kv/rows/record.ts";
 import type { Order, RowReader, Scan } from "../../../kv/rows/row.ts";
 import { itemsPerStep } from "../../../kv/rows/steps.ts";
@@ -48,8 +48,10 @@ import { isEmptyRange, type Transaction } from "../../../kv/transaction.ts";
 import { type Row, type RowView, ScanRequiredError } from "../state-storage.ts";
 import { verified, verifiedSync } from "../verify/verified.ts";
 import { readChanges } from "./changes-reader.ts";
+import { DeletedRuns } from "./deleted-runs.ts";
 import { HistoryReader } from "./history-reader.ts";
 import { countKeys } from "./key-count.ts";
+import { isGoneAt, KeyCursor, type KeySource } from "./key-cursor.ts";
 import { PastSearch } from "./past-search.ts";
 import { readRow } from "./point-reads.ts";
 import { RangeReader } from "./range-reader.ts";
@@ -60,12 +62,15 @@ export class RowReadView implements ReadView {
   readonly #rows: RowView;
   readonly #meta: StateMeta;
   readonly #history: HistoryReader;
+  readonly #keys: KeySource;
 
-  constructor(rows: RowView) {
+  /** `runs` are shared by the views of one state. */
+  constructor(rows: RowView, runs: DeletedRuns = new DeletedRuns()) {
     this.#rows = rows;
     const row = rows.get(metaKey);
     this.#meta = row === undefined ? emptyMeta : verifiedSync(() => decodeMeta(row, crc32));
     this.#history = new HistoryReader(rows);
+    this.#keys = { rows, history: this.#history, meta: this.#meta, runs };
   }
 
   get revision(): number {
@@ -116,13 +121,13 @@ export class RowReadView implements ReadView {
 
   range(query: RangeQuery): RangeCursor {
     assert(this.#hasHistoryFor(query.revision), "the history reaches the requested revision");
-    return new RangeReader(query, this.#rows, this.#history);
+    return new RangeReader(query, this.#keys);
   }
 
   async count(range: KeyRange, revision: number, pause: () => Promise<void>): Promise<number> {
     assert(this.#hasHistoryFor(revision), "the history reaches the requested revision");
     if (isEmptyRange(range)) return 0;
-    const cursor = this.#rows.scan({ ...currentScan(range, "asc"), allowsGaps: true });
+    const cursor = new KeyCursor(this.#keys, { ...currentScan(range, "asc"), allowsGaps: true }, revision);
     try {
       return await verified(() => countKeys(cursor, { history: this.#history, revision, pause }));
     } finally {
@@ -165,8 +170,23 @@ export class RowReadView implements ReadView {
       }
       const missing = step.value;
       if (missing === null) continue;
-      const rows = await this.#read(missing.rest, missing.rowsMin);
-      readAhead.add(missing.scan, rows, rows.length < missing.rowsMin);
+      await this.#readKeys(missing, readAhead);
+    }
+  }
+
+  /** Tombstones count towards `rowsMin` once a key is found, since that may be all that the transaction wants. */
+  async #readKeys({ scan, rest, rowsMin }: WantedRows, readAhead: ReadAhead): Promise<void> {
+    const cursor = new KeyCursor(this.#keys, rest, this.revision);
+    try {
+      for (let hasKey = false; !hasKey || cursor.rowsRead < rowsMin; ) {
+        const rows = await cursor.next(rowsPerRead);
+        const keys = rows.filter((row) => !isGoneAt(row, this.revision));
+        readAhead.add(scan, keys, rows.length === 0);
+        if (rows.length === 0) return;
+        hasKey ||= keys.length > 0;
+      }
+    } finally {
+      await cursor.close();
     }
   }
 

@@ -24,6 +24,7 @@ import { hashOfKey } from "../cache/key-hash.ts";
 import { RecentRows } from "../cache/recent-rows.ts";
 import type { RowView } from "../state-storage.ts";
 import { verifiedSync } from "../verify/verified.ts";
+import { DeletedRuns } from "./deleted-runs.ts";
 import { RowReadView } from "./row-read-view.ts";
 
 /** The shared counters that every view reads. */
@@ -42,6 +43,7 @@ export class RowStateView implements StateView {
   readonly #openRowView: () => RowView;
   /** Verified rows that are exact at `#floor`, by the user's key. */
   readonly #cache = new RecentRows(cacheBytes);
+  readonly #runs: DeletedRuns;
   #floor = 0;
 
   constructor(
@@ -49,7 +51,9 @@ export class RowStateView implements StateView {
     cells: RevisionCells,
     close: () => Promise<void>,
     openRowView: () => RowView,
+    runs: DeletedRuns = new DeletedRuns(),
   ) {
+    this.#runs = runs;
     this.#get = get;
     this.#cells = cells;
     this.#close = close;
@@ -90,7 +94,7 @@ export class RowStateView implements StateView {
   }
 
   readView(): ReadView {
-    const view = new RowReadView(this.#openRowView());
+    const view = new RowReadView(this.#openRowView(), this.#runs);
     this.#raiseFloor(view.revision);
     return view;
   }

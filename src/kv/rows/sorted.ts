@@ -1,0 +1,16 @@
+/**
+ * @module
+ * Binary search.
+ */
+
+/** The number of leading items that are `isBefore`. No later item may be. */
+export function countBefore<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle] as Item)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
