@@ -7,6 +7,7 @@ import { availableParallelism } from "node:os";
 import { findEtcd } from "../stage/etcd.ts";
 import type { LogProgress } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
+import { benchAged } from "./aged/part.ts";
 import { startBalsa, startBalsaForEtcd3 } from "./balsa.ts";
 import type { Comparison } from "./comparison.ts";
 import { startEtcd } from "./etcd.ts";
@@ -37,15 +38,16 @@ const titles: Readonly<Record<Part, string>> = {
   etcd3: "Both through npm's etcd3, without TLS",
   listing: "Listing in pages of 500 keys through npm's etcd3, without TLS",
   heavy: "Heavy requests through npm's etcd3, without TLS",
+  aged: "CPU time of one node for a call among deleted keys, and for the same call on fresh keys",
   sustained: "Sustained puts, without TLS",
   "sustained-128k": "Sustained puts of 128 KiB while Balsa drops history, without TLS",
   redis: "One Express app as three instances, on `auto` with a secret and on Redis",
   "socket.io": "Three Socket.IO servers, on `auto` with a secret and on `@socket.io/redis-adapter`",
   queues: "A queue with items of 200 bytes and three instances, on `auto` with a secret and on BullMQ",
 };
-const besideRedis: readonly Part[] = ["redis", "socket.io", "queues"];
+const withoutEtcd: readonly Part[] = ["aged", "redis", "socket.io", "queues"];
 
-/** Writes each part as soon as it is measured. Returns false if a leader changed, or snapshots are lacking. */
+/** Writes each part as soon as it is measured. Returns false if a leader changed, snapshots are lacking, or age slows a call. */
 export async function benchStores(
   options: StoresOptions,
   log: LogProgress,
@@ -54,7 +56,7 @@ export async function benchStores(
   const etcd = await findEtcd();
   const compared = "version" in etcd ? `Balsa and etcd ${etcd.version}. ` : `Balsa alone, because ${etcd.problem}. `;
   write(
-    (options.parts.some((part) => !besideRedis.includes(part)) ? compared : "") +
+    (options.parts.some((part) => !withoutEtcd.includes(part)) ? compared : "") +
       `${availableParallelism()} cores, Node.js ${process.version}. ` +
       `Rounds per workload: ${options.rounds}, in slices of ${options.seconds} s.\n`,
   );
@@ -96,6 +98,7 @@ async function runPart(
   if (part === "redis") return { stores: [], text: await benchRedis(stage, options), holds: true };
   if (part === "socket.io") return { stores: [], text: await benchSocketIo(stage, options), holds: true };
   if (part === "queues") return { stores: [], text: await benchQueues(stage, options), holds: true };
+  if (part === "aged") return { stores: [], ...(await benchAged(stage, options)) };
   const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);
   if (part === "listing") {
     const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];

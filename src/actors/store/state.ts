@@ -10,7 +10,7 @@ import type { HistoryLimits, OldestChunk, Trim } from "../../kv/machine/trim.ts"
 import { readCounters } from "../../kv/machine/write-session.ts";
 import { type ChangedMetadataItem, readMetadata } from "../../kv/metadata.ts";
 import { QueueHeads } from "../../kv/queue/heads.ts";
-import { KnownSpans, type SpanLimits } from "../../kv/rows/known-spans.ts";
+import { KnownSpans } from "../../kv/rows/known-spans.ts";
 import type { StateMeta } from "../../kv/rows/meta.ts";
 import { ReadAhead } from "../../kv/rows/read-ahead.ts";
 import type { RowChanges } from "../../kv/rows/row.ts";
@@ -40,8 +40,6 @@ export interface StoreOptions {
   readonly dueRowsMax: number;
   /** The size limit for a batch whose results are published before LevelDB has it. */
   readonly redoBytesMax: number;
-  /** Tests lower them. */
-  readonly spanLimits?: SpanLimits;
 }
 
 /** The phase of a snapshot installation. Nothing is applied from `building` until its end. */
@@ -199,7 +197,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     isPending: false,
     readAhead: new ReadAhead(),
     queueHeads: new QueueHeads(),
-    spans: new KnownSpans(options.spanLimits),
+    spans: new KnownSpans(),
     batchRun: null,
     trim: null,
     readingHistory: false,

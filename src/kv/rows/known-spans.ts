@@ -19,7 +19,7 @@ export interface SpanLimits {
   readonly bytesMax: number;
 }
 
-export const spanLimits: SpanLimits = { namesMax: 256, cheapNamesMax: 32, bytesMax: 4 * 1024 * 1024 };
+const spanLimits: SpanLimits = { namesMax: 256, cheapNamesMax: 32, bytesMax: 4 * 1024 * 1024 };
 
 const spanOverheadBytes = 256;
 const nameOverheadBytes = 32;

@@ -63,6 +63,8 @@ const sometimes = [
   "a command took several steps",
   "a put came too late for its lease",
   "several keys were read as of one revision",
+  "a read met a known run of deleted keys",
+  "a command scanned known keys",
   "a watch received a change",
   "a watch resumed",
   "a watch resumed in the middle of a command",

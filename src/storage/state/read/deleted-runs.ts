@@ -19,7 +19,7 @@ export interface RunLimits {
   readonly bytesMax: number;
 }
 
-export const runLimits: RunLimits = {
+const runLimits: RunLimits = {
   rowsMin: 128,
   jumpRows: 32,
   keysMax: 256,

@@ -3,6 +3,7 @@
  * One process of a simulated node: the four production actors, joined by simulated channels, on its machine's disk.
  */
 
+import { SimulatedRuns } from "./scan-caches.ts";
 import { ingressDefaults } from "../../../../src/actors/ingress/context.ts";
 import type { Outcome } from "../../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/step.ts";
@@ -268,6 +269,7 @@ export class SimulatedProcess implements Lifecycle {
         counters,
         () => Promise.resolve(),
         () => rows.view(),
+        new SimulatedRuns(this.#world.coverage),
       );
       this.ingressMailbox.push({ kind: "viewOpened", generation });
     });

@@ -3,6 +3,7 @@
  * The store actor of a simulated process: the production step function and state machine on simulated generations.
  */
 
+import { SimulatedSpans } from "./scan-caches.ts";
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
 import type { StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
@@ -83,7 +84,8 @@ export class SimulatedStoreActor {
     const { batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax } = swarm;
     const options = { origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
     this.#rows = opened.rows;
-    this.#state = createStore(options, generationOf(opened), states.newestIndex());
+    const spans = new SimulatedSpans(world.coverage);
+    this.#state = { ...createStore(options, generationOf(opened), states.newestIndex()), spans };
     this.#step([]);
   }
 
