@@ -121,7 +121,8 @@ const pastReads: Scenario = async (client, deleted) => {
   await putKeys(client, "past-aged/", Math.min(deleted, deletedKeysMax), "x".repeat(256));
   const revision = (await client.deleteRange({ prefix: "past-aged/" })).revision - 1;
   const expected = Math.min(limit, deletedKeysMax);
-  const list = (side: Side) => expectItems(client.list({ prefix: `past-${side}/` }, { revision, limit: expected }), expected);
+  const list = (side: Side) =>
+    expectItems(client.list({ prefix: `past-${side}/` }, { revision, limit: expected }), expected);
   const get = (side: Side) => client.get(keyAt(`past-${side}/`, 0), { revision });
   return [
     { title: "list keys as they were before a `deleteRange`", ratioMax: pastRatioMax, call: list },
@@ -130,7 +131,8 @@ const pastReads: Scenario = async (client, deleted) => {
 };
 
 const hotKey: Scenario = async (client, versions) => {
-  for (let at = 0; at < versions; at += 100) await Promise.all(Array.from({ length: 100 }, () => client.put("aged", "")));
+  for (let at = 0; at < versions; at += 100)
+    await Promise.all(Array.from({ length: 100 }, () => client.put("aged", "")));
   const call = (side: Side) => client.put(side, "").then(() => client.get(side));
   return [{ title: "put and get a key with as many versions", ratioMax, call }];
 };

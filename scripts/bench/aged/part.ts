@@ -43,7 +43,12 @@ export function renderAged(results: readonly AgedResult[]): Comparison {
   return { text: markdown([["milliseconds", "fresh", "aged", "aged, first call", "× fresh"], ...rows]), holds };
 }
 
-async function measureScenario(stage: Stage, scenario: Scenario, deleted: number, rounds: number): Promise<AgedResult[]> {
+async function measureScenario(
+  stage: Stage,
+  scenario: Scenario,
+  deleted: number,
+  rounds: number,
+): Promise<AgedResult[]> {
   const data = mkdtempSync(join(stage.directory, "aged-"));
   const node = await startNode({ data, begin: { kind: "bootstrap" }, http: "127.0.0.1:0", raft: "127.0.0.1:0" });
   const client = new BalsaClient({ endpoints: [node.httpUrl], timeoutMs: 60_000 });

@@ -63,10 +63,10 @@ export class KnownSpans {
   firstPart(scan: Scan): ScanPart {
     const [from, to] = [keyName(scan.from), keyName(scan.to)];
     const isAscending = scan.order === "asc";
-    const span = this.#spans[isAscending ? this.#indexOf(from) : countBefore(this.#spans, (each) => each.from < to) - 1];
+    const span =
+      this.#spans[isAscending ? this.#indexOf(from) : countBefore(this.#spans, (each) => each.from < to) - 1];
     if (span === undefined || span.from >= to || span.to <= from) return { part: scan, names: null, rest: null };
-    if (isAscending ? span.from > from : span.to < to)
-      return splitAt(scan, isAscending ? span.from : span.to, null);
+    if (isAscending ? span.from > from : span.to < to) return splitAt(scan, isAscending ? span.from : span.to, null);
     span.usedAt = ++this.#clock;
     const names = span.names.slice(positionOf(span, from), positionOf(span, to));
     if (!isAscending) names.reverse();
@@ -203,5 +203,8 @@ function positionOf({ names }: Span, name: string): number {
 }
 
 function bytesOf({ from, to, names }: Span): number {
-  return names.reduce((sum, name) => sum + name.length + nameOverheadBytes, spanOverheadBytes + from.length + to.length);
+  return names.reduce(
+    (sum, name) => sum + name.length + nameOverheadBytes,
+    spanOverheadBytes + from.length + to.length,
+  );
 }

@@ -122,7 +122,10 @@ export class DeletedRuns {
   }
 
   #measure(run: Run): void {
-    const bytes = run.keys.reduce((sum, { name }) => sum + name.length + keyOverheadBytes, run.from.length + run.to.length);
+    const bytes = run.keys.reduce(
+      (sum, { name }) => sum + name.length + keyOverheadBytes,
+      run.from.length + run.to.length,
+    );
     this.#bytes += bytes - (this.#runs.get(run) ?? 0);
     this.#runs.set(run, bytes);
   }

@@ -3,7 +3,6 @@
  * One process of a simulated node: the four production actors, joined by simulated channels, on its machine's disk.
  */
 
-import { SimulatedRuns } from "./scan-caches.ts";
 import { ingressDefaults } from "../../../../src/actors/ingress/context.ts";
 import type { Outcome } from "../../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/step.ts";
@@ -24,6 +23,7 @@ import type { World } from "../world.ts";
 import { SimulatedLogActor } from "./log-actor.ts";
 import { Hardware } from "./machine.ts";
 import { type Lifecycle, SimulatedChannel, SimulatedMailbox } from "./mailbox.ts";
+import { SimulatedRuns } from "./scan-caches.ts";
 import { SimulatedStoreActor } from "./store-actor.ts";
 
 /** The callbacks through which a process reports to the cluster and its checkers. */

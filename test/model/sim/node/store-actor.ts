@@ -3,7 +3,6 @@
  * The store actor of a simulated process: the production step function and state machine on simulated generations.
  */
 
-import { SimulatedSpans } from "./scan-caches.ts";
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
 import type { StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
@@ -20,6 +19,7 @@ import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 import type { DiskUse, SimulatedDisk } from "./disk.ts";
 import { type Lifecycle, SimulatedMailbox } from "./mailbox.ts";
+import { SimulatedSpans } from "./scan-caches.ts";
 import type { OpenedState, StateDisk, StateRows } from "./state-disk.ts";
 
 const historyAgeMax = 3_600_000;

@@ -15,7 +15,7 @@ import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts
 import type { RowView } from "../../../../src/storage/state/state-storage.ts";
 import { MemoryRows } from "../../../../src/testing/memory-rows.ts";
 import { always, keys, putKey, readKeys } from "../../kv/range-commands.ts";
-import { applyMessage, bytes, command, origin } from "./support.ts";
+import { applyMessage, bytes, command, metadata, origin } from "./support.ts";
 
 const tombstones = 5000;
 const orders = ["asc", "desc"] as const;
@@ -24,7 +24,7 @@ const orders = ["asc", "desc"] as const;
 class CountedStore {
   rowsRead = 0;
   reads = 0;
-  readonly #rows = new MemoryRows();
+  #rows = new MemoryRows();
   readonly #runs = new DeletedRuns();
   readonly #state: StoreState;
 
@@ -57,8 +57,23 @@ class CountedStore {
     }
   }
 
+  /** Continues on the rows of a store that is ahead. */
+  install(other: CountedStore): void {
+    const { meta } = other.#state;
+    this.#rows = other.#rows;
+    const generation = { ...this.#state.generation, generation: 2, reader: this.#rows, meta };
+    stepStore(this.#state, [
+      { kind: "raft", message: { kind: "installSnapshot", snapshot: metadata(meta.appliedIndex) } },
+    ]);
+    stepStore(this.#state, [{ kind: "built", generation }]);
+    stepStore(this.#state, [{ kind: "ingress", message: { kind: "generationEntered", generation: 2 } }]);
+  }
+
   async putMany(prefix: string, count: number): Promise<void> {
-    const pairs = Array.from({ length: count }, (_, at) => ({ key: bytes(nameAt(prefix, at)), value: new Uint8Array(99) }));
+    const pairs = Array.from({ length: count }, (_, at) => ({
+      key: bytes(nameAt(prefix, at)),
+      value: new Uint8Array(99),
+    }));
     await this.apply({ kind: "putAll", pairs });
   }
 
@@ -204,9 +219,22 @@ describe("the rows that commands scan among deleted keys", () => {
       const store = new CountedStore();
       await store.age("a/");
       await store.apply(write("a/x"), txn(remove("a/x")));
-      const operations = Array.from({ length: 100 }, (_, at) => `a/0${at}x`).flatMap((key) => [write(key), txn(remove(key))]);
+      const operations = Array.from({ length: 100 }, (_, at) => `a/0${at}x`).flatMap((key) => [
+        write(key),
+        txn(remove(key)),
+      ]);
       expect(await store.costOf(() => store.apply(...operations))).to.deep.equal({ rows: 0, reads: 0, batches: 1 });
     });
+
+  it("are read again after a snapshot is installed", async () => {
+    const [store, ahead] = [new CountedStore(), new CountedStore()];
+    const deletion = { kind: "deleteRange", range: keys("a/*") } as const;
+    await store.apply(deletion);
+    await ahead.apply(deletion, txn(put("a/x")));
+    store.install(ahead);
+    await store.apply(deletion);
+    await expectCount(store.view(), "a/", 0);
+  });
 
   it("are read together for concurrent transactions on new ranges", async () => {
     const store = new CountedStore();
