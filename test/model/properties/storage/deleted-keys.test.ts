@@ -19,7 +19,7 @@ import { bytes, command, compact, Rows } from "../../../unit/kv/support.ts";
 import { itemsOf, listed } from "../../../unit/storage/state/read-views.ts";
 
 /** Some keys follow another directly, as the bounds of runs do. */
-const names = [..."abcdefghijklmnopqrst"].flatMap((name, at) => (at % 4 === 0 ? [name, `${name}\0`] : [name]));
+const names = Array.from("abcdefghijklmnopqrst").flatMap((name, at) => (at % 4 === 0 ? [name, `${name}\0`] : [name]));
 const name = fc.constantFrom(...names);
 const key = name.map(bytes);
 const range: fc.Arbitrary<KeyRange> = fc.oneof(
