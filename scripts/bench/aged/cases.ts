@@ -32,7 +32,7 @@ function keyAt(prefix: string, at: number): string {
   return prefix + String(at).padStart(8, "0");
 }
 
-async function putKeys(client: BalsaClient, prefix: string, count: number, value = ""): Promise<void> {
+async function putKeys(client: BalsaClient, prefix: string, count: number, value = "1"): Promise<void> {
   for (let first = 0; first < count; first += keysPerTxn) {
     const length = Math.min(keysPerTxn, count - first);
     await client.txn({ then: Array.from({ length }, (_, at) => ({ put: { key: keyAt(prefix, first + at), value } })) });
