@@ -10,6 +10,7 @@ import type { HistoryLimits, OldestChunk, Trim } from "../../kv/machine/trim.ts"
 import { readCounters } from "../../kv/machine/write-session.ts";
 import { type ChangedMetadataItem, readMetadata } from "../../kv/metadata.ts";
 import { QueueHeads } from "../../kv/queue/heads.ts";
+import { KnownSpans } from "../../kv/rows/known-spans.ts";
 import type { StateMeta } from "../../kv/rows/meta.ts";
 import { ReadAhead } from "../../kv/rows/read-ahead.ts";
 import type { RowChanges } from "../../kv/rows/row.ts";
@@ -127,6 +128,7 @@ export interface StoreState {
   /** Ordered rows that the next batch needs; valid until it is written. */
   readonly readAhead: ReadAhead;
   readonly queueHeads: QueueHeads;
+  readonly spans: KnownSpans;
   /** The executing batch. Nothing is written until it is done. */
   batchRun: BatchRun | null;
   trim: Trim | null;
@@ -195,6 +197,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     isPending: false,
     readAhead: new ReadAhead(),
     queueHeads: new QueueHeads(),
+    spans: new KnownSpans(),
     batchRun: null,
     trim: null,
     readingHistory: false,

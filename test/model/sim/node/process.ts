@@ -23,6 +23,7 @@ import type { World } from "../world.ts";
 import { SimulatedLogActor } from "./log-actor.ts";
 import { Hardware } from "./machine.ts";
 import { type Lifecycle, SimulatedChannel, SimulatedMailbox } from "./mailbox.ts";
+import { SimulatedRuns } from "./scan-caches.ts";
 import { SimulatedStoreActor } from "./store-actor.ts";
 
 /** The callbacks through which a process reports to the cluster and its checkers. */
@@ -268,6 +269,7 @@ export class SimulatedProcess implements Lifecycle {
         counters,
         () => Promise.resolve(),
         () => rows.view(),
+        new SimulatedRuns(this.#world.coverage),
       );
       this.ingressMailbox.push({ kind: "viewOpened", generation });
     });

@@ -19,6 +19,7 @@ import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 import type { DiskUse, SimulatedDisk } from "./disk.ts";
 import { type Lifecycle, SimulatedMailbox } from "./mailbox.ts";
+import { SimulatedSpans } from "./scan-caches.ts";
 import type { OpenedState, StateDisk, StateRows } from "./state-disk.ts";
 
 const historyAgeMax = 3_600_000;
@@ -83,7 +84,8 @@ export class SimulatedStoreActor {
     const { batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax } = swarm;
     const options = { origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
     this.#rows = opened.rows;
-    this.#state = createStore(options, generationOf(opened), states.newestIndex());
+    const spans = new SimulatedSpans(world.coverage);
+    this.#state = { ...createStore(options, generationOf(opened), states.newestIndex()), spans };
     this.#step([]);
   }
 
