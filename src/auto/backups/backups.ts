@@ -113,9 +113,9 @@ export class Backups {
     return true;
   }
 
-  /** Describes a backup that was fetched for a recovery. */
+  /** Describes a backup that was fetched for a recovery. Its writer may have had another `tokens` option. */
   downloaded({ name, term, index, final }: NamedBackup): LaterBackup {
-    return { path: this.#pathOf(name), term, index, includesTokens: final !== null || this.#dependencies.plan.tokens };
+    return { path: this.#pathOf(name), term, index, includesTokens: final !== null };
   }
 
   /** Does not wait for the program's store, which may ignore the signal. */
