@@ -47,6 +47,9 @@ spec:
             # The same as terminationGracePeriodSeconds.
             - { name: BALSA_GRACE_PERIOD, value: "40s" }
             - { name: PORT, value: "3000" }
+          # For Balsa; add what the app needs. A CPU limit slows the hand-over: see "Small hosts" in docs/guides/auto.md.
+          resources:
+            requests: { cpu: 250m, memory: 384Mi }
           # The app listens only after auto() has resolved: the cluster could then lose any one voter.
           readinessProbe:
             tcpSocket: { port: 3000 }

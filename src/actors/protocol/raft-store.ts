@@ -117,17 +117,19 @@ export interface KeepSnapshot {
   readonly snapshot: SnapshotMetadata | null;
 }
 
-/** The size to which the history is shortened for a newcomer. */
-export const shortHistoryBytes: number = 32 * 1024 * 1024;
-
-/** Compact the history to `shortHistoryBytes`. Replaces an unfinished request. */
+/** Compact the history for a newcomer. Replaces an unfinished request. */
 export interface ShortenHistory {
   readonly kind: "shortenHistory";
   /** This revision stays readable, however large the history is then. */
   readonly keptRevision: number;
+  /** At least this much of the newest history stays. */
+  readonly keptBytes: number;
 }
 
-/** While trimming is deferred, a follower drops compacted chunks only to keep the history within its size limit. */
+/**
+ * While trimming is deferred, a follower drops compacted chunks only to keep the history within its size limit. So does
+ * a leader that has shortened the history.
+ */
 export interface DeferTrim {
   readonly kind: "deferTrim";
   readonly isDeferred: boolean;
@@ -136,6 +138,7 @@ export interface DeferTrim {
 /** The history is as short as `ShortenHistory` allows, or this node no longer leads. */
 export interface HistoryShortened {
   readonly kind: "historyShortened";
+  /** How much of it the next snapshot holds. */
   readonly historyBytes: number;
 }
 

@@ -74,6 +74,8 @@ export type RaftActorInput =
   | { readonly kind: "clusterVersionLimit"; readonly version: number }
   /** This node's log or store is hung, or works again. */
   | { readonly kind: "stallChanged"; readonly isStalled: boolean }
+  /** See `RaftActorEffects.measuresCpu`. */
+  | { readonly kind: "cpuMeasured"; readonly share: number }
   /** Transfers leadership to the best successor, because this node is about to stop. */
   | { readonly kind: "handOver" }
   /** See `RaftActorEffects.startsDeferral`. */
@@ -113,6 +115,8 @@ export interface RaftActorEffects {
   peers: Configuration | null;
   /** Whether something was deferred for a follower. The owner then sends `deferralOver` after `deferralMs`. */
   startsDeferral: boolean;
+  /** Whether the owner must measure how much of a core this process gets, and then send `cpuMeasured`. */
+  measuresCpu: boolean;
 }
 
 export function noEffects(): RaftActorEffects {
@@ -126,5 +130,6 @@ export function noEffects(): RaftActorEffects {
     notes: [],
     peers: null,
     startsDeferral: false,
+    measuresCpu: false,
   };
 }

@@ -31,6 +31,7 @@ import { type HangLimits, Watchdog } from "../runtime/watchdog.ts";
 import type { Sender } from "../transport/link-context.ts";
 import { Links } from "../transport/links.ts";
 import type { PeerMessage } from "../transport/wire/message-parser.ts";
+import { measureCpuShare } from "./cpu-share.ts";
 import type { HistorySample } from "./input.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput, type StepSample } from "./input.ts";
 import { AlarmLog } from "./report/alarm-log.ts";
@@ -41,6 +42,7 @@ import { StatusLog } from "./report/status-log.ts";
 import { isBarred } from "./revoked-peers.ts";
 import { SnapshotTraffic } from "./snapshot-traffic.ts";
 import { createRaftActor, type RaftActorState, startedCore } from "./state.ts";
+import { fullShare } from "./step/catch-up.ts";
 import { mayDefer } from "./step/from-log.ts";
 import { expectedIncarnation, hasLeaderContact } from "./step/known-incarnation.ts";
 import { stepRaftActor } from "./step/step.ts";
@@ -272,6 +274,8 @@ export class RaftRunner {
     this.#ingress.send(effects.toIngress);
     if (effects.startsDeferral)
       this.#deferral = setTimeout(() => this.#mailbox.push({ kind: "deferralOver" }), deferralMs);
+    if (effects.measuresCpu)
+      void measureCpuShare(fullShare).then((share) => this.#mailbox.push({ kind: "cpuMeasured", share }));
     for (const text of effects.notes) this.#context.supervisor.log("debug", text);
     for (const { to, transfer, message, snapshot } of effects.sendSnapshots) {
       const readPart = this.#snapshots.reader(to, snapshot);

@@ -85,22 +85,34 @@ export interface CatchUp {
   readonly reports: Map<string, { readonly from: NodeId; readonly revision: number; remainingMs: number }>;
   ticksSinceSent: number;
   /** The learners at the last tick, and for how long the newest of them is still expected to copy. */
-  learners: readonly NodeId[];
+  learners: readonly NodeId[] | null;
   copyMs: number;
+  /** The learners that this node has admitted in its current term as leader. */
+  admitted: readonly NodeId[];
+  /** How much of a core this process gets. Measured once each time that a voter waits for a successor. */
+  cpuShare: number | "measuring" | null;
+  /** The size to which the history may be shortened; null until the share is known. */
+  keptBytes: number | null;
   /** As last sent to the store. */
   isTrimDeferred: boolean;
   /** The revision up to which the history may be compacted for a newcomer; null if it must stay. */
   keptRevision: number | null;
   shortening:
-    | { readonly kind: "running"; keptRevision: number; readonly costWithoutHistory: number }
+    | {
+        readonly kind: "running";
+        keptRevision: number;
+        readonly keptBytes: number;
+        readonly costWithoutHistory: number;
+      }
     | { readonly kind: "done"; readonly cost: number; restMs: number }
     | null;
 }
 
 function createCatchUp(): CatchUp {
   const costs = { cost: 0, startedCost: 0, newestCost: 0, newestIndex: 0 };
-  const history = { historyBytes: 0, keptRevision: null, shortening: null, isTrimDeferred: false };
-  return { ...costs, ...history, reports: new Map(), ticksSinceSent: 0, learners: [], copyMs: 0 };
+  const history = { historyBytes: 0, keptRevision: null, keptBytes: null, shortening: null, isTrimDeferred: false };
+  const newcomers = { learners: null, admitted: [], copyMs: 0, cpuShare: null };
+  return { ...costs, ...history, ...newcomers, reports: new Map(), ticksSinceSent: 0 };
 }
 
 /** The smallest offset in this term between an entry timestamp and the local time at which it stopped being used. */

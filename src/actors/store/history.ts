@@ -10,8 +10,9 @@ import { type HistoryLimits, isHistoryTooLong, planCompaction, planTrim } from "
 import type { StateMeta } from "../../kv/rows/meta.ts";
 import type { Row } from "../../kv/rows/row.ts";
 import { historyBytesWithin } from "../../storage/disk/spare-space.ts";
-import { type LeastSpare, shortHistoryBytes } from "../protocol/raft-store.ts";
-import { isInstalling, propose, type StoreState } from "./state.ts";
+import type { HistoryTail } from "../../storage/snapshot/short-history.ts";
+import type { LeastSpare } from "../protocol/raft-store.ts";
+import { isInstalling, propose, type Shortening, type StoreState } from "./state.ts";
 
 /** The delay, in cluster time, before a compaction without effect is proposed again. */
 const retryMs = 1000;
@@ -26,32 +27,71 @@ function limitsOf(state: StoreState): HistoryLimits {
     options: { limits },
     smallestDisk,
   } = state;
-  if (shorteningEnd(state) !== null) return { ...limits, bytesMax: shortHistoryBytes };
   return smallestDisk === null ? limits : { ...limits, bytesMax: historyBytesWithin(smallestDisk.spareBytes) };
 }
 
-/** The revision at which the compactions for a newcomer must end; null if none is due. */
-function shorteningEnd({ keptRevision, meta }: StoreState): number | null {
-  if (keptRevision === null || meta.compactedRevision >= keptRevision) return null;
-  return meta.historyBytes > shortHistoryBytes ? keptRevision : null;
+/** Whether chunks that were compacted for a newcomer are still stored. Snapshots leave them out. */
+export function hasShortenedChunks({ meta, shortenedRevision }: StoreState): boolean {
+  return meta.historyFrom < shortenedRevision;
 }
 
-/** Call it when no trim is in flight. A snapshot includes the chunks that are compacted but not dropped yet. */
-function endShortening(state: StoreState): void {
-  const { keptRevision, expiry, meta } = state;
-  if (keptRevision === null) return;
-  if (expiry.term !== null && (shorteningEnd(state) !== null || (meta.historyBytes > 0 && mayTrim(state)))) return;
-  state.keptRevision = null;
-  state.outbox.toRaft.push({ kind: "historyShortened", historyBytes: meta.historyBytes });
+/** Finds the revision from which the history stays, and has one command compact up to there. */
+function shorten(state: StoreState, shortening: Shortening): void {
+  const { expiry, meta } = state;
+  const { keptRevision, keptBytes, tail } = shortening;
+  if (expiry.term === null) return endShortening(state, meta.historyBytes);
+  if (tail === null) {
+    if (keptRevision <= meta.compactedRevision) return endShortening(state, meta.historyBytes);
+    shortening.isReading = true;
+    state.readingHistory = true;
+    state.outbox.tasks.push({ kind: "findHistoryTail", meta, keptRevision, bytesMin: keptBytes });
+  } else if (meta.compactedRevision >= tail.historyFrom) {
+    state.shortenedRevision = tail.historyFrom;
+    endShortening(state, tail.historyBytes);
+  } else if (shortening.proposedAt === null || expiry.now >= shortening.proposedAt + retryMs) {
+    shortening.proposedAt = expiry.now;
+    state.dropNotice = { revision: tail.historyFrom, text: describeShortening(tail, meta) };
+    propose(state, [{ kind: "compact", revision: tail.historyFrom }], false);
+  }
+}
+
+export function onHistoryTailFound(state: StoreState, tail: HistoryTail | null): void {
+  state.readingHistory = false;
+  // Another request may have replaced the one that has asked.
+  if (state.shortening?.isReading !== true) return;
+  if (tail === null) endShortening(state, state.meta.historyBytes);
+  else state.shortening.tail = tail;
+}
+
+function endShortening(state: StoreState, historyBytes: number): void {
+  state.shortening = null;
+  state.outbox.toRaft.push({ kind: "historyShortened", historyBytes });
+}
+
+function describeShortening(tail: HistoryTail, { historyBytes }: StateMeta): string {
+  const mebibytes = (bytes: number): string => (bytes / 2 ** 20).toFixed(1);
+  return (
+    `the history before revision ${tail.historyFrom} was dropped, so that a newcomer can copy the data before a ` +
+    `leaving voter stops: ${mebibytes(tail.historyBytes)} of ${mebibytes(historyBytes)} MiB stay. ` +
+    "To keep it, deploy with a readiness check"
+  );
+}
+
+function isTrimDeferred(state: StoreState): boolean {
+  if (!state.isTrimDeferred || state.meta.historyBytes > limitsOf(state).bytesMax) return false;
+  return state.expiry.term === null || hasShortenedChunks(state);
 }
 
 export function startTrim(state: StoreState): void {
-  const { meta } = state;
-  state.recentHistory.update(meta);
+  const { meta, shortening, dropNotice } = state;
+  if (dropNotice !== null && meta.compactedRevision >= dropNotice.revision) {
+    state.outbox.warnings.push(dropNotice.text);
+    state.dropNotice = null;
+  }
   if (state.readingHistory || state.trim !== null || state.writing !== null || isInstalling(state)) return;
   if (state.batchRun !== null) return;
-  endShortening(state);
-  if (meta.historyBytes === 0) return;
+  if (shortening !== null) shorten(state, shortening);
+  if (state.shortening !== null || meta.historyBytes === 0 || isTrimDeferred(state)) return;
   if (!mayTrim(state) && !mayCompact(state)) return;
   state.readingHistory = true;
   state.outbox.tasks.push({ kind: "readHistory", fromRevision: meta.historyFrom });
@@ -61,7 +101,6 @@ export function startTrim(state: StoreState): void {
 function mayTrim(state: StoreState): boolean {
   const { meta, oldest } = state;
   if (meta.compactedRevision === 0) return false;
-  if (state.isTrimDeferred && state.expiry.term === null && meta.historyBytes <= limitsOf(state).bytesMax) return false;
   if (oldest === null) return true;
   if (oldest.lastRevision !== meta.compactedRevision) return oldest.lastRevision < meta.compactedRevision;
   return oldest.isRetained !== true || isHistoryTooLong(metaNow(state), oldest, limitsOf(state));
@@ -84,13 +123,11 @@ export function onHistoryRead(state: StoreState, chunks: readonly Row[]): void {
   state.trim = trim;
   state.oldest = oldest;
   if (trim !== null || !mayCompact(state)) return;
-  const planned = planCompaction(metaNow(state), chunks, limitsOf(state), crc32);
-  if (planned === null) return;
-  const end = shorteningEnd(state);
-  const revision = end === null ? planned : Math.min(end, Math.max(planned, state.recentHistory.startRevision));
+  const revision = planCompaction(metaNow(state), chunks, limitsOf(state), crc32);
+  if (revision === null) return;
   state.compaction = { revision, time: state.expiry.now };
   propose(state, [{ kind: "compact", revision }], false);
-  if (end === null) warnOfSmallDisk(state);
+  warnOfSmallDisk(state);
 }
 
 /** Logs the first compaction that a disk has caused. */

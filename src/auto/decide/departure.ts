@@ -79,6 +79,19 @@ export class Departure {
     return hasProgress;
   }
 
+  /** Whether this node stops as a voter while a listed newcomer that could take its vote starts or copies the data. */
+  abandonsNewcomer(view: MemberView, polls: readonly Poll[]): boolean {
+    const isOnItsWay = (poll: Poll): boolean => {
+      // A newcomer that lacks processor time may have missed the last poll, or all of them.
+      const peer = latestStatus(poll);
+      if (peer === undefined) return "failure" in poll && !isMemberAt(poll, view);
+      const { node, readyAtMs } = peer;
+      const isCopying = node?.state === "joining" || (node?.state === "standby" && !node.isCaughtUp);
+      return (isCopying || (node === null && readyAtMs === null)) && this.#canSucceed(peer, view);
+    };
+    return view.state === "voter" && polls.some(isOnItsWay);
+  }
+
   /** Whether stopping as a voter leaves instances that stay or start without a majority. */
   strandsOthers(view: MemberView, polls: readonly Poll[]): boolean {
     if (view.state !== "voter" || this.#leavesMajority(view, polls)) return false;

@@ -33,6 +33,11 @@ export function entryPoints(situation: Situation, clusterId: string): HostingPee
   return staying.length > 0 ? staying : voters.filter(({ mode }) => mode === "closing");
 }
 
+/** Whether no voter that responds and has a leader stays. */
+export function areVotersClosing(situation: Situation, clusterId: string): boolean {
+  return entryPoints(situation, clusterId).every(({ mode }) => mode === "closing");
+}
+
 export function isSeekingSlot(situation: Situation): boolean {
   const { record, recordAgeMs, node, noSlotAgeMs, process } = situation;
   const { stage } = record;

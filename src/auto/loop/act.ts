@@ -11,7 +11,7 @@ import { decide } from "../decide/decide.ts";
 import { forgottenRecord } from "../decide/forgetting.ts";
 import { delayFounding, needsNode } from "../decide/founding.ts";
 import { urgentPolls } from "../decide/polling.ts";
-import { slotReservedMs } from "../decide/slots.ts";
+import { areVotersClosing, slotReservedMs } from "../decide/slots.ts";
 import { knowsLeader, listStableMs } from "../decide/survey.ts";
 import { type Action, type Situation } from "../decide/types.ts";
 import { versionError } from "../decide/versions.ts";
@@ -110,11 +110,13 @@ function nextAction(step: Step, situation: Situation): Action {
 
 /**
  * Among more instances than slots, delays a join while peers are silent, so that clients start no threads. A ready
- * client also leaves a standby's slot to a newcomer that it has not seen yet.
+ * client also leaves a standby's slot to a newcomer that it has not seen yet. Voters that all close cannot wait for that.
  */
-function delayJoin({ state, nowMs }: Step, action: Action, { polls }: Situation): Action {
+function delayJoin({ state, nowMs }: Step, action: Action, situation: Situation): Action {
+  const { polls } = situation;
   state.slotSeenAtMs = action.kind === "join" ? (state.slotSeenAtMs ?? nowMs) : null;
   if (action.kind !== "join" || polls.length <= votersMax) return action;
+  if (!action.asStandby && areVotersClosing(situation, action.clusterId)) return action;
   const delayMs = Math.max(slotDelayMs(polls), action.asStandby && state.isReady ? slotReservedMs : 0);
   if (nowMs - (state.slotSeenAtMs ?? nowMs) >= delayMs) return action;
   const waitsFor = state.isReady ? null : "a peer that does not respond may be taking the free slot";

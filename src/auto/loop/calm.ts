@@ -37,9 +37,14 @@ export function updateCalm({ state, effects, nowMs }: Step): void {
   effects.push({ kind: "observe" });
 }
 
+/** A node that joins needs the processor for its copy. So it is observed when it reports a change, not eagerly. */
+export function isJoining({ node }: LoopState): boolean {
+  return node?.isRunning === true && node.isNew && node.observation.state === "joining";
+}
+
 /** The time between two decisions, two rounds of polls, and two observations of the node, unless the instance is calm. */
 export function pauseMsOf(state: LoopState, nowMs: number): number {
-  const isEager = state.waitsFor !== null && nowMs - state.atMs.changed < eagerMs;
+  const isEager = state.waitsFor !== null && !isJoining(state) && nowMs - state.atMs.changed < eagerMs;
   return pollPauseMs(state.list.addresses.length, isEager, Math.min(5 * state.config.tickMs, 500));
 }
 

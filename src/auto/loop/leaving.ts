@@ -12,6 +12,8 @@ import { type LeaveLimits, stillWaitingPrefix } from "../hand-over/ending.ts";
 const checkMs = 100;
 /** Once the removal is requested. All voters may be leaving at once, and their polls must not slow the leader down. */
 const recheckMs = 400;
+/** Once the wait has lasted `removalMs`. The end of the removal interrupts this pause. */
+const slowRecheckMs = 1_000;
 const promotionMsMax = 2_000;
 /** A longer wait is logged as a warning, since it delays the end of the process. */
 const quietMs = 5_000;
@@ -146,7 +148,8 @@ function onSurvey(state: LeavingState, survey: NonNullable<LeavingState["survey"
   const message = dueWarning(state, waitedMs);
   const startsBackup = !state.hasStartedBackup && obstacle === null && waitsAsVoter(state, view, nowMs);
   state.hasStartedBackup ||= startsBackup;
-  const afterMs = Math.min(obstacle === null ? recheckMs : checkMs, remainingMs);
+  const usualMs = waitedMs < removalMs ? recheckMs : slowRecheckMs;
+  const afterMs = Math.min(obstacle === null ? usualMs : checkMs, remainingMs);
   return {
     lines: message === null ? [] : [{ kind: "log", level: "warn", message }],
     task: { kind: "survey", afterMs, requestsRemoval },
@@ -179,13 +182,20 @@ function giveUp(state: LeavingState, reason: string): LeavingEffects {
   return { lines: [], task: { kind: "cancelRemoval" } };
 }
 
+const restartAdvice = "Unless all instances are stopping, start it again on its directory: the others have no majority";
+const slowCopyAdvice =
+  "A listed newcomer is still starting or copying the data. If the cluster loses its majority, start the old " +
+  "instances again on their directories. Before the next deploy, add a readiness check, or give the instances more CPU, " +
+  "or a longer grace period with the option `grace`";
+
 function stay(state: LeavingState): LeavingEffects {
   const { survey, departure, reason } = state;
-  if (survey === null || !departure.strandsOthers(survey.view, survey.polls))
-    return end(state, "stays", `stays a member: ${reason}`);
-  // When all instances stop, the others may get their signal a moment later.
-  const advice = "Unless all instances are stopping, start it again on its directory: the others have no majority";
-  return end(state, "stays", `stays a member: ${reason}. ${advice}`, "error");
+  const advice = [
+    // When all instances stop, the others may get their signal a moment later.
+    ...(survey !== null && departure.strandsOthers(survey.view, survey.polls) ? [restartAdvice] : []),
+    ...(survey !== null && departure.abandonsNewcomer(survey.view, survey.polls) ? [slowCopyAdvice] : []),
+  ];
+  return end(state, "stays", [`stays a member: ${reason}`, ...advice].join(". "), advice.length > 0 ? "error" : "info");
 }
 
 function left(state: LeavingState): LeavingEffects {

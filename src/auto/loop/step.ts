@@ -11,7 +11,7 @@ import { listStableMs } from "../decide/survey.ts";
 import { act, giveUpStandby, retire, startLeaving } from "./act.ts";
 import { onAnnounced, publish } from "./announce.ts";
 import { onBackupsInput } from "./backups.ts";
-import { pauseMsOf, updateCalm } from "./calm.ts";
+import { isJoining, pauseMsOf, updateCalm } from "./calm.ts";
 import { close, markClosing, onLeaveEnded } from "./closing.ts";
 import type { Effect, Failure, FinishedTask, Input } from "./effects.ts";
 import { stableMsOf } from "./list.ts";
@@ -56,6 +56,7 @@ function onInput(step: Step, input: Input): void {
       return onChange(step);
     case "woken":
       state.atMs.woken = nowMs;
+      if (isJoining(state)) step.effects.push({ kind: "observe" });
       return;
     case "backups":
       state.dueAtMs = nowMs;

@@ -190,6 +190,8 @@ export class ManagedMember {
   /** Returns the node that has responded that no slot is free, if one has. */
   async #join(signal: AbortSignal): Promise<NodeEndpoint | undefined> {
     const { hasNeverJoined, peerUrls } = this.#dependencies;
+    // A leader contacts only its members. More requests would slow it down while it prepares this node's snapshot.
+    if (this.#observation.hasLeader) return undefined;
     const node = await this.#findMember([peerUrls()], signal);
     if (node === null) {
       this.#logWaiting("not joined yet: no peer responds that knows a leader of the cluster");

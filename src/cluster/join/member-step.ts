@@ -13,6 +13,9 @@ import type { Observation } from "./observation.ts";
 export const retryMs = 100;
 /** How soon a confirmed member checks that it is ready. */
 const checkMs = 500;
+/** A removal that has not come after this many requests waits for a successor, whose copy needs the processors. */
+const eagerLeaveRequests = 5;
+const leaveRepeatMs = 1_500;
 /** The pause of a member that is ready. An observation to the contrary ends it. */
 const restMs = 60_000;
 
@@ -27,6 +30,8 @@ export interface MemberState {
   /** Whether a caller waits for the removal. Otherwise it is noticed when the node is no longer ready. */
   isAwaited: boolean;
   isResting: boolean;
+  /** How many requests to leave were accepted in a row. */
+  leaveRequests: number;
   outcome: "dropped" | "noFreeSlot" | null;
 }
 
@@ -66,6 +71,7 @@ export function newMember(mayJoin: boolean, displaces: readonly string[] = []): 
     confirmed: null,
     isAwaited: false,
     isResting: false,
+    leaveRequests: 0,
     outcome: null,
   };
 }
@@ -93,6 +99,8 @@ export function stepMember(state: MemberState, input: MemberInput): MemberTask {
     case "intentSent":
       state.confirmed = input.response === "accepted" && input.hadLeader ? input.intent : null;
       if (input.response === "notFound") state.outcome = "dropped";
+      state.leaveRequests = state.confirmed === "leave" ? state.leaveRequests + 1 : 0;
+      state.isResting = state.isAwaited && state.leaveRequests >= eagerLeaveRequests;
       return pause(state);
   }
 }
@@ -112,7 +120,12 @@ function giveUp(state: MemberState): MemberTask {
 }
 
 function pause(state: MemberState): MemberTask {
-  return { kind: "pause", ms: isUrgent(state) ? retryMs : state.isResting ? restMs : checkMs };
+  if (isUrgent(state))
+    return {
+      kind: "pause",
+      ms: state.isResting && state.leaveRequests >= eagerLeaveRequests ? leaveRepeatMs : retryMs,
+    };
+  return { kind: "pause", ms: state.isResting ? restMs : checkMs };
 }
 
 function isUrgent({ isAwaited, confirmed, intent }: MemberState): boolean {

@@ -7,7 +7,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import type { EntryId, NodeId, SnapshotMetadata } from "../../raft/types.ts";
 import { isDiskFull } from "../disk/disk-space.ts";
 import { orStorageError, privateFileMode, removeDurably } from "../disk/files.ts";
-import type { SnapshotJobs } from "./jobs.ts";
+import { jobsForSnapshot, type SnapshotJobs } from "./jobs.ts";
 import type { SnapshotDirectory } from "./snapshot-directory.ts";
 
 export interface IncomingChunk {
@@ -108,7 +108,7 @@ export class IncomingSnapshot {
     const { file, path, id } = transfer;
     await orStorageError(`cannot write ${path}`, () => file.sync());
     await file.close();
-    const { header } = await this.#jobs.inspectSnapshot(path);
+    const { header } = await (await jobsForSnapshot(path, this.#jobs)).inspectSnapshot(path);
     const isExpected = header?.metadata.lastIncludedIndex === id.index && header.metadata.lastIncludedTerm === id.term;
     if (!isExpected) {
       await removeDurably(path);

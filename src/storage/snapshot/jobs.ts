@@ -3,6 +3,7 @@
  * Runs the jobs of job.ts in a thread pool or, for small inputs and tests, inline. Deflating needs neither: zlib is asynchronous.
  */
 
+import { stat } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import type { WorkerOptions } from "node:worker_threads";
 import type { Piscina } from "piscina";
@@ -23,6 +24,9 @@ export interface SnapshotJobs {
 /** How many blocks may be deflated at a time. More would be no faster, because reading their rows takes longer. */
 export const blocksInFlightMax = 2;
 
+/** Up to this size, a snapshot is verified and inflated in less time than a thread takes to start. */
+const smallSnapshotBytes = 8 * 1024 * 1024;
+
 /** For a pool outside a node's threads, which must neither inherit the app's flags nor throw into the app. */
 export interface PoolThreads {
   readonly options: Pick<WorkerOptions, "execArgv" | "env">;
@@ -30,7 +34,7 @@ export interface PoolThreads {
   readonly explain: (message: string) => string;
 }
 
-/** Starts its threads with the first job other than deflating, and stops them a few seconds after the last. */
+/** Starts its threads with the first job that needs them, and stops them a few seconds after the last. */
 export class PoolJobs implements SnapshotJobs {
   readonly #entry: string;
   readonly #threads: PoolThreads | undefined;
@@ -111,6 +115,12 @@ export class PoolJobs implements SnapshotJobs {
       if (!hasStarted) queueMicrotask(() => fail(new Error("it exited while it started")));
     });
   }
+}
+
+/** The jobs with which to read this snapshot file: inline ones if it is small. */
+export async function jobsForSnapshot(path: string, jobs: SnapshotJobs): Promise<SnapshotJobs> {
+  const file = await stat(path).catch(() => null);
+  return file !== null && file.size <= smallSnapshotBytes ? inlineJobs : jobs;
 }
 
 /** Runs each job except deflating synchronously, on the calling thread. */

@@ -7,7 +7,7 @@
  */
 
 import type { EntryId, NodeId } from "../../raft/types.ts";
-import type { SnapshotJobs } from "./jobs.ts";
+import { jobsForSnapshot, type SnapshotJobs } from "./jobs.ts";
 import type { ReadChunk, SnapshotDirectory } from "./snapshot-directory.ts";
 
 export interface ChunkRequest {
@@ -60,7 +60,7 @@ export class OutgoingSnapshots {
   }
 
   async #verify(file: SentFile, id: EntryId): Promise<void> {
-    const { header, reason } = await this.#jobs.inspectSnapshot(file.path);
+    const { header, reason } = await (await jobsForSnapshot(file.path, this.#jobs)).inspectSnapshot(file.path);
     file.verification = null;
     const isExpected = header?.metadata.lastIncludedIndex === id.index && header.metadata.lastIncludedTerm === id.term;
     if (!isExpected) this.#markUnusable(file, reason ?? "it contains another snapshot");

@@ -20,7 +20,7 @@ import {
   type SnapshotHeader,
   unpackRows,
 } from "./format.ts";
-import type { SnapshotJobs } from "./jobs.ts";
+import { jobsForSnapshot, type SnapshotJobs } from "./jobs.ts";
 
 /** Writes the rows of one block atomically and durably. */
 export type WriteRestored = (rows: readonly RowChange[]) => Promise<void>;
@@ -34,8 +34,9 @@ export type WriteRestored = (rows: readonly RowChange[]) => Promise<void>;
 export async function restoreSnapshot(
   path: string,
   write: WriteRestored,
-  jobs: SnapshotJobs,
+  pool: SnapshotJobs,
 ): Promise<{ readonly meta: StateMeta; readonly header: SnapshotHeader }> {
+  const jobs = await jobsForSnapshot(path, pool);
   const file = await reading(path, () => open(path, "r"));
   // The next block is inflated while this thread prepares a write, and during that write.
   let writing = Promise.resolve();

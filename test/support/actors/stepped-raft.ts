@@ -48,6 +48,9 @@ export class SteppedRaft {
   logAllowanceBytes = 0;
   snapshotCost = 0;
   history: HistorySample | undefined = undefined;
+  /** The result of each measurement; null if the test sends it. */
+  cpuShare: number | null = 1;
+  cpuMeasurements = 0;
   readonly #log: LogActor;
   readonly #storage: SegmentLog;
   readonly #raftInputs: RaftActorInput[] = [];
@@ -117,6 +120,9 @@ export class SteppedRaft {
         stateAwaited: this.stateAwaited,
         leases: 0,
       });
+      if (effects.measuresCpu) this.cpuMeasurements += 1;
+      if (effects.measuresCpu && this.cpuShare !== null)
+        this.#raftInputs.push({ kind: "cpuMeasured", share: this.cpuShare });
       this.#wiring.fromRaft(effects, () => {
         this.toPeers.push(...effects.toPeers.map(({ message }) => message));
         this.serviceToPeers.push(...effects.serviceToPeers);

@@ -10,7 +10,7 @@ import { type LoopState, newLoop } from "../../../src/auto/loop/state.ts";
 import { stepLoop } from "../../../src/auto/loop/step.ts";
 import { endsRest, newMember, stepMember } from "../../../src/cluster/join/member-step.ts";
 import { type Observation, unobserved } from "../../../src/cluster/join/observation.ts";
-import { at, hosting, member, ours, processOf, recordOf } from "./fixtures.ts";
+import { at, down, hosting, member, ours, peer, processOf, recordOf, settled } from "./fixtures.ts";
 
 const ready: Observation = { ...unobserved, state: "voter", hasLeader: true, isCaughtUp: true, clusterVersion: 9 };
 const logEnd = { term: 1, index: 1 };
@@ -141,6 +141,35 @@ describe("a calm instance", () => {
       isQuiet({ ...state, backups: { ...backups, saving: { ...backups.saving, ...saving } } }, nowMs);
     expect([{}, { dueAtMs: 0 }, { savingSinceMs: 0 }].map(isQuietWith)).to.eql([true, false, false]);
   });
+});
+
+describe("a newcomer", () => {
+  it("observes its joining node at the usual pace, and at once when that reports a change", () => {
+    const loop = new Loop();
+    const { state } = loop;
+    const node = { ...newNode({ nodeId: "n1", clusterId: ours }), isRunning: true, isNew: true };
+    Object.assign(state, { node, waitsFor: "this node is catching up", isCalm: false });
+    state.atMs.changed = loop.nowMs;
+    expect(observationPauseMsOf(state, loop.nowMs)).to.equal(500);
+    loop.step({ kind: "woken" });
+    expect(countOf(loop.pass(-1), "observe")).to.equal(1);
+    node.observation = ready;
+    expect(observationPauseMsOf(state, loop.nowMs)).to.equal(50);
+  });
+
+  for (const mode of ["closing", "staying"] as const) {
+    it(`${mode === "closing" ? "leaves no" : "leaves a"} free slot to silent peers while the voters are ${mode}`, () => {
+      const loop = new Loop();
+      const { state } = loop;
+      const voters = [2, 3, 4].map((n) => hosting(n, [2, 3, 4], { freeSlots: 2 }, { mode }));
+      const polls = [peer(1), ...voters, down(5), down(6)];
+      const addresses = polls.map(({ address }) => address);
+      Object.assign(state, { node: null, record: recordOf(1, settled), server: "open", isReady: false });
+      Object.assign(state, { list: newList("fixed", addresses, 0), polls: newPollBook(polls) });
+      stepLoop(state, { kind: "tick" }, { nowMs: loop.nowMs, wallMs: loop.nowMs, unusedId: ours, progress: null });
+      expect(state.node !== null).to.equal(mode === "closing");
+    });
+  }
 });
 
 describe("a ready member", () => {

@@ -3,9 +3,9 @@
  * The actor's part in a member's catch-up (`src/raft/replication/catch-up.ts`). It reports what snapshots cost, and has
  * the store shorten the history or take the snapshot that members wait for.
  *
- * The history is shortened only while a leaving voter waits for a large copy, and only if every member reports the oldest
- * revision that its readers need. A report outlasts its process, whose readers may continue elsewhere. Reports go to all
- * members, since a deploy also changes the leader.
+ * The history is shortened only while a leaving voter waits for a copy that is too large for this host, and only if every
+ * member reports the oldest revision that its readers need. A report outlasts its process, whose readers may continue
+ * elsewhere. Reports go to all members, since a deploy also changes the leader.
  */
 
 import { clusterVersionOf, isVoter } from "../../../raft/members/configuration.ts";
@@ -16,7 +16,7 @@ import type { Progress } from "../../../raft/replication/progress.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { step } from "../../../raft/step.ts";
 import type { NodeId } from "../../../raft/types.ts";
-import { shortHistoryBytes } from "../../protocol/raft-store.ts";
+import { fixedCost } from "../../../storage/snapshot/cost.ts";
 import { type ReadersReport, readersReportClusterVersion } from "../../transport/wire/readers-report.ts";
 import type { HistorySample, RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
@@ -24,12 +24,24 @@ import type { RaftActorState } from "../state.ts";
 /** A member that installs a snapshot needs space for the file, and for a second state. */
 const spareBytesPerCost = 2;
 const repeatTicks = 5;
+/** For a history that only a slow host would shorten, while no member leaves. */
+const rareRepeatTicks = 100;
 const reportMs = 60_000;
 /** The store renews its estimate of a snapshot's cost within this time. */
 const restMs = 3_000;
 const copyMs = 20_000;
-/** A copy of up to this cost ends within the 20 s that a leaving voter waits, also with small rows on slow cores. */
-const timelyCost = 80 * 1024 * 1024;
+/** On a full core, a copy of this size ends within the 20 s that a leaving voter waits, also with small rows. */
+const timelyBytesMax = 64 * 1024 * 1024;
+const keptBytesMin = 1024 * 1024;
+/** From this share of a core on, a host counts as having a full one. */
+export const fullShare: number = 2 / 3;
+/** With this share of a core, a newcomer's start alone takes most of the shortest usual wait, 15 s. */
+const startShare = 1 / 3;
+
+/** The size of a copy that comes in time. The hosts of newcomers are assumed to be like this one. */
+function timelyBytesAt(share: number): number {
+  return timelyBytesMax * Math.min(1, Math.max(0, (share - startShare) / (fullShare - startShare)));
+}
 
 /** `estimate` is the store's. Reports no cost while a disk is too small: snapshots then go only where the log cannot. */
 export function onSnapshotCost(state: RaftActorState, estimate: number): void {
@@ -60,18 +72,19 @@ function isSnapshotOutdated({ catchUp, snapshotInFlight }: RaftActorState, cost:
 }
 
 function mustNewcomersWait(state: RaftActorState): boolean {
-  const { shortening, keptRevision, historyBytes, cost } = state.catchUp;
+  const { shortening, keptRevision, keptBytes, historyBytes, cost } = state.catchUp;
   if (shortening?.kind === "done") return isSnapshotOutdated(state, cost);
-  return shortening !== null || (keptRevision !== null && historyBytes > shortHistoryBytes);
+  return shortening !== null || (keptRevision !== null && historyBytes > (keptBytes ?? 0));
 }
 
 /** All members that wait share one compaction and one snapshot, also one that is already being made. */
 export function prepareCatchUp(state: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
   const { catchUp } = state;
-  const { keptRevision, cost, historyBytes } = catchUp;
-  if (catchUp.shortening === null && keptRevision !== null && isCompactionAwaited(core)) {
-    catchUp.shortening = { kind: "running", keptRevision, costWithoutHistory: Math.max(1, cost - historyBytes) };
-    effects.toStore.push({ kind: "shortenHistory", keptRevision });
+  const { keptRevision, keptBytes, cost, historyBytes } = catchUp;
+  if (catchUp.shortening === null && keptRevision !== null && keptBytes !== null && isCompactionAwaited(core)) {
+    const costWithoutHistory = Math.max(1, cost - historyBytes);
+    catchUp.shortening = { kind: "running", keptRevision, keptBytes, costWithoutHistory };
+    effects.toStore.push({ kind: "shortenHistory", keptRevision, keptBytes });
   }
   if (state.snapshotInFlight || !isSnapshotAwaited(core)) return;
   state.snapshotInFlight = true;
@@ -86,7 +99,7 @@ export function logAllowanceDuringCopy(state: RaftActorState, bytes: number): nu
   return defersCleanup(state) ? Math.max(bytes, state.logAllowanceBytes) : bytes;
 }
 
-/** Only the leader's chunks delay a newcomer's snapshot. Followers may share its processors, and most leave soon. */
+/** Trimming would take processor time from the copy, and most members leave soon. */
 function deferTrimDuringCopy(state: RaftActorState, effects: RaftActorEffects): void {
   const isDeferred = defersCleanup(state);
   if (isDeferred !== state.catchUp.isTrimDeferred) effects.toStore.push({ kind: "deferTrim", isDeferred });
@@ -121,18 +134,58 @@ export function tickHistory(
     report.remainingMs -= config.options.tickMs;
     if (report.remainingMs <= 0) catchUp.reports.delete(key);
   }
-  const { learners } = core.configuration;
-  const hasNewcomer = learners.some((id) => !catchUp.learners.includes(id));
-  catchUp.copyMs = hasNewcomer ? copyMs : Math.max(0, catchUp.copyMs - config.options.tickMs);
-  catchUp.learners = learners;
+  trackNewcomers(state, core);
   deferTrimDuringCopy(state, effects);
   catchUp.historyBytes = history.bytes;
-  catchUp.keptRevision = mayComeTooLate(state, core) ? keptRevisionOf(state, core, history.neededRevision) : null;
+  const mayComeTooLate = assessCopy(state, core, effects);
+  catchUp.keptRevision = mayComeTooLate ? keptRevisionOf(state, core, history.neededRevision) : null;
   reviseShortening(state, effects);
+  reportReaders(state, core, history, effects);
+}
+
+function trackNewcomers({ catchUp, config }: RaftActorState, core: RaftState): void {
+  const { learners } = core.configuration;
+  const newcomers = learners.filter((id) => catchUp.learners?.includes(id) !== true);
+  catchUp.copyMs = newcomers.length > 0 ? copyMs : Math.max(0, catchUp.copyMs - config.options.tickMs);
+  const isAdmitting = catchUp.learners !== null && core.role === "leader" && hasCommittedInTerm(core);
+  catchUp.admitted = isAdmitting ? [...catchUp.admitted.filter((id) => learners.includes(id)), ...newcomers] : [];
+  catchUp.learners = learners;
+}
+
+/**
+ * Returns whether a voter waits for a copy that may come too late, and updates `keptBytes`. A compaction lowers the cost,
+ * so only the end of the voter's wait stops it.
+ */
+function assessCopy({ catchUp }: RaftActorState, core: RaftState, effects: RaftActorEffects): boolean {
+  const { shortening, cpuShare, historyBytes, cost } = catchUp;
+  catchUp.keptBytes = null;
+  if ((shortening === null && historyBytes <= 2 * keptBytesMin) || !isSuccessorAwaited(core)) {
+    if (cpuShare !== "measuring") catchUp.cpuShare = null;
+    return false;
+  }
+  if (typeof cpuShare !== "number") {
+    effects.measuresCpu = cpuShare === null;
+    catchUp.cpuShare = "measuring";
+    return true;
+  }
+  const timelyBytes = timelyBytesAt(cpuShare);
+  catchUp.keptBytes = Math.max(keptBytesMin, Math.floor(timelyBytes / 2));
+  return shortening !== null || cost > fixedCost + timelyBytes;
+}
+
+/** Members trim at their own pace, so reports start well before any of them could need one. */
+function reportReaders(
+  { catchUp, config }: RaftActorState,
+  core: RaftState,
+  history: HistorySample,
+  effects: RaftActorEffects,
+): void {
+  const { configuration } = core;
   catchUp.ticksSinceSent += 1;
-  // Members trim at their own pace, so reports start well before any of them could need one.
-  if (catchUp.ticksSinceSent < repeatTicks || history.bytes < shortHistoryBytes / 2) return;
-  if (clusterVersionOf(core.configuration) < readersReportClusterVersion) return;
+  if (catchUp.ticksSinceSent < repeatTicks || history.bytes < keptBytesMin) return;
+  if (clusterVersionOf(configuration) < readersReportClusterVersion) return;
+  const isLeaving = Object.values(configuration.members).some(({ standing }) => standing === "leaving");
+  if (!isLeaving && history.bytes < timelyBytesMax / 4 && catchUp.ticksSinceSent < rareRepeatTicks) return;
   catchUp.ticksSinceSent = 0;
   const message = {
     kind: "readersReport",
@@ -143,32 +196,37 @@ export function tickHistory(
     if (to !== core.id) effects.serviceToPeers.push({ to, message });
 }
 
-/** A compaction lowers the cost as it runs, so only the end of the voter's wait stops it. */
-function mayComeTooLate({ catchUp }: RaftActorState, core: RaftState): boolean {
-  return (catchUp.shortening !== null || catchUp.cost > timelyCost) && isSuccessorAwaited(core);
-}
-
 /** The oldest revision that any reader needs. Null unless this node leads, and knows that of every member. */
 function keptRevisionOf({ catchUp }: RaftActorState, core: RaftState, ownRevision: number): number | null {
   if (core.role !== "leader" || !hasCommittedInTerm(core)) return null;
   const reports = [...catchUp.reports.values()];
   const isKnown = (member: Progress): boolean =>
-    member.id === core.id || hasNoState(core, member) || reports.some(({ from }) => from === member.id);
+    member.id === core.id ||
+    hasNoState(core, member, catchUp.admitted) ||
+    reports.some(({ from }) => from === member.id);
   return core.progress.every(isKnown) ? Math.min(ownRevision, ...reports.map(({ revision }) => revision)) : null;
 }
 
-function hasNoState({ configuration, options }: RaftState, { id, matchIndex, silentTicks }: Progress): boolean {
-  return !isVoter(configuration, id) && matchIndex === 0 && silentTicks < options.electionTimeoutTicks;
+/** On a slow host, a newcomer may be silent for seconds. Any other silent learner may be a standby with readers. */
+function hasNoState({ configuration, options }: RaftState, member: Progress, admitted: readonly NodeId[]): boolean {
+  const { id, matchIndex, silentTicks } = member;
+  if (isVoter(configuration, id) || matchIndex > 0) return false;
+  return admitted.includes(id) || silentTicks < options.electionTimeoutTicks;
 }
 
 /** A reader of an older revision may appear while the store compacts. */
 function reviseShortening({ catchUp, config, snapshotInFlight }: RaftActorState, effects: RaftActorEffects): void {
   const { shortening, keptRevision } = catchUp;
   if (shortening?.kind === "done") {
-    shortening.restMs -= config.options.tickMs;
+    // The store's estimate includes the compacted chunks until it has dropped them.
+    if (!catchUp.isTrimDeferred) shortening.restMs -= config.options.tickMs;
     if (shortening.restMs <= 0 && !snapshotInFlight) catchUp.shortening = null;
   } else if (shortening !== null && (keptRevision ?? 0) < shortening.keptRevision) {
     shortening.keptRevision = keptRevision ?? 0;
-    effects.toStore.push({ kind: "shortenHistory", keptRevision: shortening.keptRevision });
+    effects.toStore.push({
+      kind: "shortenHistory",
+      keptRevision: shortening.keptRevision,
+      keptBytes: shortening.keptBytes,
+    });
   }
 }

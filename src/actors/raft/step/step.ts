@@ -125,6 +125,9 @@ function onInput(
     case "stallChanged":
       state.health.isStalled = input.isStalled;
       return;
+    case "cpuMeasured":
+      state.catchUp.cpuShare = input.share;
+      return;
     case "handOver":
       if (state.core === null) return;
       recordTimeBeforeStop(state, state.core);

@@ -1,11 +1,13 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { shortHistoryBytes } from "../../../../src/actors/protocol/raft-store.ts";
 import { switchConfiguration } from "../../../../src/raft/members/membership.ts";
 import type { Configuration } from "../../../../src/raft/types.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 import { configurationOf, memberOf } from "../../../support/core-node.ts";
 
+const mebibyte = 1024 * 1024;
+/** What a full core keeps, as in release 0.6. */
+const shortHistoryBytes = 32 * mebibyte;
 const longBytes = 8 * shortHistoryBytes;
 const envelope = { to: "n1", term: 2 } as const;
 
@@ -35,6 +37,8 @@ function report(raft: SteppedRaft, from: string, revision: number, process = "1"
 }
 
 async function admitNewcomer(raft: SteppedRaft): Promise<void> {
+  // The first tick has the share of a core measured.
+  await raft.step({ kind: "tick" });
   await raft.step({ kind: "tick" });
   const hint = { index: 0, term: 0 };
   await raft.receive({ ...envelope, kind: "appendEntriesRejected", from: "n4", prevLogIndex: 5, hint });
@@ -62,6 +66,87 @@ async function passTicks(raft: SteppedRaft, ticks: number, responding = ["n2", "
     for (const from of responding) await raft.receive({ ...envelope, kind: "heartbeatResponse", from, readRound: 0 });
   }
 }
+
+/** A leader with this share of a core, 3 MiB of live data, and that much history. */
+async function hostWith(share: number | null, historyMiB: number, members = configuration): Promise<SteppedRaft> {
+  const raft = await leader(members);
+  raft.cpuShare = share;
+  raft.snapshotCost = (16 + 3 + historyMiB) * mebibyte;
+  raft.history = { bytes: historyMiB * mebibyte, neededRevision: 900 };
+  return raft;
+}
+
+function keptMiB({ toStore }: SteppedRaft): number[] {
+  return toStore.flatMap((message) =>
+    message.kind === "shortenHistory" ? [Math.round(message.keptBytes / mebibyte)] : [],
+  );
+}
+
+describe("the history that a deploy keeps", () => {
+  const cases: readonly (readonly [share: number, historyMiB: number, kept: readonly number[]])[] = [
+    [1, 60, []],
+    [1, 62, [32]],
+    [1, 256, [32]],
+    [0.7, 60, []],
+    [0.5, 25, []],
+    [0.5, 60, [16]],
+    [0.25, 2, []],
+    [0.25, 10, [1]],
+    [0.25, 256, [1]],
+  ];
+  for (const [share, historyMiB, kept] of cases) {
+    it(`is ${kept[0] ?? "all"} of ${historyMiB} MiB with ${share} of a core`, async () => {
+      expect(keptMiB(await shortening(hostWith(share, historyMiB)))).to.deep.equal(kept);
+    });
+  }
+
+  it("is all on a slow host if no voter waits, and nothing is measured", async () => {
+    const raft = await shortening(hostWith(0.1, 60, managed(3, "voter")));
+    expect([keptMiB(raft), raft.cpuMeasurements]).to.deep.equal([[], 0]);
+  });
+
+  it("is all on a slow host if no newcomer joins, as when all instances stop", async () => {
+    const { n4: _, ...members } = configuration.members;
+    const raft = await hostWith(0.1, 60, { ...configuration, learners: [], members });
+    await report(raft, "n2", 800);
+    await report(raft, "n3", 700);
+    await passTicks(raft, 20);
+    expect([keptMiB(raft), raft.cpuMeasurements]).to.deep.equal([[], 1]);
+  });
+
+  it("is decided only once the share is known, and a newcomer waits for that", async () => {
+    const raft = await shortening(hostWith(null, 256));
+    expect([keptMiB(raft), sentSnapshots(raft)]).to.deep.equal([[], []]);
+    await raft.step({ kind: "cpuMeasured", share: 0.25 });
+    await passTicks(raft, 1);
+    expect(keptMiB(raft)).to.deep.equal([1]);
+  });
+
+  for (const isAdmitted of [true, false]) {
+    it(
+      isAdmitted ? "is short although a newcomer was silent at first" : "is all while an earlier learner is silent",
+      async () => {
+        const { n4: _, ...members } = configuration.members;
+        const raft = await hostWith(0.25, 60, isAdmitted ? { ...configuration, learners: [], members } : configuration);
+        await passTicks(raft, 1);
+        switchConfiguration(raft.core, configuration);
+        await passTicks(raft, 2 * raft.state.config.options.electionTimeoutTicks);
+        await shortening(Promise.resolve(raft));
+        expect(keptMiB(raft)).to.deep.equal(isAdmitted ? [1] : []);
+      },
+    );
+  }
+
+  it("is reported on rarely while it is small and no member leaves", async () => {
+    const reportsOf = async (members: Configuration): Promise<number> => {
+      const raft = await hostWith(1, 4, members);
+      raft.serviceToPeers.length = 0;
+      await passTicks(raft, 100);
+      return raft.serviceToPeers.filter(({ to, message }) => to === "n2" && message.kind === "readersReport").length;
+    };
+    expect([await reportsOf(managed(3, "voter")), await reportsOf(configuration)]).to.deep.equal([1, 20]);
+  });
+});
 
 describe("a long history before a newcomer's copy", () => {
   it("is shortened up to the oldest revision that any member needs, and a new snapshot is sent", async () => {
@@ -108,7 +193,7 @@ describe("a long history before a newcomer's copy", () => {
     expect([raft.toStore.at(-1), keptRevisions(raft)]).to.deep.equal([{ kind: "takeSnapshot" }, []]);
 
     switchConfiguration(raft.core, configuration);
-    await passTicks(raft, 1);
+    await passTicks(raft, 2);
     expect(keptRevisions(raft)).to.deep.equal([700]);
     await raft.step({ kind: "fromStore", message: { kind: "historyShortened", historyBytes: shortHistoryBytes } });
     expect(raft.toStore.at(-1)).to.deep.equal({ kind: "abandonSnapshot" });

@@ -1,6 +1,5 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { shortHistoryBytes } from "../../../../src/actors/protocol/raft-store.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { retainedBytesMax } from "../../../../src/kv/machine/trim.ts";
 import { applyMessage, command, put, SteppedStore } from "./support.ts";
@@ -47,32 +46,57 @@ describe("the store's history", () => {
     });
   }
 
-  it("is shortened on request, never beyond the kept revision, and reports that once its chunks are dropped", async () => {
+  /** A leader with 25 revisions. Each but the first counts 2 MB. */
+  async function longHistory(): Promise<SteppedStore> {
     const store = new SteppedStore();
     store.lead(1);
     for (let index = 1; index <= 25; index++) {
       store.raft(applyMessage([put(index, "a", "x".repeat(1_000_000))]));
       await store.settle();
     }
-    const shorten = async (keptRevision: number): Promise<void> => {
-      store.raft({ kind: "shortenHistory", keptRevision });
+    return store;
+  }
+
+  it("is shortened on request by one command, never beyond the kept revision, and logs what was dropped", async () => {
+    const store = await longHistory();
+    for (const keptRevision of [3, 25, 25]) {
+      store.raft({ kind: "shortenHistory", keptRevision, keptBytes: 5_000_000 });
       await store.settle();
-      const { historyBytes } = store.state.meta;
-      expect(store.shortenedBytes.splice(0)).to.deep.equal([historyBytes]);
-    };
-    await shorten(3);
-    expect(store.state.meta.compactedRevision).to.equal(3);
-    await shorten(25);
-    // Each change counts 2 MB, and each read has two chunks. So only a remembered revision allows this step.
-    expect(store.proposed.at(-2)).to.deep.equal({ kind: "compact", revision: 8 });
-    expect(store.state.meta.historyBytes).to.be.within(0.9 * shortHistoryBytes, shortHistoryBytes);
-    store.raft(applyMessage([put(store.state.receivedIndex + 1, "a", "x".repeat(2_000_000))]));
+    }
+    expect(store.shortenedBytes.map((bytes) => Math.round(bytes / 1e6))).to.deep.equal([44, 6, 6]);
+    expect(store.proposed).to.deep.equal([3, 22].map((revision) => ({ kind: "compact", revision })));
+    expect(store.warnings).to.have.lengthOf(2);
+    expect(store.warnings[1]).to.match(/^the history before revision 22 was dropped.* 5\.7 of 4\d\.\d MiB stay/);
+  });
+
+  it("is reported as short before its chunks are dropped, which a snapshot then leaves out", async () => {
+    const store = await longHistory();
+    store.raft({ kind: "deferTrim", isDeferred: true }, { kind: "shortenHistory", keptRevision: 25, keptBytes: 1 });
     await store.settle();
-    expect(store.state.meta.historyBytes).to.be.above(shortHistoryBytes);
+    expect(store.shortenedBytes.map((bytes) => Math.round(bytes / 1e6))).to.deep.equal([2]);
+    expect(store.state.meta).to.include({ compactedRevision: 24, historyFrom: 0 });
+    expect(store.raft({ kind: "takeSnapshot" }).tasks).to.deep.equal([{ kind: "makeSnapshot", omitsCompacted: true }]);
+  });
+
+  it("loses its shortened chunks once the deferral ends", async () => {
+    const store = await longHistory();
+    store.raft({ kind: "deferTrim", isDeferred: true }, { kind: "shortenHistory", keptRevision: 25, keptBytes: 1 });
+    await store.settle();
+    store.raft({ kind: "deferTrim", isDeferred: false });
+    await store.settle();
+    expect(store.state.meta.historyFrom).to.be.within(23, 24);
+  });
+
+  it("is not shortened by a request that was withdrawn during its read", async () => {
+    const store = await longHistory();
+    store.raft({ kind: "shortenHistory", keptRevision: 25, keptBytes: 1 });
+    store.raft({ kind: "shortenHistory", keptRevision: 0, keptBytes: 1 });
+    await store.settle();
+    expect([store.proposed, store.shortenedBytes]).to.deep.equal([[], [store.state.meta.historyBytes]]);
   });
 
   it("is not shortened by a follower, which reports that at once", () => {
-    const { toRaft } = new SteppedStore().raft({ kind: "shortenHistory", keptRevision: 9 });
+    const { toRaft } = new SteppedStore().raft({ kind: "shortenHistory", keptRevision: 9, keptBytes: 1 });
     expect(toRaft).to.deep.equal([{ kind: "historyShortened", historyBytes: 0 }]);
   });
 

@@ -1,13 +1,15 @@
 import { expect } from "chai";
 import { publishCounters } from "../../../../src/actors/raft/report/publish.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
-import type { InstanceStatus } from "../../../../src/auto/decide/types.ts";
+import type { InstanceStatus, Poll } from "../../../../src/auto/decide/types.ts";
 import { leaveLimitsOf, stillWaitingPrefix } from "../../../../src/auto/hand-over/ending.ts";
 import { awaitsSnapshot } from "../../../../src/auto/hosted-node.ts";
-import { newLeaving, stepLeaving } from "../../../../src/auto/loop/leaving.ts";
+import { type LogEffect, newLeaving, stepLeaving } from "../../../../src/auto/loop/leaving.ts";
+import { endsRest, newMember, stepMember } from "../../../../src/cluster/join/member-step.ts";
+import { unobserved } from "../../../../src/cluster/join/observation.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
-import { addressesOf, hosting, ours } from "../fixtures.ts";
+import { addressesOf, down, hosting, ours, peer } from "../fixtures.ts";
 
 const three = [1, 2, 3];
 const member = { role: "voter", healthy: true, leaving: false } as const;
@@ -67,6 +69,31 @@ describe("a voter that waits for a newcomer", () => {
     expect(waitedSeconds()).to.equal(55);
     for (let tick = 0; tick < 50; tick++) await raft.step({ kind: "tick" });
     expect(waitedSeconds()).to.equal(20);
+  });
+
+  it("logs an error with advice if it stops while a newcomer is still copying", () => {
+    const lastLineBeside = (newcomer: Poll): LogEffect | undefined => {
+      const state = newLeaving({ ...node, usesDns: false, polls: [] }, { waitMsMax: 20_000, extendedMsMax: 20_000 });
+      stepLeaving(state, { kind: "offered", isPassedOn: false }, 0);
+      const polls = [hosting(2, three), hosting(3, three), newcomer];
+      stepLeaving(state, { kind: "surveyed", polls, view, isRunning: true }, 20_000);
+      return stepLeaving(state, { kind: "removalEnded", hasLeft: false }, 20_000).lines.at(-1);
+    };
+    const copying = hosting(4, three, { state: "joining" });
+    for (const newcomer of [copying, { ...down(4), last: copying.status }, peer(4), down(4)]) {
+      expect(lastLineBeside(newcomer)?.level).to.equal("error");
+      expect(lastLineBeside(newcomer)?.message).to.match(/not removed within 20 s.*readiness check.*more CPU/);
+    }
+    expect(lastLineBeside(hosting(4, three, { state: "joining" }, { mode: "closing" }))?.level).to.equal("info");
+  });
+
+  it("repeats its request slowly after a while, and at once when it may have been removed", () => {
+    const state = { ...newMember(false), intent: "leave" as const, isAwaited: true };
+    const accepted = { kind: "intentSent", intent: "leave", response: "accepted", hadLeader: true } as const;
+    const pauses = Array.from({ length: 6 }, () => stepMember(state, accepted));
+    expect(pauses).to.eql([100, 100, 100, 100, 1_500, 1_500].map((ms) => ({ kind: "pause", ms })));
+    expect(endsRest(state, unobserved)).to.equal(true);
+    expect(stepMember(state, { ...accepted, response: "failed" })).to.eql({ kind: "pause", ms: 100 });
   });
 
   it("logs a reminder every 10 s beyond the usual wait", () => {

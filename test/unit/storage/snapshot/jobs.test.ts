@@ -1,4 +1,4 @@
-import { writeFile } from "node:fs/promises";
+import { truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -6,9 +6,23 @@ import { Random } from "../../../../scripts/stage/random.ts";
 import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
 import { encodeHead, unpackRows } from "../../../../src/storage/snapshot/format.ts";
 import { inspectSnapshot } from "../../../../src/storage/snapshot/job.ts";
-import { inlineJobs, PoolJobs } from "../../../../src/storage/snapshot/jobs.ts";
+import { inlineJobs, jobsForSnapshot, PoolJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { cleansUp, cleanUp, metadataOf, temporaryDirectory } from "../state/support.ts";
 import { packRows } from "./pack-rows.ts";
+
+describe("the jobs for a snapshot file", () => {
+  cleansUp();
+
+  it("start no thread up to 8 MiB", async () => {
+    const pool = new PoolJobs(import.meta.url);
+    const path = join(await temporaryDirectory(), "a.snap");
+    await writeFile(path, "");
+    await truncate(path, 8 * 1024 * 1024);
+    expect(await jobsForSnapshot(path, pool)).to.equal(inlineJobs);
+    await truncate(path, 8 * 1024 * 1024 + 1);
+    expect(await jobsForSnapshot(path, pool)).to.equal(pool);
+  });
+});
 
 for (const [name, open] of [
   ["in the pool", () => new PoolJobs(new URL("../../../../threads/job.cjs", import.meta.url).href)],
