@@ -44,8 +44,10 @@ export function isJoining({ node }: LoopState): boolean {
 
 /** The time between two decisions, two rounds of polls, and two observations of the node, unless the instance is calm. */
 export function pauseMsOf(state: LoopState, nowMs: number): number {
-  const isEager = state.waitsFor !== null && !isJoining(state) && nowMs - state.atMs.changed < eagerMs;
-  return pollPauseMs(state.list.addresses.length, isEager, Math.min(5 * state.config.tickMs, 500));
+  const restMs = Math.min(5 * state.config.tickMs, 500);
+  if (isJoining(state)) return pollPauseMs(state.list.addresses.length, false, 2 * restMs);
+  const isEager = state.waitsFor !== null && nowMs - state.atMs.changed < eagerMs;
+  return pollPauseMs(state.list.addresses.length, isEager, restMs);
 }
 
 /** Backups and the reads of the list keep their pace while the instance is calm. */
@@ -56,5 +58,7 @@ export function decisionPauseMsOf(state: LoopState, nowMs: number): number {
 }
 
 export function observationPauseMsOf(state: LoopState, nowMs: number): number {
+  // The wait for the removal observes the node itself.
+  if (state.phase === "leaving") return calmPollMs;
   return state.isCalm ? calmObservationMs : pauseMsOf(state, nowMs);
 }

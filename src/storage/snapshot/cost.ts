@@ -4,7 +4,7 @@
  */
 
 /** Stands for the work that any snapshot takes, such as syncs and a new generation, and for rows not yet in tables. */
-export const fixedCost: number = 16 * 1024 * 1024;
+const fixedBytes = 16 * 1024 * 1024;
 
 export interface SnapshotContents {
   /** The size of the current values. */
@@ -17,5 +17,5 @@ export interface SnapshotContents {
 /** In bytes before compression. */
 export function snapshotCostOf(contents: SnapshotContents): number {
   const { stateBytes, historyBytes, idempotencyBytes, writeSessionBytes } = contents;
-  return fixedCost + stateBytes + historyBytes + idempotencyBytes + writeSessionBytes;
+  return fixedBytes + stateBytes + historyBytes + idempotencyBytes + writeSessionBytes;
 }

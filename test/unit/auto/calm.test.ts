@@ -144,13 +144,13 @@ describe("a calm instance", () => {
 });
 
 describe("a newcomer", () => {
-  it("observes its joining node at the usual pace, and at once when that reports a change", () => {
+  it("observes its joining node slowly, and at once when that reports a change", () => {
     const loop = new Loop();
     const { state } = loop;
     const node = { ...newNode({ nodeId: "n1", clusterId: ours }), isRunning: true, isNew: true };
     Object.assign(state, { node, waitsFor: "this node is catching up", isCalm: false });
     state.atMs.changed = loop.nowMs;
-    expect(observationPauseMsOf(state, loop.nowMs)).to.equal(500);
+    expect(observationPauseMsOf(state, loop.nowMs)).to.equal(1_000);
     loop.step({ kind: "woken" });
     expect(countOf(loop.pass(-1), "observe")).to.equal(1);
     node.observation = ready;

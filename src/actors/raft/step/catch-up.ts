@@ -16,7 +16,6 @@ import type { Progress } from "../../../raft/replication/progress.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { step } from "../../../raft/step.ts";
 import type { NodeId } from "../../../raft/types.ts";
-import { fixedCost } from "../../../storage/snapshot/cost.ts";
 import { type ReadersReport, readersReportClusterVersion } from "../../transport/wire/readers-report.ts";
 import type { HistorySample, RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
@@ -32,6 +31,8 @@ const restMs = 3_000;
 const copyMs = 20_000;
 /** On a full core, a copy of this size ends within the 20 s that a leaving voter waits, also with small rows. */
 const timelyBytesMax = 64 * 1024 * 1024;
+/** The part of a snapshot's cost that is no data (`src/storage/snapshot/cost.ts`). */
+const fixedCost = 16 * 1024 * 1024;
 const keptBytesMin = 1024 * 1024;
 /** From this share of a core on, a host counts as having a full one. */
 export const fullShare: number = 2 / 3;
