@@ -117,8 +117,9 @@ export class PoolJobs implements SnapshotJobs {
   }
 }
 
-/** The jobs with which to read this snapshot file: inline ones if it is small. */
+/** The jobs with which to read this snapshot file: for a small one, inline ones instead of a pool. */
 export async function jobsForSnapshot(path: string, jobs: SnapshotJobs): Promise<SnapshotJobs> {
+  if (!(jobs instanceof PoolJobs)) return jobs;
   const file = await stat(path).catch(() => null);
   return file !== null && file.size <= smallSnapshotBytes ? inlineJobs : jobs;
 }
