@@ -11,7 +11,9 @@ const windowMs = 500;
 /** Several threads, so that processes that start next to this one do not look like a limit. Node.js has four. */
 const threads = 3;
 /** A few milliseconds of work, so that the app's own jobs in the pool hardly wait. */
-const iterations = 10_000;
+const iterations = 40_000;
+/** A limit holds in every window, whereas neighbours that start are busy only in some. */
+const windowsMax = 4;
 
 export interface CpuProbe {
   nowMs(): number;
@@ -34,8 +36,18 @@ const processProbe: CpuProbe = {
     }),
 };
 
-/** Takes half a second, or ends once the share is known to be `enough`. That is also the result if the probe fails. */
+/**
+ * The best share of a few windows. Ends once it is known to be `enough`, which is also the result if the probe fails.
+ * A host that gets less than half of that cannot spare the time for another window.
+ */
 export async function measureCpuShare(enough: number, probe: CpuProbe = processProbe): Promise<number> {
+  let best = await measureWindow(enough, probe);
+  for (let window = 1; window < windowsMax && best < enough && best > enough / 2; window++)
+    best = Math.max(best, await measureWindow(enough, probe));
+  return best;
+}
+
+async function measureWindow(enough: number, probe: CpuProbe): Promise<number> {
   try {
     const [startMs, usedAtStartMs] = [probe.nowMs(), probe.usedMs()];
     const elapsedMs = (): number => probe.nowMs() - startMs;

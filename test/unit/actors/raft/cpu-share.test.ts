@@ -19,6 +19,12 @@ describe("the share of a core", () => {
     expect(host.usedMs()).to.equal(375);
   });
 
+  it("is not lowered by neighbours that are busy for a second", async () => {
+    const host = hostWith(1);
+    const nowMs = (): number => host.usedMs() + Math.min(500, host.usedMs());
+    expect(await measureCpuShare(0.75, { ...host, nowMs })).to.equal(0.75);
+  });
+
   it("counts as enough if it cannot be measured", async () => {
     const work = (): Promise<void> => Promise.reject(new Error("not supported"));
     expect(await measureCpuShare(0.75, { ...hostWith(0.25), work })).to.equal(0.75);
