@@ -19,7 +19,7 @@ import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../raft
 import type { NodeIdentity } from "./directory/data-directory.ts";
 import { isDiskFull } from "./disk/disk-space.ts";
 import { makeDirectoryDurably, removeDurably, renameDurably } from "./disk/files.ts";
-import { type SnapshotJobs } from "./snapshot/jobs.ts";
+import { jobsForSnapshot, type SnapshotJobs } from "./snapshot/jobs.ts";
 import { restoreSnapshot } from "./snapshot/restore-snapshot.ts";
 import type { SnapshotDirectory } from "./snapshot/snapshot-directory.ts";
 import { configurationIn } from "./state/configuration-in.ts";
@@ -133,7 +133,8 @@ export class StateGenerations {
   async verifyRecorded(snapshot: SnapshotMetadata): Promise<EntryId> {
     const id = idOf(snapshot);
     const path = await this.#snapshots.promote(id);
-    const { header, reason } = await this.#jobs.inspectSnapshot(path).catch((cause: unknown) => {
+    const jobs = await jobsForSnapshot(path, this.#jobs);
+    const { header, reason } = await jobs.inspectSnapshot(path).catch((cause: unknown) => {
       throw new StorageError(`cannot read the snapshot ${path}`, { cause });
     });
     if (header !== null && isSameSnapshot(header.metadata, snapshot)) return id;

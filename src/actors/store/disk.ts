@@ -16,6 +16,7 @@ import { removeDurably } from "../../storage/disk/files.ts";
 import type { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import type { SnapshotJobs } from "../../storage/snapshot/jobs.ts";
 import { OutgoingSnapshots } from "../../storage/snapshot/outgoing-snapshots.ts";
+import { withoutCompactedHistory } from "../../storage/snapshot/short-history.ts";
 import type { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
 import { RowCache } from "../../storage/state/cache/row-cache.ts";
@@ -142,6 +143,7 @@ export class StoreDisk {
   async run(task: StoreTask): Promise<StoreInput | null> {
     switch (task.kind) {
       case "readHistory":
+      case "findHistoryTail":
       case "rest":
       case "readRows":
       case "readDue":
@@ -151,7 +153,7 @@ export class StoreDisk {
         this.#reclaim.onDropped(task.historyFrom, task.deletedBytes);
         return null;
       case "makeSnapshot":
-        return this.#whileReading(this.#makeSnapshot());
+        return this.#whileReading(this.#makeSnapshot(task.omitsCompacted === true));
       case "abandonSnapshot":
         this.#isSnapshotAbandoned = true;
         return null;
@@ -198,9 +200,10 @@ export class StoreDisk {
     return this.#dependencies.isSpaceTight() ? "tight" : "ample";
   }
 
-  async #makeSnapshot(): Promise<StoreInput> {
+  async #makeSnapshot(omitsCompacted: boolean): Promise<StoreInput> {
     const { snapshots, jobs } = this.#dependencies;
-    const rows = this.#opened.storage.snapshot();
+    const { storage } = this.#opened;
+    const rows = storage.snapshot();
     let path: string | null = null;
     this.#isSnapshotAbandoned = false;
     try {
@@ -216,7 +219,8 @@ export class StoreDisk {
       const id = { index: meta.appliedIndex, term: meta.appliedTerm };
       path = snapshots.temporaryPath(id);
       const isStopped = (): boolean => this.#isStopped || this.#isSnapshotAbandoned;
-      const bytes = await writeSnapshot(path, { metadata, meta }, rows, jobs, isStopped);
+      const kept = omitsCompacted ? await withoutCompactedHistory(storage, meta, rows) : { meta, rows };
+      const bytes = await writeSnapshot(path, { metadata, meta: kept.meta }, kept.rows, jobs, isStopped);
       await snapshots.adopt(path, id);
       this.#outgoing.reset();
       return { kind: "snapshotMade", snapshot: metadata, bytes };

@@ -9,6 +9,7 @@ import type { WantedRows } from "../../kv/rows/read-ahead.ts";
 import type { Row, RowChanges, RowReader } from "../../kv/rows/row.ts";
 import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
 import type { Configuration, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
+import type { HistoryTail, WantedTail } from "../../storage/snapshot/short-history.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { RowRange } from "../../storage/state/state-storage.ts";
 import type {
@@ -46,6 +47,8 @@ export type StoreInput =
   | { readonly kind: "written" }
   /** The result of `readHistory`. */
   | { readonly kind: "historyRead"; readonly chunks: readonly Row[] }
+  /** The result of `findHistoryTail`. */
+  | { readonly kind: "historyTailFound"; readonly tail: HistoryTail | null }
   /** The result of `readRows`. */
   | { readonly kind: "rowsRead"; readonly pieces: readonly ReadPiece[] }
   /** The result of `rest`. */
@@ -63,6 +66,7 @@ export type StoreInput =
 /** Work for the disk. Unless noted, each task completes with an input, and is not requested again before that. */
 export type StoreTask =
   | { readonly kind: "readHistory"; readonly fromRevision: number }
+  | ({ readonly kind: "findHistoryTail"; readonly meta: StateMeta } & WantedTail)
   /** Yields: the executing batch continues in a later step, after other waiting inputs. */
   | { readonly kind: "rest" }
   /** Rows that the next batch needs; nothing is written before they are read. */
@@ -75,7 +79,7 @@ export type StoreTask =
    * Reclaims, when the disk is idle, the space of the history below `historyFrom` and of deleted keys. Has no result.
    */
   | { readonly kind: "reclaim"; readonly historyFrom: number; readonly deletedBytes: number }
-  | { readonly kind: "makeSnapshot" }
+  | { readonly kind: "makeSnapshot"; readonly omitsCompacted?: boolean }
   /** Ends a running `makeSnapshot` early. Has no result. */
   | { readonly kind: "abandonSnapshot" }
   | { readonly kind: "readChunk"; readonly message: ReadSnapshotChunk }

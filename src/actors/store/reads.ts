@@ -7,12 +7,16 @@ import { copyOf, pieceBytesMax } from "../../kv/rows/bytes.ts";
 import { compareBytes, dueOfKey, historyKey, leaseScan, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import type { WantedRows } from "../../kv/rows/read-ahead.ts";
 import type { Row } from "../../kv/rows/row.ts";
+import { findHistoryTail } from "../../storage/snapshot/short-history.ts";
 import type { ScannedRows, ScatteredScan } from "../../storage/state/scattered-rows.ts";
 import type { StateStorage } from "../../storage/state/state-storage.ts";
 import type { ReadPiece, StoreInput, StoreTask } from "./input.ts";
 import type { LeaseRead } from "./lease-search.ts";
 
-export type ReadTask = Extract<StoreTask, { kind: "readHistory" | "rest" | "readRows" | "readDue" | "readExpiring" }>;
+export type ReadTask = Extract<
+  StoreTask,
+  { kind: "readHistory" | "findHistoryTail" | "rest" | "readRows" | "readDue" | "readExpiring" }
+>;
 
 export interface ReadableRows extends Pick<StateStorage, "read"> {
   readScattered(scans: readonly ScatteredScan[], bytesMax: number): Promise<readonly ScannedRows[]>;
@@ -29,6 +33,8 @@ export async function runRead(storage: ReadableRows, task: ReadTask): Promise<St
   switch (task.kind) {
     case "readHistory":
       return await readHistory(storage, task.fromRevision);
+    case "findHistoryTail":
+      return { kind: "historyTailFound", tail: await findHistoryTail(storage, task.meta, task) };
     case "rest":
       return { kind: "rested" };
     case "readRows":

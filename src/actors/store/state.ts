@@ -19,12 +19,12 @@ import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
 import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { LogIndex, SnapshotMetadata, Term } from "../../raft/types.ts";
 import { encodeCommand } from "../../storage/format/command.ts";
+import type { HistoryTail } from "../../storage/snapshot/short-history.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { LeastSpare, StoreToRaft } from "../protocol/raft-store.ts";
 import type { BatchApplied, MetadataChanged, StoreToIngress } from "../protocol/store-ingress.ts";
 import type { Generation, StoreEffects, StoreTask } from "./input.ts";
 import type { LeaseRead, LeaseSearch } from "./lease-search.ts";
-import { RecentHistory } from "./recent-history.ts";
 
 export interface StoreOptions {
   /** Identifies the commands that this process proposed. */
@@ -104,6 +104,17 @@ export function createKeyExpiry(): KeyExpiry {
   return { ...start, published: null, now: null, waitsFor: null, proposedTo: 0 };
 }
 
+/** An unfinished `ShortenHistory`. */
+export interface Shortening {
+  readonly keptRevision: number;
+  readonly keptBytes: number;
+  /** Whether the search for `tail`, the part that stays, has started. */
+  isReading: boolean;
+  tail: HistoryTail | null;
+  /** The cluster time at which the compaction was last proposed. */
+  proposedAt: number | null;
+}
+
 export interface StoreState {
   readonly options: StoreOptions;
   generation: Generation;
@@ -141,11 +152,13 @@ export interface StoreState {
   smallestDisk: LeastSpare | null;
   /** Whether the log has a line about that limit. */
   hasWarnedOfDisk: boolean;
-  /** While the history is shortened for a newcomer: the revision that must stay readable. */
-  keptRevision: number | null;
+  shortening: Shortening | null;
+  /** The revision up to which the history was last shortened for a newcomer; 0 if it never was. */
+  shortenedRevision: number;
+  /** What to log once the compaction for a newcomer is applied, also if its request has ended by then. */
+  dropNotice: { readonly revision: number; readonly text: string } | null;
   /** As last sent by raft (`DeferTrim`). */
   isTrimDeferred: boolean;
-  recentHistory: RecentHistory;
   expiry: Expiry;
   keyExpiry: KeyExpiry;
   /** Raft requests one snapshot at a time. */
@@ -205,9 +218,10 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     compaction: null,
     smallestDisk: null,
     hasWarnedOfDisk: false,
-    keptRevision: null,
+    shortening: null,
+    shortenedRevision: 0,
+    dropNotice: null,
     isTrimDeferred: false,
-    recentHistory: new RecentHistory(meta),
     expiry: createExpiry(),
     keyExpiry: createKeyExpiry(),
     isSnapshotRequested: false,

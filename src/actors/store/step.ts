@@ -17,10 +17,9 @@ import { decodePacked, type EntryType, entryTypes } from "../../storage/format/e
 import type { Apply, RaftToStore, SnapshotChunk } from "../protocol/raft-store.ts";
 import { onResumed, onRowsRead, onWritten, startBatch } from "./batch.ts";
 import { onDueRead, onLeading, onProposalResult, onTime, startExpiry } from "./expiry.ts";
-import { onHistoryRead, onLeastSpare, startTrim } from "./history.ts";
+import { hasShortenedChunks, onHistoryRead, onHistoryTailFound, onLeastSpare, startTrim } from "./history.ts";
 import type { Generation, StoreEffects, StoreInput } from "./input.ts";
 import { onExpiringRead, onKeysProposed, onWallTime, restartKeyExpiry, startKeyExpiry } from "./key-expiry.ts";
-import { RecentHistory } from "./recent-history.ts";
 import { collectEffects, fullMetadataMessage, type StoreState } from "./state.ts";
 
 /**
@@ -52,6 +51,8 @@ function onInput(state: StoreState, input: StoreInput): void {
       return onResumed(state);
     case "historyRead":
       return onHistoryRead(state, input.chunks);
+    case "historyTailFound":
+      return onHistoryTailFound(state, input.tail);
     case "dueRead":
       return onDueRead(state, input.rows, input.leases);
     case "expiringRead":
@@ -100,7 +101,7 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
     case "leastSpare":
       return onLeastSpare(state, message);
     case "shortenHistory":
-      state.keptRevision = message.keptRevision;
+      state.shortening = { ...message, isReading: false, tail: null, proposedAt: null };
       return;
     case "deferTrim":
       state.isTrimDeferred = message.isDeferred;
@@ -148,7 +149,7 @@ function startSnapshot(state: StoreState): void {
     return;
   }
   state.isTakingSnapshot = true;
-  state.outbox.tasks.push({ kind: "makeSnapshot" });
+  state.outbox.tasks.push({ kind: "makeSnapshot", ...(hasShortenedChunks(state) && { omitsCompacted: true }) });
 }
 
 /**
@@ -242,7 +243,6 @@ function onGenerationEntered(state: StoreState, entered: number): void {
   state.clusterVersion = clusterVersionOf(generation.configuration);
   state.reportedTerm = meta.appliedTerm;
   state.oldest = null;
-  state.recentHistory = new RecentHistory(meta);
   state.snapshotIndex = Math.max(state.snapshotIndex, snapshot.lastIncludedIndex);
   state.installation = null;
   state.outbox.applied = meta;

@@ -37,10 +37,17 @@ export function updateCalm({ state, effects, nowMs }: Step): void {
   effects.push({ kind: "observe" });
 }
 
+/** A node that joins needs the processor for its copy. So it is observed when it reports a change, not eagerly. */
+export function isJoining({ node }: LoopState): boolean {
+  return node?.isRunning === true && node.isNew && node.observation.state === "joining";
+}
+
 /** The time between two decisions, two rounds of polls, and two observations of the node, unless the instance is calm. */
 export function pauseMsOf(state: LoopState, nowMs: number): number {
+  const restMs = Math.min(5 * state.config.tickMs, 500);
+  if (isJoining(state)) return pollPauseMs(state.list.addresses.length, false, 2 * restMs);
   const isEager = state.waitsFor !== null && nowMs - state.atMs.changed < eagerMs;
-  return pollPauseMs(state.list.addresses.length, isEager, Math.min(5 * state.config.tickMs, 500));
+  return pollPauseMs(state.list.addresses.length, isEager, restMs);
 }
 
 /** Backups and the reads of the list keep their pace while the instance is calm. */
@@ -51,5 +58,7 @@ export function decisionPauseMsOf(state: LoopState, nowMs: number): number {
 }
 
 export function observationPauseMsOf(state: LoopState, nowMs: number): number {
+  // The wait for the removal observes the node itself.
+  if (state.phase === "leaving") return calmPollMs;
   return state.isCalm ? calmObservationMs : pauseMsOf(state, nowMs);
 }

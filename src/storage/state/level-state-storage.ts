@@ -246,7 +246,8 @@ function bytesOf(rows: RowChanges): number {
 class LevelStateSnapshot implements StateSnapshot {
   readonly #database: StateDatabase;
   readonly #snapshot: ReturnType<StateDatabase["snapshot"]>;
-  readonly #iterator: RowIterator;
+  readonly #iterator: RowIterator & { seek(key: Uint8Array): void };
+  #lastKey: Uint8Array = new Uint8Array(0);
 
   constructor(database: StateDatabase) {
     this.#database = database;
@@ -262,8 +263,13 @@ class LevelStateSnapshot implements StateSnapshot {
   async next(): Promise<readonly Row[]> {
     return orStorageError(`cannot read the state in ${this.#database.location}`, async () => {
       const entries = await this.#iterator.nextv(rowsPerRead);
+      this.#lastKey = entries.at(-1)?.[0] ?? this.#lastKey;
       return entries.map(([key, value]) => ({ key, value }));
     });
+  }
+
+  skipTo(key: Uint8Array): void {
+    if (Buffer.compare(key, this.#lastKey) > 0) this.#iterator.seek(key);
   }
 
   async close(): Promise<void> {

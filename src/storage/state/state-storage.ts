@@ -40,6 +40,8 @@ export interface StateStorage extends RowReader {
 export interface StateSnapshot extends RowReader {
   /** The next rows in key order, about `snapshotStepBytes` of them; none at the end. */
   next(): Promise<readonly Row[]>;
+  /** Between two calls of `next`: the rows below `key` are not needed. Some of them may still come. */
+  skipTo?(key: Uint8Array): void;
   close(): Promise<void>;
 }
 

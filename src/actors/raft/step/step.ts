@@ -128,6 +128,9 @@ function onInput(
     case "exiting":
       if (state.core !== null) recordTimeBeforeStop(state, state.core);
       return;
+    case "cpuMeasured":
+      state.catchUp.cpuShare = input.share;
+      return;
     case "handOver":
       if (state.core === null) return;
       recordTimeBeforeStop(state, state.core);

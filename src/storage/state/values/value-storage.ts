@@ -133,6 +133,7 @@ export class ValueStorage implements StateStorage {
     return {
       get: (key) => this.#reader.get(view, key),
       next: () => next(Number.POSITIVE_INFINITY),
+      skipTo: (key) => view.skipTo?.(key),
       close: () => {
         this.#reader.release(pin);
         return view.close();

@@ -134,6 +134,8 @@ export class SimulatedStoreActor {
         const chunks = this.current().rows(from, to, trimRowsMax);
         return this.#later("reads", () => ({ kind: "historyRead", chunks }));
       }
+      case "findHistoryTail":
+        throw new Error("only a managed cluster shortens its history");
       case "rest":
         world.coverage.sometimes("a command took several steps");
         return this.mailbox.push({ kind: "rested" });

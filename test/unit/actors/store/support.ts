@@ -21,6 +21,7 @@ import {
 } from "../../../../src/raft/types.ts";
 import { decodeCommand, encodeCommand } from "../../../../src/storage/format/command.ts";
 import { encodeEntries } from "../../../../src/storage/format/entries.ts";
+import { findHistoryTail } from "../../../../src/storage/snapshot/short-history.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 
 export const origin = 7;
@@ -199,6 +200,8 @@ export class SteppedStore {
     switch (task.kind) {
       case "readHistory":
         return this.readHistory();
+      case "findHistoryTail":
+        return this.step({ kind: "historyTailFound", tail: await findHistoryTail(this.storage, task.meta, task) });
       case "rest":
         return this.step({ kind: "rested" });
       case "readRows": {
