@@ -30,6 +30,7 @@ export interface NodeHost {
   readonly environment: NodeEnvironment;
   readonly options: NodeOptions;
   readonly standbysMax: number;
+  readonly successorWaitMs: () => number;
   readonly urlOf: (address: string) => string;
   readonly peerUrls: () => readonly string[];
   /** The time between two observations. */
@@ -72,6 +73,7 @@ export class HostedNode {
     const managed: ManagedOptions = {
       ...this.#creation(),
       limits: { standbysMax: host.standbysMax, clusterVersionLimit: assumedClusterVersion },
+      successorWaitMs: host.successorWaitMs(),
       peerUrls: host.peerUrls,
       onThreads: (terminateNow) => {
         this.terminateNow = terminateNow;

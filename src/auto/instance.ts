@@ -113,6 +113,7 @@ export class Instance {
       environment: { ...environment, localToken: local.token },
       options,
       standbysMax: config.cluster.standbys,
+      successorWaitMs: () => config.leaveLimits().extendedMsMax,
       urlOf: (address) => this.#polls.urlOf(address),
       peerUrls: () => this.#urlsOf(peerAddresses(this.#state)),
       pauseMs: () => observationPauseMsOf(this.#state, performance.now()),

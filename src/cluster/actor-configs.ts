@@ -99,6 +99,7 @@ function raftConfig(config: NodeConfig): RaftConfig {
     // The clients of etcd's API expect to decide on compactions themselves.
     shortensHistory:
       managed !== undefined && options.historyBytesMax === undefined && addresses.etcdListen === undefined,
+    successorWaitMs: managed?.successorWaitMs,
     // The queue must hold the largest frame with its length field.
     peerQueueBytesMax: Math.max(frameBytesMax + 4, memoryScale * peerQueueBytesMax),
     frameBytesMax,

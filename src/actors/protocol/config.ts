@@ -75,6 +75,8 @@ export interface RaftConfig {
   readonly usesLogAllowance: boolean;
   /** Whether this node agrees to a shorter history before a newcomer's copy. Any member can prevent that. */
   readonly shortensHistory?: boolean;
+  /** How long this instance would wait for a newcomer that copies. The other voters are assumed to be like it. */
+  readonly successorWaitMs?: number | undefined;
   readonly peerQueueBytesMax: number;
   readonly frameBytesMax: number;
   /** The limits on connections accepted from peers, and on those that have not completed the handshake. */

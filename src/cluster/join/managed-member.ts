@@ -40,6 +40,8 @@ export interface ManagedOptions {
   readonly peerUrls: () => readonly string[];
   /** What applies while this node leads. */
   readonly limits?: Pick<RaftOptions, "standbysMax" | "clusterVersionLimit">;
+  /** See `RaftConfig`. */
+  readonly successorWaitMs?: number;
   /** The standbys whose slot a joining node may take, in order of preference. */
   readonly displaces?: readonly string[];
   /**

@@ -38,9 +38,12 @@ const keptBytesMin = 1024 * 1024;
 export const fullShare: number = 2 / 3;
 /** With this share of a core, a newcomer's start alone takes most of the shortest usual wait, 15 s. */
 const startShare = 1 / 3;
+/** The wait with a grace period of 30 s, the longest for which those shares are meant. */
+const usualWaitMs = 25_000;
 
 /** The size of a copy that comes in time. The hosts of newcomers are assumed to be like this one. */
-function timelyBytesAt(share: number): number {
+function timelyBytesAt(cpuShare: number, waitMs = usualWaitMs): number {
+  const share = cpuShare * Math.max(1, waitMs / usualWaitMs);
   return timelyBytesMax * Math.min(1, Math.max(0, (share - startShare) / (fullShare - startShare)));
 }
 
@@ -157,7 +160,7 @@ function trackNewcomers({ catchUp, config }: RaftActorState, core: RaftState): v
  * Returns whether a voter waits for a copy that may come too late, and updates `keptBytes`. A compaction lowers the cost,
  * so only the end of the voter's wait stops it.
  */
-function assessCopy({ catchUp }: RaftActorState, core: RaftState, effects: RaftActorEffects): boolean {
+function assessCopy({ catchUp, config }: RaftActorState, core: RaftState, effects: RaftActorEffects): boolean {
   const { shortening, cpuShare, historyBytes, cost } = catchUp;
   catchUp.keptBytes = null;
   if ((shortening === null && historyBytes <= 2 * keptBytesMin) || !isSuccessorAwaited(core)) {
@@ -169,7 +172,7 @@ function assessCopy({ catchUp }: RaftActorState, core: RaftState, effects: RaftA
     catchUp.cpuShare = "measuring";
     return true;
   }
-  const timelyBytes = timelyBytesAt(cpuShare);
+  const timelyBytes = timelyBytesAt(cpuShare, config.successorWaitMs);
   catchUp.keptBytes = Math.max(keptBytesMin, Math.floor(timelyBytes / 2));
   return shortening !== null || cost > fixedCost + timelyBytes;
 }

@@ -21,8 +21,8 @@ function managed(expect: number, standingOfN3: "voter" | "leaving"): Configurati
 const configuration = managed(3, "leaving");
 
 /** A leader whose newest snapshot has a long history. Its own readers need revision 900. n4 has not responded yet. */
-async function leader(members: Configuration = configuration): Promise<SteppedRaft> {
-  const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration: members });
+async function leader(members: Configuration = configuration, successorWaitMs?: number): Promise<SteppedRaft> {
+  const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration: members }, { successorWaitMs });
   raft.snapshotCost = longBytes + 1_000;
   raft.history = { bytes: longBytes, neededRevision: 900 };
   await raft.elect();
@@ -68,8 +68,13 @@ async function passTicks(raft: SteppedRaft, ticks: number, responding = ["n2", "
 }
 
 /** A leader with this share of a core, 3 MiB of live data, and that much history. */
-async function hostWith(share: number | null, historyMiB: number, members = configuration): Promise<SteppedRaft> {
-  const raft = await leader(members);
+async function hostWith(
+  share: number | null,
+  historyMiB: number,
+  members = configuration,
+  successorWaitMs?: number,
+): Promise<SteppedRaft> {
+  const raft = await leader(members, successorWaitMs);
   raft.cpuShare = share;
   raft.snapshotCost = (16 + 3 + historyMiB) * mebibyte;
   raft.history = { bytes: historyMiB * mebibyte, neededRevision: 900 };
@@ -99,6 +104,12 @@ describe("the history that a deploy keeps", () => {
       expect(keptMiB(await shortening(hostWith(share, historyMiB)))).to.deep.equal(kept);
     });
   }
+
+  it("is as much on a slow host with a long grace period as on a fast one", async () => {
+    expect(keptMiB(await shortening(hostWith(0.25, 60, configuration, 120_000)))).to.deep.equal([]);
+    expect(keptMiB(await shortening(hostWith(0.25, 256, configuration, 120_000)))).to.deep.equal([32]);
+    expect(keptMiB(await shortening(hostWith(1, 60, configuration, 5_000)))).to.deep.equal([]);
+  });
 
   it("is all on a slow host if no voter waits, and nothing is measured", async () => {
     const raft = await shortening(hostWith(0.1, 60, managed(3, "voter")));
