@@ -105,3 +105,6 @@ export const machineLimits: MachineLimits = {
   windowBytesMax: 1024 * 1024,
   smallResultBytesMax: 64,
 };
+
+/** The first cluster version in which a new leader does not restart leases. */
+export const lastingTtlClusterVersion = 12;

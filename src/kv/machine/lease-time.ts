@@ -14,9 +14,6 @@ import { lastRestartKey, putUint32, putUint64, uint32At, uint64At } from "../row
 import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { Row } from "../rows/row.ts";
 
-/** The first cluster version in which a new leader does not restart leases. */
-export const lastingTtlClusterVersion = 12;
-
 /** What a new leader leaves a lease at least, unless its time to live is shorter. */
 const leftMsMin = { keyTtl: 2_000, other: 300_000 } as const;
 const rowBytes = 12;

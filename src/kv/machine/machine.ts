@@ -9,7 +9,7 @@
 
 import type { ClusterTime, LogIndex, Term } from "../../raft/types.ts";
 import type { Command, Idempotency } from "../command.ts";
-import type { MachineLimits } from "../limits.ts";
+import { lastingTtlClusterVersion, type MachineLimits } from "../limits.ts";
 import { type ChangedMetadataItem, MetadataTable } from "../metadata.ts";
 import { QueueHeads } from "../queue/heads.ts";
 import { itemBytes } from "../ranges/selection.ts";
@@ -29,7 +29,6 @@ import { executeSmall, isSmall, prepare } from "./execute.ts";
 import { type Execution, type ExecutionOutcome, runStaging } from "./execution.ts";
 import { IdempotencyTable, type ResultCodec, type ResultStore, type SavedResult } from "./idempotency.ts";
 import { leaseOwnerClusterVersion } from "./lease-owner.ts";
-import { lastingTtlClusterVersion } from "./lease-time.ts";
 import { StagedBatch } from "./staged-batch.ts";
 import type { Trim } from "./trim.ts";
 import { WriteSessions } from "./write-session.ts";

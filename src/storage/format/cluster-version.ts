@@ -10,7 +10,7 @@ import type { MetadataSpace } from "../../kv/rows/keys.ts";
 import { isWideLeaseId } from "../../kv/rows/lease-id.ts";
 import type { TransactionOperation } from "../../kv/transaction.ts";
 
-export { lastingTtlClusterVersion } from "../../kv/machine/lease-time.ts";
+export { lastingTtlClusterVersion } from "../../kv/limits.ts";
 
 /**
  * The highest supported cluster version. Version 1 is what release 0.1 reads. Version 2 adds peer records. Version 3

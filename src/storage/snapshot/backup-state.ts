@@ -10,9 +10,9 @@
 
 import { crc32 } from "node:zlib";
 import { encode } from "../../base/cbor/codec.ts";
-import { operationsMax } from "../../kv/limits.ts";
+import { lastingTtlClusterVersion, operationsMax } from "../../kv/limits.ts";
 import { encodeLease } from "../../kv/machine/lease.ts";
-import { lastingTtlClusterVersion, lastRestartRow } from "../../kv/machine/lease-time.ts";
+import { lastRestartRow } from "../../kv/machine/lease-time.ts";
 import { configurationRow } from "../../kv/machine/machine.ts";
 import { leaseBytesOf } from "../../kv/machine/staged-batch.ts";
 import { type PlainMetadataItem, rowsOfMetadata } from "../../kv/metadata.ts";

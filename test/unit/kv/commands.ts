@@ -13,7 +13,7 @@ import type {
   Principal,
   SessionPosition,
 } from "../../../src/kv/command.ts";
-import { lastingTtlClusterVersion } from "../../../src/kv/machine/lease-time.ts";
+import { lastingTtlClusterVersion } from "../../../src/kv/limits.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
 import type { RangeTransaction } from "../../../src/kv/ranges/transaction.ts";
 import { indexedHistoryClusterVersion } from "../../../src/kv/rows/history.ts";
