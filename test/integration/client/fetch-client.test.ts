@@ -82,7 +82,9 @@ describe("the client over fetch", () => {
   });
 
   it("works in a browser on another origin", async function () {
-    const browser = ["chromium", "google-chrome", "chrome"].find((name) => spawnSync(name, ["--version"]).status === 0);
+    const browser = ["chromium", "chromium-headless-shell", "google-chrome", "chrome"].find(
+      (name) => spawnSync(name, ["--version"]).status === 0,
+    );
     if (browser === undefined) skip(this, "there is no Chromium or Chrome on the PATH");
     this.timeout(60_000);
     const profile = await mkdtemp(join(tmpdir(), "balsa-browser-"));
