@@ -10,9 +10,17 @@ import { decode, encode } from "../../../../src/base/cbor/codec.ts";
 import { machineLimits } from "../../../../src/kv/limits.ts";
 import { IdempotencyTable } from "../../../../src/kv/machine/idempotency.ts";
 import { decodeLease } from "../../../../src/kv/machine/lease.ts";
+import { decodeLastRestart, dueTimeOf } from "../../../../src/kv/machine/lease-time.ts";
 import { WriteSessions } from "../../../../src/kv/machine/write-session.ts";
 import { readMetadata } from "../../../../src/kv/metadata.ts";
-import { keyOfCurrent, metadataSpaces, numberOfKey, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
+import {
+  keyOfCurrent,
+  lastRestartKey,
+  metadataSpaces,
+  numberOfKey,
+  rangeOf,
+  rowPrefixes,
+} from "../../../../src/kv/rows/keys.ts";
 import type { StateMeta } from "../../../../src/kv/rows/meta.ts";
 import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
 import { decodeRecord } from "../../../../src/kv/rows/record.ts";
@@ -31,7 +39,7 @@ export function checkReplay(world: World, model: Model, node: string, rows: Stat
   checkIdempotencyRecords(world, model, node, rows, meta);
   // The model has leases and write sessions only as of its last entry.
   if (meta.appliedIndex !== model.index) return;
-  checkLeases(world, model, node, rows);
+  checkLeases(world, model, node, rows, meta);
   checkWriteSessions(world, model, node, rows);
   checkMetadata(world, model, node, rows);
 }
@@ -77,7 +85,7 @@ function checkIdempotencyRecords(world: World, model: Model, node: string, rows:
   }
 }
 
-function checkLeases(world: World, model: Model, node: string, rows: StateRows): void {
+function checkLeases(world: World, model: Model, node: string, rows: StateRows, { termStartTime }: StateMeta): void {
   const { from, to } = rangeOf(rowPrefixes.lease);
   const found = rows.rows(from, to).map(({ key, value }) => {
     const { ttlMs, implicit, renewedTime, renewal } = decodeLease(key, value, crc32);
@@ -86,6 +94,11 @@ function checkLeases(world: World, model: Model, node: string, rows: StateRows):
   world.check(isDeepStrictEqual(new Map(found), model.leases), invariant, () => {
     return `${node} has leases ${JSON.stringify(found)} instead of ${JSON.stringify([...model.leases])}`;
   });
+  const clock = { termStartTime, lastRestartTime: decodeLastRestart(rows.get(lastRestartKey), crc32) };
+  for (const [leaseId, lease] of found) {
+    const [due, expected] = [dueTimeOf(lease, clock), model.dueTimeOf(lease)];
+    world.check(due === expected, invariant, () => `lease ${leaseId} is due at ${due} on ${node}, not at ${expected}`);
+  }
 }
 
 function checkMetadata(world: World, model: Model, node: string, rows: StateRows): void {
