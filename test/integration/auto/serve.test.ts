@@ -1,7 +1,10 @@
+import { writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { Child } from "../../../scripts/stage/child.ts";
+import { fingerprintPath } from "../../../src/base/tls/fingerprint.ts";
+import { problem, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { Instances } from "../../support/cluster/instances.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 import { untilTrue } from "../../support/until.ts";
@@ -60,6 +63,31 @@ describe("balsa serve --auto", () => {
     await rm(instances.data(0), { recursive: true });
     await serve(...flags, "--backup-required");
     expect(await (await fetch(url)).text()).to.equal("hello");
+  });
+
+  it("sends a replaced token when it tries again to join", async () => {
+    await instances.start(0, { expect: 1, peers: instances.addresses(0) });
+    const status = await (await fetch(`http://${instances.address(0)}/cluster/instance`)).text();
+    const fingerprint = await (await fetch(`http://${instances.address(0)}${fingerprintPath}`)).json();
+    const tokenFile = `${instances.data(1)}.token`;
+    writeFileSync(tokenFile, "old");
+    // It stands in for that instance, and admits no one.
+    const member = await startFakeNode(({ path, headers }, response) => {
+      if (path === fingerprintPath) return respondJson(response, 200, fingerprint);
+      if (path === "/cluster/instance")
+        return respondJson(response, 200, JSON.parse(status.replaceAll(instances.address(0), String(headers.host))));
+      if (headers.authorization === "Bearer old") writeFileSync(tokenFile, "new");
+      problem(response, 503, "NO_LEADER", "not-applied");
+    });
+    try {
+      const args = ["serve", "--auto", "shop", "--data", instances.data(1), "--expect", "1", "--token-file", tokenFile];
+      args.push("--http", instances.address(1), "--peer", `${instances.address(1)},${new URL(member.endpoint).host}`);
+      child = new Child(process.execPath, [binary, ...args]);
+      const isSent = () => member.requests.some(({ headers }) => headers.authorization === "Bearer new");
+      await untilTrue("the new token is sent", isSent, 45_000);
+    } finally {
+      await member.close();
+    }
   });
 
   it("waits for a backup with --backup-required, which needs --backup-restore", async () => {

@@ -11,11 +11,19 @@ import { flagSyntax } from "../../../cluster/options/option-names.ts";
 import { asUsage } from "../args/resolve.ts";
 import { writeOut } from "../io/stdout.ts";
 
-/** Runs until `signal` aborts, and returns the exit code. Throws a UsageError or a StartError if it cannot start. */
-export async function serveAuto(options: SetupWithPeers, signal: AbortSignal, log: Logger): Promise<number> {
+/**
+ * Runs until `signal` aborts, and returns the exit code. Throws a UsageError or a StartError if it cannot start.
+ * `nodeTokenFile` is the source of `nodeToken`.
+ */
+export async function serveAuto(
+  options: SetupWithPeers,
+  nodeTokenFile: string | undefined,
+  signal: AbortSignal,
+  log: Logger,
+): Promise<number> {
   const checked = asUsage(() => checkAutoOptions({ ...options, signal }));
   const { AutoProcess } = await import("../../../auto/auto-process.ts");
-  const instance = await AutoProcess.start(checked, { syntax: flagSyntax, hasProgram: false }).catch(
+  const instance = await AutoProcess.start(checked, { syntax: flagSyntax, hasProgram: false, nodeTokenFile }).catch(
     (cause: unknown) => {
       if (!signal.aborted) throw cause;
       log.info(`ended while it started: ${messageOf(cause)}`);

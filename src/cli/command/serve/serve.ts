@@ -46,7 +46,7 @@ export async function serve(flags: Flags): Promise<never> {
   const settings = readSettings(serveSettings, flags);
   const printer = new LogPrinter(logStyleOf(settings), (text) => process.stderr.write(text));
   const { token: nodeToken, path: tokenFile } = tokenOf(flags, settings);
-  if (settings.has("auto")) return await serveInstance(flags, settings, printer, nodeToken);
+  if (settings.has("auto")) return await serveInstance(flags, settings, printer, nodeToken, tokenFile);
   const options = {
     ...nodeOptionsOf(settings, printer.print, secretOf(flags, settings)),
     ...(nodeToken === undefined ? {} : { nodeToken }),
@@ -99,6 +99,7 @@ async function serveInstance(
   settings: Settings,
   printer: LogPrinter,
   nodeToken: string | undefined,
+  tokenFile: string | undefined,
 ): Promise<never> {
   const addressSettings = serveSettings.filter(({ name }) => name === "http" || name === "raft");
   const addresses = readSettings(
@@ -118,7 +119,7 @@ async function serveInstance(
   const stop = onStopRequest(log, exit, leaveMsMax + closeMsMax + backupMsMax, cancels);
   listenForFaults(() => null, log);
   const { serveAuto } = await import("./serve-auto.ts");
-  const code = await serveAuto({ ...options, ...(nodeToken && { nodeToken }) }, stop.signal, log);
+  const code = await serveAuto({ ...options, ...(nodeToken && { nodeToken }) }, tokenFile, stop.signal, log);
   endIfHungUp();
   return await exit(code);
 }
