@@ -33,8 +33,10 @@ import { type BackupTarget, saveBackup } from "./save-backup.ts";
 export interface OfflineBackupOptions {
   /** The directory of a stopped node. */
   readonly data: string;
-  /** Where to write. The directory is copied next to a target file, or to the temporary directory for a stream. */
+  /** Where to write. The directory is copied next to a target file, or into `temporaryDirectory` for a stream. */
   readonly path: BackupTarget;
+  /** Default: the system's. */
+  readonly temporaryDirectory?: string;
   readonly withTokens: boolean;
   readonly onBytes: (bytes: number) => void;
   readonly signal: AbortSignal;
@@ -53,10 +55,11 @@ export const copiedParts: readonly string[] = ["identity.json", "begun", "waterm
  * StorageError when a disk fails, and the signal's reason.
  */
 export async function saveOfflineBackup(options: OfflineBackupOptions): Promise<OfflineBackup> {
-  const { data, path } = options;
-  const copyPrefix = typeof path === "string" ? path : join(tmpdir(), "balsa");
+  const { data, path, temporaryDirectory = tmpdir() } = options;
+  const copyPrefix = typeof path === "string" ? path : join(temporaryDirectory, "balsa");
   const copy = await mkdtemp(`${copyPrefix}.copy-`).catch((cause: unknown) => {
-    throw new StorageError(`cannot write ${copyPrefix}: ${errorCode(cause)}`, { cause });
+    const advice = typeof path === "string" ? "" : " (TMPDIR selects another directory)";
+    throw new StorageError(`cannot write ${copyPrefix}: ${errorCode(cause)}${advice}`, { cause });
   });
   try {
     const recordedLoss = await withStoppedNode(data, async (root) => {

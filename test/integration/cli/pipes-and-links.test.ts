@@ -94,6 +94,17 @@ describe("pipes and links as the files of commands", function () {
     expect([cut.code, existsSync(at("cut")), readdirSync(at("tmp"))]).to.deep.equal([1, false, []]);
   });
 
+  it("save a stopped node to a pipe without a writable temporary directory, or name the variable", async () => {
+    await sh("mkdir volume && balsa snapshot restore backup --id n1 --data volume/node");
+    const save = "TMPDIR=missing/tmp balsa snapshot save - --data volume/node > saved";
+    const failed = await sh(save);
+    expect([failed.code, failed.stderr.includes("TMPDIR selects another directory")]).to.deep.equal([1, true]);
+    const saved = await sh(`export BALSA_DATA=volume/node; ${save}`);
+    expect(saved.code, saved.stderr).to.equal(0);
+    expect((await sh("balsa snapshot inspect saved")).stdout).to.match(/keys=[1-9]/);
+    expect(readdirSync(at("volume"))).to.deep.equal(["node"]);
+  });
+
   it("read an import and a transaction from stdin, even if it is a socket", async () => {
     const env = { BALSA_ENDPOINTS: node.httpUrl };
     await runCli(["import", at("stdin")], { env, stdin: Buffer.from("imported=1") });

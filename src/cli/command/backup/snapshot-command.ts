@@ -4,6 +4,7 @@
  */
 
 import { statSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { shellWord } from "../../../base/errors/shell-word.ts";
 import type { BackupTarget } from "../../../cluster/backup/save-backup.ts";
@@ -32,7 +33,7 @@ import {
   sizeOf,
   updateReadProgress,
 } from "./backup-print.ts";
-import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
+import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup, writableDirectory } from "./backup-stream.ts";
 import { replaceFrom, replaceRequestOf } from "./replace-command.ts";
 import { restoreInto } from "./restore-into.ts";
 
@@ -74,7 +75,8 @@ async function save(path: string, target: BackupTarget, flags: Flags): Promise<n
   const progress = { text: `reading ${data}` };
   const signal = untilInterrupted();
   const write: WriteBackup = async (onBytes) => {
-    const saved = await saveOfflineBackup({ data, path: target, withTokens, onBytes, signal });
+    const temporaryDirectory = writableDirectory(tmpdir());
+    const saved = await saveOfflineBackup({ data, path: target, temporaryDirectory, withTokens, onBytes, signal });
     if (saved.loss !== null) printNotice(`the backup may lack writes that this node acknowledged: ${saved.loss}`);
     return saved;
   };
