@@ -56,6 +56,8 @@ const queueKeyKinds = new Map<string, QueueKeyKind>([
   ["rate", "rateWindow"],
 ]);
 
+/** A queue's name is encoded, so it has only printable ASCII characters other than "/". */
+const queuePrefix = /^balsa\/queue\/[!-.0-~]+\//;
 const queueKey = /^balsa\/queue\/[^/]+\/(index\/repeats$|(?:repeat\/)?[^/]+\/?)/;
 const repeatValue = /^(balsa\/queue\/[^/]+\/repeat\/)data\//;
 const repeatRule = /^(balsa\/queue\/[^/]+\/)repeat\/rule\//;
@@ -64,6 +66,11 @@ const queueItem = /^(balsa\/queue\/[^/]+\/)item\//;
 /** Undefined for a key that no queue writes. */
 export function queueKeyKindOf(key: string): QueueKeyKind | undefined {
   return queueKeyKinds.get(queueKey.exec(key)?.[1] ?? "");
+}
+
+/** `balsa/queue/<name>/`. Undefined for a key outside every queue. */
+export function queuePrefixIn(key: string): string | undefined {
+  return queuePrefix.exec(key)?.[0];
 }
 
 /** Whether a queue writes this key only to coordinate, so that a nearly full disk accepts it. */

@@ -37,7 +37,7 @@ export interface RaftOptions {
   readonly inflightBytesMax: number;
   /** Bytes of commands in one AppendEntries. At least one entry is always sent. */
   readonly appendBytesMax: number;
-  /** Bytes appended but not committed at the leader. Further proposals are rejected as `overloaded`. */
+  /** Bytes that the leader has appended but not applied. Further proposals are rejected as `overloaded`. */
   readonly uncommittedBytesMax: number;
   /** Bytes passed to the state machine and not yet applied. Further entries wait in the log. */
   readonly applyingBytesMax: number;

@@ -77,7 +77,7 @@ export function applyChange(files: FilesState, name: string, change: "added" | "
 
 /**
  * Returns whether these empty files exist, and otherwise writes them. A retry follows a listing, because another voter may
- * have written the file, and a locked bucket rejects a second write.
+ * have written the file, and a bucket may reject a second write, or keep it as another version.
  */
 export function ensureMarkers(step: BackupsStep, names: readonly string[]): boolean {
   const { files } = step.state;

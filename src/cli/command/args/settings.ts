@@ -276,7 +276,7 @@ export const serveSettings: readonly Setting[] = [
     type: "count",
     placeholder: "n",
     default: backupDefaults.keep,
-    help: "with --backup-dir: how many backups to keep; older ones are removed",
+    help: "with --backup-dir: how many backups to keep, or with --auto how many intervals",
   },
   {
     name: "backup-recent-bytes",

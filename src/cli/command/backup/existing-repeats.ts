@@ -4,7 +4,7 @@
  * last tick. A queue's rate starts a new window.
  */
 
-import { queueKeyKindOf } from "../../../base/recipe-keys.ts";
+import { queueKeyKindOf, queuePrefixIn } from "../../../base/recipe-keys.ts";
 import type { Item, KeyHead } from "../../../client/api/item.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { exists } from "../../../client/recipes/queue/layout.ts";
@@ -37,7 +37,7 @@ export class RateWindows {
   /** Call it for each loaded key. */
   note(key: Uint8Array): void {
     const name = Buffer.from(key).toString("latin1");
-    const prefix = /^balsa\/queue\/[!-.0-~]+\//.exec(name)?.[0];
+    const prefix = queuePrefixIn(name);
     if (prefix !== undefined)
       this.#queues.set(prefix, this.#queues.get(prefix) || queueKeyKindOf(name) === "rateWindow");
   }

@@ -266,6 +266,11 @@ export function startOfNextPriority(name: string): string {
   return /^\d/.test(name) ? ":" : `${name}\0`;
 }
 
+/** The lowest key that sorts after all keys below `folder`, which ends with a slash. "0" follows "/". */
+export function endOfFolder(folder: string): string {
+  return `${folder.slice(0, -1)}0`;
+}
+
 /** The time by which a waiting key's name is ordered. */
 export function timeOf(name: string): number {
   return Number(name.replace(/^[+~]\d{3}-/, "").slice(0, timeDigits)) || 0;

@@ -6,7 +6,15 @@
 
 import type { Item } from "../../api/item.ts";
 import { textOf } from "../../support/bytes.ts";
-import { isLastAttempt, planOf, type QueueLayout, runningOf, startOfNextPriority, timeOf } from "./layout.ts";
+import {
+  endOfFolder,
+  isLastAttempt,
+  planOf,
+  type QueueLayout,
+  runningOf,
+  startOfNextPriority,
+  timeOf,
+} from "./layout.ts";
 import { listRunning, type Orphan, type QueueContext } from "./orphans.ts";
 
 /** Reads the first key of a range. */
@@ -45,8 +53,7 @@ export async function oldestDueTime(layout: QueueLayout, unsettled: Unsettled, r
   );
   for (const { value } of held) changes.delete(runningOf(value)?.id ?? "");
   names.push(...changes.values());
-  // "0" follows "/".
-  const end = `${layout.waiting.slice(0, -1)}0`;
+  const end = endOfFolder(layout.waiting);
   for (let key = await readFirst({ start: layout.waiting, end }); key !== undefined; ) {
     const name = textOf(key).slice(layout.waiting.length);
     names.push(name);

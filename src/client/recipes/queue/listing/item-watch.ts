@@ -52,7 +52,7 @@ export class ItemWatch {
   #cancels: (() => void)[] = [];
   /** The last revision at which a worker has gone. */
   #workerGoneAt = 0;
-  /** Rises when revisions may have started anew, as after a restore. */
+  /** Rises when revisions may have started again, as after a restore. */
   #epoch = 0;
 
   private constructor(context: QueueContext) {
