@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { run } from "../../stage/child.ts";
 
-const names: readonly string[] = ["chromium", "chromium-browser", "google-chrome"];
+const names: readonly string[] = ["chromium", "chromium-headless-shell", "chromium-browser", "google-chrome"];
 const reportMsMax = 60_000;
 const quiet: readonly string[] = [
   "--headless",
