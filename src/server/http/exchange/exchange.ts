@@ -271,6 +271,8 @@ export class Exchange implements ServiceRequest {
     // No browser knows this scheme, so none prompts for a password.
     if (code === "UNAUTHENTICATED") headers.push("WWW-Authenticate", 'Bearer realm="balsa"');
     if (code === "OVERLOADED") headers.push("Retry-After", "1");
+    // The limit of watches leaves connections for other requests. Rejected watches that retry would occupy those.
+    if (code === "OVERLOADED" && this.kind === "watch") this.closing = true;
     if (code === "UNSUPPORTED_ENCODING") headers.push("Accept-Encoding", "identity");
     this.send(errorKinds[code].status, headers, problemBody(code, detail));
   }

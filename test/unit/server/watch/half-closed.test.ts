@@ -156,6 +156,21 @@ describeEachMode("GET /watch: the client closes", () => {
     });
   }
 
+  for (const [target, body] of [
+    ["GET /watch?key=a", ""],
+    ["POST /watch", '{"ranges":[{"key":"a"}]}'],
+  ] as const) {
+    it(`gives up the connection of a watch beyond the limit, so that other requests get one: ${target}`, async () => {
+      const served = await watch();
+      const rejected = new RawConnection(node.port);
+      rejected.socket.write(`${target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+      await rejected.until("OVERLOADED");
+      expect(rejected.received).to.include("Connection: close");
+      await rejected.closed();
+      served.socket.destroy();
+    });
+  }
+
   it("continues for a client that half-closes and keeps reading, until its slot is needed", async () => {
     const reading = await watch();
     reading.socket.end();
