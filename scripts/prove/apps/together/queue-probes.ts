@@ -12,6 +12,8 @@ import { Arrivals, type Probe, type Round, ttl } from "./probe.ts";
 
 const delayMs = 500;
 const tickMs = 1_000;
+/** The step in which cluster time advances by default. */
+const clusterStepMs = 100;
 /** Long enough that a worker has usually found its queue empty, and depends on its watch. */
 const idleMs = 200;
 
@@ -146,8 +148,9 @@ export const queueProbes: readonly Probe[] = [
       await other.queue(name).addMany([1, 2, 3, 4, 5].map((value) => ({ value })));
       await ledger.within("items start in the next windows of a rate", starts.at(4), 2 * delayMs);
       await Promise.all(workers.map(({ task }) => task.stop()));
-      // Both clocks round to milliseconds.
-      const isEarly = ({ atMs }: Start, at: number): boolean => atMs - addedMs < Math.floor(at / 2) * delayMs - 2;
+      // The first window counts from the start of the step in which it opens. Both clocks round to milliseconds.
+      const openedMs = addedMs - clusterStepMs - 2;
+      const isEarly = ({ atMs }: Start, at: number): boolean => atMs < openedMs + Math.floor(at / 2) * delayMs;
       ledger.never("items that started before their window", starts.values.some(isEarly));
     },
   },
