@@ -27,7 +27,8 @@ const settleMs = 3_000;
 const memoryMibMax = 60;
 /** Allowance for mapped program code. */
 const codeMibMax = 16;
-const slowerMax = 2;
+/** Shared cores give factors of up to about 2. Writes that waited for a whole page would give 6 or more. */
+const slowerMax = 3;
 const prefix = "range/";
 
 export const ranges: Experiment = {
