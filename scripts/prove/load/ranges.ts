@@ -34,7 +34,7 @@ const prefix = "range/";
 export const ranges: Experiment = {
   name: "ranges",
   claim:
-    "Ranges of any size are listed as of one revision while writes go on, in little memory and without holding them up.",
+    "Ranges of any size are listed as of one revision while writes go on, in little memory and without blocking them.",
   does:
     `Three nodes with ${formatCount(defaultKeys)} keys (--keys); ${writers} clients put new ones beside them with pauses of ${writePauseMs} ms, ` +
     "now alone, now while the leader lists all by pages of 10 000, now while it streams them.",
