@@ -132,7 +132,7 @@ describe("versions in the docs", () => {
       (text.match(/`(?=\d*[a-f])[0-9a-f]{7}`/g) ?? []).map((hash) => `${page} ${hash}`),
     );
     expect(hashes).to.deep.equal(
-      ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af", "07e531d"].map(
+      ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af", "07e531d", "f341821"].map(
         (hash) => `docs/reference/formats.md \`${hash}\``,
       ),
     );

@@ -32,6 +32,7 @@ const releases: readonly Release[] = [
   { commit: "d024c77", clusterVersion: 10, hasQueues: true },
   { commit: "37187af", clusterVersion: 11, hasQueues: true },
   { commit: "07e531d", clusterVersion: 11, hasQueues: true },
+  { commit: "f341821", clusterVersion: 13, hasQueues: true },
 ];
 const writers = 16;
 const gapMsMax = 5_000;

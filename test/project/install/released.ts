@@ -12,7 +12,7 @@ import { describe, it } from "mocha";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const folder = resolve(root, "..", "shared", "released");
-const releases = ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af", "07e531d"];
+const releases = ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af", "07e531d", "f341821"];
 
 const checks = [
   ...releases.map((release) => ({
