@@ -48,8 +48,6 @@ export interface ComparedKey {
   readonly leaseId: LeaseId;
   /** The key's present `modRevision`; 0 if it is absent. */
   readonly modRevision: number;
-  /** The size of the key's present value; 0 if it is absent. */
-  readonly presentBytes: number;
 }
 
 export class Comparison implements AsyncDisposable {
@@ -155,7 +153,6 @@ function compare(pair: Pair, rules: Rules): ComparedKey {
     differs,
     leaseId: present?.leaseId ?? 0,
     modRevision: present?.modRevision ?? 0,
-    presentBytes: present?.value.byteLength ?? 0,
   };
 }
 

@@ -9,7 +9,7 @@ import { internalsOf } from "../../../client/internals.ts";
 import { type KeyChange, KeyLoader, quoteKey } from "../import/key-loader.ts";
 import type { ComparedKey, Comparison } from "./comparison.ts";
 import { readExisting } from "./existing-keys.ts";
-import { FullDisk, type FullDiskOptions, isGrown } from "./full-disk.ts";
+import { FullDisk, type FullDiskOptions } from "./full-disk.ts";
 import { type LeaseId, renewedLeases, ttlMsFor } from "./key-ttls.ts";
 
 export interface WriteCounts {
@@ -24,17 +24,13 @@ export interface WriterOptions extends FullDiskOptions {
   readonly ageMs: () => number;
 }
 
-interface Change extends KeyChange {
-  readonly isGrown: boolean;
-}
-
 export class ReplaceWriter {
   readonly #client: BalsaClient;
   readonly #options: WriterOptions;
   readonly #fullDisk: FullDisk;
-  readonly #loader: KeyLoader<Change>;
+  readonly #loader: KeyLoader<KeyChange>;
   /** For the deletions that come first on a full disk. */
-  readonly #deleter: KeyLoader<Change>;
+  readonly #deleter: KeyLoader<KeyChange>;
   readonly #replaced: AbortSignal;
   /** The keys that were left, in Latin-1. Both loaders may meet the same key. */
   readonly #left = new Set<string>();
@@ -46,16 +42,13 @@ export class ReplaceWriter {
     this.#client = client;
     this.#options = options;
     this.#replaced = internalsOf(client).link.cluster.replaced;
-    this.#fullDisk = new FullDisk(options, {
-      extra: (comparison) => this.#deleteExtra(comparison),
-      grown: (comparison) => this.#deleteGrown(comparison),
-    });
+    this.#fullDisk = new FullDisk(options, (comparison) => this.#deleteExtra(comparison));
     const writes: Pick<BalsaClient, "put" | "txn"> = {
       put: (...args) => this.#retry(() => client.put(...args)),
       txn: (...args) => this.#retry(() => client.txn(...args)),
     };
-    this.#loader = new KeyLoader<Change>(writes, (changes) => this.#stillToWrite(changes));
-    this.#deleter = new KeyLoader<Change>(client, (changes) => this.#stillToWrite(changes));
+    this.#loader = new KeyLoader<KeyChange>(writes, (changes) => this.#stillToWrite(changes));
+    this.#deleter = new KeyLoader<KeyChange>(client, (changes) => this.#stillToWrite(changes));
   }
 
   /** Counts only what the cluster has acknowledged. */
@@ -85,21 +78,10 @@ export class ReplaceWriter {
     await this.#load(comparison, this.#deleter, (one) => (one.kind === "delete" ? this.#changeOf(one) : undefined));
   }
 
-  /** These deletions are not counted. A key that has changed is already restored, or its put will name it. */
-  async #deleteGrown(comparison: Comparison): Promise<void> {
-    const loader = new KeyLoader<Change>(this.#client, async (changes) => {
-      const revisions = await this.#modRevisionsOf(changes);
-      return changes.filter(({ modRevision }, at) => modRevision === revisions[at]);
-    });
-    await this.#load(comparison, loader, (one) =>
-      isGrown(one) ? this.#changeOf({ ...one, wanted: undefined }) : undefined,
-    );
-  }
-
   async #load(
     comparison: Comparison,
-    loader: KeyLoader<Change>,
-    select: (compared: ComparedKey) => Change | undefined,
+    loader: KeyLoader<KeyChange>,
+    select: (compared: ComparedKey) => KeyChange | undefined,
   ): Promise<void> {
     for await (const compared of comparison.keys()) {
       this.#options.signal.throwIfAborted();
@@ -125,21 +107,19 @@ export class ReplaceWriter {
   }
 
   /** Drops the changes of keys that others have changed since the plan, and the deletions that are already made. */
-  async #stillToWrite(changes: readonly Change[]): Promise<readonly Change[]> {
+  async #stillToWrite(changes: readonly KeyChange[]): Promise<readonly KeyChange[]> {
     const revisions = await this.#modRevisionsOf(changes);
-    const remaining: Change[] = [];
+    const remaining: KeyChange[] = [];
     for (const [at, change] of changes.entries()) {
       const isAbsent = revisions[at] === 0;
       if (revisions[at] === change.modRevision) remaining.push(change);
-      else if (isAbsent && change.isGrown && this.#fullDisk.hasDeletedGrown)
-        remaining.push({ ...change, modRevision: 0 });
       else if (!isAbsent || change.value !== null) this.#leave(change.key);
     }
     return remaining;
   }
 
   /** 0 for a key that is absent. */
-  async #modRevisionsOf(changes: readonly Change[]): Promise<number[]> {
+  async #modRevisionsOf(changes: readonly KeyChange[]): Promise<number[]> {
     const existing = await readExisting(this.#client, changes);
     this.#replaced.throwIfAborted();
     return existing.map((head) => head?.modRevision ?? 0);
@@ -153,7 +133,7 @@ export class ReplaceWriter {
   }
 
   /** Copies the bytes. A batch of views could keep a hundred blocks in memory, each with a large value of another key. */
-  #changeOf(compared: ComparedKey): Change {
+  #changeOf(compared: ComparedKey): KeyChange {
     const { key, wanted, ttlMs, modRevision } = compared;
     return {
       key: Buffer.from(key),
@@ -161,7 +141,6 @@ export class ReplaceWriter {
       expires: wanted?.expiresAt === undefined ? undefined : new Date(wanted.expiresAt),
       ttlMs: ttlMs === undefined ? undefined : ttlMsFor(ttlMs - this.#options.ageMs()),
       modRevision,
-      isGrown: isGrown(compared),
     };
   }
 }

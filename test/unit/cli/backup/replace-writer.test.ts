@@ -104,24 +104,9 @@ describe("the writer of --replace on a full disk", function () {
     expect(notices.filter((notice) => notice.includes("was left"))).to.have.length(1);
   });
 
-  it("deletes the keys whose values have grown if nothing else makes space, and writes them again", async () => {
-    const saved = { ...numbered("a/", 150, "old"), counter: "9" };
-    const { writer, write } = await plan(saved, { ...numbered("a/", 150, "v".repeat(10_000)), counter: "1000" });
-    await stage.cluster.client.put("a/1120", "late");
-    stage.setFreeSpace("scarce");
-    await write(async (second) => {
-      if (second === 30) expect(Object.keys(await state())).to.have.length(151);
-      if (second < 31) return;
-      expect(await state()).to.eql({ "a/1120": "late", counter: "1000" });
-      stage.setFreeSpace("ample");
-    });
-    expect(await state()).to.eql({ ...saved, "a/1120": "late" });
-    expect(writer.counts).to.eql({ written: 150, deleted: 0, left: 1 });
-  });
-
-  it("gives up with advice after two minutes, and keeps values that have grown too little to matter", async () => {
-    const grown = { a: "v".repeat(10_000) };
-    const { writer, write, notices } = await plan({ a: "old" }, { ...grown, b: "new" });
+  it("gives up with advice after two minutes, and deletes no key that the backup has", async () => {
+    const grown = numbered("a/", 150, "v".repeat(10_000));
+    const { writer, write, notices } = await plan(numbered("a/", 150, "old"), { ...grown, b: "new" });
     stage.setFreeSpace("scarce");
     let seconds = 0;
     expect(await failureOf(write((second) => (seconds = second)))).to.include({ code: "STORAGE_FULL" });
