@@ -126,19 +126,30 @@ class RunningCluster implements Cluster {
     const deadlineMs = performance.now() + leaderWaitMsMax;
     while (performance.now() < deadlineMs) {
       this.#closed.signal.throwIfAborted();
-      const newest = Math.max(0, ...this.#running.map((node) => node.standing.term));
-      const inNewest = this.#running.filter((node) => node.standing.term === newest);
-      const leader = inNewest.find((node) => node.standing.role === "leader");
-      if (leader !== undefined && inNewest.length * 2 > this.#nodes.size) return leader;
+      const leader = this.#running.find((node) => this.#leadsMajority(node));
+      if (leader !== undefined) return leader;
       await sleep(leaderPollMs);
     }
     throw new BalsaError("NO_LEADER", `no node leads a majority within ${leaderWaitMsMax / 1_000} s`);
   }
 
+  /** Counts only the nodes that are linked to `node`. A leader needs an election timeout to notice that it is cut off. */
+  #leadsMajority({ id, standing: { role, term } }: RunningNode): boolean {
+    if (role !== "leader") return false;
+    const { to, from } = this.#links.cutsOf(id, [...this.#nodes.keys()]);
+    const linked = this.#running.filter((node) => !to.includes(node.id) && !from.includes(node.id));
+    const terms = linked.map((node) => node.standing.term);
+    return Math.max(...terms) === term && terms.filter((each) => each === term).length * 2 > this.#nodes.size;
+  }
+
   async add(): Promise<BalsaNode> {
     checkArguments(arguments, 0, "add()");
     const id = `n${++this.#added}`;
-    const member = this.#running.find((node) => node.standing.role === "leader") ?? this.#running[0] ?? this.nodes[0];
+    const member =
+      this.#running.find((node) => this.#leadsMajority(node)) ??
+      this.#running.find((node) => node.standing.role !== "leader") ??
+      this.#running[0] ??
+      this.nodes[0];
     const begin: StartOptions["begin"] =
       member === undefined ? { kind: "bootstrap" } : { kind: "join", url: member.httpUrl, learner: false };
     const firstEtcd = etcdListenOf(this.#shared);

@@ -36,9 +36,8 @@ describe("three nodes under faults", () => {
   it("partitions: the majority writes, and the old leader serves no outdated read", async () => {
     const leader = await cluster.leader();
     await cluster.partition([leader.id]);
-    const elected = await until("a new leader", () =>
-      cluster.nodes.find((node) => node !== leader && node.standing.role === "leader"),
-    );
+    const elected = await cluster.leader();
+    expect(elected.id).to.not.equal(leader.id);
     await elected.client.put("a", "2");
     const read = await fetch(`${leader.httpUrl}/key/a`, { headers: { "Balsa-Timeout": "500ms" } });
     expect(read.status).to.be.oneOf([503, 504]);

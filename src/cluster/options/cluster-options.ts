@@ -58,7 +58,8 @@ export interface Cluster extends AsyncDisposable {
    */
   node(id: string): BalsaNode;
   /**
-   * Resolves with the leader once a majority of the nodes is in its term. Rejects with `NO_LEADER` after 30 s.
+   * Resolves with the leader once a majority of the nodes is in its term, and not cut off from it. Rejects with
+   * `NO_LEADER` after 30 s.
    *
    * @example
    * const leader = await cluster.leader();

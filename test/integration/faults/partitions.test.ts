@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { after, afterEach, describe, it } from "mocha";
 import { BalsaClient, BalsaError, type BalsaNode, type Cluster, startCluster } from "../../../src/index.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
-import { failureOf, until, untilTrue } from "../../support/until.ts";
+import { failureOf, untilTrue } from "../../support/until.ts";
 
 /** Elections take 0.5 to 1 s: fast, but tolerant of the pauses of a busy machine. */
 const tickMs = 50;
@@ -45,10 +45,9 @@ function clientWithTimeout(node: BalsaNode, timeoutMs: number): BalsaClient {
 }
 
 async function leaderOtherThan(node: BalsaNode): Promise<BalsaNode> {
-  return await until(`a leader other than ${node.id}`, async () => {
-    const leader = await cluster.leader();
-    return leader === node ? undefined : leader;
-  });
+  const leader = await cluster.leader();
+  expect(leader.id).to.not.equal(node.id);
+  return leader;
 }
 
 function leadingCount(nodes: readonly BalsaNode[]): number {
