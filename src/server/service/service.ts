@@ -68,7 +68,7 @@ export class Service {
     this.transactions = new TransactionService(dispatcher, reads);
     this.leases = new LeaseService(dispatcher, reads);
     this.watches = new WatchHub(dispatcher, this.#needed);
-    this.relay = new Relay(dispatcher);
+    this.relay = new Relay(dispatcher, this.watches.slots);
     this.members = new MemberService(dispatcher);
     this.tokens = new TokenService(dispatcher);
     this.caches = new CacheService(dispatcher);

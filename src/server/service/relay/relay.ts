@@ -17,6 +17,7 @@ import { relayClusterVersion } from "../../../storage/format/cluster-version.ts"
 import type { Call } from "../auth/access.ts";
 import { type Dispatcher, linearizableRead } from "../dispatcher.ts";
 import { isOlder } from "../freshness.ts";
+import type { StreamSlots } from "../watch/stream-slots.ts";
 import { type Batch, decodeRelayFrame, encodeRelayFrame, type RelayFrame } from "./frame.ts";
 import { stateAgeMsMax } from "./gap-timer.ts";
 import { RelayPeers } from "./peers.ts";
@@ -42,10 +43,9 @@ export class Relay {
   #hasJustSent = false;
   #stopKeepAlives: (() => void) | undefined;
 
-  constructor(dispatcher: Dispatcher) {
+  constructor(dispatcher: Dispatcher, slots: StreamSlots) {
     this.#dispatcher = dispatcher;
-    const { watchesMax, watchesBytesMax } = dispatcher.options;
-    this.#streams = new RelayStreams(this.#peers.usedKeys, watchesMax, watchesBytesMax);
+    this.#streams = new RelayStreams(this.#peers.usedKeys, slots, dispatcher.options.watchesBytesMax);
   }
 
   /** Needs the permission to write the key. `onPublished` does not mean that any subscriber has the batch. */
@@ -69,7 +69,7 @@ export class Relay {
   subscribe(call: Call, request: SubscribeRequest, onSubscribed: OnSubscribed): void {
     const keys = [request, ...request.replaces].flatMap((each) => each.keys);
     this.#admit(call, keys.map(readOf), false, () => {
-      this.#streams.checkCapacity(keys);
+      this.#streams.checkCapacity(keys, request.replaces);
       onSubscribed((sink) => {
         const id = randomUUID();
         const release = call.abortOnRevocation();

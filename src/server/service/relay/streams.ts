@@ -5,6 +5,7 @@
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { Backlogs } from "../watch/backlogs.ts";
+import type { StreamSlots } from "../watch/stream-slots.ts";
 import type { Batch } from "./frame.ts";
 import type { KeyFilter } from "./key-filter.ts";
 
@@ -51,7 +52,7 @@ const keyOverheadBytes = 256;
 
 export class RelayStreams {
   readonly #usedKeys: KeyFilter;
-  readonly #streamsMax: number;
+  readonly #slots: StreamSlots;
   readonly #byId = new Map<string, Stream>();
   readonly #byKey = new Map<string, Set<Stream>>();
   readonly #totalBytesMax: number;
@@ -59,16 +60,17 @@ export class RelayStreams {
   #keyBytes = 0;
 
   /** `totalBytesMax` limits the backlogs of all streams, and separately their keys. */
-  constructor(usedKeys: KeyFilter, streamsMax: number, totalBytesMax: number) {
+  constructor(usedKeys: KeyFilter, slots: StreamSlots, totalBytesMax: number) {
     this.#usedKeys = usedKeys;
-    this.#streamsMax = streamsMax;
+    this.#slots = slots;
     this.#totalBytesMax = totalBytesMax;
     this.#backlogs = new Backlogs({ bytesMax: backlogBytesMax, totalBytesMax });
   }
 
-  /** Throws OVERLOADED. */
-  checkCapacity(keys: readonly string[]): void {
-    if (this.#byId.size >= this.#streamsMax || this.#keyBytes + bytesOf(keys) > this.#totalBytesMax)
+  /** Throws OVERLOADED. A stream that replaces an open stream takes over its slot. */
+  checkCapacity(keys: readonly string[], replaces: SubscribeRequest["replaces"] = []): void {
+    if (!replaces.some(({ id }) => this.#byId.has(id))) this.#slots.check();
+    if (this.#keyBytes + bytesOf(keys) > this.#totalBytesMax)
       throw new BalsaError("OVERLOADED", "this node has as many subscribers of channels as it can hold");
   }
 
@@ -78,6 +80,7 @@ export class RelayStreams {
     const keys = [...new Set([...request.keys, ...replaced.flatMap((each) => each.keys)])];
     const stream: Stream = { id, keys, sink };
     this.#byId.set(id, stream);
+    this.#slots.acquire(stream);
     this.#keyBytes += bytesOf(keys);
     for (const key of keys) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set()).add(stream));
     this.#send(stream, [{ kind: "open", id, replaced: replaced.map((each) => each.id), used: this.#usedBy(stream) }]);
@@ -88,6 +91,7 @@ export class RelayStreams {
     const stream = this.#byId.get(id);
     if (stream === undefined) return;
     this.#byId.delete(id);
+    this.#slots.release(stream);
     this.#keyBytes -= bytesOf(stream.keys);
     this.#backlogs.remove(stream.sink);
     for (const key of stream.keys) {

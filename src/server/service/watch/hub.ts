@@ -21,6 +21,7 @@ import { WatchHistory } from "./history.ts";
 import { type NeededRevision, reconnectMs, slowReaderMs } from "./needed-revision.ts";
 import { type HistoryStart, historyFloor, historyStartOf, isBelow } from "./read-changes.ts";
 import type { WatchSink } from "./sink.ts";
+import { StreamSlots } from "./stream-slots.ts";
 import { type WatchCounters, Watcher, type WatchOptions } from "./watcher.ts";
 
 /** A watch that was idle for this long gets a keep-alive. Checked once a second. */
@@ -60,6 +61,8 @@ export interface WatchableRevisions {
 export type OnWatch = (revision: number, start: (sink: WatchSink) => WatchHandle) => void;
 
 export class WatchHub {
+  /** Shared with the subscriptions to channels. */
+  readonly slots: StreamSlots;
   readonly #dispatcher: Dispatcher;
   readonly #backlogs: Backlogs;
   readonly #feed: WatchFeed;
@@ -75,6 +78,7 @@ export class WatchHub {
     const { backend, options } = dispatcher;
     this.#dispatcher = dispatcher;
     this.#needed = needed;
+    this.slots = new StreamSlots(options.watchesMax, () => this.#findEviction());
     const { watchBytesMax, watchesBytesMax, clock } = options;
     this.#backlogs = new Backlogs({ bytesMax: watchBytesMax, totalBytesMax: watchesBytesMax });
     this.#feed = new WatchFeed(backend, (watcher) => this.#history.catchUp(watcher), clock);
@@ -163,32 +167,33 @@ export class WatchHub {
     const { ranges } = request;
     for (const { range } of ranges) call.authorize({ kind: "read", range });
     if (isStale(request)) call.requireCurrent();
-    const { watchesMax, watchesBytesMax } = this.#dispatcher.options;
+    const { watchesBytesMax } = this.#dispatcher.options;
     if (this.#rangeBytes + rangeBytesOf(ranges) > rangeBytesFactor * watchesBytesMax)
       throw new BalsaError("OVERLOADED", "the watches of this node have as many ranges as it can hold");
-    if (this.#watchers.size < watchesMax || this.#halfClosed.oldest() !== undefined) return;
-    throw new BalsaError("OVERLOADED", `this node has ${watchesMax} watches, which is its limit`);
+    this.slots.check();
   }
 
   /**
-   * At the watch limit, evicts the watch whose client half-closed first: many programs close a connection that way, and
+   * At the limit, the watch whose client half-closed first is evicted: many programs close a connection that way, and
    * abandon it. A client that still reads can resume, as when a node stops.
    */
-  #evictHalfClosed(): void {
-    if (this.#watchers.size < this.#dispatcher.options.watchesMax) return;
+  #findEviction(): (() => void) | undefined {
     const oldest = this.#halfClosed.oldest();
-    if (oldest === undefined) return;
-    this.#forget(oldest);
-    this.#end(oldest);
+    if (oldest === undefined) return undefined;
+    return () => {
+      this.#forget(oldest);
+      this.#end(oldest);
+    };
   }
 
   #forget(watcher: Watcher): void {
+    this.slots.release(watcher);
     if (this.#watchers.delete(watcher)) this.#rangeBytes -= rangeBytesOf(watcher.options.ranges);
   }
 
   #start(call: Call, watcher: Watcher): WatchHandle {
     const onStreamEnd = call.abortOnRevocation();
-    this.#evictHalfClosed();
+    this.slots.acquire(watcher);
     this.#watchers.add(watcher);
     this.#rangeBytes += rangeBytesOf(watcher.options.ranges);
     this.#keepHistory(watcher);

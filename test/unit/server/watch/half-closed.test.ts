@@ -159,6 +159,7 @@ describeEachMode("GET /watch: the client closes", () => {
   for (const [target, body] of [
     ["GET /watch?key=a", ""],
     ["POST /watch", '{"ranges":[{"key":"a"}]}'],
+    ["POST /channel", '{"keys":["a"]}'],
   ] as const) {
     it(`gives up the connection of a watch beyond the limit, so that other requests get one: ${target}`, async () => {
       const served = await watch();
@@ -170,6 +171,25 @@ describeEachMode("GET /watch: the client closes", () => {
       served.socket.destroy();
     });
   }
+
+  it("shares the limit with subscriptions to channels", async () => {
+    const abandoned = await watch();
+    abandoned.socket.end();
+    await abandoned.until("event: progress", 4);
+    const subscription = new RawConnection(node.port);
+    subscription.socket.write('POST /channel HTTP/1.1\r\nHost: localhost\r\nContent-Length: 14\r\n\r\n{"keys":["a"]}');
+    await subscription.until("event: open");
+    await abandoned.closed();
+    expect(problemOf(await sendRequest(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
+    subscription.reset();
+    await until("the slot is free", async () => {
+      const next = new RawConnection(node.port);
+      next.socket.write("GET /watch?key=a&since=0 HTTP/1.1\r\nHost: localhost\r\n\r\n");
+      await next.until("\r\n");
+      next.socket.destroy();
+      return next.received.startsWith("HTTP/1.1 200") || undefined;
+    });
+  });
 
   it("continues for a client that half-closes and keeps reading, until its slot is needed", async () => {
     const reading = await watch();

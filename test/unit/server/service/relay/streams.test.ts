@@ -11,6 +11,7 @@ import {
   RelayStreams,
   type SubscribeRequest,
 } from "../../../../../src/server/service/relay/streams.ts";
+import { StreamSlots } from "../../../../../src/server/service/watch/stream-slots.ts";
 
 describe("relay: streams", () => {
   let streams: RelayStreams;
@@ -18,7 +19,7 @@ describe("relay: streams", () => {
   beforeEach(() => {
     const used = new KeyFilter();
     used.add("a");
-    streams = new RelayStreams(used, 2, 64 * 1024 * 1024);
+    streams = new RelayStreams(used, new StreamSlots(2, () => undefined), 64 * 1024 * 1024);
   });
 
   function open(id: string, keys: string[], replaces: SubscribeRequest["replaces"] = []) {
@@ -65,7 +66,9 @@ describe("relay: streams", () => {
   it("are limited, and lose only the client that is too slow", () => {
     const slow = open("1", ["a"]);
     const fast = open("2", ["a"]);
-    expect(() => streams.checkCapacity(["a"])).to.throw("as many subscribers");
+    expect(() => streams.checkCapacity(["a"])).to.throw("its limit");
+    expect(() => streams.checkCapacity(["a"], [{ id: "closed", keys: [] }])).to.throw("its limit");
+    streams.checkCapacity(["a"], [{ id: "1", keys: [] }]);
     slow.backlog = backlogBytesMax + 1;
     deliver("a");
     deliver("a");
