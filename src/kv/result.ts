@@ -16,7 +16,11 @@ export type TransactionResult =
   /** `leaseId` is the lease that the put granted, or 0. */
   | { readonly kind: "put"; readonly modRevision: number; readonly leaseId: LeaseId }
   | { readonly kind: "get"; readonly item: KeyItem | null }
-  | { readonly kind: "range"; readonly items: readonly KeyItem[] }
+  /**
+   * `isCut`: the range has more keys. It is set only from `rangeLimitDefault` items on. Such a result is too large to be
+   * stored for a retry, so the state is the same as with earlier releases.
+   */
+  | { readonly kind: "range"; readonly items: readonly KeyItem[]; readonly isCut?: true }
   | { readonly kind: "delete"; readonly deleted: number }
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly TransactionResult[] };
 
@@ -251,7 +255,7 @@ function transactionResultToWire(result: TransactionResult): unknown[] {
     case "get":
       return [code, result.item === null ? null : itemToWire(result.item)];
     case "range":
-      return [code, result.items.map(itemToWire)];
+      return [code, result.items.map(itemToWire), ...(result.isCut ? [true] : [])];
     case "delete":
       return [code, result.deleted];
     case "txn":
@@ -268,7 +272,11 @@ function transactionResultFromWire(wire: unknown): TransactionResult {
     case transactionCodes.get:
       return { kind: "get", item: items[1] === null ? null : itemFromWire(items[1]) };
     case transactionCodes.range:
-      return { kind: "range", items: listAt(items, 1).map(itemFromWire) };
+      return {
+        kind: "range",
+        items: listAt(items, 1).map(itemFromWire),
+        ...(items[2] === true ? { isCut: true } : null),
+      };
     case transactionCodes.delete:
       return { kind: "delete", deleted: numberAt(items, 1) };
     case transactionCodes.txn:

@@ -31,6 +31,12 @@ export type Compare =
       readonly operand: number;
     };
 
+/** The limit of a range whose request names none. */
+export const rangeLimitDefault = 1000;
+/** The limit of a range that returns all its keys. If they exceed `resultKeysMax`, the transaction is rejected. */
+export const wholeRange: number = Number.POSITIVE_INFINITY;
+export const wholeRangeClusterVersion = 14;
+
 export type TransactionOperation =
   /** `leaseId` 0: no lease. `ttlMs` above 0 grants one for this key alone, and `leaseId` is 0. */
   | {
@@ -43,12 +49,15 @@ export type TransactionOperation =
       readonly expiresAt?: number | undefined;
     }
   | { readonly kind: "get"; readonly key: Uint8Array }
-  /** At most `limit` items (1 to `rangeLimitMax`). Their values are included only if `values` is true. */
+  /** The items include their values only if `values` is true. */
   | {
       readonly kind: "range";
       readonly range: KeyRange;
       readonly order: Order;
+      /** 1 to `rangeLimitMax`, or `wholeRange`. */
       readonly limit: number;
+      /** The request named no limit. Only the node that responds knows this: it is not in the log. */
+      readonly hasDefaultLimit?: boolean;
       readonly values: boolean;
     }
   | { readonly kind: "delete"; readonly key: Uint8Array }
@@ -127,7 +136,7 @@ function rangesOf(operation: TransactionOperation): readonly KeyRange[] | null {
   }
 }
 
-function overlap(one: KeyRange, other: KeyRange): boolean {
+export function overlap(one: KeyRange, other: KeyRange): boolean {
   return isBelow(one.from, other.to) && isBelow(other.from, one.to) && !isEmptyRange(one) && !isEmptyRange(other);
 }
 

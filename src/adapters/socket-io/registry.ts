@@ -9,6 +9,8 @@ import type { Task } from "../../client/tasks/task.ts";
 import { label } from "./bus.ts";
 
 const ttlMs = 10_000;
+/** The most keys that a transaction returns. */
+const serversMax = 10_000;
 
 export interface Registration extends Task {
   /** Resolves when the key is first written, or on `stop`. */
@@ -50,7 +52,7 @@ export class Registry {
   }
 
   async list(signal: AbortSignal): Promise<string[]> {
-    const range = { prefix: this.#prefix, values: false };
+    const range = { prefix: this.#prefix, values: false, limit: serversMax };
     const { results } = await this.#runtime.txn({ then: [{ range }] }, { signal });
     const items = results?.flatMap((result) => ("range" in result ? result.range.items : [])) ?? [];
     return items.map(({ key }) => textOf(key).slice(this.#prefix.length));

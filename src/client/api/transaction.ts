@@ -50,7 +50,10 @@ export interface PutOperation {
 export type RangeOperation = KeyRange & {
   /** The byte order of keys. Default `asc`. */
   readonly order?: Order | undefined;
-  /** 1 to 10 000, default 1000. */
+  /**
+   * 1 to 10 000. By default, a range ends after 1000 items, and its result then has `more`. Before the deletion of an
+   * overlapping range, the default is all items.
+   */
   readonly limit?: number | undefined;
   /** Default true. */
   readonly values?: boolean | undefined;
@@ -96,7 +99,13 @@ export interface TimedTransaction extends Pick<Transaction, "if"> {
 export type OperationResult =
   | { readonly put: { readonly modRevision: number; readonly lease?: string } }
   | { readonly get: Item | null }
-  | { readonly range: { readonly items: readonly (KeyHead | Item)[] } }
+  | {
+      readonly range: {
+        readonly items: readonly (KeyHead | Item)[];
+        /** True if the range has no `limit`, and more keys than these. Nodes before 0.8 never set it. */
+        readonly more?: boolean;
+      };
+    }
   | { readonly delete: { readonly deleted: number } }
   | { readonly txn: { readonly succeeded: boolean; readonly results: readonly OperationResult[] } };
 
@@ -180,8 +189,11 @@ function operationResultOf(value: unknown): OperationResult {
     const { lease } = fields;
     return { put: { modRevision: numberIn(fields, "modRevision"), ...(typeof lease === "string" ? { lease } : {}) } };
   }
-  if ("range" in result)
-    return { range: { items: arrayIn(objectOf(result["range"], "range"), "items").map(anyItemOf) } };
+  if ("range" in result) {
+    const fields = objectOf(result["range"], "range");
+    const items = arrayIn(fields, "items").map(anyItemOf);
+    return { range: fields["more"] === true ? { items, more: true } : { items } };
+  }
   if ("delete" in result) return { delete: { deleted: numberIn(objectOf(result["delete"], "delete"), "deleted") } };
   const fields = objectOf(result["txn"], "txn");
   return {

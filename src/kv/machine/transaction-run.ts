@@ -14,7 +14,7 @@ import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
 import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
 import type { Order, Row } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
-import { isInRange, type Transaction, type TransactionOperation } from "../transaction.ts";
+import { isInRange, rangeLimitDefault, type Transaction, type TransactionOperation } from "../transaction.ts";
 
 export interface Keyed<Value> {
   readonly key: Uint8Array;
@@ -126,7 +126,7 @@ class DraftBuilder {
         return { kind: "get", item: record === undefined ? null : this.#item(operation.key, record, true) };
       }
       case "range":
-        return { kind: "range", items: yield* this.#range(operation) };
+        return yield* this.#range(operation);
       case "delete":
         return { kind: "delete", deleted: this.#delete(operation.key) };
       case "deleteRange":
@@ -154,18 +154,20 @@ class DraftBuilder {
     return { kind: "put", modRevision: revision, leaseId: granted };
   }
 
-  *#range({ range, order, limit, values }: Extract<TransactionOperation, { kind: "range" }>): Steps<KeyItem[]> {
+  *#range({ range, order, limit, values }: Extract<TransactionOperation, { kind: "range" }>): Steps<TransactionResult> {
     const { itemsPerStep } = this.#options;
     const items: KeyItem[] = [];
     const before = isBefore(order);
     const drafted = [...this.#drafted.values()]
       .filter(({ key }) => isInRange(key, range))
       .sort((one, other) => (before(one.key, other.key) ? -1 : 1));
-    /** Returns false once no more items fit. */
+    // One key beyond the limit shows that the range is cut.
+    const foundMax = limit < rangeLimitDefault ? limit : limit + 1;
+    let foundKeys = 0;
+    const needsMore = (): boolean => foundKeys < foundMax && this.tooLarge === null;
     const visit = ({ key, value }: Keyed<KeyRecord | null>): boolean => {
-      const hasCapacity = (): boolean => items.length < limit && this.tooLarge === null;
-      if (value !== null && hasCapacity()) items.push(this.#item(key, value, values));
-      return hasCapacity();
+      if (value !== null && needsMore() && ++foundKeys <= limit) items.push(this.#item(key, value, values));
+      return needsMore();
     };
     let next = 0;
     const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(remaining, order);
@@ -180,7 +182,7 @@ class DraftBuilder {
       return this.#isDeleted(found.key) || visit(found);
     });
     for (const change of drafted.slice(next)) visit(change);
-    return items;
+    return foundKeys > limit ? { kind: "range", items, isCut: true } : { kind: "range", items };
   }
 
   #item(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {

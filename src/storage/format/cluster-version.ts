@@ -9,7 +9,7 @@ import { queueOptionsClusterVersion } from "../../kv/limits.ts";
 import { leasesUsed } from "../../kv/permission.ts";
 import type { MetadataSpace } from "../../kv/rows/keys.ts";
 import { isWideLeaseId } from "../../kv/rows/lease-id.ts";
-import type { TransactionOperation } from "../../kv/transaction.ts";
+import { type TransactionOperation, wholeRange, wholeRangeClusterVersion } from "../../kv/transaction.ts";
 
 export { lastingTtlClusterVersion } from "../../kv/limits.ts";
 
@@ -18,7 +18,7 @@ export { lastingTtlClusterVersion } from "../../kv/limits.ts";
  * adds write sessions and commands that expire many leases. Version 4 adds cluster metadata and commands that name
  * their token. docs/reference/formats.md lists what later versions add.
  */
-export const clusterVersionMax = 13;
+export const clusterVersionMax = 14;
 
 /**
  * The first cluster version in which the log may hold each operation. A node stops on an operation that it does not
@@ -72,6 +72,7 @@ export function metadataClusterVersion({
 
 /** The cluster version that an operation needs, given its content. */
 export function operationClusterVersion(operation: Operation): number {
+  if (readsWholeRange(operation)) return wholeRangeClusterVersion;
   if (operation.kind === "take" && operation.take.rate !== undefined) return queueOptionsClusterVersion;
   if (usesChosenLeaseId(operation))
     return Math.max(chosenLeaseIdsClusterVersion, operationClusterVersions[operation.kind]);
@@ -83,6 +84,12 @@ export function operationClusterVersion(operation: Operation): number {
 function usesChosenLeaseId(operation: Operation): boolean {
   if (operation.kind === "leaseGrant") return operation.leaseId !== undefined;
   return leasesUsed(operation).some(({ leaseId }) => isWideLeaseId(leaseId));
+}
+
+function readsWholeRange(operation: Operation | TransactionOperation): boolean {
+  if (operation.kind === "range") return operation.limit === wholeRange;
+  if (operation.kind !== "txn") return false;
+  return operation.transaction.success.some(readsWholeRange) || operation.transaction.failure.some(readsWholeRange);
 }
 
 function setsExpiry(operation: Operation | TransactionOperation): boolean {

@@ -14,12 +14,14 @@ import {
   sizeOf,
   type Transaction,
   type TransactionOperation,
+  wholeRange,
 } from "../../kv/transaction.ts";
 import { CommandFormatError, type CommandReader, expectLength, writeLeaseId } from "./command-reader.ts";
 
-const opcodes = { put: 1, get: 2, range: 3, delete: 4, deleteRange: 5, txn: 6, expiringPut: 7 } as const;
+const opcodes = { put: 1, get: 2, range: 3, delete: 4, deleteRange: 5, txn: 6, expiringPut: 7, wholeRange: 8 } as const;
+type Opcode = (typeof opcodes)[keyof typeof opcodes];
 /** The length of each operation's list, including the opcode. Indexed by opcode. */
-const lengths = [undefined, 5, 2, 6, 2, 3, 2, 4] as const;
+const lengths = [undefined, 5, 2, 6, 2, 3, 2, 4, 5] as const;
 const targets = ["value", ...numberTargets] as const;
 
 export function writeTransaction(writer: CborWriter, { compares, success, failure }: Transaction): void {
@@ -80,9 +82,13 @@ function readCompare(items: CommandReader): Compare {
   return { key, target, operator, operand: items.uint() };
 }
 
+function opcodeOf(operation: TransactionOperation): Opcode {
+  if (operation.kind === "put" && operation.expiresAt !== undefined) return opcodes.expiringPut;
+  return operation.kind === "range" && operation.limit === wholeRange ? opcodes.wholeRange : opcodes[operation.kind];
+}
+
 function writeOperation(writer: CborWriter, operation: TransactionOperation): void {
-  const isExpiring = operation.kind === "put" && operation.expiresAt !== undefined;
-  const opcode = isExpiring ? opcodes.expiringPut : opcodes[operation.kind];
+  const opcode = opcodeOf(operation);
   writer.writeArrayLength(lengths[opcode]);
   writer.writeUint(opcode);
   switch (operation.kind) {
@@ -100,7 +106,7 @@ function writeOperation(writer: CborWriter, operation: TransactionOperation): vo
     case "range":
       writeRange(writer, operation.range);
       writer.writeBoolean(operation.order === "desc");
-      writer.writeUint(operation.limit);
+      if (opcode === opcodes.range) writer.writeUint(operation.limit);
       writer.writeBoolean(operation.values);
       return;
     case "deleteRange":
@@ -114,7 +120,7 @@ function writeOperation(writer: CborWriter, operation: TransactionOperation): vo
 
 function readOperation(items: CommandReader, depth: number): TransactionOperation {
   const length = items.list("an operation is not an array");
-  const opcode = items.uint() as (typeof opcodes)[keyof typeof opcodes];
+  const opcode = items.uint() as Opcode;
   const expected: number | undefined = lengths[opcode];
   if (expected !== undefined) expectLength(length, expected);
   switch (opcode) {
@@ -137,9 +143,12 @@ function readOperation(items: CommandReader, depth: number): TransactionOperatio
       };
     case opcodes.get:
       return { kind: "get", key: items.key() };
+    case opcodes.wholeRange:
     case opcodes.range: {
       const range = readRange(items);
       const order = items.boolean() ? "desc" : "asc";
+      if (opcode === opcodes.wholeRange)
+        return { kind: "range", range, order, limit: wholeRange, values: items.boolean() };
       const limit = items.uint();
       if (limit === 0) throw new CommandFormatError("a range of 0 items");
       items.checkLimit("items of a range", limit, rangeLimitMax);

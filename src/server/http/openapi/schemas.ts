@@ -97,7 +97,7 @@ export const schemas: Readonly<Record<string, Schema>> = {
     oneOf: [
       object({ put: object({ modRevision: integer, "lease?": text }) }),
       object({ get: orNull(ref("Item")) }),
-      object({ range: object({ items: listOf(ref("Item")) }) }),
+      object({ range: object({ items: listOf(ref("Item")), "more?": flag }) }),
       object({ delete: object({ deleted: integer }) }),
       object({ txn: object({ succeeded: flag, results: listOf(ref("OperationResult")) }) }),
     ],

@@ -9,13 +9,13 @@ import {
   changesKeyTwice,
   compareOperators,
   numberTargets,
+  rangeLimitDefault,
   type Transaction,
   type TransactionOperation,
 } from "../../../kv/transaction.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import { hasRange, parseKeyRange, rangeParameters } from "../keys/key.ts";
-import { pageItemsDefault } from "../keys/list-query.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
 import type { PairLimits } from "./pairs-body.ts";
 
@@ -121,13 +121,15 @@ class TransactionParser {
 
   #range(value: unknown, what: string): TransactionOperation {
     const fields = Fields.of(value, what, [...rangeParameters, "limit", "order", "values"]);
-    const limit = fields.wholeNumber("limit") ?? pageItemsDefault;
+    const requested = fields.wholeNumber("limit");
+    const limit = requested ?? rangeLimitDefault;
     if (limit < 1 || limit > rangeLimitMax)
       throw badRequest(`limit of ${what} takes a number from 1 to ${rangeLimitMax}`);
     const values = fields.get("values") ?? true;
     if (typeof values !== "boolean") throw badRequest(`values of ${what} takes true or false`);
     const order = fields.oneOf("order", orders) ?? "asc";
-    return { kind: "range", range: parseKeyRange(fields, this.#limits.keyBytesMax), order, limit, values };
+    const range = parseKeyRange(fields, this.#limits.keyBytesMax);
+    return { kind: "range", range, order, limit, hasDefaultLimit: requested === undefined, values };
   }
 
   #delete(value: unknown, what: string): TransactionOperation {

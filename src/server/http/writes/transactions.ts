@@ -3,8 +3,15 @@
  * `POST /txn`: runs as a command if it may change something, and otherwise as a read.
  */
 
+import { rangeLimitMax } from "../../../kv/limits.ts";
 import type { Result, TransactionResult } from "../../../kv/result.ts";
-import { isReadOnly } from "../../../kv/transaction.ts";
+import {
+  isReadOnly,
+  type Transaction,
+  type TransactionOperation,
+  wholeRange,
+  wholeRangeClusterVersion,
+} from "../../../kv/transaction.ts";
 import { badRequest } from "../../parse/fields.ts";
 import { itemObject } from "../../parse/item-json.ts";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
@@ -17,6 +24,7 @@ import {
   validateTimeout,
 } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
+import { withDrainLimit } from "./default-limits.ts";
 import { parseRequestId } from "./idempotency.ts";
 import { sendRejection } from "./response.ts";
 import { parseTransaction } from "./transaction-body.ts";
@@ -40,7 +48,7 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
     if (isReadOnly(transaction)) {
       // The request id is ignored: a read is safe to repeat.
       service.kv.readTxn(call, transaction, level, ({ revision, ageMs }, result) =>
-        sendTransactionResult(exchange, revision, result, ageMs),
+        sendTransactionResult(exchange, transaction, revision, result, ageMs),
       );
       exchange.kind = "list";
       return;
@@ -49,20 +57,44 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
     if (readParameter !== undefined)
       throw badRequest(`${readParameter} belongs to reads, and this transaction can change something`);
     const writeOptions = writeOptionsOf(call, parseWriteOptions(call, query, parameters), body);
-    service.kv.write(call, { kind: "txn", transaction }, writeOptions, sendTransactionResult);
+    const drainLimit = service.clusterVersion >= wholeRangeClusterVersion ? wholeRange : rangeLimitMax;
+    const operation = { kind: "txn", transaction: withDrainLimit(transaction, drainLimit) } as const;
+    service.kv.write(call, operation, writeOptions, (_, revision, result) =>
+      sendTransactionResult(exchange, transaction, revision, result),
+    );
   });
 }
 
-function sendTransactionResult(exchange: Exchange, revision: number, result: Result, ageMs = -1): void {
+function sendTransactionResult(
+  exchange: Exchange,
+  transaction: Transaction,
+  revision: number,
+  result: Result,
+  ageMs = -1,
+): void {
   const headers = revisionHeaders(revision, ageMs);
   if (result.kind !== "txn") return sendRejection(exchange, result, headers);
   const { succeeded, results } = result;
-  if (results !== null) return exchange.json(200, { succeeded, revision, results: results.map(resultObject) }, headers);
+  if (results !== null)
+    return exchange.json(
+      200,
+      { succeeded, revision, results: resultObjects(transaction, succeeded, results) },
+      headers,
+    );
   const detail = "this was executed before, and its results were too large to be kept";
   exchange.json(200, { succeeded, revision, results, detail }, headers);
 }
 
-function resultObject(result: TransactionResult): object {
+function resultObjects(
+  transaction: Transaction | undefined,
+  succeeded: boolean,
+  results: readonly TransactionResult[],
+): object[] {
+  const branch = succeeded ? transaction?.success : transaction?.failure;
+  return results.map((result, at) => resultObject(branch?.[at], result));
+}
+
+function resultObject(operation: TransactionOperation | undefined, result: TransactionResult): object {
   switch (result.kind) {
     case "put": {
       const { modRevision, leaseId } = result;
@@ -70,11 +102,17 @@ function resultObject(result: TransactionResult): object {
     }
     case "get":
       return { get: result.item === null ? null : itemObject(result.item.key, result.item) };
-    case "range":
-      return { range: { items: result.items.map((item) => itemObject(item.key, item)) } };
+    case "range": {
+      const items = result.items.map((item) => itemObject(item.key, item));
+      const hasMore = result.isCut && operation?.kind === "range" && operation.hasDefaultLimit === true;
+      return { range: hasMore ? { items, more: true } : { items } };
+    }
     case "delete":
       return { delete: { deleted: result.deleted } };
-    case "txn":
-      return { txn: { succeeded: result.succeeded, results: result.results.map(resultObject) } };
+    case "txn": {
+      const { succeeded, results } = result;
+      const nested = operation?.kind === "txn" ? operation.transaction : undefined;
+      return { txn: { succeeded, results: resultObjects(nested, succeeded, results) } };
+    }
   }
 }
