@@ -5,6 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
+import { endLine, namesEndLine, typeWithEndLine } from "../../base/http/listing-end.ts";
 import { type ClusterLink, expectJson, storeRevisionOf } from "../call/cluster-link.ts";
 import { interruptedError } from "../call/failures.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
@@ -12,10 +13,11 @@ import { type KeyRange, type Order, rangePairs } from "../call/range.ts";
 import { parseJson } from "../call/response.ts";
 import { checkListOptions, checkPageOptions, type ListOptions, type PageOptions } from "../check/call-options.ts";
 import { checkRange } from "../check/range.ts";
+import { afterPrefix, isSame } from "../inspect/key-bytes.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
 import { runCall, withCallName } from "../support/call-error.ts";
 import { linesOf } from "../support/event-stream.ts";
-import { arrayIn, type KeyHead, numberIn } from "./item.ts";
+import { arrayIn, headOf, type KeyHead, numberIn } from "./item.ts";
 
 export interface Page<I> {
   /** The store revision of the whole listing. A watch from it misses nothing. */
@@ -71,7 +73,7 @@ export class Listings {
 
   /**
    * A broken stream resumes after the last item received, at the original revision. It fails if several attempts in a
-   * row yield no item.
+   * row yield no item. A stream counts as broken unless it reaches its end line, its limit or the range's last key.
    */
   async *stream<I extends KeyHead>(
     range: KeyRange,
@@ -88,7 +90,7 @@ export class Listings {
     let cluster: KnownCluster | undefined;
     for (;;) {
       const pairs = [...rangePairs(remainingRange), ...shapePairs(remainingOptions, shape.values)];
-      const extras = { headers: { accept: "application/x-ndjson" }, cluster };
+      const extras = { headers: { accept: typeWithEndLine }, cluster };
       const response = await runCall(shape.call, range, () =>
         this.#link.open("/keys", pairs, remainingOptions, extras),
       );
@@ -97,15 +99,26 @@ export class Listings {
       let last: KeyHead | undefined;
       let received = 0;
       try {
+        const finalKey = namesEndLine(response.headers.get("content-type"))
+          ? undefined
+          : await this.#finalKey(remainingRange, { ...options, revision }, cluster);
+        let hasEnded = finalKey === null;
+        // The response is read to its end, so that its connection can be reused.
         for await (const line of linesOf(response.chunks)) {
+          hasEnded = line === endLine;
+          if (hasEnded) continue;
           last = shape.parse(parseJson(bytesOf(line)));
+          hasEnded = finalKey !== undefined && finalKey !== null && isSame(last.key, finalKey);
           received += 1;
           yield last as I;
         }
-        return;
+        if (hasEnded) return;
+        throw new Error("the response ended early");
       } catch (cause) {
         options.signal?.throwIfAborted();
         emptyAttempts = last === undefined ? emptyAttempts + 1 : 0;
+        // A compaction has overtaken `#finalKey`. A listing that has not chosen its revision yet gets a newer one.
+        if (cause instanceof BalsaError && cause.code === "COMPACTED" && emptyAttempts < emptyAttemptsMax) continue;
         if (cause instanceof BalsaError || !isError(cause) || emptyAttempts === emptyAttemptsMax)
           throw withCallName(interruptedError("the listing", cause), shape.call, range);
       } finally {
@@ -116,6 +129,20 @@ export class Listings {
       if (last !== undefined) remainingRange = rangeAfter(last.key, range, options.order ?? "asc");
       remainingOptions = { ...options, revision, limit };
     }
+  }
+
+  /**
+   * The range's last key in the listing's order, or null if it is empty. It replaces the end line for nodes before 0.8.
+   * It is read before the items, because an open stream outlasts a compaction of its revision, and a new request does
+   * not.
+   */
+  async #finalKey(range: KeyRange, options: ListOptions, cluster: KnownCluster): Promise<Uint8Array | null> {
+    const order = options.order === "desc" ? "asc" : "desc";
+    const pairs = [...rangePairs(range), ...shapePairs({ order, limit: 1 }, false)];
+    // Another node may respond, which has yet to apply the revision.
+    const minRevision = options.level === "stale" ? options.revision : undefined;
+    const response = await this.#link.read("/keys", pairs, { ...options, minRevision }, { cluster });
+    return arrayIn(expectJson(response), "items").map(headOf)[0]?.key ?? null;
   }
 }
 
@@ -150,13 +177,4 @@ function boundsOf(range: KeyRange): { readonly start?: KeyLike | undefined; read
   const prefix = bytesOf(range.prefix);
   const end = afterPrefix(prefix);
   return { ...(prefix.length === 0 ? {} : { start: prefix }), ...(end === undefined ? {} : { end }) };
-}
-
-/** The smallest key above all keys with this prefix; undefined if there is none. */
-function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
-  const at = prefix.findLastIndex((byte) => byte < 255);
-  if (at < 0) return undefined;
-  const end = Uint8Array.from(prefix.subarray(0, at + 1));
-  end[at] = (end[at] ?? 0) + 1;
-  return end;
 }

@@ -7,6 +7,7 @@ import { type ClusterLink, storeRevisionOf } from "../call/cluster-link.ts";
 import { interruptedError } from "../call/failures.ts";
 import type { ReadOptions } from "../call/range.ts";
 import { warnOfCallback } from "../check/arguments.ts";
+import { BackupFraming } from "../support/backup-framing.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";
 
 export interface SnapshotOptions extends Omit<ReadOptions, "revision"> {
@@ -47,8 +48,13 @@ async function* chunksOf(
   response: StreamingResponse,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array, void, void> {
+  const framing = new BackupFraming();
   try {
-    yield* response.chunks;
+    for await (const chunk of response.chunks) {
+      framing.add(chunk);
+      yield chunk;
+    }
+    if (!framing.isComplete) throw new Error("the response ended early");
   } catch (cause) {
     signal?.throwIfAborted();
     throw interruptedError("snapshot: the backup", cause);

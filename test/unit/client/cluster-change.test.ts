@@ -70,7 +70,7 @@ describe("a client whose cluster changes", () => {
 
   it("does not resume a listing in the new cluster", async () => {
     const [client] = await start((_, response) => {
-      response.writeHead(200, { "balsa-revision": "9" });
+      response.writeHead(200, { "content-type": "application/x-ndjson; end=true", "balsa-revision": "9" });
       if (clusterId === "new") return void response.end(`${JSON.stringify({ ...item, key: "b" })}\n`);
       clusterId = "new";
       response.write(`${JSON.stringify(item)}\n`, () => response.socket?.end());

@@ -32,10 +32,10 @@ async function namesIn(listing: AsyncIterable<KeyHead>): Promise<string[]> {
 
 /** Lines, and then the end of the stream or of the connection. */
 function stream(response: ServerResponse, keys: readonly string[], whole: boolean): void {
-  response.writeHead(200, { "content-type": "application/x-ndjson", "balsa-revision": "42" });
+  response.writeHead(200, { "content-type": "application/x-ndjson; end=true", "balsa-revision": "42" });
   response.flushHeaders();
   for (const key of keys) response.write(`${JSON.stringify(item(key))}\n`);
-  if (whole) response.end();
+  if (whole) response.end('{"end":true}\n');
   else response.write('{"key":"ha', () => response.destroy());
 }
 
@@ -78,7 +78,7 @@ describe("a listing of the client", () => {
     const items: Item[] = [];
     for await (const one of client.list({ prefix: "" })) items.push(one);
     expect(items.map(nameOf)).to.deep.equal(["a", "b"]);
-    expect(node.requests[0]?.headers.accept).to.equal("application/x-ndjson");
+    expect(node.requests[0]?.headers.accept).to.equal("application/x-ndjson; end=true");
   });
 
   it("resumes after the last item, at the same revision, when the stream is interrupted", async () => {
@@ -126,9 +126,20 @@ describe("a listing of the client", () => {
     expect(rejected).to.be.instanceOf(BalsaError).and.include({ code: "COMPACTED" });
   });
 
+  it("starts again at a node of 0.7 if its revision is compacted before the last key is known", async () => {
+    await begin(({ path }, response) => {
+      if (path.endsWith("revision=1")) return problem(response, 410, "COMPACTED", "not-applied");
+      if (path.endsWith("revision=3")) return respondJson(response, 200, { revision: 3, items: [item("3")] });
+      const revision = String(node.requests.length);
+      response.writeHead(200, { "balsa-revision": revision }).end(`${JSON.stringify(item(revision))}\n`);
+    });
+    expect(await namesIn(client.keys({ prefix: "" }, { level: "stale" }))).to.deep.equal(["3"]);
+    expect(node.requests[3]?.headers["balsa-min-revision"]).to.equal("3");
+  });
+
   it("ends with the reason of its signal in the middle", async () => {
     await begin((_, response) => {
-      response.writeHead(200, { "balsa-revision": "42" });
+      response.writeHead(200, { "content-type": "application/x-ndjson; end=true", "balsa-revision": "42" });
       response.write(`${JSON.stringify(item("a"))}\n`);
     });
     const cancellation = new AbortController();

@@ -2,7 +2,10 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { backupBytes } from "../../support/backup-bytes.ts";
 import { type FakeNode, problem, type Respond, startFakeNode } from "../../support/client/fake-node.ts";
+
+const backup = backupBytes([]);
 
 describe("a backup of the client", () => {
   let node: FakeNode;
@@ -34,10 +37,10 @@ describe("a backup of the client", () => {
   it("yields the bytes as they arrive, and their revision", async () => {
     await begin((_, response) => {
       response.writeHead(200, { "balsa-revision": "7" });
-      response.write("one,", () => response.end("two"));
+      response.write(backup.subarray(0, 20), () => response.end(backup.subarray(20)));
     });
     expect((await client.snapshot()).revision).to.equal(7);
-    expect(await textOf(await client.snapshot({ level: "stale" }))).to.equal("one,two");
+    expect(await textOf(await client.snapshot({ level: "stale" }))).to.equal(String(backup));
     expect(node.requests.map(({ path }) => path)).to.deep.equal([
       "/snapshot?level=linearizable",
       "/snapshot?level=stale",
@@ -47,7 +50,7 @@ describe("a backup of the client", () => {
   it("fails when it is truncated, aborted or rejected", async () => {
     await begin((_, response) => {
       response.writeHead(200, { "balsa-revision": "7" });
-      response.write("one,", () => response.destroy());
+      response.write(backup.subarray(0, 20), () => response.destroy());
     });
     expect(await codeOf(client.snapshot().then(textOf))).to.equal("CONNECTION_LOST");
     const cancellation = new AbortController();

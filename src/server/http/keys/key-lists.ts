@@ -4,6 +4,7 @@
  */
 
 import type { ByteBudget } from "../../../base/async/byte-budget.ts";
+import { endLine, namesEndLine, typeWithEndLine } from "../../../base/http/listing-end.ts";
 import { successorOf } from "../../../kv/rows/keys.ts";
 import type { KeyItem } from "../../../kv/rows/record.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
@@ -48,17 +49,21 @@ async function sendPage(exchange: Exchange, pages: ByteBudget, query: ListQuery,
 
 /** Streams one item per line (NDJSON), with backpressure. */
 function sendLines(exchange: Exchange, query: ListQuery, reader: RangeReader): Promise<void> {
-  const headers = ["Content-Type", "application/x-ndjson", "Vary", "Accept", "Cache-Control", "no-store"];
+  const hasEndLine = namesEndLine(exchange.request.headers.accept);
+  const type = hasEndLine ? typeWithEndLine : "application/x-ndjson";
+  const headers = ["Content-Type", type, "Vary", "Accept", "Cache-Control", "no-store"];
   headers.push(...revisionHeaders(reader.revision, reader.ageMs));
-  return sendStream(exchange, headers, linesOf(reader.batches(query.limit ?? Number.POSITIVE_INFINITY)), streamMsMax);
+  const batches = reader.batches(query.limit ?? Number.POSITIVE_INFINITY);
+  return sendStream(exchange, headers, linesOf(batches, hasEndLine), streamMsMax);
 }
 
-async function* linesOf(batches: AsyncIterable<readonly KeyItem[]>): AsyncGenerator<Buffer> {
+async function* linesOf(batches: AsyncIterable<readonly KeyItem[]>, hasEndLine: boolean): AsyncGenerator<Buffer> {
   for await (const items of batches) {
     let lines = "";
     for (const item of items) lines += `${encodeItem(item)}\n`;
     yield Buffer.from(lines);
   }
+  if (hasEndLine) yield Buffer.from(`${endLine}\n`);
 }
 
 function encodeItem(item: KeyItem): string {

@@ -13,6 +13,7 @@ import { expect } from "chai";
 import { afterEach, before, describe, it } from "mocha";
 import { createCa, issueClient, issueNode, type KeyPair } from "../../../../src/base/tls/certificate-authority.ts";
 import { BalsaClient, type BalsaError, type ClientOptions } from "../../../../src/client/index.ts";
+import { backupBytes } from "../../../support/backup-bytes.ts";
 import { expiredPair } from "../../../support/client/expired-pair.ts";
 import { type FakeNode, type Respond, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
@@ -57,7 +58,7 @@ describe("a client of nodes with TLS", () => {
         response.writeHead(200, { "content-type": "text/event-stream", "balsa-revision": "3" });
         const data = { key: "a", value: "1", createRevision: 4, modRevision: 4, version: 1, lease: null };
         response.write(`id: 4\nevent: put\ndata: ${JSON.stringify(data)}\n\n`);
-      } else if (path.startsWith("/snapshot")) response.writeHead(200, { "balsa-revision": "3" }).end("backup");
+      } else if (path.startsWith("/snapshot")) response.writeHead(200, { "balsa-revision": "3" }).end(backupBytes([]));
       else respondWithValue({} as never, response);
     }, node);
     const client = clientOf(endpoint.replace("https://", ""));
@@ -69,7 +70,7 @@ describe("a client of nodes with TLS", () => {
     }
     const chunks: Uint8Array[] = [];
     for await (const chunk of await client.snapshot()) chunks.push(chunk);
-    expect(Buffer.concat(chunks).toString()).to.equal("backup");
+    expect(Buffer.concat(chunks).toString()).to.equal(String(backupBytes([])));
     for (const { headers } of requests) expect(headers.authorization).to.equal("Bearer secret");
   });
 

@@ -6,11 +6,8 @@
 import { rejects } from "node:assert/strict";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import {
-  BackupFraming,
-  type DownloadOptions,
-  downloadBackup,
-} from "../../../../src/console/views/admin/model/backup-download.ts";
+import { BackupFraming } from "../../../../src/client/support/backup-framing.ts";
+import { type DownloadOptions, downloadBackup } from "../../../../src/console/views/admin/model/backup-download.ts";
 import { BackupEncoder } from "../../../../src/storage/backup/chunks.ts";
 
 /** A value holds the end of another backup, which must not pass for the end of this one. */

@@ -47,6 +47,17 @@ describeEachMode("http: streams of a listing", () => {
     }
   }
 
+  it("adds an end line only on request", async () => {
+    await fill(2);
+    const accept = "application/x-ndjson; end=true";
+    for (const path of ["/keys?prefix=k/", "/keys?prefix=k/&limit=1", "/keys?prefix=none"]) {
+      const plain = await sendRequest(node.port, "GET", path, { headers });
+      const marked = await sendRequest(node.port, "GET", path, { headers: { accept } });
+      expect(marked.headers["content-type"]).to.equal(accept);
+      expect(String(marked.body)).to.equal(`${String(plain.body)}{"end":true}\n`);
+    }
+  });
+
   it("streams a whole range of one revision, an item a line, while writes go on", async () => {
     await fill(900);
     const { response } = await openStream();

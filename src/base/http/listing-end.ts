@@ -1,0 +1,14 @@
+/**
+ * @module
+ * The end line of a streamed listing. HTTP does not show that a stream is complete: a proxy that speaks HTTP/1.0 to the
+ * node takes any close for the end.
+ */
+
+/** Requests the end line in `Accept`, and announces it in `Content-Type`. Nodes before 0.8 ignore the parameter. */
+export const typeWithEndLine = "application/x-ndjson; end=true";
+export const endLine = '{"end":true}';
+
+/** Whether an `Accept` or `Content-Type` header has the parameter of `typeWithEndLine`. */
+export function namesEndLine(header: string | undefined): boolean {
+  return /;\s*end=(?:true|"true")\s*(?:[;,]|$)/i.test(header ?? "");
+}
