@@ -4,5 +4,5 @@
  */
 
 export { BalsaModule } from "./module.ts";
-export type { BalsaModuleAsyncOptions, BalsaModuleOptions } from "./options.ts";
+export type { BalsaModuleAsyncOptions, BalsaModuleOptions, CronSettings } from "./options.ts";
 export { type ThrottlerStorage, type ThrottlerStorageOptions, throttlerStorage } from "./throttler.ts";

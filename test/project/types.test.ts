@@ -103,8 +103,19 @@ for (const value of ["a", "b"]) {
   const { modRevision } = await client.put("k", value, { condition: last === undefined ? "absent" : { modRevision: last } });
   last = modRevision;
 }
+const queues = { mails: client.queue<{ to: string }>("mails"), reports: client.queue<{ month: number }>("reports") };
+for (const queue of Object.values(queues)) {
+  await queue.add(JSON.parse("{}"));
+  await queue.addMany([{ value: JSON.parse("{}") }]);
+  queue.work((value, job) => [value, job.id]);
+}
+const worker = queues.mails.work(() => {}, { onError: () => worker.stop() });
+wrapped.work(() => {}, {} as WorkOptions & { rate: number });
 
 // Release 0.7.
+const inferred = { priority: 1, backoff: { type: "fixed", delay: 100 } };
+await wrapped.add("a", inferred);
+await wrapped.addMany(["a"].map((value) => ({ value, ...inferred })));
 await wrapped.add("a", { attempts: 3, backoff: { type: "fixed", delay: 100 } });
 await wrapped.addMany([{ value: "a", backoff: "1s" }]);
 wrapped.work((value) => value.length, { rate: { max: 1, per: "1s" }, onError: (_, failed) => failed?.dead });
@@ -123,6 +134,8 @@ await client.put("k", "v", { expiresIn: "10m" });
 client.channel("a", { durabel: false });
 // @ts-expect-error: the type of the items still counts.
 client.queue<string>("q").add(1);
+// @ts-expect-error: the options of an item have types.
+await wrapped.add("a", { id: "a", backoff: { type: "linear", delay: 100 } });
 // @ts-expect-error: the second parameter still has a type.
 mails.work(() => {}, { onError: (_, failed) => failed?.missing });
 `;
@@ -134,6 +147,10 @@ export const mails = { ...client.queue<string>("mails") };
 export const channel = client.channel.bind(client);
 export const { revoke } = client.tokens;
 export const { endpoints, remove, transfer } = client.members;
+`;
+
+const nestSettings = `import type { BalsaModuleOptions } from "balsa/nestjs";
+export const cronOf = ({ cron }: BalsaModuleOptions) => cron;
 `;
 
 async function expectToCompile(program: string, options: object): Promise<void> {
@@ -162,10 +179,11 @@ describe("the types of the client", function () {
   it("accept the overrides, doubles and callbacks of earlier releases", () =>
     expectToCompile(doubles, { module: "nodenext", target: "es2023", skipLibCheck: true }));
 
-  for (const entry of ["balsa", "balsa/client"]) {
+  const programs = { balsa: exported("balsa"), "balsa/client": exported("balsa/client"), "balsa/nestjs": nestSettings };
+  for (const [entry, program] of Object.entries(programs)) {
     it(`can be named in the declarations of a program that imports ${entry}`, () => {
       const options = { module: "nodenext", target: "es2023", skipLibCheck: true };
-      return expectToCompile(exported(entry), { ...options, declaration: true, preserveSymlinks: true });
+      return expectToCompile(program, { ...options, declaration: true, preserveSymlinks: true });
     });
   }
 });

@@ -3,7 +3,6 @@
  * The work queue as its users see it. Each type extends the one before, so that implementations of that stay valid.
  */
 
-import type { Widened } from "../../support/widened.ts";
 import type { Task } from "../../tasks/task.ts";
 import type { AddedItem } from "./adder.ts";
 import type { Job } from "./attempt.ts";
@@ -59,7 +58,7 @@ export interface WorkQueue<T> {
   retry(id: string): Promise<void>;
 }
 
-/** A `WorkQueue` with its controls. */
+/** A subset of a queue's methods. `client.queue` returns a `FullQueue`. */
 export interface ManagedQueue<T> extends WorkQueue<T> {
   /**
    * Adds any number of items, in several transactions. It checks all of them before it writes the first.
@@ -102,7 +101,7 @@ export interface ManagedQueue<T> extends WorkQueue<T> {
   resume(): Promise<void>;
 }
 
-/** A `ManagedQueue` that also cancels and clears. */
+/** A subset of a queue's methods. `client.queue` returns a `FullQueue`. */
 export interface Queue<T> extends ManagedQueue<T> {
   /**
    * Removes an item in any state, with its pending change, and returns whether there was one. A running attempt is not
@@ -130,7 +129,10 @@ export interface Queue<T> extends ManagedQueue<T> {
   oldestWaitMs(): Promise<number>;
 }
 
-/** What `client.queue` returns. Its last overloads are those of `Queue`, since `Parameters` and `bind` use the last. */
+/**
+ * What `client.queue` returns. It has no overloads, since those cannot be called on a union of queues. It also takes
+ * the options of `Queue`, since a variable's `backoff.type` is inferred as `string`, which `ItemOptions` rejects.
+ */
 export interface FullQueue<T> extends Queue<T> {
   /**
    * Adds a JSON value, and returns its id. Its own `attempts` and `backoff` override the worker's.
@@ -138,14 +140,7 @@ export interface FullQueue<T> extends Queue<T> {
    * @example
    * await mails.add({ to: "ada@example.com" }, { id: "welcome/ada", attempts: 3, backoff: "10s" });
    */
-  add<Call extends true = true>(value: T, options?: Widened<Call, ItemOptions>): Promise<string>;
-  /**
-   * Adds a JSON value, and returns its id.
-   *
-   * @example
-   * await mails.add({ to: "ada@example.com" }, { id: "welcome/ada", delay: "10m" });
-   */
-  add<Call extends true = true>(value: T, options?: Widened<Call, AddOptions>): Promise<string>;
+  add(value: T, options?: ItemOptions | AddOptions): Promise<string>;
 
   /**
    * Adds any number of items, each with the options of `add`. It checks all of them before it writes the first.
@@ -153,18 +148,7 @@ export interface FullQueue<T> extends Queue<T> {
    * @example
    * await mails.addMany(users.map(({ address }) => ({ value: { to: address }, attempts: 3 })));
    */
-  addMany<Call extends true = true>(
-    items: Iterable<{ readonly value: T } & Widened<Call, ItemOptions>>,
-  ): Promise<AddedItem[]>;
-  /**
-   * Adds any number of items, in several transactions. It checks all of them before it writes the first.
-   *
-   * @example
-   * await mails.addMany(users.map(({ id, address }) => ({ value: { to: address }, id: `news/${id}` })));
-   */
-  addMany<Call extends true = true>(
-    items: Iterable<{ readonly value: T } & Widened<Call, AddOptions>>,
-  ): Promise<AddedItem[]>;
+  addMany(items: Iterable<{ readonly value: T } & (ItemOptions | AddOptions)>): Promise<AddedItem[]>;
 
   /**
    * Runs items until the task is stopped. Returning from `run` acknowledges the item, and throwing fails the attempt.
@@ -172,14 +156,7 @@ export interface FullQueue<T> extends Queue<T> {
    * @example
    * const worker = mails.work((mail, { signal }) => send(mail, signal), { rate: { max: 10, per: "1s" } });
    */
-  work<Call extends true = true>(run: (value: T, job: Job) => unknown, options?: Widened<Call, RatedWorkOptions>): Task;
-  /**
-   * Runs items until the task is stopped. Returning from `run` acknowledges the item, and throwing fails the attempt.
-   *
-   * @example
-   * const worker = mails.work((mail, { signal }) => send(mail, signal), { concurrency: 4 });
-   */
-  work<Call extends true = true>(run: (value: T, job: Job) => unknown, options?: Widened<Call, WorkOptions>): Task;
+  work(run: (value: T, job: Job) => unknown, options?: RatedWorkOptions | WorkOptions): Task;
 
   /**
    * Lists the items in one state, a page at a time. It may miss or repeat an item that moves meanwhile. `waiting`
