@@ -161,7 +161,7 @@ class Limiter implements RateLimitStore {
   async #count(key: string, step: Step, timeWindow: number): Promise<ClientRateLimitInfo | undefined> {
     if (this.#window instanceof WindowFunction) {
       const windowMs = checkWindow(timeWindow);
-      return await this.#stores.variable.add(key, step, windowMs, this.#window.mayVary(key, windowMs));
+      return await this.#stores.variable.add(key, step, windowMs, this.#window.sharingOf(key, windowMs));
     }
     const store = this.#stores.aligned.memo(this.#window);
     if (step === 1) return await store.increment(key);

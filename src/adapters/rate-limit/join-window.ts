@@ -15,12 +15,14 @@ export interface Usage {
   readonly jittered?: true;
 }
 
+/** Which of a key's windows of other lengths belong to a request's limit. `related` means jitter or a countdown. */
+export type Sharing = "none" | "related" | "all";
+
 export interface WindowRequest {
   readonly windowMs: number;
   /** The end of the window that the request would start. */
   readonly endsAt: number;
-  /** False if the limiter is known to have only this length. */
-  readonly mayVary: boolean;
+  readonly sharing: Sharing;
 }
 
 interface Selection {
@@ -39,7 +41,7 @@ const jitterFactor = 2;
 const sameEndMs = 1_000;
 
 /** `open` is in the order of the windows' ends. A merged window ends with the first of its parts. */
-export function joinWindow(open: readonly Usage[], { windowMs, endsAt, mayVary }: WindowRequest): Selection {
+export function joinWindow(open: readonly Usage[], { windowMs, endsAt, sharing }: WindowRequest): Selection {
   const join = (own: readonly Usage[], changes: Partial<Usage> = {}): Selection => ({
     joined: own[0] && { ...own[0], hits: own.reduce((sum, { hits }) => sum + hits, 0), ...changes },
     others: open.filter((window) => !own.includes(window)),
@@ -47,7 +49,8 @@ export function joinWindow(open: readonly Usage[], { windowMs, endsAt, mayVary }
   const lengthOf = (window: Usage): number => window.windowMs ?? windowMs;
   const same = open.find((window) => lengthOf(window) === windowMs);
   if (same !== undefined) return join([same]);
-  if (mayVary) {
+  if (sharing === "all") return join(open, open.length > 1 ? { windowMs: null } : {});
+  if (sharing === "related") {
     const isSimilar = (window: Usage): boolean => Math.abs(lengthOf(window) - windowMs) <= similarShare * windowMs;
     const near = open.filter(
       (window) => Math.max(lengthOf(window) / windowMs, windowMs / lengthOf(window)) <= jitterFactor,

@@ -13,7 +13,7 @@ import { textOf } from "../../client/support/bytes.ts";
 import type { Entry } from "../entries.ts";
 import { withPrivateKeys } from "../private-keys.ts";
 import { Updater } from "../updater.ts";
-import { joinWindow, type Usage, type WindowRequest } from "./join-window.ts";
+import { joinWindow, type Sharing, type Usage, type WindowRequest } from "./join-window.ts";
 import { graceMs, nameOf } from "./windows.ts";
 
 /** A key's windows, in the order of their ends: one for each limit that applies to the key. */
@@ -45,13 +45,10 @@ export class VariableWindowStore {
     });
   }
 
-  /**
-   * Adds `by` to the key's count, which stays at 0 or above. `windowMs` selects the window, or starts one. Unless
-   * `mayVary`, the key's windows of other lengths are those of other limiters.
-   */
-  async add(key: string, by: number, windowMs: number, mayVary: boolean): Promise<ClientRateLimitInfo> {
+  /** Adds `by` to the key's count, which stays at 0 or above. `windowMs` selects the window, or starts one. */
+  async add(key: string, by: number, windowMs: number, sharing: Sharing): Promise<ClientRateLimitInfo> {
     // A slow read must not move the end of a countdown.
-    const request = { windowMs, endsAt: this.#clock.now() + windowMs, mayVary };
+    const request = { windowMs, endsAt: this.#clock.now() + windowMs, sharing };
     let usage: Usage = { windowMs, hits: 0, resetAt: 0 };
     const change = (current: Entry<Windows>): Entry<Windows> => {
       const added = addHits(current.value, request, by, this.#clock.now());

@@ -6,6 +6,7 @@
 
 import { LRUCache } from "lru-cache";
 import type { StoreClient } from "../../client/store-client.ts";
+import type { Sharing } from "./join-window.ts";
 
 /** The functions of the limiters with one name. */
 interface Namesakes {
@@ -19,10 +20,13 @@ const namesMax = 1_000;
 
 export class WindowFunction {
   readonly #namesakes: Namesakes;
+  /** A function without parameters does not see the request, so all its results are one limit. */
+  readonly #isOneLimit: boolean;
   #last: { readonly key: string; readonly windowMs: number } | undefined;
   #hasVaried = false;
 
-  constructor(client: StoreClient, name: string, timeWindow: unknown) {
+  constructor(client: StoreClient, name: string, timeWindow: { readonly length: number }) {
+    this.#isOneLimit = timeWindow.length === 0;
     const names = namesByClient.get(client) ?? new LRUCache<string, Namesakes>({ max: namesMax });
     namesByClient.set(client, names);
     this.#namesakes = names.get(name) ?? { first: timeWindow, areSeveral: false };
@@ -30,10 +34,11 @@ export class WindowFunction {
     names.set(name, this.#namesakes);
   }
 
-  /** Records a result. Returns whether the key's windows of other lengths may be this limiter's too. */
-  mayVary(key: string, windowMs: number): boolean {
+  /** Records a result. Returns which of the key's windows of other lengths are this limiter's too. */
+  sharingOf(key: string, windowMs: number): Sharing {
     this.#hasVaried ||= this.#last?.key === key && this.#last.windowMs !== windowMs;
     this.#last = { key, windowMs };
-    return this.#hasVaried || !this.#namesakes.areSeveral;
+    if (this.#namesakes.areSeveral && !this.#hasVaried) return "none";
+    return this.#isOneLimit ? "all" : "related";
   }
 }

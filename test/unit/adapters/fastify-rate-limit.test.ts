@@ -133,6 +133,29 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     return statuses.filter((status) => status === 200).length;
   }
 
+  const countdowns = {
+    "in whole hours": () => (24 - cluster.now.getUTCHours()) * 3_600_000,
+    "with a spread": () => 86_400_000 - (cluster.now.getTime() % 86_400_000) + cluster.now.getUTCHours() * 2_000,
+  };
+  for (const [kind, timeWindow] of Object.entries(countdowns)) {
+    it(`keeps a daily quota if a function without parameters counts down ${kind}`, async () => {
+      const admitted: number[] = [];
+      for (let burst = 0; burst < 6; burst += 1) {
+        const { app } = await start({ max: 2, timeWindow });
+        admitted.push(await admittedOf(app, "/", 3));
+        await cluster.advance("310m");
+      }
+      expect(admitted).to.eql([2, 0, 0, 0, 0, 2]);
+    });
+  }
+
+  it("keeps the limit of an exact countdown that depends on the request", async () => {
+    const { app } = await start({ timeWindow: ({ url }) => Number(url.slice(2)) - (cluster.now.getTime() % 60_000) });
+    expect(await admittedOf(app, "/?60000", 2)).to.equal(1);
+    await cluster.advance("45s");
+    expect(await admittedOf(app, "/?60000", 2)).to.equal(0);
+  });
+
   for (const longMs of [90_000, 3_600_000]) {
     it(`counts a minute apart from ${longMs} ms, if one function returns both for a key`, async () => {
       const { app } = await start({
