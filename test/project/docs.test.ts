@@ -184,3 +184,9 @@ describe("the docs", () => {
     });
   }
 });
+
+describe("docs/operate/upgrade.md", () => {
+  it("upgrades backup jobs before the nodes", () => {
+    expect(read("docs/operate/upgrade.md")).to.match(/`balsa snapshot save`.*Replace one node/s);
+  });
+});
