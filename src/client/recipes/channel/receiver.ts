@@ -33,7 +33,7 @@ export interface ReceiverListener {
   readonly isDurable: boolean;
   /** A returned promise is awaited before the next call. */
   onMessage(value: unknown): unknown;
-  /** Messages may be lost. All that are published from now on will arrive. */
+  /** Messages may be lost. Those that the history still has may follow. */
   onGap(): unknown;
 }
 
@@ -87,20 +87,42 @@ export class Receiver {
     }
   }
 
-  /** Reads the history over a connection of its own: on the shared one, other subscribers would wait for that. */
+  /**
+   * Reads the history over a connection of its own: on the shared one, other subscribers would wait for that.
+   *
+   * After a gap, it resumes at the oldest readable revision. It skips to the present once all the history that existed
+   * at the first gap is compacted too, since a listener that is always too slow would otherwise stay behind for ever.
+   */
   async #catchUp(task: TaskContext): Promise<void> {
     const { signal } = task;
-    let present: Position;
-    do {
-      present = await readPosition(this.#runtime, this.#key, signal);
-      if (!(await this.#hasHistory(signal))) {
-        this.#position = present;
-        this.#inbox.clear();
-        return await this.#call(task, () => this.#listener.onGap());
+    let firstGap: Position | undefined;
+    let hasReplayed = false;
+    for (;;) {
+      const present = await readPosition(this.#runtime, this.#key, signal);
+      if (await this.#isReadable(this.#position, signal)) {
+        if (hasReplayed || this.#position.revision >= present.revision) return;
+        await this.#receive(task, new SharedWatch(this.#runtime.link), present.revision);
+        hasReplayed = this.#position.revision >= present.revision;
+        continue;
       }
-      if (this.#position.revision >= present.revision) return;
-      await this.#receive(task, new SharedWatch(this.#runtime.link), present.revision);
-    } while (this.#position.revision < present.revision);
+      firstGap ??= present;
+      const resumes = !this.#position.cluster.replaced.aborted && (await this.#isReadable(firstGap, signal));
+      this.#position = resumes ? await this.#findOldest(firstGap, signal) : present;
+      this.#inbox.clear();
+      await this.#call(task, () => this.#listener.onGap());
+      if (!resumes) return;
+    }
+  }
+
+  /** Bisects between the compacted position and a readable one. `COMPACTED` has no field for the oldest revision. */
+  async #findOldest({ cluster, revision }: Position, signal: AbortSignal): Promise<Position> {
+    let [compacted, readable] = [this.#position.revision, revision];
+    while (readable - compacted > 1) {
+      const middle = compacted + Math.floor((readable - compacted) / 2);
+      if (await this.#isReadable({ cluster, revision: middle }, signal)) readable = middle;
+      else compacted = middle;
+    }
+    return { cluster, revision: readable };
   }
 
   /** Delivers messages until the position reaches `lastRevision`, the backlog overflows, or the watch is compacted. */
@@ -176,7 +198,7 @@ export class Receiver {
       await sleep(renewalMs, signal, { clock, background: true });
       if (signal.aborted) return;
       // A failure that matters recurs when the receiver catches up.
-      await this.#hasHistory(signal).catch(() => undefined);
+      await this.#isReadable(this.#position, signal).catch(() => undefined);
     }
   }
 
@@ -216,9 +238,9 @@ export class Receiver {
   }
 
   /** A shared watch also ends when the position of another subscriber is compacted. */
-  async #hasHistory(signal: AbortSignal): Promise<boolean> {
+  async #isReadable(position: Position, signal: AbortSignal): Promise<boolean> {
     try {
-      await readPosition(this.#runtime, this.#key, signal, this.#position);
+      await readPosition(this.#runtime, this.#key, signal, position);
       return true;
     } catch (cause) {
       if (isCompacted(cause)) return false;

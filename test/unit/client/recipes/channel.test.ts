@@ -80,6 +80,62 @@ describe("channels", () => {
     expect(warnings[0]).to.include('channel("a"): messages may be lost');
   });
 
+  it("resume at the oldest readable revision after each gap", async () => {
+    const seen = await record();
+    for (const lost of upTo(6)) {
+      reader.disconnect();
+      await compact();
+      for (const n of upTo(lost)) await publish(n);
+      await compact();
+      for (const n of upTo(5).slice(lost)) await publish(n);
+      reader.reconnect();
+      await advance(3_000);
+      expect(seen.splice(0)).to.deep.equal(["gap", ...upTo(5).slice(lost)]);
+    }
+  });
+
+  it("resume again if the compaction advances while they report a gap", async () => {
+    const seen: unknown[] = [];
+    const onGap = async (): Promise<void> => {
+      if (seen.push("gap") === 1) await sender.client.compact(revision);
+    };
+    await reader.client.channel("a").subscribe((value) => seen.push(value), { onGap });
+    reader.disconnect();
+    await compact();
+    const { revision } = await sender.client.put("other", "");
+    await publish("kept");
+    reader.reconnect();
+    await advance(5_000);
+    expect(seen).to.deep.equal(["gap", "gap", "kept"]);
+  });
+
+  for (const bytes of [1, 1e6]) {
+    it(`skip to the present if a listener is always too slow for messages of ${bytes} bytes`, async () => {
+      let finish = (): void => undefined;
+      let sent = 0;
+      const lags: number[] = [];
+      const listener = ([n]: [number, string]): Promise<void> => {
+        lags.push(sent - n);
+        return new Promise((resolve) => (finish = resolve));
+      };
+      const task = await reader.client.channel<[number, string]>("a").subscribe(listener, { onGap: () => undefined });
+      reader.disconnect();
+      // The history has six messages, and the listener handles one for every two that are published.
+      for (const step of upTo(24)) {
+        await publish([++sent, "x".repeat(bytes)]);
+        const { revision } = await sender.client.put("other", "");
+        if (step > 6) await sender.client.compact(revision - 12);
+        if (step === 7) reader.reconnect();
+        if (step % 2 === 0) finish();
+        await advance(step === 7 ? 3_000 : 100);
+      }
+      await task.stop();
+      finish();
+      expect(lags[0]).to.equal(5);
+      expect(lags).to.include(0);
+    });
+  }
+
   it("report a gap when the cluster is replaced, and go on in the new one", async () => {
     const successors = await SimulatedProcesses.start(Date.UTC(2030, 0));
     let current = reader;
