@@ -109,7 +109,7 @@ class IngressThread implements RunningActor, Backend {
     this.#advertised = config.addresses;
     this.#tls = { http: config.httpTls, peer: config.peerTls };
     this.#uptimeOffsetMs = Date.now() - config.startedAtMs - performance.now();
-    this.#ingress = createIngress(limitsOf(config));
+    this.#ingress = createIngress(limitsOf(config), { view: () => this.#view, now: () => Date.now() });
     this.#mailbox = new Mailbox((inputs) => this.#step(inputs), { inputsPerStepMax: ingressDefaults.inputsPerStepMax });
     this.#timers = new Timers(this.#ingress, this.#mailbox);
     this.#watchdog = new Watchdog(context.counters, livenessLimits, (hung) => {

@@ -23,11 +23,13 @@ import { stepStore } from "../actors/store/step.ts";
 import type { ClockTimer } from "../base/async/clock.ts";
 import { assert } from "../base/errors/assert.ts";
 import { emptyMeta } from "../kv/rows/meta.ts";
+import type { StateView } from "../kv/state-view.ts";
 import { clusterVersionOf } from "../raft/members/configuration.ts";
 import { emptyConfiguration } from "../raft/types.ts";
 import { limitsOf } from "../server/from-config.ts";
 import type { PackedEntry } from "../storage/format/entries.ts";
 import type { LogContents, LogOperation } from "../storage/log/log-storage.ts";
+import { RowStateView } from "../storage/state/read/row-state-view.ts";
 import type { MemoryConfig } from "./config.ts";
 import type { ManualClock } from "./manual-clock.ts";
 import { MemoryRows } from "./memory-rows.ts";
@@ -64,6 +66,7 @@ export interface ActorListener {
 export class MemoryActors {
   readonly counters: SharedCounters = new SharedCounters(createCounterMemory());
   readonly rows: MemoryRows = new MemoryRows();
+  readonly view: StateView;
   readonly ingress: Ingress;
   readonly #clock: ManualClock;
   readonly #listener: ActorListener;
@@ -92,7 +95,10 @@ export class MemoryActors {
     this.#store = createStore(config.store, { ...empty, reader: this.rows }, 0);
     // Group commit would wait for time that does not pass.
     const groupCommit = { ...ingressDefaults.groupCommit, writersMin: Number.POSITIVE_INFINITY };
-    this.ingress = createIngress({ ...limitsOf(config.ingress), groupCommit });
+    const { rows, counters } = this;
+    this.view = new RowStateView(rows.get.bind(rows), counters, async () => undefined, rows.view.bind(rows));
+    const local = { view: () => this.view, now: () => clock.now() };
+    this.ingress = createIngress({ ...limitsOf(config.ingress), groupCommit }, local);
     this.counters.set("stateAwaited", 1);
   }
 

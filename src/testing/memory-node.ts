@@ -19,7 +19,6 @@ import type { Backend } from "../server/service/backend.ts";
 import { Service } from "../server/service/service.ts";
 import { Meter } from "../server/status/meter.ts";
 import { checkReadiness, describeStatus } from "../server/status/status.ts";
-import { RowStateView } from "../storage/state/read/row-state-view.ts";
 import { memoryConfig } from "./config.ts";
 import type { ManualClock } from "./manual-clock.ts";
 import { MemoryActors } from "./memory-actors.ts";
@@ -33,7 +32,6 @@ export class MemoryNode implements Backend {
   readonly #clock: ManualClock;
   readonly #config: IngressConfig;
   readonly #actors: MemoryActors;
-  readonly #view: StateView;
   readonly #service: Service;
   readonly #router: Router;
   readonly #recorders: Recorders;
@@ -47,9 +45,6 @@ export class MemoryNode implements Backend {
       onIngressStep: () => this.#service.wake(),
       onFailure: (cause) => this.fail(cause),
     });
-    const { rows, counters } = this.#actors;
-    const close = async (): Promise<void> => undefined;
-    this.#view = new RowStateView(rows.get.bind(rows), counters, close, rows.view.bind(rows));
     this.#service = new Service(this, { ...serviceOptionsOf(config.ingress), clock });
     this.#router = new Router(this.#service, httpOptionsOf(config.ingress));
     this.#recorders = { clock, meter: new Meter(), slow: new SlowRequests(0, () => undefined), router: this.#router };
@@ -96,7 +91,7 @@ export class MemoryNode implements Backend {
   }
 
   view(): StateView {
-    return this.#view;
+    return this.#actors.view;
   }
 
   get metadata(): MetadataView {

@@ -63,6 +63,8 @@ export type IngressRequest =
     }
   /** Like a linearizable read, but it may rely on the leader's lease. */
   | { readonly kind: "leaseRead"; readonly minRevision: number; readonly redirect: boolean }
+  /** Readable once those of the keys that are overdue are deleted here, or the leader has declined. */
+  | { readonly kind: "deleteOverdue"; readonly keys: readonly Uint8Array[] }
   /** Readable once this node has the cluster metadata as of that log index. */
   | { readonly kind: "settings"; readonly index: number }
   /** Readable once this node has read its term and revision from disk. */

@@ -1,7 +1,7 @@
 /**
  * @module
  * The ingress actor as a step function. Client requests and messages from raft and the store go in; responses and
- * messages come out. It uses no thread, socket or clock.
+ * messages come out. It uses no thread or socket, and sees keys and the wall clock only through `LocalState`.
  */
 
 import { unreachable } from "../../base/errors/assert.ts";
@@ -22,6 +22,7 @@ import { Membership } from "./members/membership.ts";
 import { Transfers } from "./members/transfers.ts";
 import { ClusterMetadata } from "./metadata.ts";
 import { type Effects, Outbox } from "./outbox.ts";
+import { type LocalState, OverdueKeys } from "./overdue-keys.ts";
 import { ConfirmedReads } from "./read-index.ts";
 import type { IngressRequest, Ticket } from "./request.ts";
 import { Waits } from "./waits.ts";
@@ -69,6 +70,7 @@ export class Ingress {
   readonly #writes: Proposals;
   readonly #keepAlives: KeepAlives;
   readonly #reads: ConfirmedReads;
+  readonly #overdue: OverdueKeys;
   readonly #redirects: Redirects;
   readonly #clusterVersionWaits: ClusterVersionWaits;
   readonly #metadataWaits: MetadataWaits;
@@ -79,7 +81,7 @@ export class Ingress {
   readonly #inspections: Inspections;
   #stopDeadlineMs = Number.POSITIVE_INFINITY;
 
-  constructor(limits: IngressLimits) {
+  constructor(limits: IngressLimits, local?: LocalState) {
     this.#limits = limits;
     this.#node = {
       nowMs: 0,
@@ -103,9 +105,10 @@ export class Ingress {
     };
     const context = { limits, node: this.#node, out: this.#out, waits: this.#waits };
     this.#bootstrapGate = new BootstrapGate(context);
-    this.#writes = new Proposals(context);
-    this.#keepAlives = new KeepAlives(context, this.#writes);
     this.#reads = new ConfirmedReads(context);
+    this.#overdue = new OverdueKeys(context, this.#reads, local);
+    this.#writes = new Proposals(context, this.#overdue);
+    this.#keepAlives = new KeepAlives(context, this.#writes);
     this.#redirects = new Redirects(context);
     this.#clusterVersionWaits = new ClusterVersionWaits(context);
     this.#metadataWaits = new MetadataWaits(context, this.metadata);
@@ -155,7 +158,7 @@ export class Ingress {
 
   /** Whether a request waits for the state to advance. If so, the store reports every batch without delay. */
   get awaitsState(): boolean {
-    return this.#writes.inFlight > 0 || this.#reads.awaitsState;
+    return this.#writes.inFlight > 0 || this.#reads.awaitsState || this.#overdue.awaitsState;
   }
 
   /** When the next step is due without any input, on the clock of `Observed.nowMs`; 0 for never. */
@@ -171,8 +174,10 @@ export class Ingress {
     for (const input of inputs) this.#on(input);
     this.#admitHeld(this.#bootstrapGate.release());
     this.#keepAlives.flush();
-    this.#writes.flush();
+    // In this order: overdue keys start barriers, and a barrier that is reached releases writes.
+    this.#overdue.flush();
     this.#reads.flush();
+    this.#writes.flush();
     return this.#out.drain();
   }
 
@@ -233,6 +238,8 @@ export class Ingress {
         return this.#reads.onRequest(ticket, request.stale, request.minRevision, deadlineMs);
       case "leaseRead":
         return this.#reads.onLeaseRequest(ticket, request.minRevision, deadlineMs);
+      case "deleteOverdue":
+        return this.#overdue.onRead(ticket, request.keys, deadlineMs);
       case "settings":
         return this.#metadataWaits.onRequest(ticket, request, deadlineMs);
       case "started":
@@ -262,6 +269,8 @@ export class Ingress {
         return this.#reads.onGranted(message);
       case "readRejected":
         return this.#reads.onRejected(message);
+      case "expireResponse":
+        return this.#overdue.onResponse(message);
       case "leadershipChanged":
         return this.#onLeadershipChanged(message);
       case "configurationPublished":
@@ -290,6 +299,8 @@ export class Ingress {
   }
 
   #onLeadershipChanged(message: LeadershipChanged): void {
+    const { term, leaderId } = this.#node.leadership;
+    if (message.term !== term || message.leaderId !== leaderId) this.#overdue.onLeaderChanged();
     this.#node.leadership = message;
     this.#startWaits.onLeadershipChanged();
     this.#writes.unblock();
@@ -336,9 +347,10 @@ export class Ingress {
     this.#writes.onTick();
     this.#waits.onTick(this.#node.nowMs, this.#stopDeadlineMs);
     this.#reads.onTick();
+    this.#overdue.onTick();
   }
 }
 
-export function createIngress(limits: IngressLimits): Ingress {
-  return new Ingress(limits);
+export function createIngress(limits: IngressLimits, local?: LocalState): Ingress {
+  return new Ingress(limits, local);
 }

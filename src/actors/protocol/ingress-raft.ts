@@ -7,6 +7,7 @@
  * full.
  */
 
+import type { OverdueKey } from "../../kv/overdue.ts";
 import type { ProposalRejection } from "../../raft/message.ts";
 import type {
   Configuration,
@@ -75,6 +76,26 @@ export interface Relayed {
   readonly bytes: Uint8Array;
 }
 
+/**
+ * Requests that the leader deletes these keys, if its own clock agrees. One is in flight at a time. A follower passes it
+ * on to the leader, and it may be lost. Since cluster version 14.
+ */
+export interface ExpireRequest {
+  readonly kind: "expireRequest";
+  readonly requestId: number;
+  readonly keys: readonly OverdueKey[];
+}
+
+export interface ExpireResponse {
+  readonly kind: "expireResponse";
+  readonly requestId: number;
+  /** The entry that deletes the keys. 0: the leader declines. Null: no leader can decide yet. */
+  readonly index: LogIndex | null;
+}
+
+/** How long a call that names an overdue key waits for a new leader to become able to delete it. */
+export const newLeaderMs = 2_000;
+
 export type IngressToRaft =
   | Propose
   | ProposeConfiguration
@@ -82,6 +103,7 @@ export type IngressToRaft =
   | RequestLeaseRead
   | TransferLeadership
   | Inspect
+  | ExpireRequest
   | PublishConfiguration;
 
 /** Appended or forwarded in `term`. Commands that are still missing once a later term is applied are certainly lost. */
@@ -225,6 +247,7 @@ export type RaftToIngress =
   | LeadershipChanged
   | ConfigurationPublished
   | Inspected
+  | ExpireResponse
   | AlarmsChanged
   | ClockAlarmChanged
   | HealthChanged

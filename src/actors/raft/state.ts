@@ -168,6 +168,8 @@ function createHealth(): Health {
 export interface WallClocks {
   /** On the leader: each member's wall clock minus this node's monotonic clock, as of its last report. */
   readonly offsets: Map<NodeId, number>;
+  /** On the leader: the time of its last tick before it led. */
+  electedAtMs: number;
   /** On the leader: the ticks since a majority last agreed with its clock. */
   unconfirmedTicks: number;
   /** On the leader. Replaced, never mutated. */
@@ -181,6 +183,7 @@ export interface WallClocks {
 function createWallClocks(): WallClocks {
   return {
     offsets: new Map(),
+    electedAtMs: 0,
     unconfirmedTicks: 0,
     alarm: null,
     nextKeyExpiry: Number.POSITIVE_INFINITY,

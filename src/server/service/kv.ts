@@ -6,6 +6,7 @@
 import type { Outcome } from "../../actors/ingress/request.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import type { Operation } from "../../kv/command.ts";
+import { isOverdue, keysReadBy } from "../../kv/overdue.ts";
 import { type AccessRequest, rangeOfKey } from "../../kv/permission.ts";
 import { operationsIn, type RangeRead, type RangeTransaction } from "../../kv/ranges/transaction.ts";
 import type { Result } from "../../kv/result.ts";
@@ -182,9 +183,18 @@ export class KvService {
   ): void {
     if (!isReadOnly(transaction)) throw badRequest(notReadOnlyDetail);
     const accessRequest = { kind: "operation", operation: { kind: "txn", transaction } } as const;
-    this.#reads.submit(call, { level, accessRequest }, async (view, ageMs) => {
-      onTxn({ revision: view.revision, ageMs }, await view.transact(transaction));
-    });
+    const read = (unchecked: readonly Uint8Array[]): void =>
+      this.#reads.submit(call, { level, accessRequest }, async (view, ageMs) => {
+        const overdue = unchecked.filter((key) => isOverdue(view.get(key), this.#dispatcher.options.clock));
+        if (overdue.length > 0) return this.#deleteOverdue(call, overdue, () => read([]));
+        onTxn({ revision: view.revision, ageMs }, await view.transact(transaction));
+      });
+    read(level.stale ? [] : keysReadBy(accessRequest.operation));
+  }
+
+  /** The leader may decline, so `readAgain` must serve whatever it finds. */
+  #deleteOverdue(call: Call, keys: readonly Uint8Array[], readAgain: () => void): void {
+    this.#dispatcher.wait(call, { kind: "deleteOverdue", keys }, this.#dispatcher.timeoutMsOf(call), readAgain);
   }
 
   readonly #onBarrier = (_: ServiceRequest, outcome: Outcome, pending: PendingGet): void => {
@@ -211,13 +221,16 @@ export class KvService {
     }
   }
 
-  #read(pending: PendingGet): void {
+  #read(pending: PendingGet, servesOverdue = pending.options.level.stale): void {
     const { call, options } = pending;
     authorizeGet(call, options);
     const { backend } = this.#dispatcher;
     const view = openView(backend.view());
     const ageMs = options.level.stale ? ageOf(backend, options.level.maxAgeMs) : -1;
-    pending.onGet(call.request, options, view.read(options.key), ageMs);
+    const read = view.read(options.key);
+    if (!servesOverdue && isOverdue(read.record, this.#dispatcher.options.clock))
+      return this.#deleteOverdue(call, [options.key], () => this.#read(pending, true));
+    pending.onGet(call.request, options, read, ageMs);
   }
 
   /** Reads the key at a past revision, which needs a search of its history. */

@@ -17,6 +17,8 @@ import { CommandFormatError, CommandLimitError, CommandReader, expectLength } fr
 import { readMetadataName } from "./metadata.ts";
 import { formatOf, formatOfOpcode, readSessionId } from "./operation.ts";
 
+export { dueKeysMax } from "../../kv/limits.ts";
+
 export { CommandFormatError, CommandLimitError } from "./command-reader.ts";
 
 export const commandVersion = 2;

@@ -13,6 +13,7 @@ import { needsResync } from "../../../src/raft/rollback/awaited.ts";
 import type { RaftState } from "../../../src/raft/state.ts";
 import type { Configuration, Member } from "../../../src/raft/types.ts";
 import { ClientChecker } from "./checkers/client-checker.ts";
+import { ExpiryChecker } from "./checkers/expiry-checker.ts";
 import { Ledger } from "./checkers/ledger.ts";
 import { PolicyChecker } from "./checkers/policy-checker.ts";
 import { RaftChecker } from "./checkers/raft-checker.ts";
@@ -33,6 +34,7 @@ export class Cluster implements ProcessHooks {
   readonly network: Network;
   readonly ledger: Ledger;
   readonly clientChecker: ClientChecker;
+  readonly expiryChecker: ExpiryChecker;
   readonly storeChecker: StoreChecker;
   readonly #raftChecker: RaftChecker;
   readonly #readChecker: ReadChecker;
@@ -52,6 +54,7 @@ export class Cluster implements ProcessHooks {
     this.#raftChecker = new RaftChecker(world, this.ledger, this.machines);
     this.#readChecker = new ReadChecker(world, this.ledger);
     this.#policyChecker = world.swarm.policy === undefined ? null : new PolicyChecker(world, world.swarm.policy);
+    this.expiryChecker = new ExpiryChecker(world, this.ledger);
     this.storeChecker = new StoreChecker(world, this.ledger);
     this.clientChecker = new ClientChecker(world, this.ledger);
   }
@@ -143,6 +146,7 @@ export class Cluster implements ProcessHooks {
   afterRaftStep(process: SimulatedProcess, effects: RaftActorEffects): void {
     this.#raftChecker.after(process, effects);
     this.#readChecker.after(process, effects);
+    this.expiryChecker.after(process, effects);
     this.#policyChecker?.after(process);
     // Only rollbacks that the other nodes can detect are injected, so committed histories never conflict.
     const { core } = process.raft;

@@ -56,6 +56,8 @@ const sometimes = [
   "a lease held keys outside a token's permissions",
   "a write was sent again after its token was revoked",
   "a lease was kept alive",
+  "an overdue key was deleted for a call",
+  "a leader declined to delete a key",
   "a lease expired",
   "leases expired together",
   "a key's ttl counted on under a new leader",

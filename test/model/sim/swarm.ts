@@ -157,6 +157,8 @@ export interface Swarm {
   readonly watches: number;
   /** Whether clients write with tokens, which are created and revoked concurrently. */
   readonly tokens: boolean;
+  /** Whether puts have expiries. The leader's scan then lags, as behind a backlog, and some wall clocks are wrong. */
+  readonly expiries: boolean;
   /** The extra latency of each state write on one machine, during the fault phase. */
   readonly slowStateUs: number;
   /** The rate of each enabled class. */
@@ -220,12 +222,13 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     isUpgraded: new Random(seed, "upgrade").chance(0.3),
     oldClusterVersion: new Random(seed, "old release").pick([
       1,
-      new Random(seed, "recent version").chance(0.25) ? 12 : 11,
+      new Random(seed, "recent version").chance(0.25) ? 12 + (seed % 2) : 11,
     ]),
     idempotentShare: own.next() * 0.3,
     leaseHolders: own.below(3),
     watches: own.below(3),
     tokens: new Random(seed, "tokens").chance(0.5),
+    expiries: new Random(seed, "expiries").chance(0.4),
     slowStateUs: 0,
     faults,
     ...drawLoad(seed),

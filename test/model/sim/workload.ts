@@ -16,6 +16,7 @@ import {
   type TransactionOperation,
 } from "../../../src/kv/transaction.ts";
 import type { Cluster } from "./cluster.ts";
+import { trueWallMs } from "./node/machine.ts";
 import type { SimulatedProcess } from "./node/process.ts";
 import type { Random } from "./random.ts";
 import type { World } from "./world.ts";
@@ -87,7 +88,10 @@ export class Workload {
     const condition = this.#condition(random, key);
     const value = this.value(random);
     if (choice < 0.4) return { kind: "put", key, value, leaseId: 0, ttlMs: this.ttlMs(random), condition };
-    return { kind: "put", key, value, leaseId: 0, condition };
+    const put = { kind: "put", key, value, leaseId: 0, condition } as const;
+    if (!this.#world.swarm.expiries || choice > 0.8) return put;
+    if (choice > 0.75) return { ...put, keepsExpiry: true };
+    return { ...put, expiresAt: trueWallMs(this.#world) + 2_000 - random.below(10_000) };
   }
 
   /** Picks a lease that has keys, and attaches another key to it or revokes it. */

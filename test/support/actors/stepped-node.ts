@@ -66,6 +66,8 @@ export class SteppedNode {
   readonly responses: Map<number, Outcome> = new Map();
   /** While true, the store handles none of its inputs. */
   isStoreHung = false;
+  /** While true, a scan for due keys never ends, as behind a large backlog. */
+  hasExpiryBacklog = false;
   /** The wall clock minus the monotonic one. */
   wallOffsetMs = 0;
   readonly #raft: RaftActorState;
@@ -109,13 +111,17 @@ export class SteppedNode {
       generation,
       0,
     );
-    this.#ingress = createIngress({
+    const ingressLimits = {
       ...ingressDefaults,
       nodeId: this.id,
       origin,
       pendingRequestsMax: 1_000,
       proposalsInFlightMax: 100,
       leaseReads: config.options.voteHoldMs > 0,
+    };
+    this.#ingress = createIngress(ingressLimits, {
+      view: () => this.#view,
+      now: () => this.#nowMs + this.wallOffsetMs,
     });
     const meta = (): StoreState["meta"] => this.#store.meta;
     this.#view = new RowStateView(
@@ -308,7 +314,7 @@ export class SteppedNode {
     }
     for (const task of effects.tasks) {
       if (task.kind === "rest") this.#mailboxes.store.push({ kind: "rested" });
-      if (task.kind === "readExpiring")
+      if (task.kind === "readExpiring" && !this.hasExpiryBacklog)
         this.#mailboxes.store.push({ kind: "expiringRead", rows: await this.#storage.read(task.range) });
     }
     this.#wiring.storeToRaft(effects.toRaft);

@@ -25,7 +25,7 @@ import { resultToWire } from "../../../src/kv/result.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../src/raft/types.ts";
 import { startIngressWith } from "../../../src/server/run-ingress.ts";
 import { decodeRelayFrame } from "../../../src/server/service/relay/frame.ts";
-import { decodeCommand } from "../../../src/storage/format/command.ts";
+import { decodeCommand, encodeCommand } from "../../../src/storage/format/command.ts";
 import { currentTls } from "./connection-modes.ts";
 import { MemoryView } from "./memory-view.ts";
 
@@ -131,6 +131,8 @@ export class FakeNode {
     node.toIngressFromStore({ kind: "generationReady", generation: 1, path: "/memory", overtakenTerm: 0 });
     node.toIngressFromStore({ kind: "metadataChanged", isComplete: true, items: [], appliedIndex: 0 });
     await entered;
+    // Drops the read index by which ingress catches up with its first leader.
+    node.sentToRaft.length = 0;
     return node;
   }
 
@@ -210,6 +212,12 @@ export class FakeNode {
         return this.sendLeadership();
       case "publishConfiguration":
         return this.toIngress({ kind: "configurationPublished", appliedIndex: message.appliedIndex });
+      case "expireRequest": {
+        const operation = { kind: "keysExpire", wallTime: Date.now(), keys: message.keys } as const;
+        const slab = encodeCommand({ origin: 0, sequence: Number.MAX_SAFE_INTEGER, operation });
+        this.applyNow({ kind: "propose", proposalId: 0, slab, ends: [slab.length] });
+        return this.toIngress({ kind: "expireResponse", requestId: message.requestId, index: this.#appliedIndex });
+      }
       case "inspect":
         return this.toIngress({
           kind: "inspected",

@@ -5,6 +5,7 @@
 
 import type { IngressLimits } from "../../../src/actors/ingress/context.ts";
 import type { Effects } from "../../../src/actors/ingress/outbox.ts";
+import type { LocalState } from "../../../src/actors/ingress/overdue-keys.ts";
 import type { IngressRequest } from "../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../src/actors/ingress/step.ts";
 import type {
@@ -41,8 +42,8 @@ export class Stepper {
   nowMs = 0;
   readonly #tickets: NumberedTicket[] = [];
 
-  constructor(changes: Partial<IngressLimits> = {}) {
-    this.ingress = createIngress({ ...limits, ...changes });
+  constructor(changes: Partial<IngressLimits> = {}, local?: LocalState) {
+    this.ingress = createIngress({ ...limits, ...changes }, local);
   }
 
   step(...inputs: readonly IngressInput[]): Effects {

@@ -55,6 +55,13 @@ describe("memoryCluster", () => {
     expect([await client.getText("ttl"), await client.getText("expires")]).to.deep.equal([undefined, undefined]);
   });
 
+  it("treats an overdue key as absent, while its clock stands still", async () => {
+    const { client } = cluster;
+    const expires = new Date(cluster.now.getTime() - 3_000);
+    await client.txn({ then: ["a", "b"].map((key) => ({ put: { key, value: "5", expires } })) });
+    expect(await Promise.all([client.getText("a"), client.increment("b", 1)])).to.deep.equal([undefined, 1]);
+  });
+
   it("counts down a lease by its clock", async () => {
     const { id } = await cluster.client.leases.grant("1m");
     await cluster.advance("20s");

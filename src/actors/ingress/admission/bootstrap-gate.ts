@@ -61,6 +61,7 @@ function isForData(request: IngressRequest): boolean {
     case "write":
     case "keepAlive":
     case "leaseRead":
+    case "deleteOverdue":
       return true;
     case "read":
       return !request.stale;

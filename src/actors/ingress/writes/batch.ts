@@ -21,6 +21,8 @@ export interface PendingWrite extends Wait {
   readonly arrivedAtMs: number;
   /** The batch in which it was proposed; null while it is queued here. */
   batch: Batch | null;
+  /** Whether it waits for `OverdueKeys`. Later writes wait behind it, so that they keep their order. */
+  held: boolean;
   /** Whether it has its response, or was dropped. */
   settled: boolean;
   /** Whether its last proposal was rejected for lack of a leader. */

@@ -6,6 +6,7 @@
 
 import { assert } from "../../../base/errors/assert.ts";
 import type { Command } from "../../../kv/command.ts";
+import { keysReadBy } from "../../../kv/overdue.ts";
 import { resultFromWire } from "../../../kv/result.ts";
 import {
   CommandFormatError,
@@ -17,6 +18,7 @@ import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-
 import type { WireResult } from "../../protocol/store-ingress.ts";
 import type { IngressContext } from "../context.ts";
 import { IdMap } from "../id-map.ts";
+import type { OverdueKeys } from "../overdue-keys.ts";
 import { type Outcome, type Rejection, rejection, Ticket } from "../request.ts";
 import type { Holder } from "../waits.ts";
 import { type Batch, batchOf, markDecided, type OnOutcome, type PendingWrite, slabOf } from "./batch.ts";
@@ -43,6 +45,7 @@ const lastResultsTicks = 3;
 
 export class Proposals implements Holder {
   readonly #context: IngressContext;
+  readonly #overdue: OverdueKeys;
   readonly #groupCommit: GroupCommit;
   readonly #bySequence = new IdMap<PendingWrite>();
   readonly #inFlight: InFlightBatches;
@@ -55,14 +58,15 @@ export class Proposals implements Holder {
    * passes.
    */
   #blocked = false;
-  /** When the queue was last blocked for lack of a leader. */
+  /** When the queue was last blocked for lack of a leader, or by a held write. */
   #blockedAtMs = 0;
   #wakeAtMs = 0;
   /** Ticks since this node learned that it was removed. */
   #ticksRemoved = 0;
 
-  constructor(context: IngressContext) {
+  constructor(context: IngressContext, overdue: OverdueKeys) {
     this.#context = context;
+    this.#overdue = overdue;
     this.#groupCommit = new GroupCommit(context.limits.groupCommit);
     this.#inFlight = new InFlightBatches(context.limits);
   }
@@ -84,7 +88,13 @@ export class Proposals implements Holder {
       return this.#context.out.reject(ticket, "STORAGE_FULL", storageFullDetail(space));
     }
     const queued = this.#enqueue(ticket, request, deadlineMs, null);
-    if ("code" in queued) this.#context.out.respond(ticket, queued);
+    if ("code" in queued) return this.#context.out.respond(ticket, queued);
+    const keys = keysReadBy(request.operation);
+    if (keys.length === 0) return;
+    queued.held = true;
+    this.#overdue.check(ticket, keys, () => {
+      queued.held = false;
+    });
   }
 
   /** A write that several requests share; `onOutcome` is called once. It is not called for a rejected one. */
@@ -117,6 +127,7 @@ export class Proposals implements Holder {
       command,
       arrivedAtMs: this.#context.node.nowMs,
       batch: null,
+      held: false,
       settled: false,
       rejected: false,
       inDoubt: false,
@@ -153,7 +164,8 @@ export class Proposals implements Holder {
     this.#wakeAtMs = this.#groupCommit.waitUntilMs(this.#queue.length, isNewestOpen, node.nowMs);
     if (this.#wakeAtMs > 0) return;
     let next = 0;
-    while (next < this.#queue.length && this.#inFlight.hasCapacity()) next = this.#propose(next);
+    while (this.#queue[next]?.held === false && this.#inFlight.hasCapacity()) next = this.#propose(next);
+    if (this.#queue[next]?.held === true) this.#blockedAtMs = node.nowMs;
     if (next > 0) this.#queue = next === this.#queue.length ? [] : this.#queue.slice(next);
     this.#rejectLate(node.nowMs - limits.queuedMsMax);
   }
@@ -168,6 +180,7 @@ export class Proposals implements Holder {
     for (; at < this.#queue.length; at++) {
       const write = this.#queue[at];
       if (write === undefined || write.settled) continue;
+      if (write.held) break;
       if (this.#inFlight.slots + writes.length >= limits.proposalsInFlightMax) break;
       if (writes.length > 0 && bytes + write.command.length > limits.slabBytesMax) break;
       bytes += write.command.length;
@@ -323,6 +336,7 @@ export class Proposals implements Holder {
   /** Removes the write from all tables. */
   #settle(write: PendingWrite): void {
     write.settled = true;
+    write.held = false;
     this.#bytes -= write.command.length;
     this.#bySequence.delete(write.sequence);
     this.#context.waits.end(write.ticket);

@@ -11,13 +11,15 @@ import { onReadRequested } from "../freshness.ts";
 import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 import { inspect } from "./inspection.ts";
+import { onExpireRequest, type Times } from "./wall-clock.ts";
 
 export function onIngress(
   state: RaftActorState,
   message: IngressToRaft,
   effects: RaftActorEffects,
-  nowMs: number,
+  times: Times,
 ): void {
+  const { nowMs } = times;
   if (state.core === null) return reject(message, effects);
   switch (message.kind) {
     case "propose": {
@@ -36,6 +38,12 @@ export function onIngress(
       return step(state.core, message);
     case "inspect":
       return inspect(state, state.core, message.inspectId, effects, nowMs);
+    case "expireRequest": {
+      const { role, leaderId } = state.core;
+      if (role !== "leader" && leaderId !== null) effects.serviceToPeers.push({ to: leaderId, message });
+      else effects.toIngress.push(onExpireRequest(state, message, times));
+      return;
+    }
     case "publishConfiguration":
       // The indexes that ingress sends never decrease.
       state.configurationAwaitedAt = message.appliedIndex;
@@ -62,6 +70,7 @@ function reject(message: IngressToRaft, effects: RaftActorEffects): void {
       return;
     case "transferLeadership":
       return;
+    case "expireRequest":
     case "publishConfiguration":
       // Only sent after a read was granted.
       return;

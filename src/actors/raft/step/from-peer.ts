@@ -16,15 +16,16 @@ import { onApplyReport } from "./health.ts";
 import { memberProgressOf, onInspected } from "./inspection.ts";
 import { onSpaceNotice } from "./space.ts";
 import { onSpareReport } from "./spare-space.ts";
-import { onClockReport } from "./wall-clock.ts";
+import { onClockReport, onExpireRequest, type Times } from "./wall-clock.ts";
 
 export function onService(
   state: RaftActorState,
   from: NodeId,
   message: ServiceMessage,
   effects: RaftActorEffects,
-  nowMs: number,
+  times: Times,
 ): void {
+  const { nowMs } = times;
   if (state.core === null) return;
   switch (message.kind) {
     case "inspectRequest": {
@@ -49,6 +50,12 @@ export function onService(
       return step(state.core, { kind: "peerAwaitsCommits", peer: from });
     case "clockReport":
       return onClockReport(state, from, message, nowMs);
+    case "expireRequest":
+      effects.serviceToPeers.push({ to: from, message: onExpireRequest(state, message, times) });
+      return;
+    case "expireResponse":
+      effects.toIngress.push(message);
+      return;
     case "membersRequest":
       return onMembersRequest(state.core, from, effects);
     case "membersResponse":

@@ -55,9 +55,9 @@ export function stepRaftActor(
   for (const input of inputs) {
     if (input.kind === "tick") ticked = true;
     else if (input.kind === "deferralOver") isDeferralOver = true;
-    else if (input.kind !== "fromIngress") onInput(state, input, effects, nowMs);
+    else if (input.kind !== "fromIngress") onInput(state, input, effects, sample);
   }
-  for (const input of inputs) if (input.kind === "fromIngress") onIngress(state, input.message, effects, nowMs);
+  for (const input of inputs) if (input.kind === "fromIngress") onIngress(state, input.message, effects, sample);
   const hasHeartbeat = inputs.some(isHeartbeat);
   if (ticked) onTick(state, effects, { nowMs, leases, hasHeartbeat });
   else if (hasHeartbeat) confirmFreshness(state, nowMs, hasHeartbeat);
@@ -99,8 +99,9 @@ function onInput(
   state: RaftActorState,
   input: Exclude<RaftActorInput, { kind: "tick" | "deferralOver" | "fromIngress" }>,
   effects: RaftActorEffects,
-  nowMs: number,
+  sample: StepSample,
 ): void {
+  const { nowMs } = sample;
   switch (input.kind) {
     case "fromLog":
       return onLog(state, input.message, effects);
@@ -108,7 +109,7 @@ function onInput(
       return onStore(state, input.message, effects);
     case "serviceFromPeer":
       if (!acceptsService(state, input)) return;
-      return onService(state, input.from, input.message, effects, nowMs);
+      return onService(state, input.from, input.message, effects, sample);
     case "fromPeer":
       if (isBarred(state, input.message.from)) return onBarredMessage(state, input.message, effects, nowMs);
       return onPeer(state, input, nowMs);

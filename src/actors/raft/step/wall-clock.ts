@@ -1,6 +1,7 @@
 /**
  * @module
  * Gives the leader's store the wall time by which it expires keys, but only while a majority's clocks agree with it.
+ * Under the same condition, the leader deletes the overdue keys that a node requests.
  *
  * Followers report their clocks. The leader advances each report by its monotonic clock, so it notices a jump of its
  * own wall clock before it uses the new time. A new leader expires nothing until it has a majority's reports.
@@ -9,13 +10,15 @@
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import { quorumVote } from "../../../raft/members/quorum.ts";
 import type { RaftState } from "../../../raft/state.ts";
+import { step } from "../../../raft/step.ts";
 import type { NodeId } from "../../../raft/types.ts";
-import type { ClockAlarm } from "../../protocol/ingress-raft.ts";
+import { encodeCommand } from "../../../storage/format/command.ts";
+import { type ClockAlarm, type ExpireRequest, type ExpireResponse, newLeaderMs } from "../../protocol/ingress-raft.ts";
 import { type ClockReport, clockReportClusterVersion } from "../../transport/wire/service-message.ts";
 import type { RaftActorEffects, StepSample } from "../input.ts";
-import type { RaftActorState } from "../state.ts";
+import { ownProposalId, type RaftActorState } from "../state.ts";
 
-type Times = Pick<StepSample, "nowMs" | "wallMs">;
+export type Times = Pick<StepSample, "nowMs" | "wallMs">;
 
 const skewMsMax = 60_000;
 const reportIntervalMs = 1_000;
@@ -42,17 +45,14 @@ export function onClockReport(state: RaftActorState, from: NodeId, { wallMs }: C
 
 export function tickWallClock(state: RaftActorState, core: RaftState, effects: RaftActorEffects, times: Times): void {
   const { wallClocks } = state;
-  const { nowMs, wallMs } = times;
+  const { wallMs } = times;
   if (core.role !== "leader") {
     wallClocks.offsets.clear();
+    wallClocks.electedAtMs = times.nowMs;
     wallClocks.unconfirmedTicks = 0;
     return setAlarm(state, null, effects);
   }
-  const agrees = new Map([[core.id, true]]);
-  for (const [id, offset] of wallClocks.offsets) {
-    if (Object.hasOwn(core.configuration.members, id)) agrees.set(id, Math.abs(nowMs + offset - wallMs) <= skewMsMax);
-    else wallClocks.offsets.delete(id);
-  }
+  const agrees = compareClocks(state, core, times);
   const result = quorumVote(core.configuration, agrees);
   if (result === "won") {
     wallClocks.unconfirmedTicks = 0;
@@ -63,6 +63,36 @@ export function tickWallClock(state: RaftActorState, core: RaftState, effects: R
   const differing = core.configuration.voters.filter((id) => agrees.get(id) === false);
   const isDecided = result === "lost" || wallClocks.unconfirmedTicks * core.options.tickMs >= undecidedMsMax;
   setAlarm(state, isDecided && differing.length > 0 ? alarmOf(core.id, differing) : null, effects);
+}
+
+/** Proposes to delete those of the keys that are due by the checked clock. */
+export function onExpireRequest(state: RaftActorState, request: ExpireRequest, times: Times): ExpireResponse {
+  const { core } = state;
+  const undecided = { kind: "expireResponse", requestId: request.requestId, index: null } as const;
+  if (core?.role !== "leader") return undecided;
+  const result = quorumVote(core.configuration, compareClocks(state, core, times));
+  if (result === "pending" && times.nowMs - state.wallClocks.electedAtMs < newLeaderMs) return undecided;
+  const keys = request.keys.filter(({ expiresAt }) => expiresAt <= times.wallMs);
+  if (result !== "won" || keys.length === 0) return { ...undecided, index: 0 };
+  const operation = { kind: "keysExpire", wallTime: times.wallMs, keys } as const;
+  const commands = [encodeCommand({ origin: 0, sequence: 1, operation })];
+  const { lastIndex } = core.log;
+  step(core, { kind: "propose", proposalId: ownProposalId, proposal: { kind: "commands", commands } });
+  return core.log.lastIndex > lastIndex ? { ...undecided, index: core.log.lastIndex } : undecided;
+}
+
+/** For the leader and each member that has reported, whether its clock agrees. Drops the reports of former members. */
+function compareClocks(
+  { wallClocks }: RaftActorState,
+  core: RaftState,
+  { nowMs, wallMs }: Times,
+): Map<NodeId, boolean> {
+  const agrees = new Map([[core.id, true]]);
+  for (const [id, offset] of wallClocks.offsets) {
+    if (Object.hasOwn(core.configuration.members, id)) agrees.set(id, Math.abs(nowMs + offset - wallMs) <= skewMsMax);
+    else wallClocks.offsets.delete(id);
+  }
+  return agrees;
 }
 
 function alarmOf(leader: NodeId, differing: readonly NodeId[]): ClockAlarm {

@@ -1,11 +1,12 @@
 /**
  * @module
- * Peer messages outside Raft: followers' progress, state hashes, disk space, clocks and membership. Raft's safety does
- * not depend on them.
+ * Peer messages outside Raft: followers' progress, state hashes, disk space, clocks, overdue keys and membership.
+ * Raft's safety does not depend on them.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import type { LogIndex, NodeId } from "../../../raft/types.ts";
+import { dueKeysMax } from "../../../storage/format/command.ts";
 import { idsOf, membersMax } from "../../../storage/format/configuration.ts";
 import { booleanOf, bytesOf, integerOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
 import { type ReadersReport, readersReportId, readersReportOfRows, rowsOfReadersReport } from "./readers-report.ts";
@@ -90,6 +91,20 @@ export interface ClockReport {
 /** The cluster version from which a `ClockReport` may be sent. */
 export const clockReportClusterVersion = 7;
 
+/** A follower's request to delete overdue keys, as its ingress sent it. Since cluster version 14. */
+export interface ExpireRequest {
+  readonly kind: "expireRequest";
+  readonly requestId: number;
+  readonly keys: readonly { readonly key: Uint8Array; readonly modRevision: number; readonly expiresAt: number }[];
+}
+
+/** The leader's response, which the follower passes to its ingress. */
+export interface ExpireResponse {
+  readonly kind: "expireResponse";
+  readonly requestId: number;
+  readonly index: LogIndex | null;
+}
+
 /** A frame between the relays of two nodes, which only their ingress threads read. Since cluster version 11. */
 export interface RelayMessage {
   readonly kind: "relay";
@@ -107,6 +122,8 @@ export type ServiceMessage =
   | ReadersReport
   | ApplyReport
   | ClockReport
+  | ExpireRequest
+  | ExpireResponse
   | MembersRequest
   | MembersResponse;
 
@@ -121,6 +138,8 @@ export const serviceKinds = {
   awaitNotice: 38,
   clockReport: 40,
   relay: 41,
+  expireRequest: 42,
+  expireResponse: 43,
 } as const;
 
 export function serviceToWire(message: ServiceMessage): unknown {
@@ -137,6 +156,12 @@ export function serviceToWire(message: ServiceMessage): unknown {
       return inspectResponseToWire(readersReportId, rowsOfReadersReport(message));
     case "clockReport":
       return [serviceKinds.clockReport, message.wallMs];
+    case "expireRequest": {
+      const rows = message.keys.map(({ key, modRevision, expiresAt }) => [key, modRevision, expiresAt]);
+      return [serviceKinds.expireRequest, message.requestId, rows];
+    }
+    case "expireResponse":
+      return [serviceKinds.expireResponse, message.requestId, message.index];
     case "relay":
       return [serviceKinds.relay, message.bytes];
     case "membersRequest":
@@ -192,6 +217,15 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
     }
     case serviceKinds.clockReport:
       return { kind: "clockReport", wallMs: integerOf(tupleOf(wire, 2, "clockReport")[1], "wallMs") };
+    case serviceKinds.expireRequest: {
+      const [, requestId, rows] = tupleOf(wire, 3, "expireRequest");
+      return { kind: "expireRequest", requestId: uintOf(requestId, "requestId"), keys: overdueKeysOf(rows) };
+    }
+    case serviceKinds.expireResponse: {
+      const [, requestId, entry] = tupleOf(wire, 3, "expireResponse");
+      const index = entry === null ? null : uintOf(entry, "index");
+      return { kind: "expireResponse", requestId: uintOf(requestId, "requestId"), index };
+    }
     case serviceKinds.relay:
       return { kind: "relay", bytes: bytesOf(tupleOf(wire, 2, "relay")[1], "bytes") };
     case serviceKinds.membersRequest:
@@ -208,6 +242,18 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
       code satisfies never;
       return undefined;
   }
+}
+
+/** Rejects what no store could read in a command. */
+function overdueKeysOf(value: unknown): ExpireRequest["keys"] {
+  const rows = listOf(value, "keys");
+  if (rows.length > dueKeysMax) throw new CodecError(`more than ${dueKeysMax} overdue keys`, 0);
+  return rows.map((row) => {
+    const [bytes, modRevision, expiresAt] = tupleOf(row, 3, "overdue key");
+    const key = bytesOf(bytes, "key");
+    if (key.length === 0) throw new CodecError("an empty overdue key", 0);
+    return { key, modRevision: uintOf(modRevision, "modRevision"), expiresAt: uintOf(expiresAt, "expiresAt") };
+  });
 }
 
 function progressOf(value: unknown): readonly PeerProgress[] {

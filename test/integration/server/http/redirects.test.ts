@@ -26,9 +26,9 @@ describeEachMode("http: a follower that gets a request with ?redirect", ({ isSec
   let node: FakeNode;
 
   beforeEach(async () => {
-    node = await FakeNode.start();
-    node.leaderId = "n2";
-    node.sendLeadership();
+    node = await FakeNode.start({}, (fake) => {
+      fake.leaderId = "n2";
+    });
   });
 
   afterEach(async () => {

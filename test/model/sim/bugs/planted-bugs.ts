@@ -15,6 +15,18 @@ export interface PlantedBug {
 
 const core: readonly PlantedBug[] = [
   {
+    name: "an overdue key is deleted by a clock that no majority confirms",
+    file: "actors/raft/step/wall-clock",
+    text: 'result !== "won" || keys.length === 0',
+    replacement: "keys.length === 0",
+  },
+  {
+    name: "a write does not wait for the deletion of its overdue key",
+    file: "actors/ingress/writes/proposals",
+    text: "queued.held = true;",
+    replacement: "",
+  },
+  {
     name: "an entry of an old term is committed by counting",
     file: "raft/replication/commit",
     text: "if (index <= log.commitIndex || termAt(log, index) !== state.currentTerm)",

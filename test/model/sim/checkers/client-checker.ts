@@ -7,10 +7,12 @@
 import type { ClusterMetadata } from "../../../../src/actors/ingress/metadata.ts";
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import { errorKinds } from "../../../../src/base/errors/codes.ts";
+import { keysReadBy } from "../../../../src/kv/overdue.ts";
 import type { Result } from "../../../../src/kv/result.ts";
 import type { KeyRead } from "../../../../src/kv/state-view.ts";
 import { plain } from "../../../unit/kv/plain.ts";
 import { Violation, type World } from "../world.ts";
+import type { CheckKey } from "./expiry-checker.ts";
 import type { Ledger } from "./ledger.ts";
 import { type Executed, nameOf } from "./model.ts";
 import { isSame, visibleFieldsOf } from "./same.ts";
@@ -28,6 +30,7 @@ export interface SentRequest {
   /** The number of configurations committed by then. */
   readonly configurations: number;
   readonly isLeader: boolean;
+  readonly checkKey: CheckKey;
   /** The tokens and cache groups that the node's ingress holds. */
   readonly metadata: ClusterMetadata;
 }
@@ -79,6 +82,9 @@ export class ClientChecker {
     this.#check(changed ? revision > revisionFloor : revision >= revisionFloor, "Linearizability", () => {
       return `${node} responds to a write with revision ${revision}, after one with ${revisionFloor} had been acknowledged`;
     });
+    // With an idempotency key, the result may be that of an earlier request.
+    if (request.kind === "write" && request.idempotency === undefined)
+      for (const key of keysReadBy(request.operation)) sent.checkKey(key, changed ? revision - 1 : revision);
     this.acknowledge(revision);
     this.#cover(result, executed?.repeated ?? false);
     if (request.kind === "write") this.#onAuthorizationResult(request, result);
@@ -135,7 +141,8 @@ export class ClientChecker {
     coverage.sometimes(result.succeeded ? "a transaction succeeded" : "a transaction took its other branch");
   }
 
-  #onRead({ request, key, node, revisionFloor, isLeader }: SentRequest, { revision, record }: KeyRead): void {
+  #onRead({ request, key, node, revisionFloor, isLeader, checkKey }: SentRequest, { revision, record }: KeyRead): void {
+    if (request.kind === "deleteOverdue" && key !== null) return checkKey(key, revision);
     const isRead = request.kind === "read" || request.kind === "leaseRead";
     if (!isRead || key === null) return this.#fail(`${node} responds to a ${request.kind} as a read`);
     const { model } = this.#ledger;

@@ -57,6 +57,8 @@ const withoutLeases = { records: new Map(), leases: new Map(), owners: new Map()
 const completeResultBytes = 2000;
 
 export class Model {
+  /** The latest wall time by which keys were expired. */
+  expiredToMs = 0;
   readonly #world: World;
   readonly #machine = new NaiveMachine();
   /** By index. */
@@ -241,6 +243,7 @@ export class Model {
       this.#executed.set(each.name, shared);
       shared.push(each.executed);
     }
+    if (operation.kind === "keysExpire") this.expiredToMs = Math.max(this.expiredToMs, operation.wallTime);
     if (operation.kind === "leaseExpire") this.#checkExpiry(operation.leaseId, before.leases, appendedUs);
     if (operation.kind === "leasesExpire")
       for (const { leaseId } of operation.leases) this.#checkExpiry(leaseId, before.leases, appendedUs);

@@ -19,6 +19,6 @@ export function isSame(actual: unknown, expected: unknown): boolean {
 /** The fields of a record that clients see. */
 export function visibleFieldsOf(record: KeyRecord | null): KeyRecord | null {
   if (record === null) return null;
-  const { value, createRevision, modRevision, version, leaseId } = record;
-  return { value, createRevision, modRevision, version, leaseId };
+  const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
+  return { value, createRevision, modRevision, version, leaseId, ...(expiresAt === undefined ? {} : { expiresAt }) };
 }

@@ -82,6 +82,8 @@ export class Clients {
     const next = (_: Outcome | null, process: SimulatedProcess | null): void =>
       this.#later(random, () => this.#sendNext(random, process));
     if (random.chance(this.#world.swarm.readShare)) {
+      if (this.#world.swarm.expiries && random.chance(0.3))
+        return this.#sendToAny(random, { kind: "deleteOverdue", keys: [key] }, key, last, next);
       if (random.chance(0.2)) return this.#readMany(random, last, next);
       return this.#sendToAny(random, this.#workload.read(random), key, last, next);
     }

@@ -76,6 +76,7 @@ export class Requests {
       revisionFloor: revisionFloor ?? clientChecker.acknowledged,
       configurations: ledger.configurations.length,
       isLeader,
+      checkKey: this.#cluster.expiryChecker.onRequest(process, request),
       metadata: process.ingress.metadata,
     };
     this.#world.trace.note(`request ${request.kind}`, id, "request", requestId);

@@ -16,6 +16,13 @@ import { StateDisk } from "./state-disk.ts";
 /** The highest cluster version that the release under test supports. */
 export const newestClusterVersion: number = clusterVersionMax;
 
+/** How far a wall clock that counts as right may be from true time. */
+export const rightClockMsMax = 1_000;
+
+export function trueWallMs({ now }: World): number {
+  return 1_900_000_000_000 + Math.floor(now / 1000);
+}
+
 const clusterId = "simulated";
 
 export interface DiskImage {
@@ -51,6 +58,8 @@ export class Hardware {
   wasRolledBack = false;
   /** Whether a resync has replaced this data directory. The machine never starts again. */
   isAbandoned = false;
+  readonly hasWrongClock: boolean;
+  readonly #wallOffsetMs: number;
   readonly #world: World;
   #rate = 1;
   #sinceUs = 0;
@@ -68,6 +77,15 @@ export class Hardware {
     this.states = new StateDisk(world, this.disk);
     this.peerRecords = new PeerRecordDisk(this.disk);
     this.clusterVersionMax = world.swarm.isUpgraded ? world.swarm.oldClusterVersion : newestClusterVersion;
+    const random = world.random(`wall clock of ${id}`);
+    this.hasWrongClock = world.swarm.expiries && random.chance(0.25);
+    // The wrong clocks of two nodes are hours apart, so they never confirm each other.
+    const offsetMs = this.hasWrongClock ? Number(this.nodeId.slice(1)) * 3_600_000 : random.below(rightClockMsMax);
+    this.#wallOffsetMs = random.pick([offsetMs, -offsetMs]);
+  }
+
+  wallMs(): number {
+    return trueWallMs(this.#world) + this.#wallOffsetMs;
   }
 
   /** Milliseconds on the machine's monotonic clock. */

@@ -87,7 +87,7 @@ export class SimulatedProcess implements Lifecycle {
     const random = world.random(`process of ${this.id}`);
     this.#random = random;
     this.raft = createRaftActor(config);
-    this.ingress = createIngress({
+    const limits = {
       ...ingressDefaults,
       nodeId: machine.nodeId,
       origin,
@@ -96,7 +96,8 @@ export class SimulatedProcess implements Lifecycle {
       // A simulation has few clients, so two are enough for a group commit.
       groupCommit: { ...ingressDefaults.groupCommit, writersMin: 2 },
       leaseReads: world.swarm.leaseReads,
-    });
+    };
+    this.ingress = createIngress(limits, { view: () => this.view ?? undefined, now: () => machine.wallMs() });
     const fail = (cause: unknown): void => this.fail(cause);
     this.raftMailbox = new SimulatedMailbox(world, random, this, (inputs) => this.#stepRaft(inputs));
     this.ingressMailbox = new SimulatedMailbox(world, random, this, (inputs) => this.#stepIngress(inputs));
@@ -194,7 +195,7 @@ export class SimulatedProcess implements Lifecycle {
     const { counters } = this.store;
     const effects = turnRaft(this.raft, inputs, {
       nowMs: this.machine.nowMs(),
-      wallMs: Math.floor(this.machine.nowMs()),
+      wallMs: this.machine.wallMs(),
       appliedIndex: counters.get("appliedIndex"),
       applySteps: counters.get("applySteps"),
       logAllowanceBytes: 0,

@@ -153,7 +153,10 @@ export class SimulatedStoreActor {
       }
       case "readExpiring": {
         const rows = this.current().rows(task.range.from, task.range.to, task.range.rowsMax);
-        return this.#later("reads", () => ({ kind: "expiringRead", rows }));
+        const lagUs = world.isFaultPhase && world.swarm.expiries ? this.#random.below(5_000_000) : 0;
+        return world.schedule.after(lagUs, () => {
+          if (this.#options.lifecycle.isAlive) this.#later("reads", () => ({ kind: "expiringRead", rows }));
+        });
       }
       case "makeSnapshot": {
         const { metadata, bytes } = states.imageOf(this.current());

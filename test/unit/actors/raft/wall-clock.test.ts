@@ -76,6 +76,44 @@ describe("the expiry of keys in a cluster", () => {
     expect(values().slice(1)).to.deep.equal([undefined, undefined]);
   });
 
+  describe("behind a backlog", () => {
+    const deleteOverdue: IngressRequest = { kind: "deleteOverdue", keys: [Buffer.from("a")] };
+
+    beforeEach(() => {
+      for (const node of nodes) node.hasExpiryBacklog = true;
+    });
+
+    it("deletes the overdue key that a follower's call names, also without free space", async () => {
+      for (const node of nodes) node.setFreeSpace("scarce");
+      await setClocks(hourMs, hourMs, hourMs);
+      expect(values()).to.deep.equal(["1", "1", "1"]);
+      await outcomeOf(cluster, n2, deleteOverdue);
+      expect(n2.read("a")).to.equal(undefined);
+    });
+
+    it("writes no entry for a follower or a leader whose clock alone is ahead", async () => {
+      const { appliedIndex } = n1.meta;
+      for (const ahead of [n2, n1]) {
+        await setClocks(...nodes.map((node) => (node === ahead ? 2 * hourMs : 0)));
+        expect(await outcomeOf(cluster, ahead, deleteOverdue)).to.deep.equal({ kind: "readable" });
+      }
+      expect(n1.meta.appliedIndex).to.equal(appliedIndex);
+    });
+
+    it("waits for the check of clocks only during a leader's first two seconds", async () => {
+      await setClocks(0, 2 * hourMs, 3 * hourMs);
+      cluster.setDown("n1", true);
+      await cluster.until("a new leader", () => n2.role === "leader" || n3.role === "leader");
+      const early = n2.request(deleteOverdue);
+      await cluster.pass(15);
+      expect(n2.responses.has(early)).to.equal(false);
+      await cluster.pass(6);
+      const late = n2.request(deleteOverdue);
+      await cluster.pass(1);
+      expect([n2.responses.has(early), n2.responses.has(late), n2.read("a")]).to.deep.equal([true, true, "1"]);
+    });
+  });
+
   it("continues while new data is rejected for lack of space", async () => {
     for (const node of nodes) node.setFreeSpace("scarce");
     await setClocks(hourMs, hourMs, hourMs);

@@ -21,7 +21,16 @@ import { firstLink, sealRecord } from "../../../../src/storage/log/record.ts";
 import { encodeHead } from "../../../../src/storage/snapshot/format.ts";
 import { member, sampleEntries, sampleMessages, sampleServices } from "./sample.ts";
 
-const laterKinds = ["membersRequest", "membersResponse", "applyReport", "awaitNotice", "clockReport", "relay"];
+const laterKinds = [
+  "membersRequest",
+  "membersResponse",
+  "applyReport",
+  "awaitNotice",
+  "clockReport",
+  "relay",
+  "expireRequest",
+  "expireResponse",
+];
 
 /** Three voters and a learner, after the core has applied one removal and one address change. */
 function configurationAfterChanges(): Configuration {

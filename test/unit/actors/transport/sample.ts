@@ -147,5 +147,8 @@ export const sampleServices: readonly ServiceMessage[] = [
   { kind: "applyReport", appliedIndex: largest, stalled: true },
   { kind: "awaitNotice" },
   { kind: "relay", bytes: Uint8Array.of(1, 2, 3) },
+  { kind: "expireRequest", requestId: 2 ** 48, keys: [{ key: Uint8Array.of(1), modRevision: 2, expiresAt: 2 ** 41 }] },
+  { kind: "expireResponse", requestId: 2 ** 48, index: largest },
+  { kind: "expireResponse", requestId: 1, index: null },
   { kind: "clockReport", wallMs: 1_893_456_000_000 },
 ];

@@ -29,7 +29,7 @@ describe("a bootstrap node with configured peers", () => {
     expect(stepper.step(stepper.request(linearizable)).toRaft).to.deep.equal([]);
     expect(stepper.step(raft(ledWith("n1", "n2"))).toRaft).to.deep.equal([]);
     const { toRaft } = stepper.step(raft(ledWith("n1", "n2", "n3")));
-    expect(toRaft.map(({ kind }) => kind)).to.deep.equal(["propose", "readIndex"]);
+    expect(toRaft.map(({ kind }) => kind)).to.deep.equal(["readIndex", "propose"]);
     stepper.step(raft(ledWith("n1")));
     expect(proposals(stepper.step(stepper.put())), "it stays so").to.have.length(1);
   });

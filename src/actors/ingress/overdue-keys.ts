@@ -1,0 +1,184 @@
+/**
+ * @module
+ * Holds the calls that name overdue keys until the leader has deleted those keys, or has declined.
+ *
+ * The keys are looked up in this node's state, once it has caught up with the current leader. One request to the leader
+ * is in flight at a time, and the waiting calls share the next.
+ */
+
+import { machineLimits } from "../../kv/limits.ts";
+import { isOverdue, type OverdueKey, overdueKeysClusterVersion } from "../../kv/overdue.ts";
+import type { StateView } from "../../kv/state-view.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
+import { type ExpireResponse, newLeaderMs } from "../protocol/ingress-raft.ts";
+import { HeldRequests } from "./admission/held-requests.ts";
+import type { IngressContext } from "./context.ts";
+import type { Barrier, ConfirmedReads } from "./read-index.ts";
+import { rejection, type Ticket } from "./request.ts";
+
+/** The raft thread encodes the keys of a request, so they are few. */
+const requestKeysMax = 256;
+/** A request without a response for this long is sent again: either may have been lost. */
+const resendMs = 1_000;
+/** The delay before a request is sent again to a leader that could not decide yet. */
+const retryMs = 50;
+
+const timedOut = rejection("TIMEOUT", "the key has expired, and no leader deleted it in time");
+
+/** This node's state and wall clock. */
+export interface LocalState {
+  view(): Pick<StateView, "read"> | undefined;
+  now(): number;
+}
+
+interface Call {
+  readonly ticket: Ticket;
+  readonly keys: readonly Uint8Array[];
+  readonly proceed: () => void;
+  /** How many of its keys are still to be deleted. */
+  remaining: number;
+}
+
+interface Deletion {
+  readonly call: Call;
+  readonly key: OverdueKey;
+  /** The size of the key and its value. */
+  readonly bytes: number;
+}
+
+interface Round {
+  readonly requestId: number;
+  readonly deletions: readonly Deletion[];
+  sendAtMs: number;
+  /** The index of the leader's entry; null until it has responded. */
+  index: number | null;
+}
+
+export class OverdueKeys {
+  readonly #context: IngressContext;
+  readonly #reads: ConfirmedReads;
+  readonly #local: LocalState | undefined;
+  readonly #heldReads: HeldRequests;
+  /** The calls that wait until this node has caught up with the leader; null once it has. */
+  #unchecked: Call[] | null = [];
+  #queue: Deletion[] = [];
+  #round: Round | null = null;
+  #barrier: Barrier | null = null;
+  #leaderSinceMs = 0;
+  /** Starts at a random number, so that a response to an earlier process matches no request. */
+  #lastRequestId: number;
+
+  /** Without `local`, no key is overdue. */
+  constructor(context: IngressContext, reads: ConfirmedReads, local: LocalState | undefined) {
+    this.#context = context;
+    this.#reads = reads;
+    this.#local = local;
+    this.#heldReads = new HeldRequests(context, () => timedOut);
+    this.#lastRequestId = context.limits.origin;
+  }
+
+  get awaitsState(): boolean {
+    return this.#round !== null;
+  }
+
+  onRead(ticket: Ticket, keys: readonly Uint8Array[], deadlineMs: number): void {
+    this.#heldReads.add(ticket, { kind: "deleteOverdue", keys }, deadlineMs);
+    this.check(ticket, keys, () => this.#context.out.readable(ticket, null));
+  }
+
+  /** Calls `proceed`, usually at once, unless the ticket stops waiting first. */
+  check(ticket: Ticket, keys: readonly Uint8Array[], proceed: () => void): void {
+    const call = { ticket, keys, proceed, remaining: 0 };
+    if (this.#local === undefined) proceed();
+    else if (this.#unchecked === null) this.#lookUp(call, this.#local);
+    else this.#unchecked.push(call);
+  }
+
+  #lookUp(call: Call, local: LocalState): void {
+    for (const key of call.keys) {
+      const record = local.view()?.read(key).record;
+      if (!isOverdue(record, local)) continue;
+      const { modRevision, expiresAt, value } = record;
+      this.#queue.push({ call, key: { key, modRevision, expiresAt }, bytes: key.length + value.length });
+      call.remaining += 1;
+    }
+    if (call.remaining === 0) call.proceed();
+  }
+
+  /** The former leader's entry may be lost, so its keys are requested again. */
+  onLeaderChanged(): void {
+    const local = this.#local;
+    if (local === undefined) return;
+    this.#leaderSinceMs = this.#context.node.nowMs;
+    this.#queue.unshift(...(this.#round?.deletions ?? []));
+    this.#round = null;
+    this.#unchecked ??= [];
+    this.#afterBarrier(() => {
+      for (const call of this.#unchecked ?? []) if (this.#isWaiting(call)) this.#lookUp(call, local);
+      this.#unchecked = null;
+    });
+  }
+
+  onResponse({ requestId, index }: ExpireResponse): void {
+    const round = this.#round;
+    if (round?.requestId !== requestId || round.index !== null) return;
+    round.index = index;
+    if (index === null) round.sendAtMs = this.#context.node.nowMs + retryMs;
+    else if (index === 0) this.#finish(round.deletions);
+  }
+
+  onTick(): void {
+    this.#unchecked &&= this.#unchecked.filter((call) => this.#isWaiting(call));
+    this.#queue = this.#queue.filter(({ call }) => this.#isWaiting(call));
+  }
+
+  flush(): void {
+    if (this.#barrier !== null) return;
+    const { node, out } = this.#context;
+    if (this.#round === null && this.#queue.length > 0) this.#startRound();
+    if (this.#round === null) return;
+    const { requestId, deletions, sendAtMs, index } = this.#round;
+    if (index !== null) {
+      // Another leader may have replaced the entry. Raft then reports that leader before the barrier is reached.
+      if (node.appliedIndex >= index) this.#afterBarrier(() => this.#finish(deletions));
+    } else if (node.nowMs >= sendAtMs) {
+      this.#round.sendAtMs = node.nowMs + resendMs;
+      out.toRaft.push({ kind: "expireRequest", requestId, keys: deletions.map(({ key }) => key) });
+    }
+  }
+
+  #startRound(): void {
+    const { leadership, nowMs } = this.#context.node;
+    if (clusterVersionOf(leadership.configuration) < overdueKeysClusterVersion) {
+      // The leader of a restored or upgraded cluster raises the version right after it starts.
+      if (nowMs - this.#leaderSinceMs >= newLeaderMs) this.#finish(this.#queue.splice(0));
+      return;
+    }
+    let count = 0;
+    let total = 0;
+    for (const { bytes } of this.#queue) {
+      total += bytes;
+      if (++count === requestKeysMax || total >= machineLimits.expiredBytesMax) break;
+    }
+    const deletions = this.#queue.splice(0, count);
+    this.#round = { requestId: ++this.#lastRequestId, deletions, sendAtMs: nowMs, index: null };
+  }
+
+  #finish(deletions: readonly Deletion[]): void {
+    this.#round = null;
+    for (const { call } of deletions) if (--call.remaining === 0 && this.#isWaiting(call)) call.proceed();
+  }
+
+  #afterBarrier(onReached: () => void): void {
+    this.#barrier?.cancel();
+    this.#barrier = this.#reads.barrier(() => {
+      this.#barrier = null;
+      onReached();
+      this.flush();
+    });
+  }
+
+  #isWaiting({ ticket }: Call): boolean {
+    return this.#context.waits.has(ticket);
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * @module
+ * Overdue keys: those that expired a while ago, and that the leader has not deleted yet.
+ */
+
+import type { DueKey, Operation } from "./command.ts";
+import { keyName } from "./rows/keys.ts";
+import type { KeyRecord } from "./rows/record.ts";
+import type { TransactionOperation } from "./transaction.ts";
+
+/** The cluster version from which a node may request their deletion from the leader. */
+export const overdueKeysClusterVersion = 14;
+
+/** Without a backlog, the leader deletes a key within this time. */
+const overdueMs = 2_000;
+
+export interface OverdueKey extends DueKey {
+  readonly expiresAt: number;
+}
+
+/** Reads the wall clock only for a record that expires. */
+export function isOverdue(
+  record: KeyRecord | undefined,
+  clock: { now(): number },
+): record is KeyRecord & { readonly expiresAt: number } {
+  return record?.expiresAt !== undefined && clock.now() - record.expiresAt > overdueMs;
+}
+
+const none: readonly Uint8Array[] = [];
+
+/** The keys that the operation names and depends on, in any branch. A plain put replaces its key, whatever it holds. */
+export function keysReadBy(operation: Operation | TransactionOperation): readonly Uint8Array[] {
+  if (operation.kind === "put") {
+    const isRead = "condition" in operation && (operation.condition.kind !== "none" || operation.keepsExpiry === true);
+    return isRead ? [operation.key] : none;
+  }
+  if (operation.kind !== "txn") return "key" in operation ? [operation.key] : none;
+  const { compares, success, failure } = operation.transaction;
+  const keys = [...compares.map(({ key }) => key), ...success.flatMap(keysReadBy), ...failure.flatMap(keysReadBy)];
+  return [...new Map(keys.map((key) => [keyName(key), key])).values()];
+}

@@ -1,0 +1,129 @@
+import { expect } from "chai";
+import { beforeEach, describe, it } from "mocha";
+import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
+import type { ExpireRequest } from "../../../../src/actors/protocol/ingress-raft.ts";
+import { emptyConfiguration } from "../../../../src/raft/types.ts";
+import {
+  applied,
+  leadership,
+  proposals,
+  raft,
+  responsesOf,
+  Stepper,
+  sequencesOf,
+  store,
+} from "../../../support/server/stepper.ts";
+
+const key = Uint8Array.of(1);
+
+describe("calls that name overdue keys", () => {
+  let stepper: Stepper;
+  let wallMs = 0;
+  let reads = 0;
+  let value = key;
+
+  beforeEach(() => {
+    [wallMs, reads, value] = [2_001, 0, key];
+    const read = () => {
+      reads += 1;
+      return {
+        revision: 1,
+        record: { value, createRevision: 1, modRevision: 1, version: 1, leaseId: 0, expiresAt: 0 },
+      };
+    };
+    stepper = new Stepper({ queuedMsMax: 1_000 }, { view: () => ({ read }), now: () => wallMs });
+    stepper.step({ kind: "viewOpened", generation: 1 });
+  });
+
+  const lead = (term: number, level = 14): Effects =>
+    stepper.step(raft({ ...leadership(term, "n2"), configuration: { ...emptyConfiguration, level } }));
+  const grant = ({ toRaft }: Effects): Effects =>
+    stepper.step(
+      raft({
+        kind: "readGranted",
+        readId: toRaft.find((each) => each.kind === "readIndex")?.readId ?? 0,
+        readIndex: 0,
+      }),
+    );
+  const requestOf = ({ toRaft }: Effects): ExpireRequest | undefined =>
+    toRaft.find((each) => each.kind === "expireRequest");
+  const respond = (sent: Effects, index: number | null): Effects =>
+    stepper.step(raft({ kind: "expireResponse", requestId: requestOf(sent)?.requestId ?? 0, index }));
+  const deletion = (timeoutMs = 9_000): IngressInput =>
+    stepper.request(
+      { kind: "write", redirect: false, operation: { kind: "delete", key, condition: { kind: "none" } } },
+      timeoutMs,
+    );
+  const proposed = (effects: Effects): number[] => proposals(effects).flatMap(sequencesOf);
+
+  it("cost one read and no message until the key is overdue, and a plain put costs neither", () => {
+    grant(lead(1));
+    wallMs = 2_000;
+    const effects = stepper.step(deletion(), stepper.put());
+    expect([effects.toRaft.length, proposed(effects), reads]).to.deep.equal([1, [1, 2], 1]);
+  });
+
+  it("look up their keys only once the node has caught up with the leader", () => {
+    const barrier = lead(1);
+    expect([stepper.step(deletion()).toRaft, reads]).to.deep.equal([[], 0]);
+    expect(requestOf(grant(barrier))?.keys).to.deep.equal([{ key, modRevision: 1, expiresAt: 0 }]);
+  });
+
+  it("wait until the deletion is applied, and keep the order of writes", () => {
+    grant(lead(1));
+    const sent = stepper.step(stepper.put(), deletion(), stepper.put());
+    expect(proposed(sent)).to.deep.equal([1]);
+    expect(respond(sent, 7).toRaft).to.deep.equal([]);
+    expect(proposed(grant(stepper.step(store(applied(1, 7)))))).to.deep.equal([2, 3]);
+  });
+
+  it("repeat a lost or undecided request, and proceed once the leader declines", () => {
+    grant(lead(1));
+    const sent = stepper.step(deletion());
+    expect(stepper.tickAt(999).toRaft).to.deep.equal([]);
+    expect(stepper.tickAt(1_000).toRaft).to.deep.equal(sent.toRaft);
+    expect(respond(sent, null).toRaft).to.deep.equal([]);
+    expect(stepper.tickAt(1_050).toRaft).to.deep.equal(sent.toRaft);
+    expect(proposed(respond(sent, 0))).to.deep.equal([1]);
+  });
+
+  it("turn to a new leader, which may have replaced the entry", () => {
+    grant(lead(1));
+    const first = stepper.step(deletion());
+    respond(first, 7);
+    const outdated = stepper.step(store(applied(2, 7)));
+    const second = grant(lead(2));
+    expect([grant(outdated), respond(first, 0), respond(second, 0)].map(proposed)).to.deep.equal([[], [], [1]]);
+  });
+
+  it("time out without being applied, and release later writes", () => {
+    grant(lead(1));
+    stepper.step(deletion(100), stepper.request({ kind: "deleteOverdue", keys: [key] }, 100), stepper.put());
+    const effects = stepper.tickAt(100);
+    expect([responsesOf(effects), proposed(effects)]).to.deep.equal([["1 OVERLOADED", "2 TIMEOUT"], [2]]);
+  });
+
+  it("delete large values in several commands", () => {
+    grant(lead(1));
+    value = new Uint8Array(2 * 1024 * 1024);
+    const first = stepper.step(
+      stepper.request({ kind: "deleteOverdue", keys: [1, 2, 3].map((n) => Uint8Array.of(n)) }),
+    );
+    const second = respond(first, 0);
+    expect([first, second].map((sent) => requestOf(sent)?.keys.length)).to.deep.equal([2, 1]);
+    expect([second, respond(second, 0)].map(responsesOf)).to.deep.equal([[], ["1 readable"]]);
+  });
+
+  it("send nothing below cluster version 14", () => {
+    grant(lead(1, 13));
+    expect(stepper.step(deletion()).toRaft).to.deep.equal([]);
+    expect(stepper.tickAt(2_000).toRaft.map(({ kind }) => kind)).to.deep.equal(["propose"]);
+  });
+
+  it("wait for the version that a new leader raises", () => {
+    grant(lead(1, 1));
+    stepper.step(deletion());
+    expect(lead(1).toRaft.map(({ kind }) => kind)).to.deep.equal(["expireRequest"]);
+  });
+});
