@@ -55,12 +55,19 @@ export const byteUnits: readonly Unit[] = [
   { name: "", size: 1 },
 ];
 
-/** Undefined if the input is not a number of bytes. */
+/** A bare `M` or `G` is missing on purpose: it is decimal in Kubernetes, and binary in Docker. */
+const sizePattern = /^(\d+)(?: ?B|(?:\.(\d+))? ?([KMGT])(B|iB?))?$/i;
+
+/**
+ * Parses a size such as `1GB` (10⁹ bytes), `256Mi` or `1.5 GiB`, and rounds it down. Undefined if the input is no size.
+ * It counts in integers, because floating point would make `4.1MB` a byte less.
+ */
 export function parseBytes(input: unknown): number | undefined {
   if (typeof input !== "string") return parseCount(input);
-  const [, digits, name] = /^(\d{1,12})([A-Za-z]*)$/.exec(input) ?? [];
-  const unit = byteUnits.find((candidate) => candidate.name === name);
-  return digits === undefined || unit === undefined ? undefined : parseCount(Number(digits) * unit.size);
+  const [, whole, fraction = "", prefix = " ", suffix = ""] = sizePattern.exec(input) ?? [];
+  if (whole === undefined) return undefined;
+  const unit = (/i/i.test(suffix) ? 1024n : 1000n) ** BigInt(" KMGT".indexOf(prefix.toUpperCase()));
+  return parseCount(Number((BigInt(whole + fraction) * unit) / 10n ** BigInt(fraction.length)));
 }
 
 /** Splits at commas. Undefined if an entry is empty. */

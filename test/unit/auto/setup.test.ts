@@ -151,7 +151,7 @@ describe("auto without peers", () => {
     });
 
     it("names an invalid variable", async () => {
-      const invalid = { DIR: "gs://acme", EVERY: "5", KEEP: "0", RECENT_BYTES: "1GB", TOKENS: "yes", RESTORE: "yes" };
+      const invalid = { DIR: "gs://acme", EVERY: "5", KEEP: "0", RECENT_BYTES: "1G", TOKENS: "yes", RESTORE: "yes" };
       for (const [name, value] of Object.entries(invalid)) {
         const variable = `BALSA_BACKUP_${name}`;
         expect(await errorOf({ ...backupVariables, [variable]: value })).to.match(new RegExp(`^${variable} `));

@@ -83,7 +83,7 @@ describe("settings", () => {
       [{ flags: { httpPort: "x" } }, "--http-port"],
       [{ flags: { httpPort: "-1" } }, "--http-port"],
       [{ flags: { httpPort: "1.5" } }, "--http-port"],
-      [{ env: { BALSA_HISTORY_BYTES: "1MB" } }, "BALSA_HISTORY_BYTES"],
+      [{ env: { BALSA_HISTORY_BYTES: "1M" } }, "BALSA_HISTORY_BYTES"],
       [{ file: { insecure: "maybe" } }, "config file c.json: insecure"],
       [{ env: { BALSA_LOG_FORMAT: "c" } }, "none of a, b"],
       [{ file: { "log-format": 1 } }, "config file c.json: log-format"],

@@ -5,8 +5,9 @@
 
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "../../../base/json/duration.ts";
-import { parseTimeMs, timeHint } from "../../../base/json/time.ts";
+import { timeHint, timeMsMax } from "../../../base/json/time.ts";
 import { defaultTextOf, flagOf, type Setting, variableOf } from "./setting.ts";
+import { parseInstantMs } from "./time.ts";
 
 export function outputOption(): Option {
   const help = "output format; by default simple, or table for a listing on a terminal";
@@ -60,11 +61,12 @@ export function durationOf(text: string): number {
   throw new InvalidArgumentError(unitAdvice);
 }
 
-/** Returns milliseconds since 1970. */
+/** Parses a time, or a duration from now. Returns milliseconds since 1970. */
 export function timeOf(text: string): number {
-  const ms = parseTimeMs(text);
-  if (ms !== undefined) return ms;
-  throw new InvalidArgumentError(`It takes ${timeHint}. For a duration, use --ttl.`);
+  const durationMs = parseDurationMs(text);
+  const ms = durationMs === undefined ? parseInstantMs(text) : Date.now() + durationMs;
+  if (ms !== undefined && ms <= timeMsMax) return ms;
+  throw new InvalidArgumentError(`It takes ${timeHint}, or a duration, such as 2h, up to the year 9999.`);
 }
 
 /** Like `durationOf`, but also accepts 0 without a unit. */

@@ -7,8 +7,8 @@ import { type NamedBackup, rankBackups } from "../../../auto/decide/backup-name.
 import { lackedBackups, openConflicts } from "../../../auto/history/descent.ts";
 import { currentCluster, type History } from "../../../auto/history/history.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
-import { parsePastTimeMs } from "../args/past-time.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
+import { parsePastTimeMs } from "../args/time.ts";
 import { printNotice, textFlag } from "../io/open-client.ts";
 import { reportingFileErrors } from "./backup-print.ts";
 import { replaceFrom, replaceRequestOf } from "./replace-command.ts";

@@ -76,9 +76,9 @@ function sourceOf(prefix: string | undefined, url: string | undefined): CacheSou
 }
 
 function bytesOf(text: string): number {
-  const bytes = parseBytes(/^\d+$/.test(text) ? Number(text) : text);
+  const bytes = parseBytes(text);
   if (bytes !== undefined) return bytes;
-  throw new UsageError(`--bytes-max: ${JSON.stringify(text)} is no number of bytes, such as 1000000 or 64MiB`);
+  throw new UsageError(`--bytes-max: ${JSON.stringify(text)} is no number of bytes, such as 1000000, 64MiB or 1.5GB`);
 }
 
 /** Prints one line per group. `json` prints the node's complete response as an array. */

@@ -49,7 +49,7 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
     options: [
       new Option("--ttl <time>", "delete the key after this time, such as 30s, 5m or 7d").argParser(durationOf),
       new Option("--lease <id>", "delete the key when this lease ends").conflicts("ttl"),
-      new Option("--expires <time>", "delete the key at this time, such as 2030-01-31T12:00:00Z")
+      new Option("--expires <time>", "delete the key at this time or after this duration: 2030-01-31T12:00Z, 2h")
         .argParser(timeOf)
         .conflicts(["ttl", "lease"]),
       new Option("--if-absent", "only if the key does not exist").conflicts(["ifPresent", "ifRevision"]),
@@ -63,7 +63,7 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
     description: "add 1, or another integer, to a counter, and print the sum",
     options: [
       new Option("--ttl <time>", "if this creates the key: delete it after this time").argParser(durationOf),
-      new Option("--expires <time>", "if this creates the key: delete it at this time")
+      new Option("--expires <time>", "if this creates the key: delete it at this time or after this duration")
         .argParser(timeOf)
         .conflicts("ttl"),
     ],

@@ -7,9 +7,10 @@ import { isUtf8 } from "node:buffer";
 import { parseJsonText } from "../../../base/json/parse.ts";
 import { quoteNumbers } from "../../../base/json/scan.ts";
 import { wideEncodingOf } from "../../../base/json/text.ts";
-import { parseTimeMs, timeHint } from "../../../base/json/time.ts";
+import { timeHint } from "../../../base/json/time.ts";
 import { isObject } from "../../../client/call/response.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
+import { parseInstantMs } from "../args/time.ts";
 import type { LoadedKey } from "./key-loader.ts";
 
 /** The input is invalid. */
@@ -103,7 +104,7 @@ export function itemOf(value: unknown): ImportedItem {
   const key = requireKey(bytesIn(fields, "key"));
   const item = { key, value: bytesIn(fields, "value"), hadLease: lease !== undefined && lease !== null };
   if (expires === undefined || expires === null) return item;
-  const ms = typeof expires === "string" ? parseTimeMs(expires) : undefined;
+  const ms = typeof expires === "string" ? parseInstantMs(expires) : undefined;
   if (ms === undefined) throw new ImportError(`expires takes ${timeHint}`);
   return { ...item, expires: new Date(ms) };
 }

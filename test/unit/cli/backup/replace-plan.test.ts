@@ -7,7 +7,7 @@ import { Readable } from "node:stream";
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { parsePastTimeMs } from "../../../../src/cli/command/args/past-time.ts";
+import { parsePastTimeMs } from "../../../../src/cli/command/args/time.ts";
 import { Comparison, type Scope } from "../../../../src/cli/command/backup/comparison.ts";
 import { planOf, planText } from "../../../../src/cli/command/backup/replace-plan.ts";
 import { LogPrinter } from "../../../../src/cli/command/io/log-line.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Parses a time in the past as people type it, or copy it from a log or a backup's name.
+ * Parses the times of flags and imports, as people type them, or copy them from a log or a backup's name.
  */
 
 import { parseDurationMs } from "../../../base/json/duration.ts";
@@ -25,20 +25,25 @@ export function parsePastTimeMs(text: string, nowMs: number): number | undefined
   const agoMs = parseDurationMs(text.replace(/ ago$/, ""));
   if (agoMs !== undefined) return Math.max(0, nowMs - agoMs);
   if (timeOfDayPattern.test(text)) {
-    const sinceMidnightMs = parseIsoMs(`1970-01-01T${text}`);
+    const sinceMidnightMs = parseInstantMs(`1970-01-01T${text}`);
     if (sinceMidnightMs === undefined) return undefined;
     return Math.floor((nowMs + skewMsMax - sinceMidnightMs) / dayMs) * dayMs + sinceMidnightMs;
   }
-  // The 0 gives the fraction a digit if there are no milliseconds.
-  return parseIsoMs(text.replace(compactPattern, "$1-$2-$3T$4:$5:$6.$<ms>0Z"));
+  return parseInstantMs(text, "local");
 }
 
-function parseIsoMs(text: string): number | undefined {
-  const [, day, minute = "00:00", seconds = ":00", utc, zoneHours, zoneMinutes = "00"] = isoPattern.exec(text) ?? [];
+/**
+ * Returns milliseconds since 1970, or undefined if the text is no ISO time. A zone is required by default: otherwise
+ * the machine that runs a script or an import would decide when its keys expire.
+ */
+export function parseInstantMs(text: string, defaultZone?: "local"): number | undefined {
+  // The 0 gives the fraction a digit if there are no milliseconds.
+  const iso = text.replace(compactPattern, "$1-$2-$3T$4:$5:$6.$<ms>0Z");
+  const [, day, minute = "00:00", seconds = ":00", utc, zoneHours, zoneMinutes = "00"] = isoPattern.exec(iso) ?? [];
   if (day === undefined) return undefined;
   const zone = zoneHours === undefined ? "Z" : `${zoneHours}:${zoneMinutes}`;
   const ms = parseTimeMs(`${day}T${minute}${seconds.replace(",", ".")}${zone}`);
   if (ms === undefined || utc !== undefined || zoneHours !== undefined) return ms;
   // Without its Z, JavaScript reads the same fields as local time.
-  return Date.parse(new Date(ms).toISOString().slice(0, -1));
+  return defaultZone && Date.parse(new Date(ms).toISOString().slice(0, -1));
 }
