@@ -37,7 +37,7 @@ import { removeDirectory } from "./host/temporary-directory.ts";
 import { type AnnounceDependencies, announce, discoverMembers, type NodeLocation } from "./join/announce.ts";
 import type { JsonResponse, Method } from "./join/http-exchange.ts";
 import { warnOfIgnoredJoin } from "./join/ignored-join.ts";
-import { join } from "./join/join.ts";
+import { join, seedUrlsOf } from "./join/join.ts";
 import { ManagedMember, type ManagedOptions, type MemberContact } from "./join/managed-member.ts";
 import { type CallLimits, type NodeCalls, type NodeEndpoint, readinessPauseMs } from "./join/node-calls.ts";
 import { yieldToOlderCluster } from "./join/other-cluster.ts";
@@ -408,11 +408,12 @@ export class RunningNode implements BalsaNode {
       if ((await this.#hasNeverJoined()) && begin.kind === "join") {
         const request = { ...localNode, role: begin.learner ? "learner" : "voter" } as const;
         const dependencies = { calls, peers, log, signal, silenceMs: healSilenceMs(this.#options) };
-        if (this.#credentials.of("peer").mode !== "off")
-          await discoverMembers({ calls, expectPeers, signal }, begin.url);
-        if (heal)
-          await joinOrReclaim(begin.url, request, clusterId, { ...dependencies, onLost: () => this.publishResync() });
-        else await join(calls, begin.url, request, signal, (reason) => log.info(`not joined yet: ${reason}`));
+        const beforeRequest = async (url: string): Promise<void> => {
+          if (this.#credentials.of("peer").mode !== "off") await discoverMembers({ calls, expectPeers, signal }, url);
+        };
+        const seeds = { urls: [begin.url, ...seedUrlsOf(this.#options.begin)], clusterId, beforeRequest };
+        if (heal) await joinOrReclaim(seeds, request, { ...dependencies, onLost: () => this.publishResync() });
+        else await join(calls, seeds, request, signal, (reason) => log.info(`not joined yet: ${reason}`));
         stopWhenReplaced();
       } else {
         stopWhenReplaced();

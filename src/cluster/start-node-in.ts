@@ -26,6 +26,7 @@ import { requireSupportedByRuntime, requireSyncAllowed } from "./host/runtime.ts
 import { removeDirectory } from "./host/temporary-directory.ts";
 import { renewVoteHold } from "./host/vote-hold.ts";
 import { identify } from "./join/identify.ts";
+import { seedUrlsOf } from "./join/join.ts";
 import type { ManagedOptions } from "./join/managed-member.ts";
 import { NodeCalls } from "./join/node-calls.ts";
 import { addressesOf } from "./options/addresses.ts";
@@ -155,7 +156,8 @@ async function resync(
   { message }: LostDataError,
   { options, calls, environment }: StartContext,
 ): Promise<void> {
-  const { heal: mayHeal, peers = environment.managed?.peerUrls() ?? [], signal, preloads } = options;
+  const { heal: mayHeal, signal, preloads } = options;
+  const peers = [...(options.peers ?? environment.managed?.peerUrls() ?? []), ...seedUrlsOf(options.begin)];
   if (!mayHeal) throw new StartError(`${message}. Without --no-heal (heal: false) its cluster would resync it`);
   const log = loggerOf(options.log);
   await withResyncLock(directory, () =>

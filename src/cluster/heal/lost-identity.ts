@@ -16,6 +16,7 @@ import {
 } from "../../storage/directory/data-directory.ts";
 import { requireReadable } from "../../storage/directory/readable.ts";
 import { findLostIdentity, isIdentityLost, restoreLostIdentity } from "../../storage/log/lost-identity.ts";
+import { seedUrlsOf } from "../join/join.ts";
 import type { NodeCalls } from "../join/node-calls.ts";
 import { findCluster, rejoinPlan } from "../join/other-cluster.ts";
 import { addressesOf } from "../options/addresses.ts";
@@ -79,8 +80,8 @@ async function findMembership(
   onWait: () => void,
 ): Promise<{ readonly clusterId: string; readonly begin: NodeOrigin } | null> {
   const { id, peers = [], signal } = options;
-  const begin: NodeOrigin = options.begin.kind === "join" ? options.begin : { kind: "bootstrap" };
-  const endpoints = await knownEndpoints(directory, { nodeId: id, clusterId: "", incarnation: "", begin }, peers);
+  const identity = { nodeId: id, clusterId: "", incarnation: "", begin: { kind: "bootstrap" } } as const;
+  const endpoints = await knownEndpoints(directory, identity, [...peers, ...seedUrlsOf(options.begin)]);
   const { httpAdvertise: httpAddr, raftAdvertise: raftAddr } = addressesOf(options);
   for (let isLogged = false; endpoints.length > 0; isLogged = true) {
     signal?.throwIfAborted();

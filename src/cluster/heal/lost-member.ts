@@ -8,7 +8,7 @@ import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
 import { detailOf } from "../join/http-exchange.ts";
-import { type JoinRequest, join } from "../join/join.ts";
+import { type JoinRequest, join, type Seeds } from "../join/join.ts";
 import {
   type CallLimits,
   type ListedMember,
@@ -209,19 +209,19 @@ function hasLeader({ members }: MemberListing): boolean {
 
 /** Like `join`. If the join is rejected because of this node's earlier directory, removes that member and retries. */
 export async function joinOrReclaim(
-  url: string,
+  seeds: Seeds,
   request: JoinRequest,
-  clusterId: string,
   dependencies: ResyncDependencies & { readonly signal: AbortSignal; readonly onLost: () => void },
 ): Promise<void> {
   const { calls, peers, log, signal, silenceMs } = dependencies;
   const requestJoin = (): Promise<void> =>
-    join(calls, url, request, signal, (reason) => log.info(`not joined yet: ${reason}`));
+    join(calls, seeds, request, signal, (reason) => log.info(`not joined yet: ${reason}`));
   try {
     await requestJoin();
   } catch (error) {
     const { id, httpAddr, raftAddr } = request;
-    const member = new LostMember({ nodeId: id, clusterId, incarnation: null }, [url, ...peers], dependencies);
+    const { urls, clusterId } = seeds;
+    const member = new LostMember({ nodeId: id, clusterId, incarnation: null }, [...urls, ...peers], dependencies);
     const listed = await member.find();
     if (listed?.httpAddr !== httpAddr || listed.raftAddr !== raftAddr) throw error;
     log.warn(`${id} is a member of this cluster with another directory, which seems to be lost`);

@@ -16,7 +16,7 @@ import {
 import { addressesOf } from "../options/addresses.ts";
 import type { OptionSyntax } from "../options/option-names.ts";
 import type { NodeOptions } from "../options/options.ts";
-import { clusterIdAt } from "./join.ts";
+import { findSeed, seedUrlsOf } from "./join.ts";
 import type { NodeCalls } from "./node-calls.ts";
 import { existingClusterError, findCluster, rejoinPlan } from "./other-cluster.ts";
 
@@ -43,11 +43,11 @@ async function newIdentity(
   calls: NodeCalls,
 ): Promise<Omit<DirectoryIdentity, "nodeId">> {
   const begin = await rejoinIfMember(beginningOf(options, syntax), options, syntax, calls);
-  const clusterId =
-    begin.kind === "join"
-      ? await clusterIdAt(calls, begin.url, loggerOf(options.log).info, options.signal)
-      : randomBytes(16).toString("hex");
-  return { clusterId, incarnation: newIncarnation(), begin };
+  const incarnation = newIncarnation();
+  if (begin.kind !== "join") return { clusterId: randomBytes(16).toString("hex"), incarnation, begin };
+  const { url, clusterId } = await findSeed(calls, seedUrlsOf(begin), loggerOf(options.log).info, options.signal);
+  // Plain JavaScript may omit `learner`.
+  return { clusterId, incarnation, begin: { kind: "join", url, learner: begin.learner === true } };
 }
 
 /**
@@ -76,10 +76,8 @@ async function rejoinIfMember(
 function beginningOf({ begin, data }: NodeOptions, syntax: OptionSyntax): NodeOrigin {
   switch (begin.kind) {
     case "bootstrap":
-      return begin;
     case "join":
-      // Plain JavaScript may omit `learner`.
-      return { kind: "join", url: begin.url.replace(/\/+$/, ""), learner: begin.learner === true };
+      return begin;
     case "continue":
       throw new StartError(
         `${data} is empty, and this node was not told how to begin: say ${syntax.bootstrap} to start a new cluster with ` +

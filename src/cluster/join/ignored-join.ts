@@ -8,6 +8,7 @@ import { fingerprintOf, fingerprintPath } from "../../base/tls/fingerprint.ts";
 import type { NodeOrigin } from "../../storage/directory/data-directory.ts";
 import type { NodeOptions } from "../options/options.ts";
 import type { AnnounceDependencies } from "./announce.ts";
+import { seedUrlsOf } from "./join.ts";
 import { membersIn } from "./node-calls.ts";
 
 const timeoutMs = 2_000;
@@ -26,11 +27,12 @@ export async function warnOfIgnoredJoin(
   origin: NodeOrigin,
   dependencies: Dependencies,
 ): Promise<void> {
-  if (begin.kind !== "join") return;
-  const url = begin.url.replace(/\/+$/, "");
-  if (origin.kind === "join" && origin.url === url) return;
+  const urls = seedUrlsOf(begin);
+  if (origin.kind === "join" && urls.includes(origin.url)) return;
   const { signal, log } = dependencies;
   for (let attempts = 0; attempts < attemptsMax && !signal.aborted; attempts += 1) {
+    const url = urls[attempts % urls.length];
+    if (url === undefined) return;
     const reason = await findReason(url, origin, dependencies);
     if (reason === null) return;
     if (reason !== undefined) {

@@ -1,12 +1,13 @@
 /**
  * @module
- * Joins a new node to a cluster: fetches the cluster id from the seed node, then sends join requests until one
+ * Joins a new node to a cluster: fetches the cluster id from a seed node, then sends join requests until one
  * succeeds.
  */
 
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
+import type { Begin } from "../options/options.ts";
 import { type NodeLocation } from "./announce.ts";
 import { detailOf } from "./http-exchange.ts";
 import { authAdvice, type NodeCalls, TlsCallError } from "./node-calls.ts";
@@ -28,29 +29,42 @@ export interface JoinRequest extends NodeLocation {
 /** Logs why an operation has not finished yet. */
 type OnWait = (reason: string) => void;
 
+/** The URLs that a node was told to join, in the order in which it tries them. */
+export function seedUrlsOf(begin: Begin): readonly string[] {
+  return begin.kind === "join" ? [begin.url, ...(begin.fallbackUrls ?? [])].map((url) => url.replace(/\/+$/, "")) : [];
+}
+
 /**
- * Returns the id of the cluster at `url`. Nodes often start together, so this retries while nothing responds, or only a
- * proxy without a backend: until `signal` aborts, or for a minute without a signal. Throws a StartError on timeout, and
- * immediately if the server is not a Balsa node.
+ * Returns the first of `urls` that responds, and the id of its cluster. Nodes often start together, so this retries
+ * while nothing responds, or only a proxy without a backend: until `signal` aborts, or for a minute without a signal.
+ * Throws a StartError on timeout, and immediately if a retry can help at none of the URLs.
  */
-export async function clusterIdAt(
+export async function findSeed(
   calls: NodeCalls,
-  url: string,
+  urls: readonly string[],
   onWait: OnWait,
   signal?: AbortSignal,
-): Promise<string> {
+): Promise<{ readonly url: string; readonly clusterId: string }> {
   const deadline = signal ?? AbortSignal.timeout(seedWaitMs);
-  const logWait = withoutRepeats(onWait);
+  const seeds = new Map(urls.map((url) => [url, withoutRepeats(onWait)]));
   let lastReason = "it was not asked";
   while (!deadline.aborted) {
-    const response = await requestClusterId(calls, url, deadline);
-    if ("clusterId" in response) return response.clusterId;
-    if (deadline.aborted) break;
-    lastReason = response.retryReason;
-    logWait(`no node responds at ${url}, which this node was told to join (${lastReason}); trying again`);
+    for (const [url, logWait] of seeds) {
+      try {
+        const response = await requestClusterId(calls, url, deadline);
+        if ("clusterId" in response) return { url, clusterId: response.clusterId };
+        if (deadline.aborted) break;
+        lastReason = response.retryReason;
+        logWait(`no node responds at ${url}, which this node was told to join (${lastReason}); trying again`);
+      } catch (cause) {
+        seeds.delete(url);
+        if (seeds.size === 0) throw cause;
+        logWait(`${messageOf(cause)}; trying the other URLs`);
+      }
+    }
     await sleep(retryMs, deadline);
   }
-  throw new StartError(`no node responded at ${url}, which this node was told to join: ${lastReason}`);
+  throw new StartError(`no node responded at ${urls.join(" or ")}, which this node was told to join: ${lastReason}`);
 }
 
 /** Throws a StartError if a retry cannot help. */
@@ -87,26 +101,39 @@ function isPermanent(cause: unknown): boolean {
   return /^(ERR_INVALID_|HPE_)/.test(code);
 }
 
+/** Where a node sends its join requests. */
+export interface Seeds {
+  /** The first has reported `clusterId`. Any other gets a request only after it has done so too. */
+  readonly urls: readonly string[];
+  readonly clusterId: string;
+  readonly beforeRequest?: ((url: string) => Promise<void>) | undefined;
+}
+
 /**
- * Sends join requests to `url` until one succeeds or `signal` aborts. Retries while the cluster is busy or unreachable.
- * Throws a StartError on a permanent rejection.
+ * Sends join requests to each seed in turn, until one succeeds or `signal` aborts. Retries while the cluster is busy or
+ * unreachable. Throws a StartError on a permanent rejection.
  */
 export async function join(
   calls: NodeCalls,
-  url: string,
+  { urls, clusterId, beforeRequest }: Seeds,
   request: JoinRequest,
   signal: AbortSignal,
   onWait: OnWait,
 ): Promise<void> {
-  const logWait = withoutRepeats(onWait);
+  const seeds = new Map(urls.map((url) => [url, withoutRepeats(onWait)]));
+  const limits = { timeoutMs: statusTimeoutMs, signal, memberOf: clusterId };
   while (!signal.aborted) {
-    const progressTimer = setInterval(
-      () => logWait(`${url} has not responded yet: this node is catching up, or the cluster has no leader`),
-      progressIntervalMs,
-    );
-    const reason = await tryToJoin(calls, url, request, signal).finally(() => clearInterval(progressTimer));
-    if (reason === null) return;
-    if (!signal.aborted) logWait(reason);
+    for (const [url, logWait] of seeds) {
+      if (url !== urls[0] && (await calls.tryGet(url, "/status", limits))?.body["clusterId"] !== clusterId) continue;
+      await beforeRequest?.(url);
+      const progressTimer = setInterval(
+        () => logWait(`${url} has not responded yet: this node is catching up, or the cluster has no leader`),
+        progressIntervalMs,
+      );
+      const reason = await tryToJoin(calls, url, request, signal).finally(() => clearInterval(progressTimer));
+      if (reason === null || signal.aborted) return;
+      logWait(reason);
+    }
     await sleep(retryMs, signal);
   }
 }

@@ -89,6 +89,7 @@ const nodeExpectations: Expectations<StartOptions> = {
 const joinExpectations: Readonly<Record<string, Expectation>> = {
   kind: () => null,
   url: aUrl,
+  fallbackUrls: urls,
   learner: aBoolean,
 };
 

@@ -16,8 +16,13 @@ import type { BalsaClient } from "../../client/balsa-client.ts";
  */
 export type Begin =
   | { readonly kind: "bootstrap" }
-  /** `url` is the HTTP address of any member. */
-  | { readonly kind: "join"; readonly url: string; readonly learner: boolean }
+  /** `url` is the HTTP address of any member. If that fails, each of `fallbackUrls` is tried in turn. */
+  | {
+      readonly kind: "join";
+      readonly url: string;
+      readonly learner: boolean;
+      readonly fallbackUrls?: readonly string[] | undefined;
+    }
   | { readonly kind: "continue" };
 
 /** The backups that a node makes on a schedule. */

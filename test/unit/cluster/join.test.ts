@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
 import { StartError } from "../../../src/base/errors/balsa-error.ts";
-import { clusterIdAt, type JoinRequest, join } from "../../../src/cluster/join/join.ts";
+import { findSeed, type JoinRequest, join } from "../../../src/cluster/join/join.ts";
 import { plainCalls } from "../../support/cluster/plain-calls.ts";
 
 const request: JoinRequest = {
@@ -33,6 +33,8 @@ async function failureOf(work: Promise<unknown>): Promise<unknown> {
   );
 }
 
+const seeds = (...urls: string[]) => ({ urls, clusterId: "c1" });
+
 const never = new AbortController().signal;
 
 describe("joining", () => {
@@ -53,7 +55,7 @@ describe("joining", () => {
       response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
     });
     const reasons: string[] = [];
-    await join(plainCalls, url, request, never, (why) => reasons.push(why));
+    await join(plainCalls, seeds(url), request, never, (why) => reasons.push(why));
     expect(requested).to.equal(4);
     expect(reasons).to.deep.equal(["another change", "no leader"]);
   });
@@ -65,7 +67,7 @@ describe("joining", () => {
       answer = () => void response.writeHead(200, { "content-type": "application/json" }).end("{}");
     });
     const reasons: string[] = [];
-    await join(plainCalls, url, request, never, (why) => {
+    await join(plainCalls, seeds(url), request, never, (why) => {
       reasons.push(why);
       answer();
     });
@@ -76,7 +78,7 @@ describe("joining", () => {
     const url = await listen((_, response) => {
       response.writeHead(409).end(JSON.stringify({ code: "MEMBER_EXISTS", detail: "n2 lives elsewhere" }));
     });
-    const failure = await failureOf(join(plainCalls, url, request, never, () => undefined));
+    const failure = await failureOf(join(plainCalls, seeds(url), request, never, () => undefined));
     expect(failure).to.be.instanceOf(StartError);
     expect(String(failure)).to.contain("n2 lives elsewhere");
   });
@@ -88,7 +90,9 @@ describe("joining", () => {
       gone = once(incoming.socket, "close");
       abandon.abort();
     });
-    await join(plainCalls, url, request, abandon.signal, () => expect.fail("an abandoned join has nothing to say"));
+    await join(plainCalls, seeds(url), request, abandon.signal, () =>
+      expect.fail("an abandoned join has nothing to say"),
+    );
     await gone;
   });
 
@@ -97,7 +101,7 @@ describe("joining", () => {
     const lines: string[] = [];
     const responses = [502, 503, 200];
     let attempts = 0;
-    const clusterId = await clusterIdAt(plainCalls, `http://127.0.0.1:${port}`, (line) => {
+    const { clusterId } = await findSeed(plainCalls, [`http://127.0.0.1:${port}`], (line) => {
       lines.push(line);
       if (lines.length > 1) return;
       servers.push(
@@ -112,15 +116,38 @@ describe("joining", () => {
     expect(lines[2]).to.include("status 503");
   });
 
+  it("finds the one node among several URLs, wherever it stands", async () => {
+    const others = await Promise.all(
+      [404, 502].map((status) => listen((_, response) => response.writeHead(status).end())),
+    );
+    const url = await listen((_, response) => response.end('{"clusterId":"c1"}'));
+    for (const at of [0, 1, 2]) {
+      const found = await findSeed(plainCalls, others.toSpliced(at, 0, url), () => undefined);
+      expect(found).to.deep.equal({ url, clusterId: "c1" });
+    }
+  });
+
+  it("joins through another member if its seed fails, but never through another cluster", async () => {
+    const joined: string[] = [];
+    const memberOf = (clusterId: string): Promise<string> =>
+      listen(({ url }, response) => {
+        if (url === "/join") joined.push(clusterId);
+        response.end(JSON.stringify({ clusterId }));
+      });
+    const failed = await listen(({ socket }) => socket.destroy());
+    await join(plainCalls, seeds(failed, await memberOf("c2"), await memberOf("c1")), request, never, () => undefined);
+    expect(joined).to.deep.equal(["c1"]);
+  });
+
   it("waits for a node that is waiting for its own resync", async () => {
     const statuses = [{ clusterId: null, role: "repairing" }, { clusterId: "c1" }];
     const url = await listen((_, response) => response.end(JSON.stringify(statuses.shift())));
-    expect(await clusterIdAt(plainCalls, url, () => undefined)).to.equal("c1");
+    expect(await findSeed(plainCalls, [url], () => undefined)).to.deep.equal({ url, clusterId: "c1" });
   });
 
   it("ends the wait on its signal, with the signal's reason", async () => {
     const end = new AbortController();
-    const failure = await failureOf(clusterIdAt(plainCalls, "http://127.0.0.1:1", () => end.abort(), end.signal));
+    const failure = await failureOf(findSeed(plainCalls, ["http://127.0.0.1:1"], () => end.abort(), end.signal));
     expect(failure).to.be.instanceOf(StartError);
     expect(String(failure)).to.match(/no node responded at http:\/\/127\.0\.0\.1:1,.*ECONNREFUSED/);
   });
@@ -128,17 +155,17 @@ describe("joining", () => {
   it("does not wait when another kind of server responds, or no request is possible", async () => {
     const web = await listen((_, response) => response.writeHead(404).end("not here"));
     const silent = (): void => undefined;
-    expect(String(await failureOf(clusterIdAt(plainCalls, web, silent)))).to.contain(
+    expect(String(await failureOf(findSeed(plainCalls, [web], silent)))).to.contain(
       "not a node of a Balsa cluster (status 404)",
     );
-    expect(String(await failureOf(clusterIdAt(plainCalls, "http://127.0.0.1:99999", silent)))).to.contain(
+    expect(String(await failureOf(findSeed(plainCalls, ["http://127.0.0.1:99999"], silent)))).to.contain(
       "is no node: ",
     );
     const mail = createTcpServer((socket) => socket.end("220 mail.example ESMTP\r\n")).listen(0, "127.0.0.1");
     await once(mail, "listening");
     const address = mail.address();
     const port = address !== null && typeof address === "object" ? address.port : 0;
-    expect(String(await failureOf(clusterIdAt(plainCalls, `http://127.0.0.1:${port}`, silent)))).to.contain(
+    expect(String(await failureOf(findSeed(plainCalls, [`http://127.0.0.1:${port}`], silent)))).to.contain(
       "is no node: ",
     );
     mail.close();

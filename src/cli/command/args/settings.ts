@@ -105,9 +105,9 @@ export const serveSettings: readonly Setting[] = [
   },
   {
     name: "join",
-    type: "string",
+    type: "list",
     placeholder: "url",
-    help: "join the cluster of the member at this URL",
+    help: "join the cluster of the member at this URL (may be repeated)",
   },
   {
     name: "learner",

@@ -244,13 +244,17 @@ function requireDistinct(flags: string, a: string, b: string): void {
 }
 
 function beginOf(settings: Settings, data: string): Begin {
-  const url = settings.text("join");
+  // The last URL is tried first, so that a later flag still overrides an earlier one.
+  const [url, ...fallbackUrls] = settings
+    .list("join")
+    .map((text) => urlOf("--join", text))
+    .reverse();
   const learner = settings.switch("learner");
   if (settings.switch("bootstrap") && url !== undefined) {
     throw new UsageError("--bootstrap and --join cannot be used together: a node starts a cluster or joins one");
   }
   if (learner && url === undefined) throw new UsageError("--learner can only be used with --join");
-  if (url !== undefined) return { kind: "join", url: urlOf("--join", url), learner };
+  if (url !== undefined) return { kind: "join", url, fallbackUrls, learner };
   if (settings.switch("bootstrap")) return { kind: "bootstrap" };
   if (!isFresh(data)) return { kind: "continue" };
   throw new UsageError(
