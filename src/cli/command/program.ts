@@ -12,7 +12,7 @@ import { packageVersion } from "../../cluster/package-files.ts";
 import { addCertCommands } from "./admin/cert-program.ts";
 import type { MemberCommandName } from "./admin/member-command.ts";
 import { addTokenCommands } from "./admin/token-program.ts";
-import { arrange } from "./args/arrange.ts";
+import { arrange, warnOfHiddenValues } from "./args/arrange.ts";
 import { isBucketFile } from "./args/file-name.ts";
 import { addSettings, listOption, outputOption, yesOption } from "./args/option.ts";
 import { type Flags, pathFrom, UsageError } from "./args/resolve.ts";
@@ -31,6 +31,7 @@ import type { Shell } from "./completion/completion.ts";
 import { addCacheCommands } from "./data/cache-program.ts";
 import { addDataCommands } from "./data/data-program.ts";
 import { addRunCommands, type Run } from "./data/run-program.ts";
+import { exitIfOutputStalls } from "./io/full-pipes.ts";
 import { reportOutputErrors, writeOut } from "./io/stdout.ts";
 import { addQueueCommands } from "./queue/queue-program.ts";
 
@@ -76,7 +77,9 @@ export async function run(argv: readonly string[]): Promise<void> {
     run.command = command;
     // The nodes of `balsa cluster` inherit its variables, and it has already warned about them.
     const variables = process.env["BALSA_PARENT"] === undefined ? Object.keys(process.env) : [];
-    for (const line of misspeltVariables(variables)) process.stderr.write(`balsa: ${line}\n`);
+    const warn = (line: string): void => void process.stderr.write(`balsa: ${line}\n`);
+    for (const line of misspeltVariables(variables)) warn(line);
+    warnOfHiddenValues(program, warn);
     program.hook("preAction", (_, action) => {
       if (opensDatabase.has(action.name())) process.umask(0o077);
       resolvePathArguments(action);
@@ -87,6 +90,7 @@ export async function run(argv: readonly string[]): Promise<void> {
   } catch (cause) {
     process.exitCode = reportFailure(cause);
   }
+  exitIfOutputStalls();
 }
 
 /** Filters the stream itself, because commander and Node's own errors repeat arguments too. Data goes to stdout. */

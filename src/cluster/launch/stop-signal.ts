@@ -20,6 +20,10 @@ export interface StopHandlers {
 export const stopMessage = "stop";
 
 let hungUp = false;
+const stopRequest = new AbortController();
+
+/** Aborts at the first signal that `onStopSignal` handles. */
+export const stopRequested: AbortSignal = stopRequest.signal;
 
 /**
  * Call this last. Node.js aborts if it exits after its terminal was closed, so this raises SIGHUP again without a
@@ -40,6 +44,7 @@ export function onStopSignal({ stop, stopAtOnce }: StopHandlers): void {
       if (firstAtMs === undefined) {
         firstAtMs = performance.now();
         stop(signal);
+        stopRequest.abort(signal);
       } else if (performance.now() - firstAtMs >= sameRequestMs) stopAtOnce(signal);
     });
   }

@@ -45,6 +45,22 @@ export function arrange(program: Command, argv: readonly string[]): Arranged {
   return { args: [...names, ...commandArgs.slice(0, from)], command: commandArgs.slice(from + 1) };
 }
 
+/** These take one value, although a user may expect several to add up. Other options plainly override. */
+const singleOptionPattern = /^--(config|.*-ca|secret-file|prefix|state|origin|into|backup-dir|http|raft|etcd)$/;
+
+/** A repetition is no error, because a script may override its own defaults. */
+export function warnOfHiddenValues(program: Command, warn: (line: string) => void): void {
+  for (const command of leavesOf(program)) {
+    for (const option of command.options.filter(({ long = "" }) => singleOptionPattern.test(long))) {
+      const values = new Set<unknown>();
+      command.on(`option:${option.name()}`, (value: unknown) => {
+        if (!values.has(value) && values.add(value).size === 2)
+          warn(`${option.long} takes one value: only the last one counts`);
+      });
+    }
+  }
+}
+
 /** The commands that run another one, which follows `--`. */
 const runsCommand: ReadonlySet<string> = new Set(["lock", "watch"]);
 

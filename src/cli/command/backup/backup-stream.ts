@@ -19,6 +19,7 @@ import type { BackupInput, BackupStream } from "../../../storage/backup/source.t
 import { openModeWarning } from "../../../storage/disk/files.ts";
 import { claimStdin, descriptorOf, followLinks, isBucketFile, isStdin, isStream } from "../args/file-name.ts";
 import { asUsage, UsageError } from "../args/resolve.ts";
+import { inThreadPool, untilStopped } from "../io/full-pipes.ts";
 import { printNotice } from "../io/open-client.ts";
 import { writeStdoutOrFail } from "../io/stdout.ts";
 
@@ -57,9 +58,9 @@ export async function withBackupTarget(path: string, save: (target: BackupTarget
     return await save(followLinks(path));
   const file = await open(path, constants.O_WRONLY | constants.O_APPEND);
   try {
-    return await saveTo(file.fd, (chunk) => file.writeFile(chunk).catch(failedWrite(path)));
+    return await saveTo(file.fd, (chunk) => untilStopped(inThreadPool(file.writeFile(chunk))).catch(failedWrite(path)));
   } finally {
-    await file.close();
+    await untilStopped(file.close());
   }
 }
 

@@ -11,6 +11,7 @@ import spawn from "cross-spawn";
 import { sleep } from "../../../base/async/timer.ts";
 import { codeOf, messageOf } from "../../../base/errors/caught.ts";
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
+import { shareStderr } from "../io/full-pipes.ts";
 
 export class Foreground {
   /** Aborts at the first signal, with its name as the reason. The running child is not forced to exit. */
@@ -37,6 +38,7 @@ export class Foreground {
   }
 
   start(command: readonly string[], options: ChildOptions): ChildCommand {
+    shareStderr();
     const child = new ChildCommand(command, options);
     this.#child = child;
     void child.exited.then(() => {

@@ -10,6 +10,7 @@ import type { Change } from "../../../client/api/change.ts";
 import { base64Of } from "../../../client/support/base64.ts";
 import { textOf } from "../../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
+import { untilStopped } from "../io/full-pipes.ts";
 import { clientVariables, keyOf, outputOf, rangeOf, textFlag, withLongRunningClient } from "../io/open-client.ts";
 import { ChangePrinter, changeJson } from "../io/print-items.ts";
 import { reportOutages } from "../io/reachability.ts";
@@ -40,7 +41,8 @@ export async function runWatchCommand(
     const runner = command.length === 0 ? undefined : new ChangeRunner(command, flags, foreground);
     try {
       for await (const change of changes) {
-        const code = await (runner?.run(change) ?? printer.print(change).then((read) => (read ? undefined : 0)));
+        const code = await (runner?.run(change) ??
+          untilStopped(printer.print(change)).then((read) => (read ? undefined : 0)));
         if (code !== undefined) return code;
       }
     } catch (cause) {

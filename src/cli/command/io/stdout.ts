@@ -5,6 +5,7 @@
 
 import { fstatSync, writeFileSync } from "node:fs";
 import { Writable } from "node:stream";
+import { untilStopped } from "./full-pipes.ts";
 
 let hasFailed = false;
 /** Takes the place of `process.stdout` if that is a file. */
@@ -59,9 +60,12 @@ export async function writeStdout(chunk: Uint8Array | string): Promise<boolean> 
 /** Aborts a command whose stdout has failed. The cause is printed separately. */
 export class StdoutFailure extends Error {}
 
-/** For output that is useless unless complete, so a closed pipe is an error too. Throws a StdoutFailure. */
+/**
+ * For output that is useless unless complete, so a closed pipe is an error too. Throws a StdoutFailure. After a stop
+ * signal it no longer waits, so the caller has to check for one.
+ */
 export async function writeStdoutOrFail(chunk: Uint8Array): Promise<void> {
-  const error = await new Promise<Error | null | undefined>((resolve) => writeOut(chunk, resolve));
+  const error = await untilStopped(new Promise<Error | null | undefined>((resolve) => writeOut(chunk, resolve)));
   if (!error) return;
   if (isClosedPipe(error)) process.stderr.write("balsa: cannot write to stdout: the reader closed the pipe\n");
   throw new StdoutFailure();
