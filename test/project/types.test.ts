@@ -113,6 +113,10 @@ const worker = queues.mails.work(() => {}, { onError: () => worker.stop() });
 wrapped.work(() => {}, {} as WorkOptions & { rate: number });
 
 // Release 0.7.
+export interface TaggedItem extends NonNullable<Parameters<typeof queues.mails.add>[1]> { tag?: string }
+export interface TaggedWorker extends NonNullable<Parameters<typeof queues.mails.work>[1]> { tag?: string }
+// @ts-expect-error: a rate has no such field.
+wrapped.work(() => {}, { rate: { max: 1, duration: 1000 } });
 const inferred = { priority: 1, backoff: { type: "fixed", delay: 100 } };
 await wrapped.add("a", inferred);
 await wrapped.addMany(["a"].map((value) => ({ value, ...inferred })));

@@ -3,6 +3,7 @@
  * The work queue as its users see it. Each type extends the one before, so that implementations of that stay valid.
  */
 
+import type { AddedOptions } from "../../support/widened.ts";
 import type { Task } from "../../tasks/task.ts";
 import type { AddedItem } from "./adder.ts";
 import type { Job } from "./attempt.ts";
@@ -130,9 +131,18 @@ export interface Queue<T> extends ManagedQueue<T> {
 }
 
 /**
- * What `client.queue` returns. It has no overloads, since those cannot be called on a union of queues. It also takes
- * the options of `Queue`, since a variable's `backoff.type` is inferred as `string`, which `ItemOptions` rejects.
+ * `ItemOptions` for a call, and `AddOptions` for `Parameters`, which an interface may extend. A call also takes
+ * `AddOptions`, since a variable's `backoff.type` is inferred as `string`. The index keeps `Own` from being inferred.
  */
+type OptionsOfAdd<Own> = AddOptions | [Own][Own extends unknown ? 0 : never];
+
+/** `RatedWorkOptions`. Earlier programs may pass a variable whose `rate` is their own. */
+type OptionsOfWork = WorkOptions & {
+  /** The most items that all workers start in a window, as `{ max: 10, per: "1s" }`. */
+  readonly rate?: AddedOptions<Partial<RatedWorkOptions["rate"]>> | null | undefined;
+};
+
+/** What `client.queue` returns. It has no overloads, since those cannot be called on a union of queues. */
 export interface FullQueue<T> extends Queue<T> {
   /**
    * Adds a JSON value, and returns its id. Its own `attempts` and `backoff` override the worker's.
@@ -140,7 +150,7 @@ export interface FullQueue<T> extends Queue<T> {
    * @example
    * await mails.add({ to: "ada@example.com" }, { id: "welcome/ada", attempts: 3, backoff: "10s" });
    */
-  add(value: T, options?: ItemOptions | AddOptions): Promise<string>;
+  add<Own extends AddOptions = ItemOptions>(value: T, options?: OptionsOfAdd<Own>): Promise<string>;
 
   /**
    * Adds any number of items, each with the options of `add`. It checks all of them before it writes the first.
@@ -148,7 +158,9 @@ export interface FullQueue<T> extends Queue<T> {
    * @example
    * await mails.addMany(users.map(({ address }) => ({ value: { to: address }, attempts: 3 })));
    */
-  addMany(items: Iterable<{ readonly value: T } & (ItemOptions | AddOptions)>): Promise<AddedItem[]>;
+  addMany<Own extends AddOptions = ItemOptions>(
+    items: Iterable<{ readonly value: T } & OptionsOfAdd<Own>>,
+  ): Promise<AddedItem[]>;
 
   /**
    * Runs items until the task is stopped. Returning from `run` acknowledges the item, and throwing fails the attempt.
@@ -156,7 +168,7 @@ export interface FullQueue<T> extends Queue<T> {
    * @example
    * const worker = mails.work((mail, { signal }) => send(mail, signal), { rate: { max: 10, per: "1s" } });
    */
-  work(run: (value: T, job: Job) => unknown, options?: RatedWorkOptions | WorkOptions): Task;
+  work(run: (value: T, job: Job) => unknown, options?: OptionsOfWork): Task;
 
   /**
    * Lists the items in one state, a page at a time. It may miss or repeat an item that moves meanwhile. `waiting`
