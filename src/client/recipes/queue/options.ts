@@ -211,7 +211,7 @@ const workNames: OptionNames = {
   rejected: { ttlms: 'it takes ttl, such as "10s"' },
 };
 
-export function workSettingsOf(run: unknown, options: RatedWorkOptions): WorkSettings {
+export function workSettingsOf(run: unknown, options: WorkOptions & { readonly rate?: unknown }): WorkSettings {
   checkFunction("run", run);
   rejectMap("work", options, [...workNames.known, "limiter"]);
   checkOptions("work", isPlain(options) ? { ...options, limiter: undefined } : options, workNames);
