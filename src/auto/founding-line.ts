@@ -14,14 +14,24 @@ const emptyClusterWarning =
   "not here. `found: false` forbids this";
 
 export function foundingLine(
-  { clusterId, voters, lineage }: Founding,
+  { clusterId, voters, lineage, replaces }: Founding,
   nodeId: string,
 ): Pick<LogLine, "level" | "message"> {
   const text = `founding the cluster ${clusterId} as ${nodeId}, one of ${voters.length} voters`;
   const backup = lineage?.restore?.backup ?? null;
+  if (replaces !== undefined && voters[0]?.nodeId === nodeId)
+    return { level: "warn", message: `${text}: ${replacedLine(replaces, `the backup ${backup}`)}` };
   if (backup !== null) return { level: "info", message: `${text}, from the backup ${backup}` };
   const isLocal = voters.every(({ httpAddr }) => isLoopback(parseAddress(httpAddr)?.host ?? ""));
   return isLocal ? { level: "info", message: text } : { level: "warn", message: `${text}. ${emptyClusterWarning}` };
+}
+
+/** What one instance logs after an automatic recovery. */
+export function replacedLine(clusterId: string, source: string): string {
+  return (
+    `the voters of the cluster ${clusterId} stopped before their successors had joined. A replacement cluster ` +
+    `continues from ${source}, with every acknowledged write`
+  );
 }
 
 /** What a voter logs when it has written its node's files from the founding's backup. */

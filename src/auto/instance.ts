@@ -334,7 +334,8 @@ export class Instance {
         return { ...task, position: await readLogEnd(directory.root) };
       case "replaceCluster": {
         const later = task.backup === null ? undefined : this.#backups?.downloaded(task.backup);
-        return { ...task, rejection: await convertDirectory(directory.root, task.isRetry, later) };
+        const conversion = { later, automatic: task.automatic };
+        return { ...task, rejection: await convertDirectory(directory.root, task.isRetry, conversion) };
       }
       case "leave":
         return { ...task, outcome: await withKeepAlive(this.#interimBackup(), () => this.#leave(task.departing)) };

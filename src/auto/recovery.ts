@@ -5,12 +5,15 @@
 
 import { messageOf } from "../base/errors/caught.ts";
 import { type Logger } from "../base/logger.ts";
-import type { LaterBackup } from "../cluster/offline/later-backup.ts";
 import { readIdentity, recoveryPathOf } from "../storage/directory/data-directory.ts";
-import { replaceCluster } from "./offline/thread.ts";
+import { type Conversion, replaceCluster } from "./offline/thread.ts";
 
 /** Returns why the conversion could not start, or null once it is finished. Throws if it has to be tried again. */
-export async function convertDirectory(root: string, isRetry: boolean, later?: LaterBackup): Promise<string | null> {
+export async function convertDirectory(
+  root: string,
+  isRetry: boolean,
+  conversion?: Conversion,
+): Promise<string | null> {
   if (isRetry) {
     if (await isConverting(root)) await replaceCluster(root);
     return null;
@@ -18,7 +21,7 @@ export async function convertDirectory(root: string, isRetry: boolean, later?: L
   const before = await readIdentity(root).catch((cause: unknown) => messageOf(cause));
   if (typeof before === "string") return before;
   try {
-    await replaceCluster(root, later);
+    await replaceCluster(root, conversion);
     return null;
   } catch (cause) {
     if ((await isConverting(root)) || (await readIdentity(root))?.clusterId !== before?.clusterId) throw cause;

@@ -5,6 +5,7 @@
  */
 
 import { foundingToCheck } from "../decide/founding.ts";
+import { isClaimAbandoned, replacedClusterId } from "../decide/late-deploy.ts";
 import { quietMsMin, restorePlan } from "../decide/restore.ts";
 import { obstacleInList, peersOf } from "../decide/survey.ts";
 import type { BackupView, DestinationView, Founding } from "../decide/types.ts";
@@ -12,7 +13,8 @@ import { type Assessment, missingMarkers } from "../history/assess.ts";
 import { formatMarker, parseMarker } from "../history/markers.ts";
 import { assessmentOf, ensureListedAfter, ensureMarkers, isListed } from "./files.ts";
 import { conflictObstacle, foundingWarnings, lostBackupsError, olderBackupObstacle } from "./messages.ts";
-import type { BackupsState, BackupsStep, FoundingCheck } from "./state.ts";
+import { ensureClaimed, planReplacement, type Replacement, startsAt } from "./replacing.ts";
+import type { BackupsState, BackupsStep, FoundingCheck, SeekingState, StoreEffect } from "./state.ts";
 
 const relistMs = 1_000;
 /** A founding rests on no older listing, unless listings themselves take long. */
@@ -31,7 +33,9 @@ export function seek(step: BackupsStep): void {
   const assessment = assessmentOf(state, step);
   if (assessment === null) return;
   const founding = foundingToCheck(situation);
-  if (founding !== null) checkFounding(step, founding, assessment);
+  const replacement = replacementOf(step, assessment, founding?.replaces ?? replacedClusterId(situation));
+  state.seeking.unreplaceable = typeof replacement === "string" ? replacement : null;
+  if (founding !== null) checkFounding(step, founding, assessment, replacement);
   if (situation.record.stage.kind !== "empty") return;
   // A newcomer to a running cluster fetches nothing.
   if (obstacleInList(situation) !== null) state.seeking.quiet = null;
@@ -39,6 +43,18 @@ export function seek(step: BackupsStep): void {
     watchForChange(step, assessment.founding.fingerprint);
     fetchBest(step);
   }
+}
+
+/** Null for an ordinary founding. A text says why the cluster cannot be replaced. */
+function replacementOf(
+  { state, situation: { record } }: BackupsStep,
+  assessment: Assessment,
+  clusterId: string | undefined,
+): Replacement | string | null {
+  if (isClaimAbandoned(record)) return "the last attempt is not yet marked as withdrawn among the backups";
+  return clusterId === undefined
+    ? null
+    : planReplacement(state, assessment, { clusterId, logs: [], claim: record.claim });
 }
 
 function watchForChange({ state: { files, seeking }, nowMs }: BackupsStep, fingerprint: string): void {
@@ -50,8 +66,8 @@ function watchForChange({ state: { files, seeking }, nowMs }: BackupsStep, finge
   }
 }
 
-/** A retry keeps showing the failure until it succeeds. */
-function fetchBest({ state, situation, effects, nowMs }: BackupsStep): void {
+function fetchBest(step: BackupsStep): void {
+  const { state, situation, nowMs } = step;
   const { seeking } = state;
   const { fetch } = seeking;
   const plan = restorePlan(situation, peersOf(situation));
@@ -60,12 +76,22 @@ function fetchBest({ state, situation, effects, nowMs }: BackupsStep): void {
     if (fetch?.failure !== null) seeking.fetch = null;
     return;
   }
-  const { name } = plan.backup;
-  if (fetch?.name === name && nowMs < fetch.retryAtMs) return;
+  seeking.mayHaveDownload = true;
+  ensureFetched(step, { kind: "fetch", name: plan.backup.name });
+}
+
+/** Starts or retries the download when that is due. A retry keeps showing the failure until it succeeds. */
+export function ensureFetched(
+  { state: { seeking }, effects, nowMs }: BackupsStep,
+  effect: Extract<StoreEffect, { kind: "fetch" }>,
+): NonNullable<SeekingState["fetch"]> {
+  const { name } = effect;
+  const { fetch } = seeking;
+  if (fetch?.name === name && nowMs < fetch.retryAtMs) return fetch;
   const failure = fetch?.name === name ? fetch.failure : null;
   seeking.fetch = { name, state: "running", failure, retryAtMs: Number.POSITIVE_INFINITY };
-  seeking.mayHaveDownload = true;
-  effects.push({ kind: "fetch", name });
+  effects.push(effect);
+  return seeking.fetch;
 }
 
 export function onFetched({ state, nowMs }: BackupsStep, name: string, failure: string | null): void {
@@ -77,8 +103,14 @@ export function onFetched({ state, nowMs }: BackupsStep, name: string, failure: 
 }
 
 /** Each founding writes its origin marker before it lists the destination. So if two run at once, at least one sees the other. */
-function checkFounding(step: BackupsStep, { clusterId, lineage }: Founding, { history, founding }: Assessment): void {
-  const { state, nowMs } = step;
+function checkFounding(
+  step: BackupsStep,
+  { clusterId, lineage }: Founding,
+  assessment: Assessment,
+  replacement: Replacement | string | null,
+): void {
+  const { state, situation, nowMs } = step;
+  const { history, founding } = assessment;
   const { seeking } = state;
   if (seeking.check?.clusterId !== clusterId)
     seeking.check = {
@@ -89,6 +121,13 @@ function checkFounding(step: BackupsStep, { clusterId, lineage }: Founding, { hi
       outcome: null,
     };
   const own = seeking.check;
+  const { claim } = situation.record;
+  if (replacement !== null) {
+    if (claim === undefined || typeof replacement === "string" || !startsAt(claim, replacement))
+      own.outcome = "withdrawn";
+    else if (own.outcome === null && ensureClaimed(step, assessment, claim)) own.outcome = "confirmed";
+    return;
+  }
   if (own.markedAtMs === null) {
     const { origin } = missingMarkers(history, state.config.series, { clusterId, lineage });
     if (!ensureMarkers(step, origin) && nowMs - own.sinceMs < markMsMax) return;
@@ -137,6 +176,8 @@ function isOnlyIntention(name: string): boolean {
 function withdraw({ state, effects, nowMs }: BackupsStep, { clusterId, generation, outcome }: FoundingCheck): void {
   const { seeking, config } = state;
   seeking.check = null;
+  // The founding took place, and the instance has since moved on to a later cluster.
+  if (seeking.founded?.clusterId === clusterId) return;
   seeking.withdrawals.push(formatMarker(config.series, { kind: "withdrawn", generation, clusterId }));
   if (outcome !== "withdrawn") return;
   const ms = pauseMsMin + (Number.parseInt(clusterId.slice(-6), 16) % pauseSpreadMs);
@@ -185,6 +226,8 @@ function obstacleOf(state: BackupsState, assessment: Assessment | undefined, now
   const isFresh = nowMs < listedFromMs + listingAgeMsMax + 3 * (listedAtMs - listedFromMs);
   if (assessment === undefined || !isFresh) return `is waiting for ${config.location} to list the backups`;
   if (assessment.conflict !== null) return conflictObstacle(config, assessment.history, assessment.conflict);
+  if (seeking.unreplaceable !== null)
+    return `cannot replace its cluster: ${seeking.unreplaceable}. To restore anyway, restart all on empty directories`;
   const older = files.listing?.older[0];
   if (assessment.founding.names.length === 0 && older !== undefined) return olderBackupObstacle(config, older);
   if (nowMs < seeking.pause.untilMs)

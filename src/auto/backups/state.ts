@@ -141,6 +141,8 @@ export interface SeekingState {
   /** Whether a downloaded backup may be on disk, also from an earlier process. */
   mayHaveDownload: boolean;
   check: FoundingCheck | null;
+  /** Why a founding cannot replace the cluster that was given up after a late deploy. */
+  unreplaceable: string | null;
   /** The `.withdrawn` files that are yet to be written. */
   withdrawals: string[];
   /** After a withdrawal: how much longer than usual the next founding waits, and when it may start at the earliest. */
@@ -226,6 +228,8 @@ export interface BackupsState {
   readonly config: BackupsConfig;
   readonly files: FilesState;
   readonly seeking: SeekingState;
+  /** When each marker of the latest claim was written. */
+  claimed: { readonly clusterId: string; readonly markedAtMs: { origin?: number; started?: number } } | null;
   start: StartCheck | null;
   run: NodeRun | null;
   readonly saving: SavingState;
@@ -259,10 +263,12 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       fetch: null,
       mayHaveDownload: true,
       check: null,
+      unreplaceable: null,
       withdrawals: [],
       pause: { ms: 0, untilMs: never },
       founded: null,
     },
+    claimed: null,
     start: null,
     run: null,
     saving: {

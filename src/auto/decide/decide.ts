@@ -7,6 +7,7 @@ import { votersMax } from "../../raft/members/policy.ts";
 import { decideAboutTwin } from "./copies.ts";
 import { holdsNoData, isForgotten } from "./forgetting.ts";
 import { decideEmpty, decidePromised, write } from "./founding.ts";
+import { arrivalIn } from "./late-deploy.ts";
 import { awaitedResilience } from "./resilience.ts";
 import { recoveredLineage } from "./restore.ts";
 import { awaitedStandbys, entryPoints, isSeekingSlot, slotFor } from "./slots.ts";
@@ -30,10 +31,20 @@ export function decide(situation: Situation): Action {
     return { kind: "reject", message: `the data directory belongs to "${record.name}", not to "${options.name}"` };
   }
   if (stage.kind === "settled" && stage.expect !== options.expect) return rejectExpect(stage.expect, situation);
-  if (node !== null) return decideWithNode(situation, node);
-  if (stage.kind === "settled") return decideWithoutNode(situation, stage);
+  if (node !== null) return withArrival(situation, decideWithNode(situation, node));
+  if (stage.kind === "settled") return withArrival(situation, decideWithoutNode(situation, stage));
   if (stage.kind === "promised") return decidePromised(situation, stage);
   return decideWithoutCluster(situation);
+}
+
+/** Before the action, records that a newcomer has seen a leader, or is about to be ready. */
+function withArrival(situation: Situation, action: Action): Action {
+  const { record } = situation;
+  if (record.stage.kind !== "settled" || record.stage.arrival === undefined || action.kind === "write") return action;
+  const { arrival, ...stage } = record.stage;
+  if ("waitsFor" in action && action.waitsFor === null) return write(record, stage);
+  const hasFoundLeader = arrival === "withoutLeader" && arrivalIn(situation, stage.clusterId).arrival === "withLeader";
+  return hasFoundLeader ? write(record, { ...stage, arrival: "withLeader" }) : action;
 }
 
 function decideWithoutCluster(situation: Situation): Action {
@@ -52,8 +63,8 @@ function decideWithoutCluster(situation: Situation): Action {
 
 /** What the instance shows to its peers. */
 export function statusOf(situation: Situation): InstanceStatus {
-  const { record } = situation;
-  const { name, id, round, stage, forgot } = record;
+  const { record, outage } = situation;
+  const { name, id, round, stage, forgot, replacing } = record;
   const node = shownNode(situation);
   const { expect, httpAddr, raftAddr } = situation.options;
   const candidates = candidatesOf(situation);
@@ -61,7 +72,8 @@ export function statusOf(situation: Situation): InstanceStatus {
   const backups = stage.kind === "settled" ? undefined : situation.backups;
   const shown = { name, id, round, stage, expect, httpAddr, raftAddr, candidates, wantsSlot, node };
   const restores = situation.backups !== undefined;
-  return { ...shown, restores, ...(forgot && { forgot }), ...(backups && { backups }), ...situation.process };
+  const optional = { ...(forgot && { forgot }), ...(replacing && { replacing }), ...(outage && { outage }) };
+  return { ...shown, restores, ...optional, ...(backups && { backups }), ...situation.process };
 }
 
 /** A closing voter shows its slot as free, because an instance of release 0.3 looks at nothing else. */
@@ -91,14 +103,16 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
     // The node was created by `balsa recover` or without `auto`, or the record was lost.
     const replaces = stage.kind === "settled" ? stage.clusterId : null;
     const { clusterId } = node;
-    return write(record, {
+    const { claim, ...unclaimed } = record;
+    const claimed = claim?.clusterId === clusterId ? claim.lineage : undefined;
+    return write(claimed === undefined ? record : unclaimed, {
       kind: "settled",
       clusterId,
       expect: options.expect,
       replaces,
       founding: null,
       hadNode: true,
-      lineage: recoveredLineage(stage.kind === "settled" ? stage.lineage : undefined, situation),
+      lineage: claimed ?? recoveredLineage(stage.kind === "settled" ? stage.lineage : undefined, situation),
     });
   }
   if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });
@@ -138,9 +152,12 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
   return { kind: "client", addresses, waitsFor };
 }
 
-function follow({ record }: Situation, { stage }: SettledPeer): Action {
+function follow(situation: Situation, peer: SettledPeer): Action {
+  const { replacing: _replacing, ...record } = situation.record;
   const { forgot, ...remembering } = record;
-  return write(forgot === stage.clusterId ? remembering : record, { ...withoutNode(stage), founding: null });
+  const { arrival: _arrival, ...stage } = withoutNode(peer.stage);
+  const arrival = arrivalIn(situation, stage.clusterId);
+  return write(forgot === stage.clusterId ? remembering : record, { ...stage, founding: null, ...arrival });
 }
 
 function withoutNode({ stop: _stop, ...stage }: Settled): Settled {

@@ -12,8 +12,11 @@ import { emptyRecord, type InstanceRecord, type InstanceStatus, type Situation }
  *
  * The id is new, because peers conclude from a later round of the same id that its last founding was abandoned.
  */
-export function forgottenRecord({ record, unusedId }: Situation, clusterId: string): InstanceRecord {
-  return { ...emptyRecord(record.name, unusedId), forgot: clusterId };
+export function forgottenRecord(situation: Situation, clusterId: string): InstanceRecord {
+  const { name, claim } = situation.record;
+  const isReplacing = processesOf(situation).some(({ replacing }) => replacing === clusterId);
+  const kept = { ...(claim && { claim }), ...(isReplacing && { replacing: clusterId }) };
+  return { ...emptyRecord(name, situation.unusedId), forgot: clusterId, ...kept };
 }
 
 /** Whether the instance certainly has no log entry. A node that has not reported its log may have some. */

@@ -9,7 +9,9 @@ import { isNodeId } from "../../base/address/node-id.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import { parseBackupName } from "./backup-name.ts";
 import type {
+  Attempt,
   BackupView,
+  Claim,
   CopyProgress,
   Founding,
   FoundingVoter,
@@ -19,6 +21,7 @@ import type {
   LogEnd,
   NodeView,
   Origin,
+  Outage,
   Parent,
   Participant,
   Promised,
@@ -111,6 +114,7 @@ const address = textThat("host:port", (text) => parseDialledAddress(text) !== nu
 const nodeId = checked("a node id", isNodeId);
 
 const participant = { id: randomId, round: count };
+const attempt = objectOf<Attempt>({ ...participant, isAutomatic: optional(flag) });
 
 const logEnd = objectOf<LogEnd>({ nodeId, term: count, index: count, voters: listOf(nodeId) });
 
@@ -142,6 +146,7 @@ const foundingFields = objectOf<Founding>({
   expect,
   dropAfterMs: duration,
   lineage: optional(lineage),
+  replaces: optional(randomId),
 });
 
 function founding(value: unknown, path: string): Founding {
@@ -169,8 +174,9 @@ const stages: { readonly [Kind in Stage["kind"]]: Parser<Stage> } = {
     replaces: nullable(randomId),
     founding: nullable(founding),
     hadNode: flag,
-    stop: optional(objectOf<VotingStop>({ attempts: listOf(objectOf<Participant>(participant)), logEnd })),
+    stop: optional(objectOf<VotingStop>({ attempts: listOf(attempt), logEnd })),
     lineage: optional(lineage),
+    arrival: optional(oneOf("withLeader", "withoutLeader")),
   }),
 };
 
@@ -181,6 +187,8 @@ const record = objectOf<InstanceRecord>({
   ...participant,
   stage: (value, path) => stages[stageKind(value, path).kind](value, path),
   forgot: optional(randomId),
+  replacing: optional(randomId),
+  claim: optional(objectOf<Claim>({ clusterId: randomId, lineage })),
 });
 
 const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
@@ -204,6 +212,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
   isBackingUp: optional(flag),
   isComparing: optional(flag),
   copy: optional(objectOf<CopyProgress>({ appliedIndex: count, awaitsSnapshot: flag })),
+  outage: optional(objectOf<Outage>({ found: flag, destination: nullable(anyText) })),
   processId: withDefault(randomId, ""),
   mode: withDefault(oneOf("staying", "closing", "clientOnly", "halted"), "staying"),
   startedAtMs: withDefault(count, 0),

@@ -5,6 +5,7 @@
  */
 
 import { votersMax } from "../../raft/members/policy.ts";
+import { replacedClusterId } from "./late-deploy.ts";
 import { acceptsOrigin, foundedLineage, type RestorePlan, restorePlan } from "./restore.ts";
 import {
   addressOf,
@@ -44,7 +45,10 @@ export function decideEmpty(situation: Situation): Action {
     .flatMap(({ stage }) => (stage.kind === "promised" ? [stage.founding] : []))
     .find((founding) => roundIn(founding, record) === record.round);
   if (offer !== undefined) {
-    const isAcceptable = sameIds(candidates, participantsOf(offer)) && acceptsOrigin(situation, offer);
+    const isAcceptable =
+      sameIds(candidates, participantsOf(offer)) &&
+      acceptsOrigin(situation, offer) &&
+      offer.replaces === replacedClusterId(situation);
     return isAcceptable ? promise(record, offer) : nextRound(record);
   }
   if (candidates === null) return { kind: "wait", reason: obstacleToFounding(situation) ?? describePolls(situation) };
@@ -71,6 +75,7 @@ function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: 
   const { options, record, unusedId } = situation;
   const all = [{ ...options, ...record }, ...peers.toSorted(byId)];
   const voters = plan === null ? all.slice(0, votersMax) : all.filter(({ id }) => plan.holders.includes(id));
+  const replaces = replacedClusterId(situation);
   return {
     clusterId: unusedId,
     voters: voters.map(({ id, round, httpAddr, raftAddr }) => ({
@@ -84,6 +89,7 @@ function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: 
     expect: options.expect,
     dropAfterMs: options.dropAfterMs,
     lineage: foundedLineage(situation, plan),
+    ...(replaces && { replaces }),
   };
 }
 
@@ -204,13 +210,16 @@ function describeWait(situation: Situation, founding: Founding, voters: readonly
 }
 
 function promise(record: InstanceRecord, founding: Founding): Action {
-  return write(record, { kind: "promised", founding, ballot: 0, vote: null });
+  const { clusterId, lineage, replaces } = founding;
+  // Each participant records the claim, so that it is withdrawn even if the proposer is lost.
+  const claim = replaces !== undefined && lineage !== undefined && { claim: { clusterId, lineage } };
+  return write({ ...record, ...claim }, { kind: "promised", founding, ballot: 0, vote: null });
 }
 
-function settle(record: InstanceRecord, founding: Founding): Action {
-  const { clusterId, expect, lineage } = founding;
+function settle({ claim: _claim, replacing: _replacing, ...record }: InstanceRecord, founding: Founding): Action {
+  const { clusterId, expect, lineage, replaces = null } = founding;
   const toStore = positionOf(founding, record.id) >= 0 ? founding : null;
-  const stage = { kind: "settled", clusterId, expect, replaces: null, founding: toStore, hadNode: false } as const;
+  const stage = { kind: "settled", clusterId, expect, replaces, founding: toStore, hadNode: false } as const;
   return write(record, { ...stage, ...(lineage && { lineage }) });
 }
 

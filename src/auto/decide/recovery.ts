@@ -7,6 +7,7 @@
 import { forgetsWithPeer, forgottenRecord, holdsNoData } from "./forgetting.ts";
 import { addressOf, latestStatus, nodesOf, processesOf } from "./survey.ts";
 import {
+  type Attempt,
   comparePositions,
   type InstanceRecord,
   type InstanceStatus,
@@ -19,8 +20,8 @@ import {
 
 /** How long an obstacle must last to reject a request. The polls and the nodes' views may be outdated at first. */
 const checkMs = 3_000;
-/** How long after the request the responders may take to stop voting. */
-const stopMs = 20_000;
+/** How long after the request the responders may take to stop voting. An automatic request implies a slow host. */
+const stopMs = { requested: 20_000, automatic: 120_000 };
 /** How long a node that took no part in a recovery gets to find a leader before it follows. */
 const leaderWaitMs = 3_000;
 
@@ -29,6 +30,8 @@ export interface RecoveryRequest {
   readonly dead: readonly string[];
   /** The cluster that the operator has agreed to give up. The request ends with the record that forgets it. */
   readonly forget?: string | undefined;
+  /** Set if the instance has made the request itself (`late-deploy.ts`). */
+  readonly isAutomatic?: boolean;
   readonly ageMs: number;
   /** Why the list of peers may be outdated; null if it is not. */
   readonly listFailure: string | null;
@@ -36,7 +39,7 @@ export interface RecoveryRequest {
 
 export type RecoveryStep =
   /** Stop the node, and then record that it must not start. */
-  | { readonly kind: "stop"; readonly attempts: readonly Participant[]; readonly voters: readonly string[] }
+  | { readonly kind: "stop"; readonly attempts: readonly Attempt[]; readonly voters: readonly string[] }
   | { readonly kind: "write"; readonly record: InstanceRecord }
   | { readonly kind: "wait"; readonly reason: string }
   /** End the request. The next step withdraws the attempt. */
@@ -90,12 +93,14 @@ function decideRequest(member: MemberSituation, request: RecoveryRequest): Recov
   const { record } = member;
   const obstacle = obstacleTo(member, request);
   if (!hasStoppedFor(record, record)) {
-    if (obstacle === null) return stopFor(member, [...(member.stage.stop?.attempts ?? []), attemptOf(record)]);
+    const attempt = { id: record.id, round: record.round, ...(request.isAutomatic && { isAutomatic: true }) };
+    if (obstacle === null) return stopFor(member, [...(member.stage.stop?.attempts ?? []), attempt]);
     return request.ageMs < checkMs ? null : { kind: "reject", reason: obstacle.reason };
   }
   const awaited = obstacle ?? stillVoting(member);
   if (awaited === null) return { kind: "replace" };
-  const mayPass = awaited.isTransient === true && request.ageMs < stopMs;
+  const mayPass =
+    awaited.isTransient === true && request.ageMs < stopMs[request.isAutomatic ? "automatic" : "requested"];
   return mayPass
     ? { kind: "wait", reason: `recovering: ${awaited.reason}` }
     : { kind: "reject", reason: awaited.reason };
@@ -210,7 +215,7 @@ function decideResponse(member: MemberSituation): RecoveryStep | null {
 
   const fellows = fellowsOf(member);
   const known = stop?.attempts ?? [];
-  const added = fellows.filter((peer) => hasStoppedFor(peer, peer) && !hasStoppedFor(record, peer)).map(attemptOf);
+  const added = fellows.filter((peer) => !hasStoppedFor(record, peer)).flatMap(ownAttemptsOf);
   const attempts = [...known, ...added].filter(
     ({ id, round }) => !fellows.some((peer) => peer.id === id && peer.round > round) && id !== record.id,
   );
@@ -233,7 +238,7 @@ function isStranded(member: MemberSituation): boolean {
 }
 
 /** Null while the node has not reported its voters. */
-function stopFor({ record, stage, node }: MemberSituation, attempts: readonly Participant[]): RecoveryStep | null {
+function stopFor({ record, stage, node }: MemberSituation, attempts: readonly Attempt[]): RecoveryStep | null {
   if (stage.stop !== undefined)
     return { kind: "write", record: { ...record, stage: { ...stage, stop: { ...stage.stop, attempts } } } };
   return node.logEnd === undefined ? null : { kind: "stop", attempts, voters: node.logEnd.voters };
@@ -246,16 +251,17 @@ function fellowsOf(member: MemberSituation): InstanceStatus[] {
   );
 }
 
-function attemptOf({ id, round }: Participant): Participant {
-  return { id, round };
+function ownAttemptsOf({ id, round, stage }: InstanceStatus): Attempt[] {
+  const attempts = stage.kind === "settled" ? (stage.stop?.attempts ?? []) : [];
+  return attempts.filter((one) => one.id === id && one.round === round);
 }
 
-function logEndOf({ stage, node }: InstanceStatus): LogEnd | undefined {
+export function logEndOf({ stage, node }: InstanceStatus): LogEnd | undefined {
   return (stage.kind === "settled" ? stage.stop?.logEnd : undefined) ?? node?.logEnd;
 }
 
 /** A log that is not reported comes last. */
-function byLatestLog(one: InstanceStatus, other: InstanceStatus): number {
+export function byLatestLog(one: InstanceStatus, other: InstanceStatus): number {
   const unknown = { term: 0, index: 0 };
   return comparePositions(logEndOf(other) ?? unknown, logEndOf(one) ?? unknown);
 }

@@ -6,7 +6,7 @@
 
 import { votersMax } from "../../raft/members/policy.ts";
 import { compareProgress, type NamedBackup, parseBackupName, rankBackups } from "./backup-name.ts";
-import type { Founding, InstanceStatus, Lineage, Origin, Parent, Situation } from "./types.ts";
+import type { Founding, InstanceStatus, Lineage, LogPosition, Origin, Parent, Situation } from "./types.ts";
 
 /** For how long a destination must not change before a founding that lacks the final backups of a majority. */
 export const quietMsMin = 30_000;
@@ -104,6 +104,17 @@ export function recoveredLineage(replaced: Lineage | undefined, { recoveredFrom,
   if (recoveredFrom === undefined) return lineage;
   const parent = parentAt(recoveredFrom, false, replaced !== undefined && originOf(replaced) !== undefined);
   return { ...lineage, origin: { parent, knownGeneration: generation - 1 } };
+}
+
+/** The lineage of a cluster that continues the cluster of `backup` from `end`, and has all its acknowledged writes. */
+export function replacementLineage({ destination, wallMs }: Situation, backup: NamedBackup, end: LogPosition): Lineage {
+  const knownGeneration = Math.max(destination?.highestRank ?? 0, backup.generation);
+  const parent = parentAt({ ...end, clusterId: backup.clusterId }, true, destination?.parentHasOrigin === true);
+  return {
+    line: backup.line,
+    generation: generationAfter(knownGeneration, wallMs),
+    origin: { parent, knownGeneration },
+  };
 }
 
 /** The content of the cluster's origin marker. Release 0.4 has stored enough for it only in a founding with `restore`. */

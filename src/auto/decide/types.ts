@@ -98,6 +98,8 @@ export interface Founding {
   readonly expect: Expect;
   readonly dropAfterMs: number;
   readonly lineage?: Lineage;
+  /** The cluster that the instances have given up after a late deploy. */
+  readonly replaces?: string;
 }
 
 export interface Vote {
@@ -119,7 +121,7 @@ export interface Settled {
   readonly kind: "settled";
   readonly clusterId: string;
   readonly expect: Expect;
-  /** The cluster that this one replaced through `balsa recover`. */
+  /** The cluster that this one replaced through a recovery. */
   readonly replaces: string | null;
   /** The founding of which the instance is a voter, until its node exists. */
   readonly founding: Founding | null;
@@ -128,6 +130,8 @@ export interface Settled {
   /** Set while the node must not run, because its cluster may be replaced. */
   readonly stop?: VotingStop;
   readonly lineage?: Lineage;
+  /** Whether a newcomer with `restore` has seen this cluster with a leader. Absent once the instance has been ready. */
+  readonly arrival?: "withLeader" | "withoutLeader";
 }
 
 export interface LogPosition {
@@ -146,9 +150,28 @@ export interface LogEnd extends LogPosition {
   readonly voters: readonly string[];
 }
 
+export interface Attempt extends Participant {
+  /** Set unless an operator has requested the recovery. */
+  readonly isAutomatic?: boolean;
+}
+
+/** A replacement cluster that may have markers in the destination, although it does not exist yet. */
+export interface Claim {
+  readonly clusterId: string;
+  readonly lineage: Lineage;
+}
+
+/** What an instance shows once it has had no leader for `outageMsMin`. */
+export interface Outage {
+  /** The option `found`. */
+  readonly found: boolean;
+  /** A tag of the destination and of the cluster's best backup there; null until the instance has listed them. */
+  readonly destination: string | null;
+}
+
 export interface VotingStop {
   /** The instances that are being recovered, each in the round of its attempt. Never empty. */
-  readonly attempts: readonly Participant[];
+  readonly attempts: readonly Attempt[];
   readonly logEnd: LogEnd;
 }
 
@@ -170,6 +193,10 @@ export interface InstanceRecord extends Participant {
   readonly stage: Stage;
   /** The cluster that the directory belonged to under its previous id, and has given up (`forgetting.ts`). */
   readonly forgot?: string;
+  /** Equals `forgot` if no operator has agreed to that, until the instance settles. Its founding must lose no write. */
+  readonly replacing?: string;
+  /** Stays until that cluster exists, or is marked as withdrawn. */
+  readonly claim?: Claim;
 }
 
 /** The state of an instance's node. Release 0.3 sends only the first five fields. */
@@ -236,6 +263,8 @@ export interface InstanceStatus extends InstanceRecord, ProcessView {
   readonly isComparing?: boolean | undefined;
   /** Set while its new node copies the data. Releases 0.3 and 0.4 do not send it. */
   readonly copy?: CopyProgress;
+  /** Absent before 0.8. */
+  readonly outage?: Outage;
   readonly node: NodeView | null;
 }
 
@@ -287,6 +316,7 @@ export interface Situation {
   readonly recordAgeMs: number;
   /** The time since `knowsLeader` last held or the process started, whichever is shorter. */
   readonly leaderlessMs: number;
+  readonly outage?: Outage | undefined;
   /** One for each listed address, this instance's included. */
   readonly polls: readonly Poll[];
   /** How long the list has been unchanged. Infinity for a fixed list. */

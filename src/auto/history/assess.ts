@@ -144,6 +144,12 @@ function shownBackups(history: History, cluster: ClusterHistory | undefined): Pi
   return { names: backups.map(({ name }) => name), resumed: resumed.map(({ name }) => name) };
 }
 
+/** The tags of the nodes that have not started again since their latest final backup. */
+export function stoppedVoters(history: History, { backups }: ClusterHistory): string[] {
+  const latest = new Map(backups.toReversed().map((backup) => [backup.final?.node, backup]));
+  return [...latest].flatMap(([node, backup]) => (node === undefined || hasResumed(history, backup) ? [] : [node]));
+}
+
 /**
  * Whether the node has started again since this final backup. It cannot mark a backup that arrives after its start, but
  * its keep-alive file then has a later time, by its own clock.

@@ -97,10 +97,12 @@ function clusterOf(
   const generationsOf = (kind: "started" | "chosen" | "withdrawn"): number[] =>
     markers.flatMap((marker) => (marker.kind === kind ? [marker.generation] : []));
   const marker = markers.find((one) => one.kind === "origin");
-  const starts = generationsOf("started");
+  const isWithdrawn = generationsOf("withdrawn").length > 0;
+  // A replacement writes `.started` before its last check, and is withdrawn if that check fails.
+  const starts = isWithdrawn ? [] : generationsOf("started");
   const choices = generationsOf("chosen");
   const hasRun = all.length + starts.length + choices.length > 0;
-  if (!hasRun && (marker === undefined || generationsOf("withdrawn").length > 0)) return null;
+  if (!hasRun && (marker === undefined || isWithdrawn)) return null;
   // The origin marker comes first, because an instance that has lost `instance.json` gives its cluster a new generation.
   const generation = marker?.generation ?? Math.max(all[0]?.generation ?? 0, ...starts);
   const rank = Math.max(generation, ...choices);

@@ -116,6 +116,7 @@ export function expiredMarkers(history: History, included: readonly NamedBackup[
   const generations = included.map(({ clusterId }) => clusters.get(clusterId)?.generation ?? 0);
   const oldestNeeded = generations.reduce((min, generation) => Math.min(min, generation), Infinity);
   const withOrigin = new Set(history.markers.filter(({ kind }) => kind === "origin").map(({ clusterId }) => clusterId));
+  const started = new Set(history.markers.filter(({ kind }) => kind === "started").map(({ clusterId }) => clusterId));
   const parents = parentIds(history);
   const isExpired = (marker: NamedMarker): boolean => {
     const owner = clusters.get(marker.clusterId);
@@ -124,6 +125,7 @@ export function expiredMarkers(history: History, included: readonly NamedBackup[
       case "alive":
         return marker.name !== alive && (isPast || marker.node === node || stale.has(marker.name));
       case "started":
+        if (owner === undefined) return true;
         // While its origin marker stays, some file must show that the cluster has run.
         return hasBackup && isPast && (parents.has(marker.clusterId) || !withOrigin.has(marker.clusterId));
       case "origin":
@@ -131,7 +133,7 @@ export function expiredMarkers(history: History, included: readonly NamedBackup[
         if (!isPast) return !owner.hasRun && stale.has(marker.name);
         return hasBackup && owner.backups.length === 0 && owner.generation < oldestNeeded;
       case "withdrawn":
-        return stale.has(marker.name) && !withOrigin.has(marker.clusterId);
+        return stale.has(marker.name) && !withOrigin.has(marker.clusterId) && !started.has(marker.clusterId);
       case "chosen":
       case "conflict":
       case "dismissed":

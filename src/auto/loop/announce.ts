@@ -10,6 +10,9 @@ import { enqueue, log, type Step } from "./state.ts";
 import { isAlone, knownMembers, reportOf } from "./views.ts";
 import { isLineDue } from "./wait-log.ts";
 
+/** After this long without a leader, a wait is logged as an error. */
+const outageErrorMs = 60_000;
+
 const noEtcdPortWarning =
   `etcd's port (--etcd) stays closed while this instance has no node: only voters and standbys run a node. ` +
   "Give etcd's clients the addresses of all instances";
@@ -18,7 +21,7 @@ export function announce(step: Step, waitsFor: string | null): void {
   const { state, nowMs } = step;
   const { node, list, announced } = state;
   const text = [waitsFor, listFailureOf(list)].filter((part) => part !== null).join("; ") || null;
-  if (isLineDue(state.logs.wait, text, nowMs)) log(step, waitLevel(step), `waiting: ${text}`);
+  if (isLineDue(state.logs.wait, text, nowMs)) logWait(step, text);
   if (waitsFor !== null) return show(step, waitsFor);
   const role = node?.observation.state ?? "client";
   const announcement: Announcement = {
@@ -56,6 +59,14 @@ function show(step: Step, waitsFor: string | null): void {
   step.state.waitsFor = waitsFor;
   if (waitsFor === null) step.state.failures = 0;
   publish(step);
+}
+
+function logWait(step: Step, text: string): void {
+  const { recovery, atMs } = step.state;
+  if (recovery.outage === null || step.nowMs - atMs.led < outageErrorMs)
+    return log(step, waitLevel(step), `waiting: ${text}`);
+  const { obstacle } = recovery.outage;
+  log(step, "error", `waiting: ${text}${obstacle === null ? "" : `. An automatic recovery is held up: ${obstacle}`}`);
 }
 
 function waitLevel({ state, nowMs }: Step): "warn" | "info" {

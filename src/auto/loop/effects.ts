@@ -9,13 +9,15 @@ import type { Observation } from "../../cluster/join/observation.ts";
 import type { BackupsInput, StoreEffect } from "../backups/state.ts";
 import type { NamedBackup } from "../decide/backup-name.ts";
 import type { DepartingNode } from "../decide/departure.ts";
+import type { RecoveryStep } from "../decide/recovery.ts";
 import {
+  type Attempt,
   type Founding,
   type InstanceRecord,
   type LogPosition,
   type NodeIdentity,
-  type Participant,
 } from "../decide/types.ts";
+import type { AutomaticRecovery } from "../offline/thread.ts";
 import type { LeaveOutcome, LogEffect } from "./leaving.ts";
 import type { NodeIds } from "./node.ts";
 
@@ -36,6 +38,12 @@ export interface Announcement {
   readonly listed: readonly string[];
   readonly isLone: boolean;
 }
+
+/** A conversion starts from `backup`, if that is set. */
+export type NextRecoveryStep = RecoveryStep & {
+  readonly backup?: NamedBackup | null;
+  readonly automatic?: AutomaticRecovery;
+};
 
 export type Task =
   /** Finish the conversion of the directory, if a crash has interrupted one. */
@@ -59,9 +67,14 @@ export type Task =
       readonly removesRetired: boolean;
     }
   /** Read the end of the stopped node's log. */
-  | { readonly kind: "readLogEnd"; readonly attempts: readonly Participant[]; readonly voters: readonly string[] }
+  | { readonly kind: "readLogEnd"; readonly attempts: readonly Attempt[]; readonly voters: readonly string[] }
   /** Make the stopped node the only voter of a new cluster, with the data of the downloaded `backup` or its own. */
-  | { readonly kind: "replaceCluster"; readonly isRetry: boolean; readonly backup: NamedBackup | null }
+  | {
+      readonly kind: "replaceCluster";
+      readonly isRetry: boolean;
+      readonly backup: NamedBackup | null;
+      readonly automatic?: AutomaticRecovery;
+    }
   /** Run `stepLeaving` to its end. */
   | { readonly kind: "leave"; readonly departing: DepartingNode }
   | { readonly kind: "startBackups" };

@@ -1,27 +1,29 @@
 /**
  * @module
- * The loop's part of `balsa recover`: holds the operator's request, and turns the steps of `decideRecovery` into tasks.
+ * The loop's part of a recovery: holds the request, and turns the steps of `decideRecovery` into tasks.
  */
 
 import { assert } from "../../base/errors/assert.ts";
 import { endSearch, newSearch, searchBackup } from "../backups/recovering.ts";
-import type { NamedBackup } from "../decide/backup-name.ts";
-import { decideRecovery, hasStoppedFor, type RecoveryStep } from "../decide/recovery.ts";
+import { ensureWithdrawn } from "../backups/replacing.ts";
+import { decideRecovery, hasStoppedFor } from "../decide/recovery.ts";
+import { processesOf } from "../decide/survey.ts";
 import type { InstanceRecord, Situation } from "../decide/types.ts";
+import { replacedLine } from "../founding-line.ts";
 import { withBackups } from "./backups.ts";
-import type { FinishedTask } from "./effects.ts";
+import type { FinishedTask, NextRecoveryStep } from "./effects.ts";
+import { claimReplacement, onAttemptFailed, watchOutage } from "./late-deploy.ts";
 import { listFailureOf } from "./list.ts";
 import { enqueue, log, type Step } from "./state.ts";
 
-/** A conversion starts from `backup`, if that is set. */
-type NextStep = RecoveryStep & { readonly backup?: NamedBackup | null };
-
 /** Null if no recovery concerns the instance now. */
-export function nextRecoveryStep(step: Step, situation: Situation): NextStep | null {
+export function nextRecoveryStep(step: Step, situation: Situation): NextRecoveryStep | null {
   const { state, nowMs } = step;
-  const { request, isUnfinished } = state.recovery;
+  const { request, outage, isUnfinished } = state.recovery;
   if (isUnfinished) return { kind: "replace" };
-  if (request === null) return decideRecovery(situation, null);
+  if (request === null) return stepWithoutRequest(step, situation);
+  if (request.isAutomatic && processesOf(situation).some((peer) => peer.outage === undefined))
+    return { kind: "reject", reason: "a listed instance has just started, or has found a leader" };
   const listFailure = listFailureOf(state.list);
   const next = decideRecovery(situation, { ...request, ageMs: nowMs - request.atMs, listFailure });
   // An instance that was named dead but responds is awaited, because it falls silent while its node stops.
@@ -32,11 +34,21 @@ export function nextRecoveryStep(step: Step, situation: Situation): NextStep | n
   if (next?.kind !== "replace") return next;
   // A download may outlast the time that a request allows for a passing obstacle.
   request.atMs = nowMs;
-  return replaceFromBest(step);
+  return request.isAutomatic && outage !== null ? claimReplacement(step, situation, outage) : replaceFromBest(step);
+}
+
+function stepWithoutRequest(step: Step, situation: Situation): NextRecoveryStep | null {
+  const { backups, record } = step.state;
+  const next = decideRecovery(situation, null);
+  if (next !== null && next.kind !== "wait") return next;
+  const { claim, ...unclaimed } = record;
+  if (claim !== undefined && backups !== null && withBackups(step, backups, ensureWithdrawn))
+    return { kind: "write", record: unclaimed };
+  return watchOutage(step, situation) ?? next;
 }
 
 /** With `restore`, the conversion waits for the search for a backup that is ahead of the log. */
-function replaceFromBest(step: Step): NextStep {
+function replaceFromBest(step: Step): NextRecoveryStep {
   const { backups, recovery, record } = step.state;
   if (backups?.config.restore !== true) return { kind: "replace" };
   const logEnd = record.stage.kind === "settled" ? record.stage.stop?.logEnd : undefined;
@@ -55,7 +67,7 @@ function endRequest({ state: { recovery, backups } }: Step): void {
   recovery.search = null;
 }
 
-export function performRecovery(step: Step, next: Exclude<NextStep, { kind: "wait" }>): void {
+export function performRecovery(step: Step, next: Exclude<NextRecoveryStep, { kind: "wait" }>): void {
   const { recovery } = step.state;
   switch (next.kind) {
     case "stop":
@@ -65,7 +77,12 @@ export function performRecovery(step: Step, next: Exclude<NextStep, { kind: "wai
     case "reject":
       return rejectRecovery(step, next.reason);
     case "replace":
-      enqueue(step, { kind: "replaceCluster", isRetry: recovery.isUnfinished, backup: next.backup ?? null });
+      enqueue(step, {
+        kind: "replaceCluster",
+        isRetry: recovery.isUnfinished,
+        backup: next.backup ?? null,
+        ...(next.automatic && { automatic: next.automatic }),
+      });
       recovery.isUnfinished = true;
       return;
     case "follow":
@@ -79,7 +96,9 @@ export function onLogEnd(step: Step, task: Extract<FinishedTask, { kind: "readLo
   assert(record.stage.kind === "settled" && node !== null, "only a member stops voting");
   const stop = { attempts: task.attempts, logEnd: { ...task.position, nodeId: node.id, voters: task.voters } };
   enqueue(step, { kind: "writeRecord", record: { ...record, stage: { ...record.stage, stop } } });
-  queue.push({ kind: "log", level: "warn", message: `${node.id} has stopped voting, for balsa recover` });
+  const isAutomatic = task.attempts.every((attempt) => attempt.isAutomatic);
+  const message = `${node.id} has stopped voting, for ${isAutomatic ? "an automatic recovery" : "balsa recover"}`;
+  queue.push({ kind: "log", level: isAutomatic ? "info" : "warn", message });
 }
 
 export function onConversion(step: Step, rejection: string | null): void {
@@ -90,22 +109,36 @@ export function onConversion(step: Step, rejection: string | null): void {
 
 /** Call it when the directory's node was loaded. */
 export function finishRecovery(step: Step): void {
-  const { recovery, config } = step.state;
+  const { recovery, config, node, record, backups } = step.state;
+  const oldFiles = `Its old files stay in ${config.root} as *.replaced`;
+  if (node?.recoveredFrom !== undefined && node.clusterId === record.claim?.clusterId) {
+    const { clusterId, term, index } = node.recoveredFrom;
+    const source = `the latest of the logs and of the backups in ${backups?.config.location} (term ${term}, index ${index})`;
+    log(step, "warn", `${replacedLine(clusterId, source)}. This instance starts it. ${oldFiles}`);
+  } else if (recovery.isUnfinished) log(step, "warn", `this instance starts a replacement cluster. ${oldFiles}`);
   if (!recovery.isUnfinished) return;
   recovery.isUnfinished = false;
   endRequest(step);
-  log(step, "warn", `this instance starts a replacement cluster. Its old files stay in ${config.root} as *.replaced`);
 }
 
 /** Call it when a record from `forgottenRecord` is on disk. */
-export function onForgotten(step: Step, { forgot }: InstanceRecord): void {
+export function onForgotten(step: Step, { forgot, replacing }: InstanceRecord): void {
   endRequest(step);
-  log(step, "warn", `this instance has given up the cluster ${forgot}, and is empty again`);
+  log(
+    step,
+    replacing === undefined ? "warn" : "info",
+    `this instance has given up the cluster ${forgot}, and is empty again`,
+  );
 }
 
 export function rejectRecovery(step: Step, reason: string): void {
   const { recovery } = step.state;
+  const isAutomatic = recovery.request?.isAutomatic === true;
   endRequest(step);
+  if (isAutomatic && recovery.outage !== null) {
+    onAttemptFailed(recovery.outage, reason, step.nowMs);
+    return log(step, "info", `the automatic recovery is withdrawn: ${reason}`);
+  }
   recovery.rejection = { count: (recovery.rejection?.count ?? 0) + 1, reason };
   log(step, "warn", `balsa recover was rejected: ${reason}`);
 }

@@ -6,7 +6,7 @@
 import type { StartError } from "../../base/errors/balsa-error.ts";
 import type { BackupSearch } from "../backups/recovering.ts";
 import type { BackupsState, Election } from "../backups/state.ts";
-import type { InstanceOptions, InstanceRecord, Poll, ProcessView, Rejection } from "../decide/types.ts";
+import type { InstanceOptions, InstanceRecord, Outage, Poll, ProcessView, Rejection } from "../decide/types.ts";
 import type { Effect, Failure, Task } from "./effects.ts";
 import type { LeaveOutcome, LogEffect } from "./leaving.ts";
 import type { ListState } from "./list.ts";
@@ -33,9 +33,26 @@ export interface LoopConfig {
  */
 export type Phase = "loading" | "starting" | "running" | "leaving" | "stopping" | "ended";
 
+/** What an instance knows about a long time without a leader (`late-deploy.ts`). */
+export interface OutageState {
+  readonly sinceMs: number;
+  destination: Outage["destination"];
+  /** Why the instance does not recover the cluster by itself. */
+  obstacle: string | null;
+  /** Its failed attempts, and the earliest time of the next. */
+  failures: number;
+  retryAtMs: number;
+}
+
 export interface RecoveryState {
-  /** The operator's request. Its time limits count from `atMs`. */
-  request: { dead: readonly string[]; readonly forget: string | undefined; atMs: number } | null;
+  /** The request of an operator, or of the instance itself. Its time limits count from `atMs`. */
+  request: {
+    dead: readonly string[];
+    readonly forget: string | undefined;
+    readonly isAutomatic?: true;
+    atMs: number;
+  } | null;
+  outage: OutageState | null;
   /** The latest rejection, which the command polls for. */
   rejection: Rejection | undefined;
   /** The request's search for a backup, and what the latest one has to report. */
@@ -143,7 +160,7 @@ export function newLoop(start: LoopStart, nowMs: number): LoopState {
     queue: [],
     node: null,
     server: "closed",
-    recovery: { request: null, rejection: undefined, search: null, notes: [], isUnfinished: false },
+    recovery: { request: null, outage: null, rejection: undefined, search: null, notes: [], isUnfinished: false },
     isNewcomer: true,
     isReady: false,
     isResting: false,

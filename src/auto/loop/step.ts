@@ -8,6 +8,7 @@ import { unobserved } from "../../cluster/join/observation.ts";
 import { twinOf } from "../decide/copies.ts";
 import { hasStoppedFor } from "../decide/recovery.ts";
 import { listStableMs } from "../decide/survey.ts";
+import type { InstanceRecord } from "../decide/types.ts";
 import { act, giveUpStandby, retire, startLeaving } from "./act.ts";
 import { onAnnounced, publish } from "./announce.ts";
 import { onBackupsInput } from "./backups.ts";
@@ -66,7 +67,8 @@ function onInput(step: Step, input: Input): void {
     case "nodeStopped":
       return state.node === null ? undefined : onNodeInput(step, state.node, input);
     case "recoveryRequested":
-      // A request during another one shares its outcome.
+      // A request during another one shares its outcome. An automatic one gives way, since it may wait without limit.
+      if (state.recovery.request?.isAutomatic) state.recovery.request = null;
       state.recovery.request ??= { ...input.order, atMs: nowMs };
       return onChange(step);
     case "markClosing":
@@ -137,6 +139,7 @@ function onFinished(step: Step, task: FinishedTask): void {
       return;
     case "writeRecord":
       if (task.record.id !== state.record.id) onForgotten(step, task.record);
+      if (isInNewCluster(state.record, task.record)) state.atMs.led = nowMs;
       state.record = task.record;
       state.atMs.record = nowMs;
       return onChange(step);
@@ -166,6 +169,10 @@ function onFinished(step: Step, task: FinishedTask): void {
   }
 }
 
+function isInNewCluster({ stage: before }: InstanceRecord, { stage }: InstanceRecord): boolean {
+  return stage.kind === "settled" && (before.kind !== "settled" || before.clusterId !== stage.clusterId);
+}
+
 function setNode(state: LoopState, node: NodeState | null): void {
   state.node = node;
   state.failure = null;
@@ -183,7 +190,7 @@ function onRetired(step: Step, { fate, path }: Extract<FinishedTask, { kind: "re
   if (fate === "noSlot" || fate === "disposable") {
     enqueue(step, { kind: "removeFiles", path });
   } else if (fate === "replaced") {
-    const cause = `the cluster of ${id} was ${isForgotten ? "given up" : "replaced by balsa recover"}`;
+    const cause = `the cluster of ${id} was ${isForgotten ? "given up" : "replaced by a recovery"}`;
     const advice = "remove them when all is well";
     log(step, "warn", `${cause}. The old files stay in ${path}: ${advice}`);
   } else if (state.pollsAtStop === null) {

@@ -26,6 +26,7 @@ export interface Report extends InstanceReport {
 
 export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: Context): Situation {
   const { config, atMs, node } = state;
+  const { outage } = state.recovery;
   return {
     options: hasFailedAsStandby(state, nowMs) ? { ...config.cluster, standbys: 0 } : config.cluster,
     process: state.process,
@@ -36,6 +37,7 @@ export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: Conte
     record: state.record,
     recordAgeMs: nowMs - atMs.record,
     leaderlessMs: nowMs - atMs.led,
+    outage: outage === null ? undefined : { found: config.cluster.found, destination: outage.destination },
     polls: currentPolls(state),
     listAgeMs: stableMsOf(state.list),
     node: node === null ? null : viewOf(node, config.cluster.raftAddr),

@@ -6,12 +6,14 @@
 import { type LogLine, loggerOf } from "../../base/logger.ts";
 import { withStoppedNode } from "../../cluster/host/directory-claim.ts";
 import { lastEntryOf, withInlineLog } from "../../cluster/offline/inline-log.ts";
-import { recover } from "../../cluster/offline/recover.ts";
+import { recover, type Survivor } from "../../cluster/offline/recover.ts";
 import { readIdentity, resolveLayout } from "../../storage/directory/data-directory.ts";
 import { type FinalBackup, saveFinalBackup } from "../backups/final-backup.ts";
+import { isMajority } from "../backups/replacing.ts";
+import { tagOf } from "../decide/backup-name.ts";
 import { type LogPosition } from "../decide/types.ts";
 import { writeFinalFile, writeRestoredNode } from "./node-files.ts";
-import type { OfflineTask } from "./thread.ts";
+import type { Conversion, OfflineTask } from "./thread.ts";
 
 async function readLogEnd(root: string): Promise<LogPosition> {
   const identity = await readIdentity(root);
@@ -25,6 +27,14 @@ interface ExitTask {
   readonly final: FinalBackup;
 }
 
+/** Throws if the node's files contradict what the instances have compared. */
+function requireLatest({ logLoss, voters }: Survivor, { later, automatic }: Conversion): true {
+  if (logLoss !== null) throw new Error(logLoss);
+  // A status shows the voters that the node has applied. Its log may name later ones.
+  if (automatic === undefined || later !== undefined || isMajority(automatic.stopped, voters.map(tagOf))) return true;
+  throw new Error("no majority of the voters at the end of the log has stopped, so writes could be lost");
+}
+
 export async function runOffline(task: OfflineTask | ExitTask, write: (line: LogLine) => void): Promise<unknown> {
   if (task.kind === "finalBackup") return await saveFinalBackup(task.final, loggerOf(write));
   if (task.kind === "restore") return await writeRestoredNode(task);
@@ -35,8 +45,8 @@ export async function runOffline(task: OfflineTask | ExitTask, write: (line: Log
     later: task.later,
     nodeId: undefined,
     areOthersStopped: true,
-    // The logs were compared, so one that turns out damaged may no longer be the latest.
-    shouldProceed: ({ logLoss }) => (logLoss === null ? Promise.resolve(true) : Promise.reject(new Error(logLoss))),
+    clusterId: task.automatic?.clusterId,
+    shouldProceed: async (survivor) => requireLatest(survivor, task),
     onRead: () => undefined,
   });
   return null;

@@ -44,9 +44,23 @@ export type FinalFile =
   /** Another attempt would fail too. */
   | { readonly kind: "impossible"; readonly reason: string };
 
+/** A conversion that no operator has requested. */
+export interface AutomaticRecovery {
+  /** The id that the new cluster has claimed. */
+  readonly clusterId: string;
+  /** The tags of the nodes that acknowledge no more writes. */
+  readonly stopped: readonly string[];
+}
+
+export interface Conversion {
+  /** The backup to start from, in place of the node's data. */
+  readonly later?: LaterBackup | undefined;
+  readonly automatic?: AutomaticRecovery | undefined;
+}
+
 export type OfflineTask =
   | { readonly kind: "readLogEnd"; readonly root: string }
-  | { readonly kind: "replace"; readonly root: string; readonly later: LaterBackup | undefined }
+  | ({ readonly kind: "replace"; readonly root: string } & Conversion)
   | ({ readonly kind: "restore" } & RestoreTask)
   | ({ readonly kind: "finalFile" } & FinalTask);
 
@@ -55,9 +69,9 @@ export function readLogEnd(root: string): Promise<LogPosition> {
   return runOnThread({ kind: "readLogEnd", root });
 }
 
-/** Does what `balsa recover --data` does, but from `later` if that is set. Also finishes an interrupted recovery. */
-export async function replaceCluster(root: string, later?: LaterBackup): Promise<void> {
-  await runOnThread({ kind: "replace", root, later });
+/** Does what `balsa recover --data` does. Also finishes an interrupted recovery. */
+export async function replaceCluster(root: string, conversion?: Conversion): Promise<void> {
+  await runOnThread({ kind: "replace", root, ...conversion });
 }
 
 /** As `writeRestoredNode`. */

@@ -49,6 +49,8 @@ export interface Survivor extends VerifiedBackup {
   readonly nodeId: string;
   /** The cluster's other voters. Writes that only they had are lost. */
   readonly others: readonly string[];
+  /** The voters as of the end of the node's log. */
+  readonly voters: readonly string[];
   /** The last log entry that the saved data includes. */
   readonly position: ClusterPosition;
   /** Why only the applied state is saved. Null if the log is intact and all its entries are saved. */
@@ -59,6 +61,8 @@ export interface RecoverOptions {
   readonly data: string;
   /** If set, the directory must belong to this node. */
   readonly nodeId: string | undefined;
+  /** The id of the new cluster. Default: a random id. */
+  readonly clusterId?: string | undefined;
   /** Whether the caller has made sure that no other voter runs. Otherwise they are probed. */
   readonly areOthersStopped?: boolean;
   /** If set, the new cluster starts from it. An interrupted recovery has its own copy, and needs it no more. */
@@ -109,7 +113,7 @@ async function prepare(root: string, options: RecoverOptions): Promise<Directory
     requireClockAbove(survivor, Date.now()); // Checked now, while the old directory is still usable.
     if (!(await shouldProceed(survivor))) return null;
     await removeReplaced(root);
-    const clusterId = randomBytes(16).toString("hex");
+    const clusterId = options.clusterId ?? randomBytes(16).toString("hex");
     const begin = { kind: "bootstrap", recoveredFrom: survivor.position } as const;
     const identity = { ...old, clusterId, incarnation: newIncarnation(), begin };
     await writeIdentity({ ...directory, path: recoveryPathOf(root) }, identity);
@@ -145,7 +149,8 @@ async function saveAll(
     await saveRevocations(path, withLaterRevocations(configurations.at(-1) ?? {}, backup.revoked ?? [], nodeId));
     const { appliedTerm, appliedIndex } = store.opened;
     const { term, index } = later ?? (log === null ? { term: appliedTerm, index: appliedIndex } : lastEntryOf(log));
-    return { ...backup, nodeId, others: others.map(({ id }) => id), position: { clusterId, term, index } };
+    const voters = configurations.at(-1)?.voters ?? [];
+    return { ...backup, nodeId, voters, others: others.map(({ id }) => id), position: { clusterId, term, index } };
   });
   await removeDurably(copy);
   return survivor;

@@ -1,0 +1,93 @@
+/**
+ * @module
+ * Whether the listed instances may replace their stopped cluster without an operator, as far as the polls show that
+ * (docs/architecture/auto.md). `backups/replacing.ts` has the conditions on the destination.
+ */
+
+import { holdsNoData } from "./forgetting.ts";
+import { byLatestLog, hasStoppedFor, logEndOf } from "./recovery.ts";
+import { byId, nodesOf, processesOf } from "./survey.ts";
+import type { InstanceRecord, InstanceStatus, LogEnd, Settled, Situation } from "./types.ts";
+
+/** How long every listed instance must have been without a leader. */
+export const outageMsMin = 30_000;
+
+/** The instance's cluster, or the cluster that the listed instances have given up in order to replace it. */
+export function currentClusterId(situation: Situation): string | undefined {
+  const { stage } = situation.record;
+  return stage.kind === "settled" ? stage.clusterId : replacedClusterId(situation);
+}
+
+/** The cluster that a founding has to replace. */
+export function replacedClusterId(situation: Situation): string | undefined {
+  if (situation.backups === undefined) return undefined;
+  return [situation.record, ...processesOf(situation)].find(({ replacing }) => replacing !== undefined)?.replacing;
+}
+
+/** The `arrival` of an instance that settles in a peer's cluster. */
+export function arrivalIn(situation: Situation, clusterId: string): Pick<Settled, "arrival"> {
+  const { stage, forgot, replacing } = situation.record;
+  const isNew = stage.kind === "settled" ? stage.arrival !== undefined : forgot === replacing;
+  if (!isNew || situation.backups === undefined || situation.process.readyAtMs !== null) return {};
+  const hasLeader =
+    situation.node?.hasLeader === true ||
+    nodesOf(situation, clusterId).some(({ node }) => node.state === "voter" && node.hasLeader);
+  return { arrival: hasLeader ? "withLeader" : "withoutLeader" };
+}
+
+/** Whether the instance has given up the replacement that it has claimed in the destination. */
+export function isClaimAbandoned(record: InstanceRecord): boolean {
+  const { stage, claim } = record;
+  if (claim === undefined) return false;
+  return stage.kind === "promised" ? stage.founding.clusterId !== claim.clusterId : !hasStoppedFor(record, record);
+}
+
+/** Conditions 1 and 2. `all` has the status of this instance and of its peers. Null if they hold. */
+export function obstacleInFleet(
+  situation: Situation,
+  all: readonly InstanceStatus[],
+  clusterId: string,
+): string | null {
+  const { polls, options } = situation;
+  const unable = all.find(({ restores }) => restores !== true);
+  if (unable !== undefined) return `${unable.httpAddr} lacks backups.restore`;
+  for (const poll of polls) if ("failure" in poll) return `${poll.address} ${poll.failure}`;
+  const listed = new Set(polls.flatMap((poll) => ("status" in poll ? [poll.status.id] : [])));
+  if (!listed.has(situation.record.id)) return "this instance is not listed";
+  if (listed.size !== all.length) return "a listed instance has another name, or a copy of another's directory";
+  if (listed.size < options.expect) return `that needs ${options.expect} listed instances, not ${listed.size}`;
+  for (const instance of all) {
+    const obstacle = obstacleAt(instance, clusterId, listed);
+    if (obstacle !== null) return `${instance.httpAddr} ${obstacle}`;
+  }
+  const isLate = ({ stage, replacing }: InstanceStatus): boolean =>
+    stage.kind === "settled" ? stage.arrival === "withLeader" : replacing === clusterId;
+  if (all.some(isLate)) return null;
+  return "no listed instance is a newcomer that was still joining when the cluster stopped, so its voters may return";
+}
+
+function obstacleAt(instance: InstanceStatus, clusterId: string, listed: ReadonlySet<string>): string | null {
+  const { outage, mode, stage, node } = instance;
+  if (outage === undefined)
+    return `has not been without a leader for ${outageMsMin / 1_000} s, or runs a release before 0.8`;
+  if (!outage.found) return "has `found: false`";
+  if (mode === "closing" || mode === "halted") return `is ${mode}`;
+  if (stage.kind !== "settled") return null;
+  if (stage.clusterId !== clusterId) return "belongs to another cluster";
+  // An operator's recovery claims nothing in the destination, so no listing would show its cluster in time.
+  if (stage.stop?.attempts.some(({ id, isAutomatic }) => isAutomatic !== true && !listed.has(id)) === true)
+    return "has stopped voting for a `balsa recover` whose instance is no longer listed";
+  const hasNode = node !== null || stage.founding !== null;
+  return hasNode && logEndOf(instance) === undefined ? "has a node that is not running yet" : null;
+}
+
+/** The instance that acts for all: the one with the latest log, or else the first that still knows the cluster. */
+export function recovererAmong(all: readonly InstanceStatus[]): InstanceStatus | undefined {
+  return all.filter(({ stage }) => stage.kind === "settled").sort((a, b) => byLatestLog(a, b) || byId(a, b))[0];
+}
+
+/** The logs that are not empty, the latest first. */
+export function logsAmong(all: readonly InstanceStatus[]): LogEnd[] {
+  const holders = all.filter((instance) => !holdsNoData(instance));
+  return holders.sort(byLatestLog).flatMap((instance) => logEndOf(instance) ?? []);
+}

@@ -1,0 +1,124 @@
+/**
+ * @module
+ * The recovery that instances start by themselves after a late deploy (docs/architecture/auto.md). One function checks
+ * its conditions: before the nodes stop, and in each step from then on.
+ */
+
+import { assessmentOf, ensureListedAfter } from "../backups/files.ts";
+import { endSearch } from "../backups/recovering.ts";
+import { ensureClaimed, planReplacement, type Replacement, startsAt } from "../backups/replacing.ts";
+import { ensureFetched } from "../backups/seeking.ts";
+import type { BackupsStep } from "../backups/state.ts";
+import { tagOf } from "../decide/backup-name.ts";
+import { statusOf } from "../decide/decide.ts";
+import { forgottenRecord } from "../decide/forgetting.ts";
+import { currentClusterId, logsAmong, obstacleInFleet, outageMsMin, recovererAmong } from "../decide/late-deploy.ts";
+import { replacementLineage } from "../decide/restore.ts";
+import { processesOf } from "../decide/survey.ts";
+import { comparePositions, type InstanceStatus, type LogEnd, type Situation } from "../decide/types.ts";
+import type { Assessment } from "../history/assess.ts";
+import { withBackups } from "./backups.ts";
+import type { NextRecoveryStep } from "./effects.ts";
+import { listFailureOf } from "./list.ts";
+import type { OutageState, Step } from "./state.ts";
+
+const relistMs = 2_000;
+const retryMsMin = 5_000;
+const retryMsMax = 600_000;
+
+interface Plan extends Replacement {
+  readonly assessment: Assessment;
+  /** This instance's log, which is the latest. Undefined if no instance has data. */
+  readonly log: LogEnd | undefined;
+}
+
+/** Call it while there is no request. Makes a request if the conditions hold, or gives up a cluster without data. */
+export function watchOutage(step: Step, situation: Situation): NextRecoveryStep | null {
+  const { state, nowMs } = step;
+  const { recovery, backups } = state;
+  if (situation.leaderlessMs < outageMsMin || currentClusterId(situation) === undefined) {
+    if (recovery.outage !== null && backups !== null && state.record.stage.kind === "settled") endSearch(backups);
+    recovery.outage = null;
+    return null;
+  }
+  recovery.outage ??= { sinceMs: nowMs, destination: null, obstacle: null, failures: 0, retryAtMs: nowMs };
+  const { outage } = recovery;
+  if (nowMs < outage.retryAtMs) return null;
+  const plan = planRecovery(step, situation, outage);
+  outage.obstacle = typeof plan === "string" ? plan : null;
+  if (typeof plan === "string") return null;
+  if (state.record.claim !== undefined) {
+    outage.obstacle = "the last attempt is not yet marked as withdrawn among the backups";
+    return null;
+  }
+  const { clusterId } = plan.cluster;
+  if (plan.log === undefined)
+    return { kind: "write", record: { ...forgottenRecord(situation, clusterId), replacing: clusterId } };
+  recovery.request = { dead: [], forget: undefined, isAutomatic: true, atMs: nowMs };
+  return null;
+}
+
+/** Call it in each step once the listed nodes have stopped for this instance's attempt. */
+export function claimReplacement(step: Step, situation: Situation, outage: OutageState): NextRecoveryStep {
+  const { record, backups } = step.state;
+  const plan = planRecovery(step, situation, outage);
+  if (typeof plan === "string") return { kind: "reject", reason: plan };
+  const { claim } = record;
+  const { assessment, backup, end, log, stopped } = plan;
+  if (claim === undefined) {
+    const lineage = replacementLineage(situation, backup, end);
+    return { kind: "write", record: { ...record, claim: { clusterId: step.unusedId, lineage } } };
+  }
+  if (backups === null || log === undefined || !startsAt(claim, plan))
+    return { kind: "reject", reason: "a later backup has arrived" };
+  if (!withBackups(step, backups, (inner) => ensureClaimed(inner, assessment, claim)))
+    return { kind: "wait", reason: `recovering: recording the new cluster in ${backups.config.location}` };
+  const automatic = { clusterId: claim.clusterId, stopped };
+  return { kind: "replace", backup: comparePositions(backup, log) > 0 ? backup : null, automatic };
+}
+
+/** Each attempt stops the nodes and may leave files in the destination, so the pause between attempts grows. */
+export function onAttemptFailed(outage: OutageState, reason: string, nowMs: number): void {
+  outage.obstacle = reason;
+  outage.retryAtMs = nowMs + Math.min(retryMsMin * 2 ** outage.failures++, retryMsMax);
+}
+
+/** Returns the first condition that is missing as a text. Only the instance that acts for all gets a plan. */
+function planRecovery(step: Step, situation: Situation, outage: OutageState): Plan | string {
+  const { backups, list } = step.state;
+  const clusterId = currentClusterId(situation) ?? "";
+  const all = [statusOf(situation), ...processesOf(situation)];
+  if (backups === null) return "this instance lacks backups.restore";
+  const obstacle = obstacleInFleet(situation, all, clusterId) ?? listFailureOf(list);
+  return obstacle ?? withBackups(step, backups, (inner) => planFromBackups(inner, outage, all, clusterId));
+}
+
+function planFromBackups(
+  step: BackupsStep,
+  outage: OutageState,
+  all: readonly InstanceStatus[],
+  clusterId: string,
+): Plan | string {
+  const { state, situation } = step;
+  const { files, config } = state;
+  const { id, claim } = situation.record;
+  ensureListedAfter(step, files.listedAtMs + relistMs);
+  const assessment = assessmentOf(state, step);
+  if (files.listFailure !== null) return `the backups in ${config.location} cannot be listed: ${files.listFailure}`;
+  if (assessment === null || files.listedFromMs < outage.sinceMs)
+    return `${config.location} has not listed the backups`;
+  // Two machines may have different directories at one path, so the best backup is compared too.
+  outage.destination = tagOf(`${config.location} ${assessment.history.clusters.get(clusterId)?.backups[0]?.name}`);
+  const logs = logsAmong(all);
+  const replacement = planReplacement(state, assessment, { clusterId, logs, claim });
+  if (typeof replacement === "string") return replacement;
+  const other = all.find((instance) => instance.outage?.destination !== outage.destination);
+  if (other !== undefined) return `${other.httpAddr} does not show the same destination and backups`;
+  const recoverer = recovererAmong(all);
+  if (recoverer === undefined) return "the founding of its replacement has not finished";
+  if (recoverer.id !== id) return `${recoverer.httpAddr} has yet to verify the best backup and recover: see its log`;
+  const { name } = replacement.backup;
+  const fetch = ensureFetched(step, { kind: "fetch", name, isForRecovery: true });
+  if (fetch.failure !== null) return `the best backup ${name} cannot be verified: ${fetch.failure}`;
+  return fetch.state === "verified" ? { ...replacement, assessment, log: logs[0] } : `${name} is still being fetched`;
+}
