@@ -82,8 +82,8 @@ export const deployBugs: readonly DeployBug[] = [
   {
     name: "an empty cluster is founded without a warning",
     file: "src/auto/founding-line",
-    text: 'level: "warn", message:',
-    replacement: 'level: "info", message:',
+    text: ': { level: "warn", message:',
+    replacement: ': { level: "info", message:',
     seed: 1,
   },
   {
