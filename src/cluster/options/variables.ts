@@ -71,12 +71,12 @@ export function parseBytes(input: unknown): number | undefined {
 }
 
 /** Splits at commas. Undefined if an entry is empty. */
-export function parseList(input: unknown): readonly string[] | undefined {
+export function parseList(input: unknown, separator: RegExp = /,/): readonly string[] | undefined {
   const parts: unknown[] = Array.isArray(input) ? input : [input];
   const texts: string[] = [];
   for (const part of parts) {
     if (typeof part !== "string") return undefined;
-    texts.push(...part.split(",").map((text) => text.trim()));
+    texts.push(...part.split(separator).map((text) => text.trim()));
   }
   return texts.every(isText) ? texts : undefined;
 }

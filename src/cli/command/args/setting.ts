@@ -22,6 +22,8 @@ export interface Setting {
   readonly defaultText?: string;
   /** The allowed values of an enumerated setting. */
   readonly choices?: readonly string[];
+  /** The commas at which a list is split; all by default. */
+  readonly separator?: RegExp;
   readonly help: string;
 }
 

@@ -106,6 +106,8 @@ export const serveSettings: readonly Setting[] = [
   {
     name: "join",
     type: "list",
+    // Any other comma belongs to a password or a path.
+    separator: /,(?=\s*https?:\/\/)/i,
     placeholder: "url",
     help: "join the cluster of the member at this URL (may be repeated)",
   },

@@ -64,8 +64,9 @@ describe("a size", () => {
 });
 
 describe("a repeated setting", () => {
-  it("gives a node every URL to join, the last one first", () => {
-    const join = ["http://a.example", "http://b.example"];
+  it("gives a node every URL to join, the last one first, and keeps the commas within a URL", () => {
+    const join = ["http://a.example/x,,y,", "https://me:p,w@b.example"];
+    const urls = ["https://b.example", "http://a.example/x,,y,"];
     const flags = { id: "n2", data: "data" };
     const sources: readonly Partial<Sources>[] = [
       { flags: { ...flags, join } },
@@ -74,7 +75,7 @@ describe("a repeated setting", () => {
     ];
     for (const source of sources) {
       const settings = resolveSettings(serveSettings, { flags, env: {}, file: undefined, ...source });
-      expect(seedUrlsOf(nodeOptionsOf(settings, () => undefined, undefined).begin)).to.deep.equal(join.toReversed());
+      expect(seedUrlsOf(nodeOptionsOf(settings, () => undefined, undefined).begin)).to.deep.equal(urls);
     }
   });
 
