@@ -23,6 +23,7 @@ import { messageToWire } from "../../../src/actors/transport/wire/message-writer
 import { decodeUntrusted, encode } from "../../../src/base/cbor/codec.ts";
 import { defaultCodecLimits } from "../../../src/base/cbor/well-formed.ts";
 import type { Operation } from "../../../src/kv/command.ts";
+import { wholeRange } from "../../../src/kv/transaction.ts";
 import { decodeCommand, encodeCommand } from "../../../src/storage/format/command.ts";
 import { configurationFromWire, configurationToWire } from "../../../src/storage/format/configuration.ts";
 import { defaultEntryLimits, encodeEntries, entriesFromPeer } from "../../../src/storage/format/entries.ts";
@@ -51,7 +52,10 @@ const operations: readonly Operation[] = [
     transaction: {
       compares: [{ key, target: "value", operator: "=", operand: value }],
       success: [{ kind: "get", key }],
-      failure: [{ kind: "range", range: { from: key, to: value }, order: "desc", limit: 3, values: true }],
+      failure: [
+        { kind: "range", range: { from: key, to: value }, order: "desc", limit: 3, values: true },
+        { kind: "range", range: { from: key, to: null }, order: "asc", limit: wholeRange, values: false },
+      ],
     },
   },
   {

@@ -25,6 +25,7 @@ import {
   numberTargets,
   type Transaction,
   type TransactionOperation,
+  wholeRange,
 } from "../../../src/kv/transaction.ts";
 import { latin1Of } from "./model.ts";
 import { rangeTransactions } from "./range-commands.ts";
@@ -82,7 +83,7 @@ const plainOperation: fc.Arbitrary<TransactionOperation> = fc.oneof(
     kind: fc.constant("range" as const),
     range,
     order: fc.constantFrom("asc" as const, "desc" as const),
-    limit: fc.integer({ min: 1, max: 4 }),
+    limit: fc.constantFrom(1, 2, 3, 4, wholeRange),
     values: fc.boolean(),
   }),
   fc.record({ kind: fc.constant("delete" as const), key }),

@@ -5,6 +5,7 @@
 
 import type { Command } from "../../../kv/command.ts";
 import { queueOptionsClusterVersion } from "../../../kv/limits.ts";
+import { wholeRangeClusterVersion } from "../../../kv/transaction.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import type { Configuration } from "../../../raft/types.ts";
 import {
@@ -23,6 +24,7 @@ const features: Readonly<Record<number, string>> = {
   [operationClusterVersions.increment]: "increments, and writes that set or keep an expiry,",
   [operationClusterVersions.take]: "takes from a queue",
   [queueOptionsClusterVersion]: "takes with a rate",
+  [wholeRangeClusterVersion]: "transactions that read a large range without a limit, and then delete it,",
 };
 
 /** Returns null if the cluster version allows the command. `configuration` is the one applied here. */

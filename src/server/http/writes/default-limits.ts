@@ -4,7 +4,7 @@
  */
 
 import type { KeyRange } from "../../../kv/rows/keys.ts";
-import { overlap, type Transaction, type TransactionOperation } from "../../../kv/transaction.ts";
+import { overlap, type Transaction, type TransactionOperation, wholeRange } from "../../../kv/transaction.ts";
 
 /**
  * Gives `limit` to each such range that a later deletion of a range may overlap. `later` has the deletions that follow a
@@ -20,6 +20,14 @@ export function withDrainLimit(transaction: Transaction, limit: number, later: r
       return deleted().some((range) => overlap(range, operation.range)) ? { ...operation, limit } : operation;
     });
   return { compares: transaction.compares, success: widen(transaction.success), failure: widen(transaction.failure) };
+}
+
+/** The ranges with the limit `wholeRange`, from all branches and without their values. */
+export function wholeRangesOf({ success, failure }: Transaction): TransactionOperation[] {
+  return [...success, ...failure].flatMap((operation) => {
+    if (operation.kind === "txn") return wholeRangesOf(operation.transaction);
+    return operation.kind === "range" && operation.limit === wholeRange ? [{ ...operation, values: false }] : [];
+  });
 }
 
 function deletedRangesOf(operation: TransactionOperation): KeyRange[] {

@@ -24,7 +24,7 @@ import {
   validateTimeout,
 } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
-import { withDrainLimit } from "./default-limits.ts";
+import { wholeRangesOf, withDrainLimit } from "./default-limits.ts";
 import { parseRequestId } from "./idempotency.ts";
 import { sendRejection } from "./response.ts";
 import { parseTransaction } from "./transaction-body.ts";
@@ -57,11 +57,21 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
     if (readParameter !== undefined)
       throw badRequest(`${readParameter} belongs to reads, and this transaction can change something`);
     const writeOptions = writeOptionsOf(call, parseWriteOptions(call, query, parameters), body);
-    const drainLimit = service.clusterVersion >= wholeRangeClusterVersion ? wholeRange : rangeLimitMax;
-    const operation = { kind: "txn", transaction: withDrainLimit(transaction, drainLimit) } as const;
-    service.kv.write(call, operation, writeOptions, (_, revision, result) =>
-      sendTransactionResult(exchange, transaction, revision, result),
-    );
+    const write = (limited: Transaction): void =>
+      service.kv.write(call, { kind: "txn", transaction: limited }, writeOptions, (_, revision, result) =>
+        sendTransactionResult(exchange, transaction, revision, result),
+      );
+    const whole = withDrainLimit(transaction, wholeRange);
+    const hasWholeRanges = (): boolean => service.clusterVersion >= wholeRangeClusterVersion;
+    const drained = hasWholeRanges() ? [] : wholeRangesOf(whole);
+    if (drained.length === 0) return write(whole);
+    // Older members need a limit, so a read first shows whether it would cut a range. If so, the write requires the
+    // cluster version. The read also lets a node that has just started learn that version.
+    exchange.blocksPipeline = true;
+    service.kv.readTxn(call, { compares: [], success: drained, failure: [] }, level, (_, { kind }) => {
+      if (!exchange.isOpen) return;
+      write(kind === "tooLarge" || hasWholeRanges() ? whole : withDrainLimit(transaction, rangeLimitMax));
+    });
   });
 }
 

@@ -18,6 +18,7 @@ import {
   sizeOf,
   type Transaction,
   type TransactionOperation,
+  wholeRange,
 } from "../../../../src/kv/transaction.ts";
 import { rangeTransactions } from "../../kv/range-commands.ts";
 
@@ -135,6 +136,7 @@ function wireOfStep(operation: TransactionOperation): unknown[] {
       return [2, operation.key];
     case "range": {
       const { range, order, limit, values } = operation;
+      if (limit === wholeRange) return [8, range.from, range.to, order === "desc", values];
       return [3, range.from, range.to, order === "desc", limit, values];
     }
     case "delete":
@@ -223,7 +225,7 @@ const { transaction } = fc.letrec<{ readonly transaction: Transaction; readonly 
         kind: fc.constant("range" as const),
         range,
         order: fc.constantFrom("asc" as const, "desc" as const),
-        limit: fc.integer({ min: 1, max: 10_000 }),
+        limit: fc.oneof(fc.integer({ min: 1, max: 10_000 }), fc.constant(wholeRange)),
         values: fc.boolean(),
       }),
       fc.record({ kind: fc.constant("delete" as const), key }),

@@ -1,3 +1,5 @@
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { Operation, OperationResult } from "../../../../../src/client/api/transaction.ts";
@@ -90,11 +92,27 @@ describe("http: a transaction's ranges without a limit", function () {
     expect(await sizesOf(range, deletion)).to.eql(["10000"]);
   });
 
-  it("use the highest limit that 0.7 reads below cluster version 14", async () => {
+  it("are whole or delete nothing below cluster version 14 too", async () => {
     setVersion(13);
     await fill(10_000);
     await fill(1);
-    expect(await sizesOf(range, deletion)).to.eql(["10000+"]);
+    expect(await failureOf(sizesOf(range, deletion))).to.include({ code: "ROUTE_NOT_FOUND", outcome: "not-applied" });
+    await client.delete("out/100000");
+    expect(await sizesOf(range, deletion)).to.eql(["10000"]);
+  });
+
+  it("stay ahead of a pipelined write below cluster version 14", async () => {
+    setVersion(13);
+    await fill(1);
+    const post = (connection: string, ...then: Operation[]): string => {
+      const body = JSON.stringify({ then });
+      const headers = `Host: localhost\r\nConnection: ${connection}\r\nContent-Type: application/json`;
+      return `POST /txn HTTP/1.1\r\n${headers}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+    };
+    const socket = connect(node.port, "127.0.0.1");
+    socket.write(post("keep-alive", range, deletion) + post("close", { put: { key: "out/z", value: "" } }));
+    expect(await text(socket)).to.include('"deleted":1}');
+    expect(await sizesOf(range)).to.eql(["1"]);
   });
 
   it("are too large to be stored for a retry when they are cut, so the state never has that mark", () => {
