@@ -3,6 +3,7 @@
  * Pending writes, and the batches in which they are proposed.
  */
 
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import type { Milestones, Outcome } from "../request.ts";
 import type { Wait } from "../waits.ts";
 
@@ -23,6 +24,8 @@ export interface PendingWrite extends Wait {
   batch: Batch | null;
   /** Whether it waits for `OverdueKeys`. Later writes wait behind it, so that they keep their order. */
   held: boolean;
+  /** The lease that it revokes, or grants by id. */
+  readonly changedLease: LeaseId | undefined;
   /** Whether it has its response, or was dropped. */
   settled: boolean;
   /** Whether its last proposal was rejected for lack of a leader. */

@@ -11,7 +11,7 @@ import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { PendingWrite } from "./batch.ts";
 import { deadlineRejection } from "./outcome.ts";
-import type { Proposals } from "./proposals.ts";
+import { leaseChangedBy, type Proposals } from "./proposals.ts";
 
 interface PendingKeepAlive extends Wait {
   readonly leaseId: LeaseId;
@@ -43,8 +43,7 @@ export class KeepAlives implements Holder {
 
   /** Keeps a write that ends a lease, or grants a chosen id, behind the keep-alives that arrived before it. */
   flushBefore(operation: Operation): void {
-    if (operation.kind === "leaseRevoke" || (operation.kind === "leaseGrant" && operation.leaseId !== undefined))
-      this.flush();
+    if (leaseChangedBy(operation) !== undefined) this.flush();
   }
 
   /** Turns the batched keep-alives into commands. Must be called before the writes are flushed. */
@@ -69,8 +68,7 @@ export class KeepAlives implements Holder {
     const { out, waits } = this.#context;
     const sharing = [...leases.values()].flat();
     const deadlineMs = Math.max(...sharing.map((keepAlive) => keepAlive.deadlineMs));
-    const operation = { kind: "leaseKeepAlive", leaseIds: [...leases.keys()] } as const;
-    const write = this.#writes.onShared({ operation }, deadlineMs, (outcome, milestones) => {
+    const write = this.#writes.onKeepAlive([...leases.keys()], deadlineMs, (outcome, milestones) => {
       const renewed =
         outcome.kind === "applied" && outcome.result.kind === "leasesRenewed" ? outcome.result.leases : [];
       const ttls = new Map(renewed.map(({ leaseId, ttlMs }) => [leaseId, ttlMs]));

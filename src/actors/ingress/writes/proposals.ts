@@ -5,9 +5,10 @@
  */
 
 import { assert } from "../../../base/errors/assert.ts";
-import type { Command } from "../../../kv/command.ts";
+import type { Command, Operation } from "../../../kv/command.ts";
 import { keysReadBy } from "../../../kv/overdue.ts";
 import { resultFromWire } from "../../../kv/result.ts";
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import {
   CommandFormatError,
   CommandLimitError,
@@ -49,7 +50,7 @@ export class Proposals implements Holder {
   readonly #groupCommit: GroupCommit;
   readonly #bySequence = new IdMap<PendingWrite>();
   readonly #inFlight: InFlightBatches;
-  /** In arrival order, with requeued writes first. May contain settled writes. */
+  /** In arrival order, except for requeued writes and keep-alives. May contain settled writes. */
   #queue: PendingWrite[] = [];
   #lastSequence = 0;
   #bytes = 0;
@@ -87,8 +88,9 @@ export class Proposals implements Holder {
     if (lacksSpace(request.operation, space, leadership)) {
       return this.#context.out.reject(ticket, "STORAGE_FULL", storageFullDetail(space));
     }
-    const queued = this.#enqueue(ticket, request, deadlineMs, null);
+    const queued = this.#register(ticket, request, deadlineMs, null);
     if ("code" in queued) return this.#context.out.respond(ticket, queued);
+    this.#queue.push(queued);
     const keys = keysReadBy(request.operation);
     if (keys.length === 0) return;
     queued.held = true;
@@ -97,12 +99,22 @@ export class Proposals implements Holder {
     });
   }
 
-  /** A write that several requests share; `onOutcome` is called once. It is not called for a rejected one. */
-  onShared(request: WriteRequest, deadlineMs: number, onOutcome: OnOutcome): PendingWrite | Rejection {
-    return this.#enqueue(new Ticket(), request, deadlineMs, onOutcome);
+  /**
+   * A keep-alive that several requests share; `onOutcome` is called once, unless this returns a rejection. It overtakes
+   * held writes, whose wait can outlast a lease, but never a grant or revocation of its own leases.
+   */
+  onKeepAlive(leaseIds: readonly LeaseId[], deadlineMs: number, onOutcome: OnOutcome): PendingWrite | Rejection {
+    const operation = { kind: "leaseKeepAlive", leaseIds } as const;
+    const write = this.#register(new Ticket(), { operation }, deadlineMs, onOutcome);
+    if ("code" in write) return write;
+    const leases = new Set<LeaseId | undefined>(leaseIds);
+    const lastChange = this.#queue.findLastIndex(({ changedLease }) => leases.has(changedLease));
+    const firstHeld = this.#queue.findIndex(({ held }, at) => held && at > lastChange);
+    this.#queue.splice(firstHeld < 0 ? this.#queue.length : firstHeld, 0, write);
+    return write;
   }
 
-  #enqueue(
+  #register(
     ticket: Ticket,
     { operation, principal, idempotency }: WriteRequest,
     deadlineMs: number,
@@ -128,6 +140,7 @@ export class Proposals implements Holder {
       arrivedAtMs: this.#context.node.nowMs,
       batch: null,
       held: false,
+      changedLease: leaseChangedBy(operation),
       settled: false,
       rejected: false,
       inDoubt: false,
@@ -135,7 +148,6 @@ export class Proposals implements Holder {
     this.#bytes += command.length;
     this.#bySequence.add(sequence, write);
     this.#context.waits.add(write);
-    this.#queue.push(write);
     this.#groupCommit.onQueued(command.length, this.#context.node.nowMs);
     return write;
   }
@@ -342,6 +354,11 @@ export class Proposals implements Holder {
     this.#context.waits.end(write.ticket);
     if (write.batch !== null) this.#inFlight.removeWrite(write.batch, write);
   }
+}
+
+/** The lease that the operation revokes, or grants by id. */
+export function leaseChangedBy(operation: Operation): LeaseId | undefined {
+  return operation.kind === "leaseRevoke" || operation.kind === "leaseGrant" ? operation.leaseId : undefined;
 }
 
 /** Runs the decoder that every store will run, so that no command enters the log which a store cannot read. */

@@ -78,6 +78,15 @@ describe("calls that name overdue keys", () => {
     expect(proposed(grant(stepper.step(store(applied(1, 7)))))).to.deep.equal([2, 3]);
   });
 
+  it("delay no keep-alive, unless it follows the revocation of its lease", () => {
+    grant(lead(1));
+    const revocation = { kind: "write", redirect: false, operation: { kind: "leaseRevoke", leaseId: 8 } } as const;
+    const sent = stepper.step(deletion(), stepper.request(revocation));
+    const renew = (leaseId: number): Effects =>
+      stepper.step(stepper.request({ kind: "keepAlive", leaseId, redirect: false }));
+    expect([renew(8), renew(9), respond(sent, 0)].map(proposed)).to.deep.equal([[], [4], [1, 2, 3]]);
+  });
+
   it("repeat a lost or undecided request, and proceed once the leader declines", () => {
     grant(lead(1));
     const sent = stepper.step(deletion());
