@@ -33,15 +33,18 @@ export interface RemovalObstacle {
 
 type Silence = Exclude<Poll, { status: unknown }>;
 
+/** The start of a poll's failure if the peer is busy or paused. The port of an ended process refuses connections. */
+const timeoutPrefix = "does not respond within";
+
 export class Departure {
   readonly #node: DepartingNode;
   /** The addresses that did not fall silent together with this instance's stop, so a successor may be starting there. */
   readonly #vacant: Set<string>;
-  /** How far each newcomer had applied its log when it was last polled. */
-  readonly #copied = new Map<string, number>();
+  readonly #hasGrace: boolean;
 
-  constructor(node: DepartingNode) {
+  constructor(node: DepartingNode, hasGrace = false) {
     this.#node = node;
+    this.#hasGrace = hasGrace;
     this.#vacant = new Set(silencesIn(node.polls).map(({ address }) => address));
   }
 
@@ -68,15 +71,13 @@ export class Departure {
     return silencesIn(polls).some((poll) => this.#mayStart(poll, view, polls));
   }
 
-  /** Whether a newcomer's snapshot is on its way, or a newcomer has applied entries since the previous call. */
-  seesProgress(polls: readonly Poll[]): boolean {
-    let hasProgress = false;
-    for (const { mode, copy, processId } of this.#peersIn(polls)) {
-      if (mode !== "staying" || copy === undefined) continue;
-      hasProgress ||= copy.awaitsSnapshot || copy.appliedIndex > (this.#copied.get(processId) ?? -1);
-      this.#copied.set(processId, copy.appliedIndex);
-    }
-    return hasProgress;
+  /** Whether a successor is expected, apart from instances that were ready and have stopped together with all others. */
+  justifiesLongWait(view: MemberView, polls: readonly Poll[]): boolean {
+    const areAllStopping = this.#peersIn(polls).every(({ mode }) => mode !== "staying");
+    const wasSilent = new Set(silencesIn(this.#node.polls).map(({ address }) => address));
+    const isRelevant = (poll: Poll): boolean =>
+      "status" in poll || wasSilent.has(poll.address) || (poll.last?.readyAtMs ?? null) === null;
+    return this.expectsSuccessor(view, areAllStopping ? polls.filter(isRelevant) : polls);
   }
 
   /** Whether this node stops as a voter while a listed newcomer that could take its vote starts or copies the data. */
@@ -107,6 +108,8 @@ export class Departure {
     if (last === undefined && !isMember) return true;
     // A successor falls silent while its node starts.
     if (last?.node === null && !this.#vacant.has(address) && this.#canSucceed(last, view)) return true;
+    const isStalledNewcomer = last?.readyAtMs === null && poll.failure.startsWith(timeoutPrefix);
+    if (this.#hasGrace && isStalledNewcomer && this.#canSucceed(last, view)) return true;
     if (this.#leavesMajority(view, polls)) return false;
     // If DNS still has a stopped instance, either its address is in use again, or the list is too old to show newcomers.
     if (usesDns && this.#peersIn(polls).some(({ mode }) => mode === "staying")) this.#vacant.add(address);

@@ -47,8 +47,10 @@ const stopMs = 5_000;
 /** How long a member waits for its removal. */
 export interface LeaveLimits {
   readonly waitMsMax: number;
-  /** The limit while a newcomer makes progress. */
+  /** The limit while a successor runs or is listed. */
   readonly extendedMsMax: number;
+  /** With `grace`, a voter also waits for a newcomer that has stalled. */
+  readonly hasGrace?: boolean;
 }
 
 export function leaveLimitsOf(
@@ -59,7 +61,7 @@ export function leaveLimitsOf(
   const remainingMs = msUntilKill(time, wallMs) ?? 0;
   const usualMsMax = waitMsMax(usualMs, time, wallMs);
   const extendedMsMax = Math.max(usualMsMax, waitMsMax(remainingMs - stopMs, time, wallMs));
-  return { waitMsMax: usualMsMax, extendedMsMax };
+  return { waitMsMax: usualMsMax, extendedMsMax, hasGrace: time.graceMs !== undefined };
 }
 
 /** An extended wait logs this warning again and again. It shows those who wait for the process that it has not hung. */

@@ -63,7 +63,7 @@ export interface LeavingState {
   readonly node: DepartingNode;
   readonly departure: Departure;
   readonly limits: LeaveLimits;
-  /** The current limit of the wait for the removal. A newcomer's progress raises it. */
+  /** The current limit of the wait for the removal. It rises while a successor is expected. */
   waitMsMax: number;
   /** After how long a wait the next reminder is due. */
   reminderDueMs: number;
@@ -90,7 +90,7 @@ export interface LeavingEffects {
 export function newLeaving(node: DepartingNode, limits: LeaveLimits): LeavingState {
   return {
     node,
-    departure: new Departure(node),
+    departure: new Departure(node, limits.hasGrace),
     limits,
     waitMsMax: limits.waitMsMax,
     reminderDueMs: limits.waitMsMax,
@@ -118,7 +118,7 @@ export function stepLeaving(state: LeavingState, input: LeavingInput, nowMs: num
       state.survey = input;
       return onSurvey(state, input, nowMs);
     case "removalEnded":
-      if (!input.hasLeft) return stay(state);
+      if (!input.hasLeft) return stay(state, nowMs);
       state.waitingSinceMs = nowMs;
       return state.hadSuccessor ? { lines: [], task: { kind: "poll", afterMs: 0 } } : left(state);
     case "polled": {
@@ -133,8 +133,9 @@ function onSurvey(state: LeavingState, survey: NonNullable<LeavingState["survey"
   const { departure, limits } = state;
   const { polls, view } = survey;
   const waitedMs = nowMs - state.waitingSinceMs;
-  if (view.state === "voter" && departure.seesProgress(polls))
-    state.waitMsMax = Math.min(waitedMs + limits.waitMsMax, limits.extendedMsMax);
+  const isExtended = view.state === "voter" && departure.justifiesLongWait(view, polls);
+  // The limit never falls, because a successor no longer counts once it votes, which may precede the removal.
+  if (isExtended) state.waitMsMax = Math.min(waitedMs + limits.waitMsMax, limits.extendedMsMax);
   const remainingMs = state.waitMsMax - waitedMs;
   state.hadSuccessor ||= view.state === "voter" && departure.expectsSuccessor(view, polls);
   if (!survey.isRunning) return giveUp(state, "its node has stopped");
@@ -145,7 +146,7 @@ function onSurvey(state: LeavingState, survey: NonNullable<LeavingState["survey"
 
   const requestsRemoval = obstacle === null && !state.isRequested;
   state.isRequested ||= requestsRemoval;
-  const message = dueWarning(state, waitedMs);
+  const message = dueWarning(state, waitedMs, isExtended ? limits.extendedMsMax : state.waitMsMax);
   const startsBackup = !state.hasStartedBackup && obstacle === null && waitsAsVoter(state, view, nowMs);
   state.hasStartedBackup ||= startsBackup;
   const usualMs = waitedMs < removalMs ? recheckMs : slowRecheckMs;
@@ -157,14 +158,14 @@ function onSurvey(state: LeavingState, survey: NonNullable<LeavingState["survey"
   };
 }
 
-function dueWarning(state: LeavingState, waitedMs: number): string | null {
+function dueWarning(state: LeavingState, waitedMs: number, limitMs: number): string | null {
   if (waitedMs >= state.reminderDueMs) {
     state.reminderDueMs = waitedMs + reminderMs;
-    return `${stillWaitingPrefix}, for up to ${secondsOf(state.limits.extendedMsMax - waitedMs)} s more`;
+    return `${stillWaitingPrefix}, for up to ${secondsOf(limitMs - waitedMs)} s more`;
   }
   if (state.hasWarned || waitedMs < quietMs) return null;
   state.hasWarned = true;
-  return `waiting up to ${secondsOf(state.waitMsMax)} s for another instance to take over`;
+  return `waiting up to ${secondsOf(limitMs)} s for another instance to take over`;
 }
 
 function secondsOf(ms: number): number {
@@ -184,16 +185,19 @@ function giveUp(state: LeavingState, reason: string): LeavingEffects {
 
 const restartAdvice = "Unless all instances are stopping, start it again on its directory: the others have no majority";
 const slowCopyAdvice =
-  "A listed newcomer is still starting or copying the data. If the cluster loses its majority, start the old " +
-  "instances again on their directories. Before the next deploy, add a readiness check, or give the instances more CPU, " +
-  "or a longer grace period with the option `grace`";
+  "A listed newcomer is still starting or copying the data. If the cluster loses its majority, and does not recover " +
+  "by itself with `backups.restore`, start the old instances again on their directories. Before the next deploy, add " +
+  "a readiness check, or give the instances more CPU";
+const graceAdvice = ", or a longer grace period with the option `grace`";
 
-function stay(state: LeavingState): LeavingEffects {
+function stay(state: LeavingState, nowMs: number): LeavingEffects {
   const { survey, departure, reason } = state;
+  const hasTimedOut = nowMs - state.waitingSinceMs >= state.limits.extendedMsMax;
+  const newcomerAdvice = hasTimedOut ? slowCopyAdvice + graceAdvice : slowCopyAdvice;
   const advice = [
     // When all instances stop, the others may get their signal a moment later.
     ...(survey !== null && departure.strandsOthers(survey.view, survey.polls) ? [restartAdvice] : []),
-    ...(survey !== null && departure.abandonsNewcomer(survey.view, survey.polls) ? [slowCopyAdvice] : []),
+    ...(survey !== null && departure.abandonsNewcomer(survey.view, survey.polls) ? [newcomerAdvice] : []),
   ];
   return end(state, "stays", [`stays a member: ${reason}`, ...advice].join(". "), advice.length > 0 ? "error" : "info");
 }

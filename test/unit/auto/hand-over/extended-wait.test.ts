@@ -1,10 +1,11 @@
 import { expect } from "chai";
 import { publishCounters } from "../../../../src/actors/raft/report/publish.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
-import type { InstanceStatus, Poll } from "../../../../src/auto/decide/types.ts";
+import type { Poll } from "../../../../src/auto/decide/types.ts";
 import { leaveLimitsOf, stillWaitingPrefix } from "../../../../src/auto/hand-over/ending.ts";
 import { awaitsSnapshot } from "../../../../src/auto/hosted-node.ts";
 import { type LogEffect, newLeaving, stepLeaving } from "../../../../src/auto/loop/leaving.ts";
+import { newPollBook, pollsOf, recordSilence } from "../../../../src/auto/loop/poll-book.ts";
 import { endsRest, newMember, stepMember } from "../../../../src/cluster/join/member-step.ts";
 import { unobserved } from "../../../../src/cluster/join/observation.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
@@ -17,58 +18,84 @@ const members = three.map((n) => ({ ...member, id: `n${n}`, ...addressesOf(n) })
 const view = { state: "voter", hasLeader: true, clusterVersion: 8, members } as const;
 const node = { name: "app", expect: 3, nodeId: "n1", clusterId: ours, electionTimeoutMs: 1_000 } as const;
 
-type Newcomer = (second: number) => Partial<InstanceStatus>;
+/** The polls of the other instances. The stop comes at second -1. */
+type Others = (second: number) => readonly Poll[];
 
-const applying: Newcomer = (second) => ({ copy: { appliedIndex: second, awaitsSnapshot: false } });
-const installing: Newcomer = () => ({ copy: { appliedIndex: 0, awaitsSnapshot: true } });
+const joining = hosting(4, three, { state: "joining" });
+const beside = (...polls: readonly Poll[]): readonly Poll[] => [hosting(2, three), hosting(3, three), ...polls];
+const closing = [2, 3].map((n) => hosting(n, three, {}, { mode: "closing", readyAtMs: 1 }));
+const copying: Others = () => beside(joining);
+const crashed: Others = () => beside({ ...down(4), last: joining.status });
 
-/** The voter is never removed. Returns the second at which it gives up, and those of its reminders. */
+const paused: Others = () => {
+  const book = { ...newPollBook([joining]), addresses: [joining.address] };
+  recordSilence(book, joining.address);
+  return beside(...pollsOf(book, book.addresses));
+};
+
+/** The voter is never removed. Returns the second at which it gives up, those of its reminders, and its log. */
 function waitFor(
-  newcomer: Newcomer,
+  others: Others,
   graceMs: number | undefined,
   restore = false,
-): { end: number; reminders: number[] } {
+): { end: number; reminders: number[]; log: string } {
   const limits = leaveLimitsOf(20_000, { graceMs, stopAtMs: 0, restore }, 0);
-  const state = newLeaving({ ...node, usesDns: false, polls: [] }, limits);
+  const state = newLeaving({ ...node, usesDns: false, polls: others(-1) }, limits);
   const reminders: number[] = [];
+  const logged: LogEffect[] = [];
   stepLeaving(state, { kind: "offered", isPassedOn: false }, 0);
   for (let second = 0; second < 1_000; second++) {
-    const polls = [hosting(2, three), hosting(3, three), hosting(4, three, { state: "joining" }, newcomer(second))];
+    const polls = others(second);
     const { lines, task } = stepLeaving(state, { kind: "surveyed", polls, view, isRunning: true }, second * 1_000);
+    logged.push(...lines);
     if (lines.some(({ message }) => message.startsWith(stillWaitingPrefix))) reminders.push(second);
-    if (task.kind === "cancelRemoval") return { end: second, reminders };
+    if (task.kind !== "cancelRemoval") continue;
+    logged.push(...stepLeaving(state, { kind: "removalEnded", hasLeft: false }, second * 1_000).lines);
+    return { end: second, reminders, log: logged.map(({ message }) => message).join("\n") };
   }
   throw new Error("the voter waits forever");
 }
 
 describe("a voter that waits for a newcomer", () => {
-  const cases: readonly (readonly [string, Newcomer, number | undefined, boolean, number])[] = [
-    ["20 s without grace", applying, undefined, false, 20],
-    ["until 5 s before the kill while entries are applied", applying, 60_000, false, 55],
-    ["as long while a snapshot is loaded", installing, 60_000, false, 55],
-    ["half of the grace period before a final backup", applying, 60_000, true, 30],
-    ["half of a short grace period too", applying, 10_000, true, 5],
-    ["its 20 s in a short grace period without a final backup", applying, 10_000, false, 20],
-    ["20 s after the last progress", (second) => applying(Math.min(second, 15)), 60_000, false, 35],
-    ["20 s for a newcomer that is stuck", () => applying(0), 60_000, false, 20],
-    ["20 s for a newcomer that shows no progress", () => ({}), 60_000, false, 20],
-    ["no time for a newcomer that closes", (second) => ({ ...applying(second), mode: "closing" }), 60_000, false, 0],
+  const client = peer(4, { readyAtMs: 1 });
+  const afterClient: Others = () => [...closing, { ...down(4), last: client.status }];
+  const withClient: Others = (second) => (second < 0 ? beside(client) : afterClient(second));
+  const cases: readonly (readonly [string, Others, number | undefined, boolean, number])[] = [
+    ["20 s without grace", copying, undefined, false, 20],
+    ["until 5 s before the kill, although the copy shows no progress", copying, 60_000, false, 55],
+    ["as long for one that is only listed", () => [...closing, down(4)], 60_000, false, 55],
+    ["as long at an address that was free before the stop", afterClient, 60_000, false, 55],
+    ["as long for one that is paused", paused, 60_000, false, 55],
+    ["no time for one that is paused without grace", paused, undefined, false, 0],
+    ["half of the grace period before a final backup", copying, 60_000, true, 30],
+    ["half of a short grace period too", paused, 10_000, true, 5],
+    ["its 20 s in a short grace period without a final backup", copying, 10_000, false, 20],
+    ["until it is no longer listed", (second) => (second < 35 ? beside(down(4)) : beside()), 60_000, false, 35],
+    ["no time for one that closes", () => beside(peer(4, { mode: "closing" })), 60_000, false, 0],
+    ["no time for one that has crashed", crashed, 60_000, false, 0],
+    ["no time if all instances stop", () => closing, 60_000, false, 0],
+    ["only 20 s if all stop, and a plain client ends unnoticed", withClient, 60_000, false, 20],
   ];
-  for (const [title, newcomer, graceMs, restore, end] of cases)
-    it(`waits ${title}`, () => expect(waitFor(newcomer, graceMs, restore).end).to.equal(end));
+  for (const [title, others, graceMs, restore, end] of cases)
+    it(`waits ${title}`, () => expect(waitFor(others, graceMs, restore).end).to.equal(end));
 
-  it("waits while the leader prepares the newcomer's snapshot, but not for a newcomer without a leader", async () => {
+  it("logs its real limit, and advises a longer grace period only after it has reached that limit", () => {
+    expect(waitFor(copying, 60_000).log).to.match(/^waiting up to 55 s.*within 55 s.*longer grace period/s);
+    expect(waitFor(crashed, 60_000).log).to.include("readiness check").and.not.include("grace");
+  });
+
+  it("can read in release 0.7 that the newcomer awaits a snapshot, while that newcomer has a leader", async () => {
     const raft = await SteppedRaft.start({ ...snapshotAt(0), lastIncludedTerm: 0, configuration: emptyConfiguration });
     const counters = new SharedCounters(createCounterMemory());
-    const waitedSeconds = (): number => {
+    const isAwaiting = (): boolean => {
       publishCounters(raft.state, counters, 0);
-      return waitFor(() => ({ copy: { appliedIndex: 0, awaitsSnapshot: awaitsSnapshot(counters) } }), 60_000).end;
+      return awaitsSnapshot(counters);
     };
-    expect(waitedSeconds()).to.equal(20);
+    expect(isAwaiting()).to.equal(false);
     await raft.receive({ kind: "heartbeatRequest", from: "n2", to: "n1", term: 2, leaderCommit: 0, readRound: 0 });
-    expect(waitedSeconds()).to.equal(55);
+    expect(isAwaiting()).to.equal(true);
     for (let tick = 0; tick < 50; tick++) await raft.step({ kind: "tick" });
-    expect(waitedSeconds()).to.equal(20);
+    expect(isAwaiting()).to.equal(false);
   });
 
   it("logs an error with advice if it stops while a newcomer is still copying", () => {
@@ -79,8 +106,7 @@ describe("a voter that waits for a newcomer", () => {
       stepLeaving(state, { kind: "surveyed", polls, view, isRunning: true }, 20_000);
       return stepLeaving(state, { kind: "removalEnded", hasLeft: false }, 20_000).lines.at(-1);
     };
-    const copying = hosting(4, three, { state: "joining" });
-    for (const newcomer of [copying, { ...down(4), last: copying.status }, peer(4), down(4)]) {
+    for (const newcomer of [joining, { ...down(4), last: joining.status }, peer(4), down(4)]) {
       expect(lastLineBeside(newcomer)?.level).to.equal("error");
       expect(lastLineBeside(newcomer)?.message).to.match(/not removed within 20 s.*readiness check.*more CPU/);
     }
@@ -97,6 +123,6 @@ describe("a voter that waits for a newcomer", () => {
   });
 
   it("logs a reminder every 10 s beyond the usual wait", () => {
-    expect(waitFor(applying, 60_000).reminders).to.eql([20, 30, 40, 50]);
+    expect(waitFor(copying, 60_000).reminders).to.eql([20, 30, 40, 50]);
   });
 });
