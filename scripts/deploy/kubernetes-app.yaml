@@ -27,7 +27,7 @@ spec:
     metadata:
       labels: { app: shop }
     spec:
-      # close() takes up to 20 s to give up the vote, and 10 s to shut down. Add what the app needs before that.
+      # close() may wait for a successor until 5 s before the kill. Add what the app needs before close().
       terminationGracePeriodSeconds: 40
       # The data survives only while a majority of the voters does.
       # With matchLabelKeys, the pods that a deploy is about to remove do not count. It needs Kubernetes 1.31.

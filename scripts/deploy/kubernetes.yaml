@@ -40,7 +40,7 @@ spec:
     metadata:
       labels: { app: balsa }
     spec:
-      # 5 s of preStop, up to 20 s for the node to give up its vote, and 10 s to shut down.
+      # 5 s of preStop, and BALSA_GRACE_PERIOD for the node to give up its vote and shut down.
       terminationGracePeriodSeconds: 40
       # Kubernetes would add BALSA_CLIENT_PORT and the like to the environment, where the node reads its settings.
       enableServiceLinks: false
