@@ -123,7 +123,9 @@ function checkFounding(
   const own = seeking.check;
   const { claim } = situation.record;
   if (replacement !== null) {
-    if (claim === undefined || typeof replacement === "string" || !startsAt(claim, replacement))
+    // A voter that has returned to the list may be unable to reach the destination.
+    const isListChanged = obstacleInList(situation) !== null;
+    if (isListChanged || claim === undefined || typeof replacement === "string" || !startsAt(claim, replacement))
       own.outcome = "withdrawn";
     else if (own.outcome === null && ensureClaimed(step, assessment, claim)) own.outcome = "confirmed";
     return;

@@ -5,7 +5,8 @@
  */
 
 import { lateSuffix } from "../decide/backup-name.ts";
-import { peersOf } from "../decide/survey.ts";
+import { hasReplaced, isReplacing } from "../decide/late-deploy.ts";
+import { nodesOf, peersOf } from "../decide/survey.ts";
 import { type Assessment, missingMarkers } from "../history/assess.ts";
 import { readHistory } from "../history/history.ts";
 import { assessmentOf, ensureListedAfter, ensureMarkers, isLocked } from "./files.ts";
@@ -18,7 +19,7 @@ export type StartDecision =
   | { readonly kind: "start" }
   | { readonly kind: "checking" }
   | { readonly kind: "wait"; readonly reason: string }
-  /** An operator has put another cluster in the place of the node's. */
+  /** An operator or an automatic recovery has put another cluster in the place of the node's. */
   | { readonly kind: "giveWay" };
 
 /** How often a node that waits lists the destination. */
@@ -55,7 +56,11 @@ export function decideStart(step: BackupsStep): StartDecision {
   const lacksOrigin = assessment?.member?.missing.origin.length !== 0;
   const sinceMs = check?.outcome === "confirmed" && lacksOrigin ? check.sinceMs : start.sinceMs;
   if (!start.isConfirmed && nowMs - sinceMs < markMsMax) return { kind: "checking" };
-  if (!start.isConfirmed) reportUnconfirmed(step, assessment);
+  if (!start.isConfirmed) {
+    const instead = obstacleToUncheckedStart(step);
+    if (instead !== null) return instead;
+    reportUnconfirmed(step, assessment);
+  }
   start.phase = "released";
   return { kind: "start" };
 }
@@ -103,7 +108,7 @@ function obstacleTo(step: BackupsStep, { history, member }: Assessment): StartDe
   if (peers.some(({ node }) => node?.clusterId === cluster.clusterId && node.state === "voter" && node.hasLeader))
     return null;
   if (successor !== undefined) {
-    const isReplaced = peers.some(({ stage }) => stage.kind === "settled" && stage.replaces === cluster.clusterId);
+    const isReplaced = peers.some((peer) => hasReplaced(peer, cluster.clusterId));
     const hasPolledAll = situation.polls.every((poll) => !("isPending" in poll));
     if ((member.isRejected || isReplaced) && hasPolledAll) return { kind: "giveWay" };
     return { kind: "wait", reason: successorObstacle(state.config, history, [cluster, successor]) };
@@ -111,6 +116,18 @@ function obstacleTo(step: BackupsStep, { history, member }: Assessment): StartDe
   const isRecent = (origin: string): boolean => nowMs - (state.files.seenAtMs.get(origin) ?? nowMs) < foundingMsMax;
   if (!member.foundings.some(isRecent)) return null;
   return { kind: "wait", reason: `the backups in ${state.config.location} show that another cluster is being created` };
+}
+
+/** Neither side of an automatic replacement starts without its check, since the other side may run. */
+function obstacleToUncheckedStart({ state, situation }: BackupsStep): StartDecision | null {
+  const { stage } = situation.record;
+  if (stage.kind !== "settled" || nodesOf(situation, stage.clusterId).some(({ node }) => node.hasLeader)) return null;
+  const { clusterId, isFirstStart } = stage;
+  const rivals = peersOf(situation).filter((peer) => hasReplaced(peer, clusterId) || isReplacing(peer, clusterId));
+  if (rivals.some(({ node }) => node?.hasLeader)) return { kind: "giveWay" };
+  if (rivals.length === 0 && !isFirstStart) return null;
+  const reason = `during an automatic recovery, this node starts only once it can write to and list ${state.config.location}`;
+  return { kind: "wait", reason };
 }
 
 function reportUnconfirmed({ state, effects }: BackupsStep, assessment: Assessment | null): void {

@@ -113,6 +113,7 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
       founding: null,
       hadNode: true,
       lineage: claimed ?? recoveredLineage(stage.kind === "settled" ? stage.lineage : undefined, situation),
+      ...(claimed && { isFirstStart: true }),
     });
   }
   if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });
@@ -120,6 +121,8 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
   const aboutTwin = decideAboutTwin(situation, node);
   if (aboutTwin !== null) return aboutTwin;
   if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation, stage) };
+  const { isFirstStart, ...started } = stage;
+  if (isFirstStart) return write(record, started);
   // With fewer voters, a standby is about to be promoted.
   const hasItsRole = node.state === "voter" || (node.isCaughtUp && node.voters.length === votersMax);
   return {
@@ -160,7 +163,7 @@ function follow(situation: Situation, peer: SettledPeer): Action {
   return write(forgot === stage.clusterId ? remembering : record, { ...stage, founding: null, ...arrival });
 }
 
-function withoutNode({ stop: _stop, ...stage }: Settled): Settled {
+function withoutNode({ stop: _stop, isFirstStart: _isFirstStart, ...stage }: Settled): Settled {
   return { ...stage, hadNode: false };
 }
 

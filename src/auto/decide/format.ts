@@ -177,6 +177,7 @@ const stages: { readonly [Kind in Stage["kind"]]: Parser<Stage> } = {
     stop: optional(objectOf<VotingStop>({ attempts: listOf(attempt), logEnd })),
     lineage: optional(lineage),
     arrival: optional(oneOf("withLeader", "withoutLeader")),
+    isFirstStart: optional(flag),
   }),
 };
 

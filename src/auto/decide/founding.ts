@@ -88,7 +88,8 @@ function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: 
     clients: all.filter((each) => !voters.includes(each)).map(({ id, round }) => ({ id, round })),
     expect: options.expect,
     dropAfterMs: options.dropAfterMs,
-    lineage: foundedLineage(situation, plan),
+    // A replacement passes its checks only with the final backups of a majority.
+    lineage: foundedLineage(situation, plan && replaces !== undefined ? { ...plan, isComplete: true } : plan),
     ...(replaces && { replaces }),
   };
 }
@@ -220,7 +221,7 @@ function settle({ claim: _claim, replacing: _replacing, ...record }: InstanceRec
   const { clusterId, expect, lineage, replaces = null } = founding;
   const toStore = positionOf(founding, record.id) >= 0 ? founding : null;
   const stage = { kind: "settled", clusterId, expect, replaces, founding: toStore, hadNode: false } as const;
-  return write(record, { ...stage, ...(lineage && { lineage }) });
+  return write(record, { ...stage, ...(lineage && { lineage }), ...(replaces && toStore && { isFirstStart: true }) });
 }
 
 /** Leaves or declines every founding that names the current round. */

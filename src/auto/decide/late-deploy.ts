@@ -42,6 +42,17 @@ export function isClaimAbandoned(record: InstanceRecord): boolean {
   return stage.kind === "promised" ? stage.founding.clusterId !== claim.clusterId : !hasStoppedFor(record, record);
 }
 
+/** Whether the instance belongs to an automatic replacement of this cluster. An operator's is never known as complete. */
+export function hasReplaced({ stage }: InstanceRecord, clusterId: string): boolean {
+  return stage.kind === "settled" && stage.replaces === clusterId && stage.lineage?.origin?.parent?.isComplete === true;
+}
+
+/** Whether the instance takes part in an attempt to replace this cluster automatically. */
+export function isReplacing({ stage }: InstanceRecord, clusterId: string): boolean {
+  if (stage.kind !== "settled") return stage.kind === "promised" && stage.founding.replaces === clusterId;
+  return stage.clusterId === clusterId && stage.stop?.attempts.some(({ isAutomatic }) => isAutomatic) === true;
+}
+
 /** Conditions 1 and 2. `all` has the status of this instance and of its peers. Null if they hold. */
 export function obstacleInFleet(
   situation: Situation,

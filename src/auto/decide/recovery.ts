@@ -108,7 +108,7 @@ function decideRequest(member: MemberSituation, request: RecoveryRequest): Recov
 
 /** Checked before the responders stop voting, and again afterwards, when their logs can no longer change. */
 function obstacleTo(member: MemberSituation, request: RecoveryRequest): Obstacle | null {
-  return obstacleInPolls(member, member.stage, request) ?? obstacleInLogs(member);
+  return obstacleInPolls(member, member.stage, request) ?? obstacleInLogs(member, request);
 }
 
 function obstacleToForgetting(situation: Situation, stage: Settled, request: RecoveryRequest): Obstacle | null {
@@ -163,7 +163,7 @@ function conflictWith(peer: InstanceStatus, { clusterId }: Settled): string | nu
   return "runs Balsa 0.3, which cannot stop voting. Stop that instance, and name it with --dead";
 }
 
-function obstacleInLogs(member: MemberSituation): Obstacle | null {
+function obstacleInLogs(member: MemberSituation, { isAutomatic, ageMs }: RecoveryRequest): Obstacle | null {
   const { record, stage, node } = member;
   const own = stage.stop?.logEnd ?? node.logEnd;
   if (own === undefined) return { reason: "this instance's node is not running yet", isTransient: true };
@@ -182,7 +182,9 @@ function obstacleInLogs(member: MemberSituation): Obstacle | null {
   }
   const { voters, term, index } = latest.end;
   const count = voters.filter((id) => available.includes(id)).length;
-  if (count * 2 > voters.length)
+  // Newcomers that have not applied their promotion elect no leader, even if they are a majority.
+  const hasFailedToElect = isAutomatic === true && (ageMs >= checkMs || stage.stop !== undefined);
+  if (count * 2 > voters.length && !hasFailedToElect)
     return { reason: `${count} of ${voters.length} voters respond. That is a majority, which can elect a leader` };
   if (latest.end === own) return index > 0 ? null : { reason: "this instance holds no data yet" };
   const ends = `term ${term}, index ${index}; this instance has term ${own.term}, index ${own.index}`;

@@ -132,6 +132,8 @@ export interface Settled {
   readonly lineage?: Lineage;
   /** Whether a newcomer with `restore` has seen this cluster with a leader. Absent once the instance has been ready. */
   readonly arrival?: "withLeader" | "withoutLeader";
+  /** Set at a first voter of an automatic replacement, until it has a leader. No timeout skips the check of its start. */
+  readonly isFirstStart?: boolean;
 }
 
 export interface LogPosition {

@@ -70,7 +70,9 @@ function historyOf(
   const marked = [...names].filter((name) => name.endsWith(abandonedSuffix));
   const abandoned = new Set(marked.map((name) => name.slice(0, -abandonedSuffix.length)));
   const backupsById = groupByCluster(backups);
-  const markersById = groupByCluster(markers);
+  // A parent has run. An instance that was absent for its whole life may still take its founding for abandoned.
+  const parents = new Set(markers.map((marker) => marker.kind === "origin" && marker.origin.parent?.clusterId));
+  const markersById = groupByCluster(markers.filter((one) => one.kind !== "withdrawn" || !parents.has(one.clusterId)));
   const clusters = [...new Set([...backupsById.keys(), ...markersById.keys()])]
     .flatMap((id) => clusterOf(id, backupsById.get(id) ?? [], markersById.get(id) ?? [], abandoned) ?? [])
     .sort((a, b) => compareRanks(b, a));

@@ -18,10 +18,10 @@ const noEtcdPortWarning =
   "Give etcd's clients the addresses of all instances";
 
 export function announce(step: Step, waitsFor: string | null): void {
-  const { state, nowMs } = step;
+  const { state } = step;
   const { node, list, announced } = state;
   const text = [waitsFor, listFailureOf(list)].filter((part) => part !== null).join("; ") || null;
-  if (isLineDue(state.logs.wait, text, nowMs)) logWait(step, text);
+  logWait(step, text);
   if (waitsFor !== null) return show(step, waitsFor);
   const role = node?.observation.state ?? "client";
   const announcement: Announcement = {
@@ -61,12 +61,13 @@ function show(step: Step, waitsFor: string | null): void {
   publish(step);
 }
 
-function logWait(step: Step, text: string): void {
-  const { recovery, atMs } = step.state;
-  if (recovery.outage === null || step.nowMs - atMs.led < outageErrorMs)
-    return log(step, waitLevel(step), `waiting: ${text}`);
-  const { obstacle } = recovery.outage;
-  log(step, "error", `waiting: ${text}${obstacle === null ? "" : `. An automatic recovery is held up: ${obstacle}`}`);
+function logWait(step: Step, text: string | null): void {
+  const { recovery, atMs, logs } = step.state;
+  const outage = step.nowMs - atMs.led < outageErrorMs ? null : recovery.outage;
+  const line =
+    text !== null && outage?.obstacle ? `${text}. An automatic recovery is held up: ${outage.obstacle}` : text;
+  if (isLineDue(logs.wait, line, step.nowMs))
+    log(step, outage === null ? waitLevel(step) : "error", `waiting: ${line}`);
 }
 
 function waitLevel({ state, nowMs }: Step): "warn" | "info" {

@@ -6,6 +6,7 @@
 
 import { unobserved } from "../../cluster/join/observation.ts";
 import { twinOf } from "../decide/copies.ts";
+import { isReplacing } from "../decide/late-deploy.ts";
 import { hasStoppedFor } from "../decide/recovery.ts";
 import { listStableMs } from "../decide/survey.ts";
 import type { InstanceRecord } from "../decide/types.ts";
@@ -184,6 +185,7 @@ function onRetired(step: Step, { fate, path }: Extract<FinishedTask, { kind: "re
   const { state } = step;
   const id = state.node?.id;
   const isForgotten = state.record.stage.kind !== "settled";
+  const isAutomatic = state.record.replacing !== undefined || isReplacing(state.record, state.node?.clusterId ?? "");
   setNode(state, null);
   if (fate === "noSlot") state.atMs.noSlot = step.nowMs;
   // Such a node has never voted, so its files hold nothing that the voters lack.
@@ -192,7 +194,8 @@ function onRetired(step: Step, { fate, path }: Extract<FinishedTask, { kind: "re
   } else if (fate === "replaced") {
     const cause = `the cluster of ${id} was ${isForgotten ? "given up" : "replaced by a recovery"}`;
     const advice = "remove them when all is well";
-    log(step, "warn", `${cause}. The old files stay in ${path}: ${advice}`);
+    // The instance that starts an automatic replacement logs the only warning.
+    log(step, isAutomatic ? "info" : "warn", `${cause}. The old files stay in ${path}: ${advice}`);
   } else if (state.pollsAtStop === null) {
     const cause = fate === "dropped" ? "was dropped" : "is also run by another instance";
     log(step, "warn", `${id} ${cause}. Its files stay in ${path} until this instance has caught up again`);

@@ -100,6 +100,8 @@ export interface WholeState {
   readonly identity: DirectoryIdentity;
   readonly view: ReadView;
   readonly configuration: Configuration;
+  /** The voters that the node had applied. Later changes in its log may be uncommitted. */
+  readonly appliedVoters: readonly string[];
   /** The term of the last entry; 0 if the log is damaged. */
   readonly lastTerm: number;
   /** Why only the applied state is there. Null if the log is intact. */
@@ -118,11 +120,12 @@ export async function withWholeState<Result>(
   const directory = await resolveLayout(copy, identity);
   return await withLogUnlessLost(directory, identity, (log, damage) =>
     withInlineStore(directory, identity, async (store) => {
+      const appliedVoters = store.opened.configuration.voters;
       const configurations = log === null ? [] : await applyWholeLog(log, store);
       const configuration = configurations.at(-1) ?? store.opened.configuration;
       const lastTerm = log === null ? 0 : lastEntryOf(log).term;
       const loss = damage?.replaceAll(copy, data) ?? null;
-      return await store.withReadView((view) => work({ identity, view, configuration, lastTerm, loss }));
+      return await store.withReadView((view) => work({ identity, view, configuration, appliedVoters, lastTerm, loss }));
     }),
   );
 }

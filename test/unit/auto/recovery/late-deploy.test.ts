@@ -1,0 +1,148 @@
+import { expect } from "chai";
+import { decide, statusOf } from "../../../../src/auto/decide/decide.ts";
+import { formatRecord, parseRecord, parseStatus } from "../../../../src/auto/decide/format.ts";
+import { obstacleInFleet } from "../../../../src/auto/decide/late-deploy.ts";
+import { decideRecovery } from "../../../../src/auto/decide/recovery.ts";
+import { processesOf } from "../../../../src/auto/decide/survey.ts";
+import type {
+  InstanceRecord,
+  InstanceStatus,
+  NodeView,
+  Poll,
+  Settled,
+  Situation,
+} from "../../../../src/auto/decide/types.ts";
+import { readHistory } from "../../../../src/auto/history/history.ts";
+import { clusterOf, from, marker, ran } from "../backups/files.ts";
+import {
+  at,
+  candidate,
+  down,
+  hosting,
+  idOf,
+  member,
+  ours,
+  peer,
+  recordOf,
+  settled,
+  theirs,
+  voter,
+} from "../fixtures.ts";
+
+const backups = { names: [], resumed: [], obstacle: null, verified: null, hasWaited: false };
+const outage = { found: true, destination: null };
+const late: Settled = { ...settled, arrival: "withLeader" };
+const logEnd = { nodeId: "n1", term: 2, index: 5, voters: ["n1", "n2", "n3"] };
+const joining: NodeView = { ...voter, state: "joining", hasLeader: false, isCaughtUp: false };
+
+const waiting = (n: number, changes: Partial<InstanceStatus> = {}): Poll =>
+  peer(n, { stage: settled, restores: true, outage, ...changes });
+
+/** At a late newcomer, unless `changes` says otherwise. */
+function obstacleAmong(others: readonly Poll[], changes: Partial<Situation> = {}): string | null {
+  const situation = at(1, others, { record: recordOf(1, late), backups, outage, ...changes });
+  return obstacleInFleet(situation, [statusOf(situation), ...processesOf(situation)], ours);
+}
+
+function stageAfter(others: readonly Poll[], changes: Partial<Situation> = {}): InstanceRecord["stage"] {
+  const situation = at(1, others, { backups, ...changes });
+  const action = decide(situation);
+  return (action.kind === "write" ? action : situation).record.stage;
+}
+
+describe("the recovery after a late deploy", () => {
+  it("may start among waiting instances, of which one is a late newcomer", () => {
+    expect(obstacleAmong([waiting(2), waiting(3)])).to.equal(null);
+    expect(obstacleAmong([waiting(2), waiting(3, { stage: late })], { record: recordOf(1, settled) })).to.equal(null);
+  });
+
+  const stopped = { ...member, stop: { attempts: [candidate(9)], logEnd } };
+  const thirds: [string, Poll, string][] = [
+    ["has had a leader lately, or runs 0.7", peer(3, { stage: settled, restores: true }), "without a leader for 30 s"],
+    ["does not respond", down(3), "app-3:8091 refuses the connection"],
+    ["is another address of the second", { ...waiting(2), address: "alias:8091" }, "needs 3 listed instances, not 2"],
+    ["lacks restore", waiting(3, { restores: false }), "app-3:8091 lacks backups.restore"],
+    ["may not found", waiting(3, { outage: { ...outage, found: false } }), "`found: false`"],
+    ["is closing", waiting(3, { mode: "closing" }), "is closing"],
+    ["has another name", waiting(3, { name: "other" }), "another name"],
+    ["has a copied directory", waiting(3, { id: idOf(2) }), "a copy"],
+    ["has another cluster", waiting(3, { stage: { ...settled, clusterId: theirs } }), "another cluster"],
+    ["has not reported its log", waiting(3, { node: joining }), "not running yet"],
+    ["has stopped for an operator's unlisted attempt", waiting(3, { stage: stopped }), "no longer listed"],
+  ];
+  for (const [title, third, reason] of thirds) {
+    it(`waits if the third instance ${title}`, () => {
+      expect(obstacleAmong([waiting(2), third])).to.include(reason);
+    });
+  }
+
+  it("waits at an instance that is not listed", () => {
+    expect(obstacleAmong([], { polls: [waiting(2), waiting(3), waiting(4)] })).to.equal("this instance is not listed");
+  });
+
+  it("waits if all were ready before, or have met the cluster during the outage", () => {
+    const others = [waiting(2), waiting(3, { stage: { ...settled, arrival: "withoutLeader" } })];
+    expect(obstacleAmong(others, { record: recordOf(1, settled) })).to.include("no listed instance is a newcomer");
+  });
+
+  it("lets a listed majority try to elect a leader, and then goes on, unlike an operator's recovery", () => {
+    const second = waiting(2, { stage: member, node: { ...joining, logEnd: { ...logEnd, nodeId: "n2" } } });
+    const situation = at(1, [second], { record: recordOf(1, member), node: { ...joining, logEnd } });
+    const stepAt = (ageMs: number, isAutomatic: boolean): string | undefined =>
+      decideRecovery(situation, { dead: [], listFailure: null, ageMs, isAutomatic })?.kind;
+    expect([stepAt(0, true), stepAt(3_000, true), stepAt(3_000, false)]).to.eql([undefined, "stop", "reject"]);
+  });
+
+  it("takes a withdrawn cluster for one that never ran, unless another descends from it", () => {
+    const names = [...ran(2, from(1, 5)), marker("withdrawn", 2)];
+    expect(readHistory(names).clusters.has(clusterOf(2))).to.equal(false);
+    expect(readHistory([...names, ...ran(3, from(2, 9))]).clusters.get(clusterOf(2))?.hasRun).to.equal(true);
+  });
+});
+
+describe("the record of a newcomer with restore", () => {
+  const led = [2, 3, 4].map((n) => hosting(n, [2, 3, 4]));
+  const early: Settled = { ...settled, arrival: "withoutLeader" };
+
+  it("notes whether it has found a leader, whatever its peer has noted", () => {
+    expect(stageAfter(led)).to.eql(late);
+    expect(stageAfter([waiting(2, { stage: { ...late, isFirstStart: true } })])).to.eql(early);
+  });
+
+  it("notes a leader that appears later", () => {
+    expect(stageAfter(led.slice(0, 1), { record: recordOf(1, early) })).to.eql(late);
+  });
+
+  it("keeps the note without a leader, and loses it for good before the instance is ready", () => {
+    expect(stageAfter([down(2)], { record: recordOf(1, late) })).to.eql(late);
+    expect(stageAfter(led, { record: recordOf(1, late) })).to.eql(settled);
+    expect(stageAfter(led.slice(0, 1), { record: recordOf(1, settled) })).to.eql(settled);
+  });
+
+  it("has no note if the directory has belonged to another cluster", () => {
+    expect(stageAfter(led, { record: { ...recordOf(1), forgot: theirs } })).to.eql(settled);
+  });
+
+  const lineage = { line: 1, generation: 2, origin: { parent: from(1, 5), knownGeneration: 1 } };
+  const stop = { attempts: [{ ...candidate(1), isAutomatic: true }], logEnd };
+  const voters = [{ ...candidate(1), nodeId: "n1", incarnation: ours, httpAddr: "a:1", raftAddr: "a:2" }];
+  const founding = { clusterId: ours, voters, clients: [], expect: 1, dropAfterMs: 1, replaces: theirs } as const;
+  const record: InstanceRecord = {
+    ...recordOf(1, { ...late, stop, founding, isFirstStart: true }),
+    replacing: theirs,
+    claim: { clusterId: ours, lineage },
+  };
+
+  it("keeps all fields of a replacement across a restart, and in a status", () => {
+    const { status } = peer(1, { ...record, outage });
+    expect(parseRecord(formatRecord(record))).to.eql(record);
+    expect(parseStatus(JSON.stringify(status))).to.eql(status);
+  });
+
+  it("is rejected if one of those fields is invalid", () => {
+    for (const field of ["arrival", "isFirstStart", "isAutomatic", "replacing", "claim"]) {
+      const text = JSON.stringify(record, (name, value: unknown) => (name === field ? 7 : value));
+      expect(() => parseRecord(text)).to.throw(RangeError, `${field} must be`);
+    }
+  });
+});

@@ -1,0 +1,90 @@
+import { expect } from "chai";
+import { initialBackups } from "../../../../src/auto/backups/state.ts";
+import type { InstanceStatus } from "../../../../src/auto/decide/types.ts";
+import type { Input } from "../../../../src/auto/loop/effects.ts";
+import { newList } from "../../../../src/auto/loop/list.ts";
+import { newPollBook, recordResponse } from "../../../../src/auto/loop/poll-book.ts";
+import { newLoop } from "../../../../src/auto/loop/state.ts";
+import { stepLoop } from "../../../../src/auto/loop/step.ts";
+import { backup, by, clusterOf, from, marker, originMarker, ran, series } from "../backups/files.ts";
+import { at, ours, peer, processOf, recordOf, settled } from "../fixtures.ts";
+
+const stage = { ...settled, clusterId: clusterOf(1), arrival: "withLeader" } as const;
+const complete = [...ran(1, null), backup(1, 5, by("n1")), backup(1, 5, by("n2"))];
+const timing = { tickMs: 100, electionTimeoutMs: 1_000 };
+const config = {
+  ...timing,
+  cluster: at(1, []).options,
+  root: "/",
+  hasEtcdPort: false,
+  nodeObstacle: null,
+  isTakeOver: false,
+};
+const place = { name: "app", isAlone: false, series, location: "/backups", commandTarget: null };
+const plan = { ...place, everyMs: 60_000, hasInterval: true, keep: 1, recentBytes: 0, restore: true };
+
+interface Outcome {
+  readonly kind: "error" | "givenUp";
+  readonly atMs: number;
+  readonly message: string;
+}
+
+/** Runs a late newcomer without a node until its first error, or until it gives up its cluster. Requests end at once. */
+function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}): Outcome {
+  const list = newList(
+    "fixed",
+    [1, 2, 3].map((n) => peer(n).address),
+    0,
+  );
+  const start = { config, list, polls: newPollBook(), backups: initialBackups(plan), process: processOf(1) };
+  const state = newLoop({ ...start, record: recordOf(1, stage) }, 0);
+  state.phase = "running";
+  state.server = "open";
+  const inputs: Input[] = [];
+  for (let atMs = 0; atMs < 120_000; atMs += 250) {
+    const context = { nowMs: atMs, wallMs: atMs, unusedId: ours, progress: null };
+    for (const effect of stepLoop(state, inputs.shift() ?? { kind: "tick" }, context)) {
+      if (effect.kind === "log" && effect.level === "error") return { kind: "error", atMs, message: effect.message };
+      if (effect.kind !== "backups") continue;
+      if (effect.effect.kind === "list")
+        inputs.push({
+          kind: "backups",
+          input: { kind: "listed", listing: { names, otherSeries: [], older: [], ownOlder: [] } },
+        });
+      if (effect.effect.kind === "fetch")
+        inputs.push({ kind: "backups", input: { kind: "fetched", name: effect.effect.name, failure: null } });
+    }
+    if (state.task?.kind === "writeRecord" && state.task.record.replacing === stage.clusterId)
+      return { kind: "givenUp", atMs, message: "" };
+    const shown = {
+      stage,
+      restores: true,
+      outage: { found: true, destination: state.recovery.outage?.destination ?? null },
+    };
+    for (const n of [1, 2, 3]) recordResponse(state.polls, peer(n, { ...shown, ...(n === 3 && third) }));
+  }
+  return expect.fail("the instance waits without an error");
+}
+
+describe("a late newcomer without a leader", () => {
+  it("gives up its cluster after 30 s if all conditions hold", () => {
+    const { kind, atMs } = outcomeOf(complete);
+    expect(kind).to.equal("givenUp");
+    expect(atMs).to.be.within(30_000, 35_000);
+  });
+
+  const cases: [string, readonly string[], Partial<InstanceStatus>?][] = [
+    ["app-3:8091 lacks backups.restore", complete, { restores: false }],
+    ["app-3:8091 does not show the same destination", complete, { outage: { found: true, destination: "other" } }],
+    ["no majority of the last voters", complete.slice(0, -1)],
+    ["is being founded", [...complete, originMarker(2, from(1, 5))]],
+    ["has run or was chosen", [...complete, originMarker(2, from(1, 5)), marker("started", 2)]],
+  ];
+  for (const [condition, names, third] of cases) {
+    it(`logs an error after a minute that says "${condition}"`, () => {
+      const { message, atMs } = outcomeOf(names, third);
+      expect(message).to.include("An automatic recovery is held up").and.include(condition);
+      expect(atMs).to.be.within(60_000, 61_000);
+    });
+  }
+});
