@@ -108,7 +108,7 @@ function obstacleTo(step: BackupsStep, { history, member }: Assessment): StartDe
   if (peers.some(({ node }) => node?.clusterId === cluster.clusterId && node.state === "voter" && node.hasLeader))
     return null;
   if (successor !== undefined) {
-    const isReplaced = peers.some((peer) => hasReplaced(peer, cluster.clusterId));
+    const isReplaced = peers.some(({ stage }) => stage.kind === "settled" && stage.replaces === cluster.clusterId);
     const hasPolledAll = situation.polls.every((poll) => !("isPending" in poll));
     if ((member.isRejected || isReplaced) && hasPolledAll) return { kind: "giveWay" };
     return { kind: "wait", reason: successorObstacle(state.config, history, [cluster, successor]) };

@@ -76,34 +76,24 @@ export async function writeFinalFile({ root, work, name, series, secret }: Final
   try {
     const { loss: recordedLoss } = await readHealingRecord(root);
     await copyAtRest(root, copy);
-    return await withWholeState(
-      copy,
-      root,
-      async ({ identity, view, configuration, appliedVoters, lastTerm, loss }) => {
-        const { nodeId, clusterId } = identity;
-        const reason = loss ?? recordedLoss;
-        // The backup would count as evidence that nothing is missing.
-        if (reason !== null) return { kind: "impossible", reason };
-        // A voter counts towards a majority until its removal is committed.
-        if (![...appliedVoters, ...configuration.voters].includes(nodeId)) return { kind: "none" };
-        if (clusterId !== stage.clusterId) return unfinishedRecovery;
-        const [caFingerprint] = secretFingerprints(secret);
-        const chunks = backupChunks(view, {
-          clusterId,
-          caFingerprint,
-          withTokens: true,
-          revoked: configuration.revoked,
-        });
-        const file = formatBackupName(series, {
-          ...{ line: stage.lineage?.line ?? 0, generation: stage.lineage?.generation ?? 0, clusterId },
-          ...{ term: lastTerm, index: view.appliedIndex, timeMs: Date.now() },
-          final: { node: tagOf(nodeId), voters: configuration.voters.map(tagOf) },
-        });
-        const path = join(work, file);
-        await saveBackup(path, async () => chunks);
-        return { kind: "made", name: file, path };
-      },
-    );
+    return await withWholeState(copy, root, async ({ identity, view, configuration, mayVote, lastTerm, loss }) => {
+      const { nodeId, clusterId } = identity;
+      const reason = loss ?? recordedLoss;
+      // The backup would count as evidence that nothing is missing.
+      if (reason !== null) return { kind: "impossible", reason };
+      if (!mayVote) return { kind: "none" };
+      if (clusterId !== stage.clusterId) return unfinishedRecovery;
+      const [caFingerprint] = secretFingerprints(secret);
+      const chunks = backupChunks(view, { clusterId, caFingerprint, withTokens: true, revoked: configuration.revoked });
+      const file = formatBackupName(series, {
+        ...{ line: stage.lineage?.line ?? 0, generation: stage.lineage?.generation ?? 0, clusterId },
+        ...{ term: lastTerm, index: view.appliedIndex, timeMs: Date.now() },
+        final: { node: tagOf(nodeId), voters: configuration.voters.map(tagOf) },
+      });
+      const path = join(work, file);
+      await saveBackup(path, async () => chunks);
+      return { kind: "made", name: file, path };
+    });
   } finally {
     // This only frees space early. On Windows, it fails while a virus scanner has a file open.
     await rm(copy, { recursive: true, force: true }).catch(() => undefined);

@@ -100,8 +100,8 @@ export interface WholeState {
   readonly identity: DirectoryIdentity;
   readonly view: ReadView;
   readonly configuration: Configuration;
-  /** The voters that the node had applied. Later changes in its log may be uncommitted. */
-  readonly appliedVoters: readonly string[];
+  /** Whether the node votes in its applied configuration or in a later one. Its removal may be uncommitted. */
+  readonly mayVote: boolean;
   /** The term of the last entry; 0 if the log is damaged. */
   readonly lastTerm: number;
   /** Why only the applied state is there. Null if the log is intact. */
@@ -120,12 +120,12 @@ export async function withWholeState<Result>(
   const directory = await resolveLayout(copy, identity);
   return await withLogUnlessLost(directory, identity, (log, damage) =>
     withInlineStore(directory, identity, async (store) => {
-      const appliedVoters = store.opened.configuration.voters;
       const configurations = log === null ? [] : await applyWholeLog(log, store);
       const configuration = configurations.at(-1) ?? store.opened.configuration;
+      const mayVote = [...configurations, configuration].some(({ voters }) => voters.includes(identity.nodeId));
       const lastTerm = log === null ? 0 : lastEntryOf(log).term;
       const loss = damage?.replaceAll(copy, data) ?? null;
-      return await store.withReadView((view) => work({ identity, view, configuration, appliedVoters, lastTerm, loss }));
+      return await store.withReadView((view) => work({ identity, view, configuration, mayVote, lastTerm, loss }));
     }),
   );
 }
