@@ -4,12 +4,14 @@
  */
 
 import { parseArgs } from "node:util";
-import { findDeployBugs, runDeploys } from "./deploys/campaign.ts";
+import { findBugs, findDeployBugs, runDeploys } from "./deploys/campaign.ts";
 import { findFleetsBugs, runFleets } from "./fleets/campaign.ts";
+import { findLateBug, lateBugs } from "./late/planted.ts";
+import { simulateLateDeploy } from "./late/simulation.ts";
 import { autoBugs, find } from "./planted.ts";
 import { simulate } from "./simulation.ts";
 
-const usage = `Usage: npm run sim:auto -- [--seed FIRST] [--seeds COUNT] [--founding-only | --deploys | --fleets]
+const usage = `Usage: npm run sim:auto -- [--seed FIRST] [--seeds COUNT] [--founding-only | --deploys | --fleets | --late]
                            [--trace] [--planted [--only TEXT]]
 
   --seed           the first seed (default 1)
@@ -17,6 +19,7 @@ const usage = `Usage: npm run sim:auto -- [--seed FIRST] [--seeds COUNT] [--foun
   --founding-only  end each run when the founding is decided, which is much faster
   --deploys        simulate whole deploys instead of foundings under faults
   --fleets         simulate several fleets that share a destination for backups
+  --late           simulate deploys whose newcomers are too late for the hand-over
   --trace          print the events of one seed
   --planted        plant each bug, and print the first seed that finds it
   --only           only the bugs whose names contain this text`;
@@ -28,6 +31,7 @@ const { values } = parseArgs({
     "founding-only": { type: "boolean", default: false },
     deploys: { type: "boolean", default: false },
     fleets: { type: "boolean", default: false },
+    late: { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
     planted: { type: "boolean", default: false },
     only: { type: "string", default: "" },
@@ -74,10 +78,16 @@ function runAll(first: number, count: number): boolean {
 const first = Number(values.seed);
 const count = values.trace
   ? 1
-  : Number(values.seeds ?? (values.planted && !values.deploys && !values.fleets ? 50_000 : 1_000));
+  : Number(values.seeds ?? (values.planted && !values.deploys && !values.fleets && !values.late ? 50_000 : 1_000));
 if (values.help || !Number.isSafeInteger(first) || !Number.isSafeInteger(count) || count < 1) {
   print(usage);
   process.exitCode = values.help ? 0 : 2;
+} else if (values.late) {
+  const campaign = { first, count, print };
+  const hasPassed = values.planted
+    ? await findBugs(campaign, values.only, lateBugs, findLateBug)
+    : runFleets(campaign, values.trace, simulateLateDeploy);
+  process.exitCode = hasPassed ? 0 : 1;
 } else if (values.fleets) {
   const campaign = { first, count, print };
   const hasPassed = values.planted ? await findFleetsBugs(campaign, values.only) : runFleets(campaign, values.trace);

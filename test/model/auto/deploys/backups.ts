@@ -137,8 +137,8 @@ export class SimBackups {
   /** From the files of the stopped node. */
   *saveFinal(markers: FinalMarkers, time: StopTime): Work<FinalOutcome> {
     const { core, record } = this.#disk;
-    if (core === null || record?.stage.kind !== "settled" || !core.lastConfiguration.voters.includes(core.id))
-      return "none";
+    if (core === null || record?.stage.kind !== "settled") return "none";
+    if (![...core.disk.configuration.voters, ...core.lastConfiguration.voters].includes(core.id)) return "none";
     if (core.clusterId !== record.stage.clusterId) return "failed";
     const final = { node: tagOf(core.id), voters: core.lastConfiguration.voters.map(tagOf) };
     const facts = { ...this.#lineage, ...core.storedEnd, timeMs: this.wallMs, final };

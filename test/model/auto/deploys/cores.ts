@@ -147,6 +147,12 @@ export class Cores {
     for (const other of this.#running.values()) other.step({ kind: "peerDisconnected", peer: core.id });
   }
 
+  /** A paused core keeps its memory and its connections, but gets no ticks or messages. */
+  setPaused(core: Core, isPaused: boolean): void {
+    if (isPaused) this.#running.delete(core.id);
+    else this.#running.set(core.id, core);
+  }
+
   running(id: string | null): Core | undefined {
     return this.#running.get(id ?? "");
   }
@@ -210,9 +216,11 @@ export class Cores {
   #noteFresh(): void {
     for (const core of this.#running.values()) if (core.state.leaderId === null) core.leaderlessAtMs = this.#nowMs;
     for (const leader of this.leaders) {
+      // A read index is never below the leader's first entry.
+      const freshIndex = Math.max(leader.state.log.commitIndex - 3, entryBeforeLastTerm(leader.state.log).index + 1);
       for (const id of Object.keys(leader.state.configuration.members)) {
         const core = this.running(id);
-        if (core?.state.leaderId === leader.id && core.state.log.appliedIndex + 3 >= leader.state.log.commitIndex)
+        if (core?.state.leaderId === leader.id && core.state.log.appliedIndex >= freshIndex)
           core.freshAtMs = this.#nowMs;
       }
     }

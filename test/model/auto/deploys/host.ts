@@ -3,7 +3,9 @@
  * Performs the effects of `stepLoop` for a simulated process, from its call of `auto` until the process has ended.
  */
 
+import { isMajority } from "../../../../src/auto/backups/replacing.ts";
 import { initialBackups } from "../../../../src/auto/backups/state.ts";
+import { tagOf } from "../../../../src/auto/decide/backup-name.ts";
 import type { DepartingNode } from "../../../../src/auto/decide/departure.ts";
 import { emptyRecord, type InstanceStatus } from "../../../../src/auto/decide/types.ts";
 import { restoredLine } from "../../../../src/auto/founding-line.ts";
@@ -84,6 +86,8 @@ export class Host {
   #isReportStale = true;
   #observeAtMs = 0;
   #isWoken = false;
+  /** The inputs that have arrived during a pause; null unless the process is paused. */
+  #deferred: Input[] | null = null;
 
   constructor(world: World, setup: HostSetup) {
     const { address, disk, dnsPhase } = setup;
@@ -140,9 +144,30 @@ export class Host {
     return this.#served?.waitsFor === null && (this.#member?.isReady ?? true);
   }
 
+  get isPaused(): boolean {
+    return this.#deferred !== null;
+  }
+
+  /** Like SIGSTOP. Requests that it has sent to the store continue. */
+  pause(): void {
+    if (this.isPaused) return;
+    this.#world.log(`${this.address} is paused`);
+    this.#deferred = [];
+    if (this.core !== null) this.#world.cores.setPaused(this.core, true);
+  }
+
+  resume(): void {
+    const inputs = this.#deferred;
+    if (inputs === null) return;
+    this.#world.log(`${this.address} resumes`);
+    this.#deferred = null;
+    if (this.core !== null) this.#world.cores.setPaused(this.core, false);
+    for (const input of inputs) this.step(input);
+  }
+
   tick(): void {
     const { nowMs } = this.#world;
-    if (this.phase === "ended") return;
+    if (this.phase === "ended" || this.isPaused) return;
     const isChanged = this.#network.receive();
     this.#member?.tick();
     for (const interim of this.#interims) if (interim.next().done === true) this.#interims.delete(interim);
@@ -151,7 +176,7 @@ export class Host {
     if (this.#member?.hasChanged() === true || this.#isWoken) this.step({ kind: "woken" });
     this.#isWoken = false;
     if (this.#member !== null && nowMs >= this.#observeAtMs) this.#observe(this.#member);
-    for (let steps = 0; this.phase === "running"; steps++) {
+    for (let steps = 0; this.phase === "running" && !this.isPaused; steps++) {
       if (steps > 1_000) throw new Error("the loop never pauses");
       if (this.state.phase === "ended") this.#onLoopEnded();
       else if (this.#advance()) continue;
@@ -166,6 +191,9 @@ export class Host {
   }
 
   step(input: Input): void {
+    const isResult = input.kind === "finished" || input.kind === "backups";
+    if (isResult && !this.isPaused && this.#world.pausesBefore?.(this.#disk, input)) this.pause();
+    if (this.#deferred !== null) return void this.#deferred.push(input);
     this.#isReportStale = true;
     for (const effect of stepLoop(this.state, input, this.#context())) this.#perform(effect);
   }
@@ -221,6 +249,7 @@ export class Host {
   }
 
   get #served(): Report | null {
+    if (this.isPaused) return null;
     if (this.#member !== null) return this.#report?.value ?? null;
     if (!this.#isServerOpen || this.phase !== "running") return null;
     if (this.#isReportStale) this.#show(reportOf(this.state, this.#context()));
@@ -318,6 +347,7 @@ export class Host {
         this.step({ kind: "nodeStopped", failure: null });
         return task;
       case "retireNode":
+        if (task.fate === "replaced") disk.replaced = disk.core;
         disk.core = null;
         return { ...task, path: "/data/retired" };
       case "leave": {
@@ -329,9 +359,7 @@ export class Host {
       case "readLogEnd":
         return { ...task, position: this.#files.storedEnd };
       case "replaceCluster":
-        if (task.backup !== null && disk.download?.name !== task.backup.name) throw new Error("nothing was fetched");
-        disk.core = createRecovered(this.#world, this.#files, this.#addresses, task.backup && disk.download);
-        return { ...task, rejection: null };
+        return { ...task, rejection: yield* this.#convert(task) };
       case "announce":
       case "publishServer":
       case "removeFiles":
@@ -339,6 +367,20 @@ export class Host {
       case "startBackups":
         return task;
     }
+  }
+
+  /** Returns why the conversion is rejected, or null. */
+  *#convert({ backup, automatic }: Extract<Task, { kind: "replaceCluster" }>): Work<string | null> {
+    const [world, disk] = [this.#world, this.#disk];
+    if (automatic !== undefined) {
+      yield* pause(world, world.plan.nodeStartMs);
+      const voters = this.#files.lastConfiguration.voters.map(tagOf);
+      if (backup === null && !isMajority(automatic.stopped, voters)) return "the log names other voters";
+    }
+    if (backup !== null && disk.download?.name !== backup.name) throw new Error("nothing was fetched");
+    disk.replaced = disk.core;
+    disk.core = createRecovered(world, this.#files, this.#addresses, backup && disk.download, automatic?.clusterId);
+    return null;
   }
 
   /** Returns whether the node's files were written from a backup. */

@@ -47,10 +47,11 @@ export function createRecovered(
   old: Core,
   addresses: Pick<Member, "httpAddr" | "raftAddr">,
   later: StoredBackup | null,
+  claimedId: string | undefined,
 ): Core {
   const { cores, random, plan, backups, nowMs } = world;
   const identity = { nodeId: old.id, incarnation: randomId(random) };
-  const clusterId = randomId(random);
+  const clusterId = claimedId ?? randomId(random);
   const { level = policyClusterVersion, policy = { expect: plan.expect, dropAfterMs: 30_000 } } = old.lastConfiguration;
   const member = { ...addresses, incarnation: identity.incarnation, standing: "voter" } as const;
   const source = later ?? { clusterId: old.clusterId, writes: cores.writesOf(old, "logged") };

@@ -7,12 +7,21 @@ import { type Campaign, findBugs } from "../deploys/campaign.ts";
 import { findFleetsBug, fleetsBugs } from "./planted.ts";
 import { simulateFleets } from "./simulation.ts";
 
+type Simulation = (
+  seed: number,
+  options: { readonly log?: (line: string) => void },
+) => { readonly violation: string | null; readonly counts: Readonly<Record<string, number>> };
+
 /** Returns whether all seeds passed. */
-export function runFleets({ first, count, print }: Campaign, traces: boolean): boolean {
+export function runFleets(
+  { first, count, print }: Campaign,
+  traces: boolean,
+  simulate: Simulation = simulateFleets,
+): boolean {
   const totals = new Map<string, number>();
   let failed = 0;
   for (let seed = first; seed < first + count; seed++) {
-    const { violation, counts } = simulateFleets(seed, traces ? { log: print } : {});
+    const { violation, counts } = simulate(seed, traces ? { log: print } : {});
     for (const [name, value] of Object.entries(counts)) totals.set(name, (totals.get(name) ?? 0) + value);
     if (violation === null) continue;
     failed += 1;

@@ -21,6 +21,11 @@ export type Invariant =
   | "a wait is covered"
   | "the last copy stays"
   | "no silent loss"
+  | "one history"
+  | "a running cluster stays current"
+  | "only a late deploy is recovered"
+  | "old files stay"
+  | "the log is accurate"
   | "serves in the end";
 
 export class Violation extends Error {

@@ -36,6 +36,7 @@ export class Operator {
     if (damaged !== undefined) this.#moveAway(fleet, damaged);
     else if (choices.length > 0) this.#choose(fleet, this.#random.pick(choices), advice);
     else if (advice.includes("balsa recover")) this.#recover(fleet, hosts);
+    if (advice.includes("restart all on empty directories")) return [...fleet.running];
     const advised = fleet.running.filter(({ instance }) => instance?.lastWait.includes("on an empty directory"));
     return advised.filter((process) => hasTooFewDisks(fleet, process));
   }

@@ -1,0 +1,26 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { findLateBug, lateBugs } from "./planted.ts";
+import { scenarioNames } from "./scenarios.ts";
+import { simulateLateDeploy } from "./simulation.ts";
+
+describe("simulated late deploys", function () {
+  this.timeout(300_000);
+
+  it("keep one history and need no operator, with and without data at the newcomers", () => {
+    const results = Array.from({ length: 2 * scenarioNames.length }, (_, index) => simulateLateDeploy(index + 1));
+    for (const [index, { violation }] of results.entries())
+      expect(violation, `npm run sim:auto -- --late --seed ${index + 1} --trace`).to.equal(null);
+    for (const kind of ["founded", "converted", "withdrawn"] as const)
+      expect(
+        results.some(({ counts }) => counts[kind] > 0),
+        kind,
+      ).to.equal(true);
+  });
+
+  for (const bug of lateBugs) {
+    it(`show the planted bug: ${bug.name}`, async () => {
+      expect(await findLateBug(bug, bug.seed, 1_000)).to.not.equal(null);
+    });
+  }
+});
