@@ -217,7 +217,7 @@ export class Cores {
     for (const core of this.#running.values()) if (core.state.leaderId === null) core.leaderlessAtMs = this.#nowMs;
     for (const leader of this.leaders) {
       // A read index is never below the leader's first entry.
-      const freshIndex = Math.max(leader.state.log.commitIndex - 3, entryBeforeLastTerm(leader.state.log).index + 1);
+      const freshIndex = Math.max(leader.state.log.commitIndex - 3, (leader.election?.inherited.index ?? 0) + 1);
       for (const id of Object.keys(leader.state.configuration.members)) {
         const core = this.running(id);
         if (core?.state.leaderId === leader.id && core.state.log.appliedIndex >= freshIndex)
