@@ -50,7 +50,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false",
     only: "no running cluster is replaced",
     plan: { ...one, hasFixedList: true, everyMs: 86_400_000, hasInterval: true, stories: ["overlap"] },
-    seed: 3,
+    seed: 6,
   },
   {
     name: "brief errors count as a lock",
@@ -59,7 +59,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "undeletedMax = 1",
     only: "no running cluster is replaced",
     plan: { ...one, everyMs: 86_400_000, hasInterval: true, stories: ["staging"] },
-    seed: 3,
+    seed: 6,
   },
   {
     name: "two foundings do not see each other",
@@ -68,7 +68,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "true",
     only: "no running cluster is replaced",
     plan: { ...one, bootMs: 2_000, stories: ["race"] },
-    seed: 58,
+    seed: 69,
   },
   {
     name: "a promoted standby saves no final backup",
@@ -77,7 +77,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "{ isHandedOver: isHandedOver || arguments[0].node?.isStandby === true, isCopy",
     only: "a final backup is saved",
     plan: { ...three, replicas: 6, standbys: 5, endings: ["signal"], stories: ["redeploy"] },
-    seed: 13,
+    seed: 16,
   },
   {
     name: "a failed upload is not repeated",
@@ -95,7 +95,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "",
     only: "the last copy stays",
     plan: { ...one, hasGrace: true, graceMs: 5_000, faults: ["down"], faultRate: 1, stories: ["redeploy"] },
-    seed: 20,
+    seed: 48,
   },
   {
     name: "an old directory resumes after a restore",
@@ -129,7 +129,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false",
     only: "no silent loss",
     plan: { ...one, ...orphanedUploads, stories: ["overlap"] },
-    seed: 13,
+    seed: 41,
   },
   {
     name: "a crash loop prunes the history",
@@ -147,7 +147,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "if (false)",
     only: "uploads get their time",
     plan: { ...one, stories: ["changedSecret"] },
-    seed: 8,
+    seed: 12,
   },
   {
     name: "the final backup comes only after the whole wait",
@@ -192,7 +192,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false",
     only: "serves in the end",
     plan: { ...one, dataMegabytes: 250, graceMs: 2_000, stories: ["surge"] },
-    seed: 1,
+    seed: 2,
   },
   {
     name: "a recovery ignores a later backup",
@@ -228,7 +228,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "stoppingKeepAliveMs = Infinity",
     only: "uploads get their time",
     plan: { ...one, ...lateUploads, hasGrace: true, stories: ["overlap"] },
-    seed: 13,
+    seed: 21,
   },
   {
     name: "a final backup counts after its node has run again",
@@ -237,7 +237,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "",
     only: "no silent loss",
     plan: { ...one, uploadMs: 2_000, endings: ["close"], stories: ["restart"] },
-    seed: 1,
+    seed: 4,
   },
   {
     name: "a final backup counts that arrives after its node has started again",
@@ -246,7 +246,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "",
     only: "no silent loss",
     plan: { ...one, ...lateUploads, graceMs: 2_000, stories: ["restart"] },
-    seed: 2,
+    seed: 13,
   },
   {
     name: "final backups count after a later cluster has run",
@@ -273,7 +273,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false",
     only: "a rollback is noticed",
     plan: { ...one, stories: ["oldDisks"] },
-    seed: 1,
+    seed: 11,
   },
   {
     name: "a rollback goes unnoticed if the store responds late",
@@ -282,7 +282,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "false",
     only: "a rollback is noticed",
     plan: { ...one, stories: ["oldDisks"] },
-    seed: 2,
+    seed: 16,
   },
   {
     name: "a follower prunes before the leader has noticed a rollback",
@@ -291,7 +291,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "true",
     only: "a rollback is noticed",
     plan: { ...three, ...often, stories: ["oldDisks"] },
-    seed: 6,
+    seed: 51,
   },
   {
     name: "a peer's new backup is taken for a sign of a rollback",
@@ -318,7 +318,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "stepMs: hourMs",
     only: "recent states stay",
     plan: { ...one, ...eachMinute, stories: ["hoursPass"] },
-    seed: 6,
+    seed: 11,
   },
   {
     name: "recent states end after two hours",
