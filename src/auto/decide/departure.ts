@@ -35,11 +35,15 @@ type Silence = Exclude<Poll, { status: unknown }>;
 
 /** The start of a poll's failure if the peer is busy or paused. The port of an ended process refuses connections. */
 const timeoutPrefix = "does not respond within";
+/** How long the current poll of a possible successor is awaited, if its previous one has failed. */
+const pendingPollMsMax = 2_000;
 
 export class Departure {
   readonly #node: DepartingNode;
   /** The addresses that did not fall silent together with this instance's stop, so a successor may be starting there. */
   readonly #vacant: Set<string>;
+  /** The addresses at which a successor has responded during the wait. */
+  readonly #successors = new Set<string>();
   readonly #hasGrace: boolean;
 
   constructor(node: DepartingNode, hasGrace = false) {
@@ -54,8 +58,12 @@ export class Departure {
     if (view.state === "dropped" || view.state === "noFreeSlot") return null;
     const voters = view.members.filter(({ role }) => role === "voter");
     const isNeeded = view.state === "voter" && voters.filter(({ id }) => id !== nodeId).length < expect;
-    if (isNeeded && !this.expectsSuccessor(view, polls))
-      return { reason: `expect is ${expect}, and no other instance can take its place`, graceMs: 0 };
+    if (isNeeded && !this.expectsSuccessor(view, polls)) {
+      const mayRespond = ({ isPending, last }: Silence): boolean =>
+        isPending === true && last !== undefined && this.#canSucceed(last, view);
+      const graceMs = this.#hasStayingPeer(polls) && silencesIn(polls).some(mayRespond) ? pendingPollMsMax : 0;
+      return { reason: `expect is ${expect}, and no other instance can take its place`, graceMs };
+    }
     // A removed node has no leader, and may still be waiting for a member to confirm its removal.
     const peers = this.#peersIn(polls);
     const seesLeader = peers.some(({ node, mode }) => node?.state === "voter" && node.hasLeader && mode === "staying");
@@ -66,6 +74,8 @@ export class Departure {
 
   /** Whether an instance that could take this node's vote runs, or may be starting. */
   expectsSuccessor(view: MemberView, polls: readonly Poll[]): boolean {
+    for (const poll of polls)
+      if ("status" in poll && this.#canSucceed(poll.status, view)) this.#successors.add(poll.address);
     if (view.members.some(({ role, healthy, leaving }) => role === "learner" && healthy && !leaving)) return true;
     if (this.#peersIn(polls).some((peer) => this.#canSucceed(peer, view))) return true;
     return silencesIn(polls).some((poll) => this.#mayStart(poll, view, polls));
@@ -73,11 +83,10 @@ export class Departure {
 
   /** Whether a successor is expected, apart from instances that were ready and have stopped together with all others. */
   justifiesLongWait(view: MemberView, polls: readonly Poll[]): boolean {
-    const areAllStopping = this.#peersIn(polls).every(({ mode }) => mode !== "staying");
     const wasSilent = new Set(silencesIn(this.#node.polls).map(({ address }) => address));
     const isRelevant = (poll: Poll): boolean =>
       "status" in poll || wasSilent.has(poll.address) || (poll.last?.readyAtMs ?? null) === null;
-    return this.expectsSuccessor(view, areAllStopping ? polls.filter(isRelevant) : polls);
+    return this.expectsSuccessor(view, this.#hasStayingPeer(polls) ? polls : polls.filter(isRelevant));
   }
 
   /** Whether this node stops as a voter while a listed newcomer that could take its vote starts or copies the data. */
@@ -106,13 +115,16 @@ export class Departure {
     const { address, last } = poll;
     const isMember = isMemberAt(poll, view);
     if (last === undefined && !isMember) return true;
-    // A successor falls silent while its node starts.
-    if (last?.node === null && !this.#vacant.has(address) && this.#canSucceed(last, view)) return true;
-    const isStalledNewcomer = last?.readyAtMs === null && poll.failure.startsWith(timeoutPrefix);
-    if (this.#hasGrace && isStalledNewcomer && this.#canSucceed(last, view)) return true;
+    if (last !== undefined && this.#canSucceed(last, view)) {
+      // A successor falls silent while its node starts.
+      if (last.node === null && !this.#vacant.has(address)) return true;
+      // It also does while it is busy, or stops a node that got no slot. If no peer stays, it has probably stopped too.
+      if (this.#successors.has(address) && this.#hasStayingPeer(polls)) return true;
+      if (this.#hasGrace && last.readyAtMs === null && poll.failure.startsWith(timeoutPrefix)) return true;
+    }
     if (this.#leavesMajority(view, polls)) return false;
     // If DNS still has a stopped instance, either its address is in use again, or the list is too old to show newcomers.
-    if (usesDns && this.#peersIn(polls).some(({ mode }) => mode === "staying")) this.#vacant.add(address);
+    if (usesDns && this.#hasStayingPeer(polls)) this.#vacant.add(address);
     return this.#vacant.has(address) && (usesDns || !isMember);
   }
 
@@ -133,6 +145,10 @@ export class Departure {
       return "status" in poll && poll.status.mode === "staying" && poll.status.node?.state === "voter";
     });
     return staying.length * 2 > voters.length;
+  }
+
+  #hasStayingPeer(polls: readonly Poll[]): boolean {
+    return this.#peersIn(polls).some(({ mode }) => mode === "staying");
   }
 
   #peersIn(polls: readonly Poll[]): InstanceStatus[] {

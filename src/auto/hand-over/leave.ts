@@ -18,7 +18,7 @@ import {
   pollMsMax,
   stepLeaving,
 } from "../loop/leaving.ts";
-import { isOwnPoll, type OwnProcess, pollsOf } from "../loop/poll-book.ts";
+import { type OwnProcess, surveyedPolls } from "../loop/poll-book.ts";
 import type { Polls } from "../polls.ts";
 import type { LeaveLimits } from "./ending.ts";
 import type { Siblings } from "./siblings.ts";
@@ -40,7 +40,7 @@ export interface LeaveDependencies {
 export async function pollOthers(list: PeerList, polls: Polls, own: OwnProcess): Promise<readonly Poll[]> {
   await sleep(pollMsMax, undefined, { until: list.refresh() });
   await sleep(pollMsMax, undefined, { until: polls.refresh(list.addresses) });
-  return pollsOf(polls.book, list.addresses).filter((poll) => !isOwnPoll(poll, own));
+  return surveyedPolls(polls.book, list.addresses, own);
 }
 
 /** The request for the node's removal. */

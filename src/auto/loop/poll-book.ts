@@ -38,6 +38,13 @@ export function pollsOf(book: PollBook, addresses: readonly string[]): readonly 
   );
 }
 
+/** The others' polls for a closing member. A failure may be outdated, so it is pending while a request is in flight. */
+export function surveyedPolls(book: PollBook, addresses: readonly string[], own: OwnProcess): readonly Poll[] {
+  return pollsOf(book, addresses)
+    .filter((poll) => !isOwnPoll(poll, own))
+    .map((poll) => ("failure" in poll && book.inFlight.has(poll.address) ? { ...poll, isPending: true } : poll));
+}
+
 export function isOwnPoll(poll: Poll, { processId, httpAddr }: OwnProcess): boolean {
   return poll.address === httpAddr || latestStatus(poll)?.processId === processId;
 }

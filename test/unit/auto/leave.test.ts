@@ -2,6 +2,7 @@ import { expect } from "chai";
 import type { DepartingNode } from "../../../src/auto/decide/departure.ts";
 import type { Poll } from "../../../src/auto/decide/types.ts";
 import { leave } from "../../../src/auto/hand-over/leave.ts";
+import { newPollBook, startRound, surveyedPolls } from "../../../src/auto/loop/poll-book.ts";
 import { loggerOf } from "../../../src/base/logger.ts";
 import { type Observation, unobserved } from "../../../src/cluster/join/observation.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
@@ -11,6 +12,13 @@ const three = [1, 2, 3];
 const staying = (n: number): Poll => hosting(n, three);
 const closing = (n: number): Poll => hosting(n, three, {}, { mode: "closing" });
 const stopped = (n: number): Poll => ({ ...down(n), last: hosting(n, three).status });
+const silentClient = { address: down(4).address, failure: "refuses the connection", last: peer(4).status };
+const book = newPollBook([silentClient]);
+const requested = startRound(book, [silentClient.address]);
+const pendingClient = surveyedPolls(book, requested, peer(1).status)[0] ?? expect.fail();
+const joiner = hosting(4, three, { state: "joining" });
+const besideStaying = (poll: Poll): Poll[] => [staying(2), staying(3), poll];
+const besideClosing = (poll: Poll): Poll[] => [closing(2), closing(3), poll];
 
 interface Case extends Partial<DepartingNode> {
   readonly voters?: number;
@@ -19,6 +27,8 @@ interface Case extends Partial<DepartingNode> {
   readonly waitMsMax?: number;
   /** The polls after the request to stop. Default: those before it. */
   readonly later?: readonly Poll[];
+  /** The polls of the first survey. Default: `later`. */
+  readonly first?: readonly Poll[];
 }
 
 describe("a closing voter", () => {
@@ -27,9 +37,18 @@ describe("a closing voter", () => {
   /** Instance 1 closes, and the leader never removes it. Returns its last log line, and after how many seconds. */
   async function stayOf(
     polls: readonly Poll[],
-    { voters = 3, hasLeader = true, hasSibling = false, later = polls, waitMsMax = 20_000, ...changes }: Case = {},
+    {
+      voters = 3,
+      hasLeader = true,
+      hasSibling = false,
+      later = polls,
+      first = later,
+      waitMsMax = 20_000,
+      ...changes
+    }: Case = {},
   ): Promise<{ line: string; level: string; seconds: number; wasMarked: boolean; backups: string[] }> {
     const clock = useFakeClock();
+    const surveys = [first];
     const member = { role: "voter", healthy: true, leaving: false, standby: false, holdsSlot: true } as const;
     const members = Array.from({ length: voters }, (_, at) => ({
       ...member,
@@ -60,7 +79,7 @@ describe("a closing voter", () => {
           result.backups.push(`started at ${elapsedS()} s`);
           signal.addEventListener("abort", () => result.backups.push(`aborted at ${elapsedS()} s`));
         },
-        poll: async () => later,
+        poll: async () => surveys.shift() ?? later,
         log: loggerOf(({ level, message: line }) => Object.assign(result, { level, line })),
       },
     ).then(() => {
@@ -84,6 +103,32 @@ describe("a closing voter", () => {
       20,
       [staying(2), staying(3), peer(4)],
       { later: [staying(2), staying(3), { ...down(4), last: peer(4).status }] },
+    ],
+    [
+      "waits for a successor that was silent before the stop, responds, and starts its node",
+      20,
+      besideStaying(silentClient),
+      { first: besideStaying(peer(4)) },
+    ],
+    [
+      "waits for a successor that falls silent while it joins",
+      20,
+      besideStaying(joiner),
+      { first: besideStaying(joiner), later: besideStaying({ ...silentClient, last: joiner.status }) },
+    ],
+    [
+      "waits for a successor whose first response is late",
+      20,
+      besideStaying(silentClient),
+      { first: besideStaying(pendingClient), later: besideStaying(peer(4)) },
+    ],
+    ["gives up on a late response after two seconds", 2, besideStaying(pendingClient)],
+    ["does not wait for a client that has stopped before it", 0, besideStaying(silentClient)],
+    [
+      "does not wait for a late response if all instances stop",
+      0,
+      besideStaying(joiner),
+      { later: besideClosing({ ...pendingClient, last: joiner.status }) },
     ],
     ["does not wait for a former instance while a majority stays", 0, [staying(2), staying(3), stopped(4)]],
     ["waits for a former instance's address if no majority stays", 20, [stopped(2), staying(3), stopped(4)]],
@@ -111,6 +156,12 @@ describe("a closing voter", () => {
       expect(await stayOf(polls, options)).to.include({ seconds, wasMarked });
     });
   }
+
+  it("stops waiting for a successor that stops together with all others", async () => {
+    const first = besideStaying(joiner);
+    const later = besideClosing({ ...silentClient, last: joiner.status });
+    expect(await stayOf(first, { first, later }), "at the second survey").to.include({ seconds: 1 });
+  });
 
   it("starts a backup as soon as it waits for a successor, and waits only for the time that it is given", async () => {
     const { seconds, backups } = await stayOf([staying(2), staying(3), down(4)], { waitMsMax: 5_000 });

@@ -14,7 +14,7 @@ import {
   newLeaving,
   stepLeaving,
 } from "../../../../src/auto/loop/leaving.ts";
-import { isOwnPoll, type OwnProcess, pollsOf, startRound } from "../../../../src/auto/loop/poll-book.ts";
+import { type OwnProcess, startRound, surveyedPolls } from "../../../../src/auto/loop/poll-book.ts";
 import type { Observation } from "../../../../src/cluster/join/observation.ts";
 import type { SimMember } from "./member.ts";
 import type { Network } from "./network.ts";
@@ -73,5 +73,5 @@ function* pollOthers({ network, own }: HandOver): Work<readonly Poll[]> {
   network.readList();
   network.request(startRound(book, list.addresses));
   yield;
-  return pollsOf(book, list.addresses).filter((poll) => !isOwnPoll(poll, own));
+  return surveyedPolls(book, list.addresses, own);
 }
