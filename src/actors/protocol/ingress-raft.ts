@@ -156,6 +156,8 @@ export interface MemberProgress {
   readonly id: NodeId;
   readonly matchIndex: LogIndex;
   readonly healthy: boolean;
+  /** The time since its last response. Absent for the leader, before a response, and if the leader cannot report it. */
+  readonly silentMs?: number;
 }
 
 /** The leader's view of its followers. `progress` is empty if no leader responded. */

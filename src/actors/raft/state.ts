@@ -246,8 +246,8 @@ export interface RaftActorState {
   /** The latest list of members that another node reported (`revoked-peers.ts`), and when one may be requested again. */
   newestMembers: MembersResponse | null;
   nextMembersRequestMs: number;
-  /** When each member's last message arrived. */
-  readonly lastContactMs: Map<NodeId, number>;
+  /** When each member last responded to a heartbeat or an append. */
+  readonly lastResponseMs: Map<NodeId, number>;
   /** The ticks left for each progress query that waits for the leader's response, by id. */
   readonly inspections: Map<number, number>;
 }
@@ -292,7 +292,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     leaderIncarnation: "",
     newestMembers: null,
     nextMembersRequestMs: 0,
-    lastContactMs: new Map(),
+    lastResponseMs: new Map(),
     inspections: new Map(),
   };
 }

@@ -26,6 +26,8 @@ export interface DecisionInputs {
   readonly leadership: LeadershipChanged;
   /** Each member's progress by id, as the leader reported it after the request arrived; null until it has. */
   readonly progress: ReadonlyMap<string, MemberProgress> | null;
+  /** The members that have not responded to the leader since the request arrived. */
+  readonly silent: readonly string[];
   /** Whether a proposal of this very change was accepted before. */
   readonly accepted: boolean;
   /** How long to wait for a learner that the leader cannot reach. */
@@ -139,7 +141,7 @@ function removalStep({ nodeId, caller }: Removal, configuration: Configuration):
   return { kind: "remove", nodeId, ...(revokes ? { revokes } : null) };
 }
 
-function decideRemove(removal: Removal, { leadership, progress, accepted }: DecisionInputs): Decision {
+function decideRemove(removal: Removal, { leadership, progress, silent, accepted }: DecisionInputs): Decision {
   const { nodeId } = removal;
   const { configuration, leaderId } = leadership;
   const step = removalStep(removal, configuration);
@@ -154,9 +156,22 @@ function decideRemove(removal: Removal, { leadership, progress, accepted }: Deci
     const detail = `without ${nodeId}, ${alive.length} of ${others.length} voters would be healthy, and no quorum (not: ${dead})`;
     return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: riskGraceMs };
   }
+  const unconfirmed = accepted ? null : awaitMajority(alive, others.length, silent);
+  if (unconfirmed !== null) return unconfirmed;
   if (leaderId !== nodeId) return { kind: "propose", step };
   const matchOf = (id: string): number => progress.get(id)?.matchIndex ?? 0;
   return { kind: "transferFirst", transferees: alive.sort((a, b) => matchOf(b) - matchOf(a)) };
+}
+
+/**
+ * Null once a majority of `voterCount` is alive and has responded since the request. Health alone is not enough, because
+ * a voter stays healthy for an election timeout after it has failed.
+ */
+function awaitMajority(alive: readonly string[], voterCount: number, silent: readonly string[]): Decision | null {
+  const awaited = alive.filter((id) => silent.includes(id));
+  if ((alive.length - awaited.length) * 2 > voterCount) return null;
+  const detail = `the quorum would depend on voters that have not responded since the request: ${awaited.join(", ")}`;
+  return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: null };
 }
 
 /**
@@ -220,14 +235,15 @@ function standingAfter({ standing }: Member, { intent }: Update): Member["standi
  */
 function riskOfMove(
   { nodeId, incarnation }: Update,
-  { leadership, progress, accepted }: DecisionInputs,
+  { leadership, progress, silent, accepted }: DecisionInputs,
 ): Decision | null {
   const { voters } = leadership.configuration;
   if (incarnation !== "" || accepted || voters.length === 1 || !voters.includes(nodeId)) return null;
   if (progress === null) return wait;
   const isAlive = (id: string): boolean => progress.get(id)?.healthy === true;
   const alive = voters.filter((id) => id !== nodeId && isAlive(id));
-  if (!isAlive(nodeId) || alive.length * 2 > voters.length) return null;
+  if (!isAlive(nodeId)) return null;
+  if (alive.length * 2 > voters.length) return awaitMajority(alive, voters.length, silent);
   const detail =
     `if nothing listens at that address, ${alive.length} of ${voters.length} voters would be left, and no quorum. Start ${nodeId} ` +
     "there instead: it tells the cluster by itself";

@@ -28,6 +28,13 @@ export class LeaderView {
     return this.#reportRequestedAtMs >= timeMs ? this.#progress : null;
   }
 
+  /** The members whose last response to the leader may predate `timeMs`, according to the cached report. */
+  silentSince(timeMs: number): readonly string[] {
+    return [...this.#progress.values()]
+      .filter(({ silentMs }) => silentMs !== undefined && this.#reportRequestedAtMs - silentMs <= timeMs)
+      .map(({ id }) => id);
+  }
+
   #refresh(): void {
     const requestedAtMs = this.#context.node.nowMs;
     if (requestedAtMs - this.#lastRequestedAtMs < refreshMs) return;

@@ -180,7 +180,9 @@ export class Membership implements Holder {
     }
     if (!pending.isCaughtUp || leadership.leaderId === null) return;
     const progress = this.#view.since(admittedMs);
-    this.#carryOut(pending, decide(change, { leadership, progress, accepted: pending.accepted > 0, unreachableMsMax }));
+    const silent = this.#view.silentSince(admittedMs);
+    const accepted = pending.accepted > 0;
+    this.#carryOut(pending, decide(change, { leadership, progress, silent, accepted, unreachableMsMax }));
   }
 
   #carryOut(pending: PendingChange, decision: Decision): void {
@@ -242,6 +244,8 @@ export class Membership implements Holder {
   }
 
   #hold(pending: PendingChange, decision: Extract<Decision, { kind: "hold" }>): void {
+    // This error says that nothing was applied, which is unknown while a proposal is in flight.
+    if (decision.code === "QUORUM_AT_RISK" && pending.proposalId !== 0) return;
     const { nowMs } = this.#context.node;
     const timed = pending.held !== null && pending.held.withinMs !== null;
     if (!timed) pending.heldSinceMs = nowMs;

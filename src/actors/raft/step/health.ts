@@ -69,9 +69,9 @@ export function onApplyReport({ health }: RaftActorState, from: NodeId, report: 
  */
 function isResponsive(state: RaftActorState, { id, recentActive }: ProgressView, nowMs: number): boolean {
   const { identity, options } = state.config;
-  const lastContactMs = state.lastContactMs.get(id) ?? Number.NEGATIVE_INFINITY;
+  const lastResponseMs = state.lastResponseMs.get(id) ?? Number.NEGATIVE_INFINITY;
   return (
-    id === identity.nodeId || (recentActive && nowMs - lastContactMs <= options.electionTimeoutTicks * options.tickMs)
+    id === identity.nodeId || (recentActive && nowMs - lastResponseMs <= options.electionTimeoutTicks * options.tickMs)
   );
 }
 

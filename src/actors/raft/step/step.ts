@@ -151,14 +151,25 @@ function acceptsService(
   return isMemberIncarnation(state.core, from, incarnation);
 }
 
+/** Only these show that the sender receives from the leader. A member that does not still requests reads and votes. */
+const responseKinds = new Set<FromPeer["message"]["kind"]>([
+  "heartbeatResponse",
+  "appendEntriesMatched",
+  "appendEntriesRejected",
+]);
+
 function onPeer(state: RaftActorState, input: FromPeer, nowMs: number): void {
-  const { core, lastContactMs, packed } = state;
+  const { core, lastResponseMs, packed } = state;
   if (core === null) return;
   const { message, entries, incarnation, clusterVersionMax } = input;
   const { from } = message;
   // Members only, so that the map stays small.
-  if (Object.hasOwn(core.configuration.members, from) && isMemberIncarnation(core, from, incarnation))
-    lastContactMs.set(from, nowMs);
+  if (
+    responseKinds.has(message.kind) &&
+    Object.hasOwn(core.configuration.members, from) &&
+    isMemberIncarnation(core, from, incarnation)
+  )
+    lastResponseMs.set(from, nowMs);
   if (message.kind === "appendEntriesRequest" && entries !== undefined) packed.adopt(message.entries, entries);
   step(core, { kind: "receive", message, incarnation, clusterVersionMax });
   recordLeaderIncarnation(state, input);

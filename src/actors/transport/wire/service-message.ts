@@ -32,7 +32,11 @@ export interface PeerProgress {
   readonly id: NodeId;
   readonly matchIndex: LogIndex;
   readonly healthy: boolean;
+  readonly silentMs?: number;
 }
+
+/** The cluster version from which `silentMs` may be sent. */
+export const silenceClusterVersion = 14;
 
 export interface InspectResponse {
   readonly kind: "inspectResponse";
@@ -178,7 +182,9 @@ export function serviceToWire(message: ServiceMessage): unknown {
 }
 
 function inspectResponseToWire(inspectId: number, progress: readonly PeerProgress[]): unknown {
-  const rows = progress.map(({ id, matchIndex, healthy }) => [id, matchIndex, healthy]);
+  const rows = progress.map(({ id, matchIndex, healthy, silentMs }) =>
+    silentMs === undefined ? [id, matchIndex, healthy] : [id, matchIndex, healthy, silentMs],
+  );
   return [serviceKinds.inspectResponse, inspectId, rows];
 }
 
@@ -260,11 +266,13 @@ function progressOf(value: unknown): readonly PeerProgress[] {
   const rows = listOf(value, "progress");
   if (rows.length > membersMax) throw new CodecError(`progress of more than ${membersMax}`, 0);
   return rows.map((row) => {
-    const [id, matchIndex, healthy] = tupleOf(row, 3, "progress");
+    const hasSilence = listOf(row, "progress").length === 4;
+    const [id, matchIndex, healthy, silentMs] = tupleOf(row, hasSilence ? 4 : 3, "progress");
     return {
       id: nodeIdOf(id, "progress id"),
       matchIndex: uintOf(matchIndex, "matchIndex"),
       healthy: booleanOf(healthy, "healthy"),
+      ...(hasSilence ? { silentMs: uintOf(silentMs, "silentMs") } : null),
     };
   });
 }

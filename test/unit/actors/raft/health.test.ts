@@ -89,11 +89,55 @@ describe("the health of members, as the leader sees it", () => {
     expect(await outcomeOf(cluster, leader, removal("n2"))).to.include({ kind: "done" });
   });
 
+  const move: IngressRequest = {
+    kind: "changeMembers",
+    change: { kind: "update", nodeId: "n2", httpAddr: null, raftAddr: "127.0.0.1:9999", incarnation: "" },
+    unreachableMsMax: 60_000,
+  };
+  for (const [verb, request] of Object.entries({ remove: removal("n2"), move })) {
+    for (const role of ["leader", "follower"]) {
+      it(`does not let the ${role} ${verb} a voter right after another has failed`, async () => {
+        cluster.setDown("n3", true);
+        const outcome = await outcomeOf(cluster, role === "leader" ? leader : follower, request);
+        expect(outcome).to.include({ code: "QUORUM_AT_RISK" });
+        expect(leader.members.voters).to.have.length(3);
+      });
+    }
+  }
+
+  it("does not count the requests of a voter that receives nothing as responses", async () => {
+    await cluster.settle();
+    follower.receive = () => undefined;
+    expect(await outcomeOf(cluster, leader, removal("n3"))).to.include({ code: "QUORUM_AT_RISK" });
+  });
+
   it("moves to the next leader", async () => {
     cluster.setDown("n1", true);
     await cluster.until("next leader", () => cluster.leader() !== undefined && faults(cluster.leader()).length > 0);
     expect(faults(cluster.leader())).to.deep.equal(["n1 unreachable"]);
     expect(leader.health).to.deep.equal([]);
+  });
+});
+
+describe("the silence of members below cluster version 14", () => {
+  it("is not sent, because an older follower cannot parse it", async () => {
+    const cluster = new SteppedCluster();
+    const config = configOf("n1", true);
+    const older = { ...config, options: { ...config.options, clusterVersionMax: 13 } };
+    const leader = await SteppedNode.start(older, { log: new MemoryLogFiles() });
+    cluster.nodes.set("n1", leader);
+    const follower = await cluster.start("n2", false);
+    await cluster.until("leader", () => cluster.leader() !== undefined);
+    await outcomeOf(cluster, leader, joining("n2"));
+    const rows: object[] = [];
+    const receive = follower.receive.bind(follower);
+    follower.receive = (sent) => {
+      const { message } = sent.message;
+      if (message.kind === "inspectResponse") rows.push(...message.progress);
+      receive(sent);
+    };
+    expect(await outcomeOf(cluster, follower, removal("n1"))).to.include({ kind: "done" });
+    expect(rows[1]).to.have.all.keys("id", "matchIndex", "healthy");
   });
 });
 

@@ -142,6 +142,7 @@ describe("ingress: a node that joins", () => {
     const decisionInputs = {
       leadership: { ...voting, configuration },
       progress: null,
+      silent: [],
       accepted: false,
       unreachableMsMax: 0,
     };
@@ -159,7 +160,7 @@ function decisionInputs(alive: readonly string[], accepted = false): DecisionInp
   const progress = new Map(
     Object.keys(members).map((id, at) => [id, { id, matchIndex: at, healthy: alive.includes(id) }]),
   );
-  return { leadership: leadership(1, members), progress, accepted, unreachableMsMax: 0 };
+  return { leadership: leadership(1, members), progress, silent: [], accepted, unreachableMsMax: 0 };
 }
 
 describe("ingress: a voter whose address is changed", () => {
@@ -253,7 +254,7 @@ describe("ingress: members of a managed cluster", () => {
   } as const;
   const progress = new Map(["n1", "n4"].map((id) => [id, { id, matchIndex: 9, healthy: true }]));
   const decideIn = (leading: LeadershipChanged, change: MemberChange) =>
-    decide(change, { leadership: leading, progress, accepted: false, unreachableMsMax: 1 });
+    decide(change, { leadership: leading, progress, silent: [], accepted: false, unreachableMsMax: 1 });
 
   it("are the only ones that can be marked as leaving", () => {
     const step = { kind: "update", nodeId: "n4", member: { ...n4, standing: "leaving" } };

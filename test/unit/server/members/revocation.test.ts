@@ -18,7 +18,7 @@ const configuration: Configuration = {
 
 function decisionOf(change: MemberChange, { level = revocationClusterVersion, accepted = false } = {}): Decision {
   const led = { ...leadership(1, "n1"), configuration: { ...configuration, level } };
-  return decide(change, { leadership: led, progress: null, accepted, unreachableMsMax: 0 });
+  return decide(change, { leadership: led, progress: null, accepted, silent: [], unreachableMsMax: 0 });
 }
 
 describe("a change of members and certificates", () => {
