@@ -65,8 +65,7 @@ export function startExpiry(state: StoreState): void {
     const lastRestartTime = decodeLastRestart(state.generation.reader.get(lastRestartKey), crc32);
     expiry.search = new LeaseSearch({ termStartTime: meta.termStartTime, lastRestartTime }, options.dueRowsMax);
   }
-  if (expiry.now < expiry.search.nextTime) return;
-  expiry.reading = expiry.search.nextRead(expiry.now);
+  expiry.reading = expiry.search.nextRead(expiry.now, meta.leases);
   if (expiry.reading !== null) state.outbox.tasks.push({ kind: "readDue", ...expiry.reading });
 }
 
@@ -75,8 +74,8 @@ function retryRemaining({ expiry, meta, generation, writing }: StoreState): void
   // Rows are read only between writes.
   while (writing === null && (expiry.proposed[0]?.lastIndex ?? Number.POSITIVE_INFINITY) <= meta.appliedIndex) {
     for (const { leaseId } of expiry.proposed.shift()?.leases ?? []) {
-      if (generation.reader.get(leaseKey(leaseId)) !== undefined)
-        expiry.search?.postpone(expiry.now + retryMs, leaseId);
+      if (generation.reader.get(leaseKey(leaseId)) === undefined) expiry.search?.onEnded();
+      else expiry.search?.postpone(expiry.now + retryMs, leaseId);
     }
   }
 }

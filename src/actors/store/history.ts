@@ -91,8 +91,11 @@ export function startTrim(state: StoreState): void {
   if (state.readingHistory || state.trim !== null || state.writing !== null || isInstalling(state)) return;
   if (state.batchRun !== null) return;
   if (shortening !== null) shorten(state, shortening);
-  if (state.shortening !== null || meta.historyBytes === 0 || isTrimDeferred(state)) return;
-  if (!mayTrim(state) && !mayCompact(state)) return;
+  if (state.shortening !== null) return;
+  if (meta.historyBytes === 0 || isTrimDeferred(state) || (!mayTrim(state) && !mayCompact(state))) {
+    state.trimmedHistoryBytes = meta.historyBytes;
+    return;
+  }
   state.readingHistory = true;
   state.outbox.tasks.push({ kind: "readHistory", fromRevision: meta.historyFrom });
 }
@@ -119,7 +122,11 @@ export function onHistoryRead(state: StoreState, chunks: readonly Row[]): void {
   state.readingHistory = false;
   if (isInstalling(state)) return;
   if (chunks.length === 0) throw new DamageError("the history has lost the chunks that its size counts");
-  const { trim, oldest } = planTrim(metaNow(state), chunks, limitsOf(state), crc32);
+  const { historyBytes } = state.meta;
+  // A trim drops twice as much as writers have added since the last one, so that it gains on them.
+  const bytesMin = 2 * (historyBytes - state.trimmedHistoryBytes);
+  const { trim, oldest } = planTrim(metaNow(state), chunks, limitsOf(state), crc32, bytesMin);
+  if (trim !== null) state.trimmedHistoryBytes = historyBytes - trim.bytes;
   state.trim = trim;
   state.oldest = oldest;
   if (trim !== null || !mayCompact(state)) return;

@@ -34,6 +34,9 @@ export interface FoundLease {
   readonly isRepeated: boolean;
 }
 
+/** The size of a read while no leases are granted. Writers wait while the leases of one read expire. */
+const rowsPerRead = 512;
+
 const index = rangeOf(rowPrefixes.due);
 
 export class LeaseSearch {
@@ -48,6 +51,8 @@ export class LeaseSearch {
   #behind: Uint8Array | null;
   /** The earliest time that was added to the index since the last read started. */
   #earliestAdded = Number.POSITIVE_INFINITY;
+  /** The number of leases that the reads so far have allowed for. Any further leases were granted during a backlog. */
+  #leasesCounted = Number.POSITIVE_INFINITY;
   #turn = 0;
 
   constructor(clock: LeaseClock, rowsMax: number) {
@@ -74,8 +79,21 @@ export class LeaseSearch {
     this.#postponed.add(time, leaseId);
   }
 
-  /** Null if no lease can be due. Pass the result to `onRead` before the next call. */
-  nextRead(now: number): LeaseRead | null {
+  /** A lease that a read has named is gone. */
+  onEnded(): void {
+    this.#leasesCounted--;
+  }
+
+  /** `leases` is the number that exist. Null if none can be due. Pass the result to `onRead` before the next call. */
+  nextRead(now: number, leases: number): LeaseRead | null {
+    // A read grows by the number of new leases, so that expiry gains on the writers.
+    const rowsMax = Math.min(this.#rowsMax, rowsPerRead + Math.max(0, leases - this.#leasesCounted));
+    const read = now < this.nextTime ? null : this.#readOf(now, rowsMax);
+    this.#leasesCounted = read === null ? leases : Math.min(leases, this.#leasesCounted + rowsMax - rowsPerRead);
+    return read;
+  }
+
+  #readOf(now: number, rowsMax: number): LeaseRead | null {
     if (this.#earliestAdded < Number.POSITIVE_INFINITY && this.#earliestAdded <= this.#timeOf("ahead"))
       this.#ahead = dueKey(this.#earliestAdded, 0);
     this.#earliestAdded = Number.POSITIVE_INFINITY;
@@ -84,8 +102,8 @@ export class LeaseSearch {
     const source = inTurn.find((each) => this.#timeOf(each) <= time);
     if (source === undefined) return null;
     this.#turn = sources.indexOf(source) + 1;
-    if (source === "postponed") return { range: null, leaseIds: this.#postponed.take(time, this.#rowsMax), time };
-    const limits = { rowsMax: this.#rowsMax, bytesMax: Number.POSITIVE_INFINITY };
+    if (source === "postponed") return { range: null, leaseIds: this.#postponed.take(time, rowsMax), time };
+    const limits = { rowsMax, bytesMax: Number.POSITIVE_INFINITY };
     const range: RowRange =
       source === "ahead"
         ? { from: this.#ahead ?? index.to, to: index.to, ...limits }
@@ -96,7 +114,7 @@ export class LeaseSearch {
   /** Moves past the index rows that the read returned, and returns the leases that it named. */
   onRead({ range, leaseIds, time }: LeaseRead, rows: readonly Row[]): readonly FoundLease[] {
     if (range === null) return leaseIds.map((leaseId) => ({ leaseId, isRepeated: false }));
-    const last = rows.length < this.#rowsMax ? undefined : rows.at(-1);
+    const last = rows.length < range.rowsMax ? undefined : rows.at(-1);
     if (range.order === "desc") {
       this.#behind = last?.key ?? null;
       return rows.map(({ key }) => ({ leaseId: dueOfKey(key).leaseId, isRepeated: false }));

@@ -143,6 +143,8 @@ export interface StoreState {
   /** The executing batch. Nothing is written until it is done. */
   batchRun: BatchRun | null;
   trim: Trim | null;
+  /** The history's size after the last planned trim, or when none was due. Writers have added the rest since. */
+  trimmedHistoryBytes: number;
   readingHistory: boolean;
   /** The oldest chunk of the history; null if unknown. */
   oldest: OldestChunk | null;
@@ -213,6 +215,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     spans: new KnownSpans(),
     batchRun: null,
     trim: null,
+    trimmedHistoryBytes: meta.historyBytes,
     readingHistory: false,
     oldest: null,
     compaction: null,

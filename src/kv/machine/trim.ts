@@ -27,6 +27,9 @@ const slackFraction = 1 / 32;
  */
 export const retainedBytesMax: number = 4 * 1024 * 1024;
 
+/** A trim may end after this many deletions. Each costs a point read, while writers wait. */
+const deletionsPerTrim = 1024;
+
 export const historyAgeMax: number = 60 * 60 * 1000;
 export const historyRevisionsMin: number = 10_000;
 
@@ -62,8 +65,15 @@ export interface TrimPlan {
 
 /**
  * Selects those of `chunks`, the oldest stored, that are no longer needed. Throws `RecordFormatError` on a damaged one.
+ * Once it has selected `bytesMin`, it leaves the rest to the next plan if it has many deletions.
  */
-export function planTrim(meta: StateMeta, chunks: readonly Row[], limits: HistoryLimits, crc32: Crc32): TrimPlan {
+export function planTrim(
+  meta: StateMeta,
+  chunks: readonly Row[],
+  limits: HistoryLimits,
+  crc32: Crc32,
+  bytesMin = 0,
+): TrimPlan {
   const chunkKeys: Uint8Array[] = [];
   const indexKeys: Uint8Array[] = [];
   const deletions: { key: Uint8Array; revision: number }[] = [];
@@ -75,8 +85,9 @@ export function planTrim(meta: StateMeta, chunks: readonly Row[], limits: Histor
     const chunk = summarizeChunk(key, value, crc32, gaps);
     const { time, lastRevision } = chunk;
     const startsCompacted = lastRevision === meta.compactedRevision && historyFrom < lastRevision;
+    const isFull = deletions.length >= deletionsPerTrim && bytes >= bytesMin;
     // The compacted revision is left to the next plan, whose chunks begin with it.
-    if (lastRevision > meta.compactedRevision || (startsCompacted && chunkKeys.length > 0)) {
+    if (isFull || lastRevision > meta.compactedRevision || (startsCompacted && chunkKeys.length > 0)) {
       oldest = { time, lastRevision };
       break;
     }
