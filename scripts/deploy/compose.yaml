@@ -24,6 +24,8 @@ x-node: &node
       - "https.get('https://127.0.0.1:8091/readyz', { rejectUnauthorized: false }, (r) => process.exit(r.statusCode === 200 ? 0 : 1))"
     interval: 5s
     timeout: 3s
+    # Tolerates 30 s: the largest deletion can stall all nodes at once for 10 s.
+    retries: 7
     start_period: 30s
 
 services:

@@ -62,6 +62,7 @@ spec:
           resources:
             requests: { cpu: 250m, memory: 384Mi }
           # The app listens only after auto() has resolved: the cluster could then lose any one voter.
+          # A stalled store does not fail this probe. One that calls Balsa must tolerate 30 s of failures.
           readinessProbe:
             tcpSocket: { port: 3000 }
             periodSeconds: 1

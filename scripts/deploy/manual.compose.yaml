@@ -18,6 +18,8 @@ x-node: &node
       - "fetch('https://localhost:8091/readyz').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"
     interval: 10s
     timeout: 3s
+    # Tolerates 30 s: the largest deletion can stall all nodes at once for 10 s.
+    retries: 4
     start_period: 10s
 
 x-environment: &environment

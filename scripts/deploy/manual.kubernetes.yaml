@@ -131,11 +131,12 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Tolerates 30 s: the largest deletion can stall all nodes at once for 10 s.
           readinessProbe:
             httpGet: { path: /readyz, port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 2
+            failureThreshold: 16
           resources:
             requests: { cpu: 500m, memory: 512Mi }
             limits: { memory: 1Gi }

@@ -152,6 +152,21 @@ describe("the deployment files", () => {
   }
 });
 
+describe("the health checks", () => {
+  const longestStallSeconds = 10;
+
+  for (const name of ["kubernetes.yaml", "manual.kubernetes.yaml", "compose.yaml", "manual.compose.yaml"] as const)
+    it(`of ${name} outlast three times the stall of the largest deletion`, () => {
+      const checks = [...(files[name] ?? "").matchAll(/^( +)(?:\w+Probe|healthcheck):\n(?:\1 .+\n)+/gm)];
+      expect(checks).not.to.have.length(0);
+      for (const [check] of checks) {
+        const periodSeconds = Number(/(?:periodSeconds|interval): (\d+)/.exec(check)?.[1]);
+        const failures = Number(/(?:failureThreshold|retries): (\d+)/.exec(check)?.[1]);
+        expect((failures - 1) * periodSeconds, check).to.be.at.least(3 * longestStallSeconds);
+      }
+    });
+});
+
 describe("the deployment files with --auto", () => {
   const text = (name: (typeof names)[number]): string => files[name] ?? "";
   const numberIn = (name: (typeof names)[number], pattern: RegExp): number => Number(pattern.exec(text(name))?.[1]);
