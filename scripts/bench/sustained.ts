@@ -140,17 +140,22 @@ async function alternate(
 function startMeter({ id, pid, snapshotDirectory }: StoreNode): () => NodeUsage {
   const snapshotFiles = (): string[] => readdirSync(snapshotDirectory).filter((name) => name.endsWith(".snap"));
   const seen = new Set(snapshotFiles());
-  const [snapshotsBefore, bytesBefore] = [seen.size, procField(pid, "io", "write_bytes")];
+  const [snapshotsBefore, bytesBefore] = [seen.size, bytesWrittenBy(pid)];
   return () => {
     for (const name of snapshotFiles()) seen.add(name);
     return {
       id,
       snapshots: seen.size - snapshotsBefore,
-      bytesWritten: procField(pid, "io", "write_bytes") - bytesBefore,
+      bytesWritten: bytesWrittenBy(pid) - bytesBefore,
       residentMiB: procField(pid, "status", "VmRSS") / 1_024,
       anonymousMiB: procField(pid, "status", "RssAnon") / 1_024,
     };
   };
+}
+
+/** Leaves out the bytes whose file was deleted before they reached the disk. */
+function bytesWrittenBy(pid: number): number {
+  return procField(pid, "io", "write_bytes") - procField(pid, "io", "cancelled_write_bytes");
 }
 
 /** NaN without /proc. */
