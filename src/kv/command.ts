@@ -69,8 +69,8 @@ export type Operation =
   | { readonly kind: "delete"; readonly key: Uint8Array; readonly condition: Condition }
   /** Atomic, in one revision. No key may appear twice. */
   | { readonly kind: "putAll"; readonly pairs: readonly KeyValue[] }
-  /** All keys in the range, in one revision. */
-  | { readonly kind: "deleteRange"; readonly range: KeyRange }
+  /** All keys in the range, in one revision. Keys that changed after `modRevisionMax` stay: since cluster version 14. */
+  | { readonly kind: "deleteRange"; readonly range: KeyRange; readonly modRevisionMax?: number | undefined }
   | { readonly kind: "txn"; readonly transaction: Transaction }
   /** Its result is never saved, so its command has no `idempotency`. Since cluster version 8. */
   | { readonly kind: "rangeTxn"; readonly transaction: RangeTransaction }

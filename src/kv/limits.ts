@@ -43,6 +43,10 @@ export const sessionNumbersMax = 4096;
 /** The highest number of a write in a session: 15 digits, so that the state can hold the number after it, too. */
 export const sessionNumberMax = 999_999_999_999_999;
 
+/** The keys in the range of a `deleteRange` with `modRevisionMax`, including those that stay. Checked as it executes. */
+export const pageKeysMax = 4096;
+export const pageBytesMax: number = 8 * 1024 * 1024;
+
 /** Limits that are checked while a command executes. Tests lower them. */
 export interface MachineLimits {
   /** The number and size of the keys that one command deletes. */

@@ -86,7 +86,7 @@ export type Rejection =
   | { readonly kind: "forbidden" };
 
 /** These values are stored. Only range transactions exceed the last three. */
-const exceededLimits = ["deletion", "answer", "rangeResults", "scan", "keptValues"] as const;
+const exceededLimits = ["deletion", "answer", "rangeResults", "scan", "keptValues", "page"] as const;
 
 export type MetadataRejection = "present" | "absent" | "full";
 

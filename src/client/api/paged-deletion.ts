@@ -1,14 +1,17 @@
 /**
  * @module
- * `deleteRange` with `atomic: false`: lists a page of keys, deletes them in a transaction if none has changed, and
- * repeats. Each listing reads the current state, so a compaction does no harm.
+ * `deleteRange` with `atomic: false`: lists a page of keys, deletes those that have not changed, and repeats. Each
+ * listing reads the current state, so a compaction does no harm.
+ *
+ * A long page is deleted as a range. If that is rejected, because its values are large or the cluster version is below
+ * 14, the pages shrink until each fits in a transaction.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { CallOptions, WriteOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { type KeyRange, rangePairs } from "../call/range.ts";
+import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
 import { isBefore } from "../check/range.ts";
 import { arrayIn, headOf, type KeyHead, numberIn } from "./item.ts";
 import type { DeleteResult } from "./key-values.ts";
@@ -24,9 +27,10 @@ export interface DeleteRangeOptions extends WriteOptions {
   readonly atomic?: boolean | undefined;
 }
 
+const pageKeysMax = 1024;
 /** The limit on the operations of a transaction. */
-const pageKeysMax = 128;
-/** A listing does not report sizes. So a page that is rejected as too large shrinks by this factor. */
+const transactionKeysMax = 128;
+/** A listing does not report sizes. So a transaction that is rejected as too large shrinks by this factor. */
 const shrinkFactor = 8;
 /** The number of pages after which the full size is tried again. */
 const shrunkPagesMax = 64;
@@ -66,7 +70,7 @@ export class PagedDeletion {
     for (let remaining = range; ; ) {
       const listed = await this.#list(remaining, [`limit=${this.#pageKeys}`]);
       // A conflict means that a key is gone or too new, so the same page can conflict only once for each key.
-      if (!(await this.#deletePage(listed.filter(({ modRevision }) => modRevision <= startRevision)))) continue;
+      if (!(await this.#deletePage(listed, startRevision))) continue;
       const reached = listed.at(-1);
       if (reached === undefined || !isBefore(reached.key, last.key)) return;
       remaining = rangeAfter(reached.key, range, "asc");
@@ -89,21 +93,39 @@ export class PagedDeletion {
   }
 
   /** Returns false if nothing was deleted, because a key has changed or the page is too large. */
-  async #deletePage(keys: readonly KeyHead[]): Promise<boolean> {
-    if (keys.length === 0) return true;
+  async #deletePage(listed: readonly KeyHead[], startRevision: number): Promise<boolean> {
+    const keys = listed.filter(({ modRevision }) => modRevision <= startRevision);
+    const [first, last] = [keys[0], keys.at(-1)];
+    if (first === undefined || last === undefined) return true;
+    const fitsTransaction = keys.length <= transactionKeysMax;
     try {
-      const { succeeded } = await this.#transact({
-        if: keys.map(({ key, modRevision }) => ({ key, target: "modRevision", op: "=", operand: modRevision })),
-        then: keys.map(({ key }) => ({ delete: { key } })),
-      });
-      if (succeeded) this.#deleted += keys.length;
-      return succeeded;
+      if (fitsTransaction) return await this.#deleteKeys(keys);
+      await this.#deleteRange(rangeThrough(first.key, last.key), startRevision);
+      return true;
     } catch (cause) {
       if (keys.length === 1 || !mayBeTooLarge(cause)) throw cause;
-      this.#pageKeys = Math.ceil(keys.length / shrinkFactor);
+      this.#pageKeys = fitsTransaction ? Math.ceil(keys.length / shrinkFactor) : transactionKeysMax;
       this.#pagesSinceShrinking = 0;
       return false;
     }
+  }
+
+  async #deleteKeys(keys: readonly KeyHead[]): Promise<boolean> {
+    const { succeeded } = await this.#transact({
+      if: keys.map(({ key, modRevision }) => ({ key, target: "modRevision", op: "=", operand: modRevision })),
+      then: keys.map(({ key }) => ({ delete: { key } })),
+    });
+    if (succeeded) this.#deleted += keys.length;
+    return succeeded;
+  }
+
+  async #deleteRange(range: KeyRange, startRevision: number): Promise<void> {
+    const path = queryOf("/keys", [...rangePairs(range), `max-mod-revision=${startRevision}`]);
+    const fields = expectJson(
+      await this.#link.write({ method: "DELETE", path, cluster: this.#cluster }, this.#options),
+    );
+    this.#deleted += numberIn(fields, "deleted");
+    this.#revision = numberIn(fields, "revision");
   }
 
   async #list(range: KeyRange, shape: readonly string[]): Promise<readonly KeyHead[]> {
@@ -123,8 +145,17 @@ export class PagedDeletion {
   }
 }
 
-/** The values of a page may exceed the limit of a deletion, and its keys that of a request's body. */
+/** The range that includes both keys. It is open if no key can follow `last`. */
+function rangeThrough(start: Uint8Array, last: Uint8Array): KeyRange {
+  const after = rangeAfter(last, { start }, "asc");
+  return { start, end: after.end === undefined ? after.start : undefined };
+}
+
+/**
+ * The values of a page may exceed the limit of a deletion, and its keys that of a request's body. A page that needs
+ * `max-mod-revision` gets BAD_REQUEST from a node before 0.8, and ROUTE_NOT_FOUND below cluster version 14.
+ */
 function mayBeTooLarge(cause: unknown): boolean {
   if (!(cause instanceof BalsaError) || cause.outcome !== "not-applied") return false;
-  return cause.code === "BAD_REQUEST" || cause.code === "VALUE_TOO_LARGE";
+  return cause.code === "BAD_REQUEST" || cause.code === "VALUE_TOO_LARGE" || cause.code === "ROUTE_NOT_FOUND";
 }

@@ -31,6 +31,7 @@ import {
 } from "./execution.ts";
 import { expireKeys } from "./key-expiry.ts";
 import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
+import { rowsOfPage } from "./page-deletion.ts";
 import { leaseBytesOf } from "./staged-batch.ts";
 import { type Draft, draftTransaction } from "./transaction-run.ts";
 
@@ -125,6 +126,8 @@ export function* prepare(execution: Execution, operation: Operation): Steps<Stag
     case "putAll":
       return () => putAll(execution, operation.pairs);
     case "deleteRange": {
+      const { range, modRevisionMax } = operation;
+      if (modRevisionMax !== undefined) return yield* preparePageDeletion(execution, range, modRevisionMax);
       const transaction = { compares: [], success: [operation], failure: [] };
       const staging = yield* prepareTransaction(execution, transaction);
       return function* () {
@@ -270,6 +273,14 @@ function* prepareTransaction(execution: Execution, transaction: Transaction): St
   const draft = yield* draftTransaction(transaction, batch, options);
   if (draft.kind !== "draft") return unchanged(draft);
   return stagingOf(execution, draft, { kind: "txn", succeeded: draft.succeeded, results: draft.results });
+}
+
+function* preparePageDeletion(execution: Execution, range: KeyRange, modRevisionMax: number): Steps<Staging> {
+  const rows = yield* rowsOfPage(execution, range, modRevisionMax);
+  if (rows === null) return unchanged({ kind: "tooLarge", what: "page" });
+  const result = { kind: "deleted", deleted: rows.length } as const;
+  if (rows.length === 0) return unchanged(result);
+  return stagingOf(execution, { changes: [{ kind: "delete", rows }], changedKeys: rows.length }, result);
 }
 
 type DraftedChanges = Pick<Draft, "changes" | "changedKeys">;

@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
-import { machineLimits } from "../../kv/limits.ts";
+import { machineLimits, pageBytesMax, pageKeysMax } from "../../kv/limits.ts";
 import type { Result } from "../../kv/result.ts";
 import type { LeaseId } from "../../kv/rows/lease-id.ts";
 
@@ -128,6 +128,8 @@ function tooLargeDetail({ what }: Extract<Result, { kind: "tooLarge" }>): string
       return `its response would be larger than ${rangeResultBytesMax} bytes: ask for fewer keys, or without their values`;
     case "scan":
       return `it would read more than ${scannedKeysMax} keys or ${scannedBytesMax} bytes in one command: use smaller ranges`;
+    case "page":
+      return `with max-mod-revision, the range may hold ${pageKeysMax} keys or ${pageBytesMax} bytes: use smaller ranges`;
     case "keptValues":
       return `its puts would keep more than ${keptBytesMax} bytes of values in one command: put fewer keys`;
   }

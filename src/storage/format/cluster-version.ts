@@ -53,6 +53,8 @@ export const relayClusterVersion = 11;
 /** Grants that name their lease id, and wide ids in any command. */
 const chosenLeaseIdsClusterVersion = 8;
 
+const pageDeletionClusterVersion = 14;
+
 /** The cluster version that a metadata change needs. A null value is a deletion. */
 export function metadataClusterVersion({
   space,
@@ -73,12 +75,17 @@ export function metadataClusterVersion({
 /** The cluster version that an operation needs, given its content. */
 export function operationClusterVersion(operation: Operation): number {
   if (readsWholeRange(operation)) return wholeRangeClusterVersion;
+  if (isPageDeletion(operation)) return pageDeletionClusterVersion;
   if (operation.kind === "take" && operation.take.rate !== undefined) return queueOptionsClusterVersion;
   if (usesChosenLeaseId(operation))
     return Math.max(chosenLeaseIdsClusterVersion, operationClusterVersions[operation.kind]);
   if (operation.kind === "put" && operation.keepsExpiry === true) return operationClusterVersions.increment;
   if (setsExpiry(operation)) return operationClusterVersions.keysExpire;
   return operation.kind === "metadata" ? metadataClusterVersion(operation) : operationClusterVersions[operation.kind];
+}
+
+export function isPageDeletion(operation: Operation): boolean {
+  return operation.kind === "deleteRange" && operation.modRevisionMax !== undefined;
 }
 
 function usesChosenLeaseId(operation: Operation): boolean {

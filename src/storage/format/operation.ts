@@ -17,6 +17,7 @@ import {
 } from "../../kv/limits.ts";
 import { keyName } from "../../kv/rows/keys.ts";
 import type { LeaseId } from "../../kv/rows/lease-id.ts";
+import { isPageDeletion } from "./cluster-version.ts";
 import { CommandFormatError, type CommandReader, writeLeaseId } from "./command-reader.ts";
 import { readMetadataChange, writeMetadataChange } from "./metadata.ts";
 import { readRangeTransaction, writeRangeTransaction } from "./range-transaction.ts";
@@ -244,6 +245,16 @@ const takeWithRate: OperationFormat<OperationOf<"take">> = {
   read: (items) => ({ kind: "take", take: { ...readTake(items), rate: readRate(items) } }),
 };
 
+const pageDeletion: OperationFormat<OperationOf<"deleteRange">> = {
+  opcode: 23,
+  length: 4,
+  write(writer, { range, modRevisionMax = 0 }) {
+    writeRange(writer, range);
+    writer.writeUint(modRevisionMax);
+  },
+  read: (items) => ({ kind: "deleteRange", range: readRange(items), modRevisionMax: items.uint() }),
+};
+
 const byOpcode = new Map<number, OperationFormat>();
 for (const format of [
   ...Object.values(formats),
@@ -252,6 +263,7 @@ for (const format of [
   expiringPut,
   grantWithId,
   takeWithRate,
+  pageDeletion,
 ]) {
   assert(format.opcode < 32 && !byOpcode.has(format.opcode), "an opcode has one meaning");
   byOpcode.set(format.opcode, format);
@@ -262,6 +274,7 @@ export function formatOf(operation: Operation): OperationFormat {
   if (operation.kind === "put" && operation.expiresAt !== undefined) return expiringPut;
   if (operation.kind === "leaseGrant" && operation.leaseId !== undefined) return grantWithId;
   if (operation.kind === "take" && operation.take.rate !== undefined) return takeWithRate;
+  if (isPageDeletion(operation)) return pageDeletion;
   return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : formats[operation.kind];
 }
 

@@ -47,11 +47,11 @@ describe("the commands for ranges, transactions and leases", () => {
   });
 
   it("delete a prefix in pages with --no-atomic", async () => {
-    const pairs = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`p/${at}`, "v"]));
+    const pairs = Object.fromEntries(Array.from({ length: 1200 }, (_, at) => [`p/${at}`, "v"]));
     const { revision } = await node.client.putAll({ ...pairs, q: "v" });
     expect((await run(["del", "p/", "--no-atomic"])).code).to.equal(2);
     const { out } = await run(["del", "p/", "--prefix", "--no-atomic", "-o", "json"]);
-    expect(JSON.parse(out)).to.include({ deleted: 200, revision: revision + 2 });
+    expect(JSON.parse(out)).to.include({ deleted: 1200, revision: revision + 2 });
     expect((await run(["keys"])).out).to.equal("q\n");
   });
 

@@ -89,7 +89,11 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
   ],
   "POST /key": [(f) => ({ target: "/key", body: { [f("a")]: f("v"), [f("b")]: "v" } })],
   "GET /keys": [queried("/keys", { prefix: "a", limit: 1, order: "asc" }), queried("/keys", { start: "a", end: "b" })],
-  "DELETE /keys": [queried("/keys", { prefix: "a" }), queried("/keys", { start: "a", end: "b" })],
+  "DELETE /keys": [
+    queried("/keys", { prefix: "a" }),
+    queried("/keys", { prefix: "a", "max-mod-revision": 1 }),
+    queried("/keys", { start: "a", end: "b" }),
+  ],
   "GET /count": [queried("/count", { prefix: "a" }), queried("/count", { start: "a", end: "b", revision: "1" })],
   "POST /txn": [transaction],
   "POST /queue/take": [

@@ -47,6 +47,7 @@ const operations: readonly Operation[] = [
   { kind: "putAll", pairs: [{ key, value }] },
   { kind: "delete", key, condition: { kind: "present" } },
   { kind: "deleteRange", range: { from: key, to: null } },
+  { kind: "deleteRange", range: { from: key, to: null }, modRevisionMax: 7 },
   {
     kind: "txn",
     transaction: {

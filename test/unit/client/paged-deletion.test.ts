@@ -1,11 +1,14 @@
 /**
  * @module
- * `deleteRange` with `atomic: false`, with other writes between a page's listing and its transaction.
+ * `deleteRange` with `atomic: false`, with other writes between a page's listing and its deletion.
  */
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { type BalsaClient, type DeleteRangeOptions, textOf } from "../../../src/client/index.ts";
+export const keyBytesMax = 4096;
+
 import { internalsOf } from "../../../src/client/internals.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 
@@ -20,7 +23,8 @@ function beforePages(client: BalsaClient, hook: (page: number) => unknown): void
   const write = link.write.bind(link);
   let page = 0;
   link.write = async (call, options) => {
-    if (call.body !== undefined && textOf(call.body).includes("modRevision")) await hook(++page);
+    const isTransaction = call.body !== undefined && textOf(call.body).includes("modRevision");
+    if (isTransaction || call.path.includes("max-mod-revision")) await hook(++page);
     return await write(call, options);
   };
 }
@@ -43,14 +47,20 @@ describe("a paged deletion", () => {
     return (await other.keysPage({ prefix: "" })).items.map(({ key }) => textOf(key));
   }
 
+  /** Adds keys after the first 300, so that there are three pages. */
+  async function addPages(): Promise<void> {
+    await other.putAll(Object.fromEntries(Array.from({ length: 1800 }, (_, at) => [`k/x${at}`, "v"])));
+  }
+
   async function connectWith(read: string[], write: string[]): Promise<BalsaClient> {
     return cluster.connect({ token: (await other.tokens.create("narrow", { read, write })).token });
   }
 
   it("deletes its range in several revisions, and nothing else", async () => {
+    await addPages();
     const { revision } = await other.putAll({ k: "v", k0: "v" });
     await other.put(Uint8Array.of(0x6b, 0x2f, 0xff), "v");
-    expect(await client.deleteRange(range, paged)).to.deep.equal({ deleted: 301, revision: revision + 4 });
+    expect(await client.deleteRange(range, paged)).to.deep.equal({ deleted: 2101, revision: revision + 4 });
     expect(await keysLeft()).to.deep.equal(["k", "k0"]);
     expect(await client.deleteRange(range, paged)).to.deep.equal({ deleted: 0, revision: revision + 4 });
   });
@@ -60,16 +70,44 @@ describe("a paged deletion", () => {
     expect(await keysLeft()).to.deep.equal([keyOf(0), keyOf(299)]);
   });
 
-  it("leaves keys that others write meanwhile, and does not count those that they delete", async () => {
-    const written = [keyOf(5), `${keyOf(5)}x`, keyOf(200), `${keyOf(200)}x`, keyOf(201)];
-    beforePages(client, async (page) => {
-      if (page !== 1) return;
-      for (const at of [6, 201, 250]) await other.delete(keyOf(at));
-      for (const key of written) await other.put(key, "new");
-    });
-    expect(await client.deleteRange(range, paged)).to.include({ deleted: 295 });
-    expect(await keysLeft()).to.deep.equal(written);
+  it("includes the last key that can exist", async () => {
+    await other.put(new Uint8Array(keyBytesMax).fill(0xff), "v");
+    expect(await client.deleteRange({ prefix: "" }, paged)).to.include({ deleted: 301 });
   });
+
+  for (const [what, length, size] of [
+    ["keys", 4096, 1],
+    ["bytes", 9, 1_000_000],
+  ] as const)
+    it(`takes shorter pages if others add too many ${what} to a page`, async () => {
+      const pairs = Array.from({ length }, (_, at) => [`${keyOf(0)}/${at}`, "x".repeat(size)] as const);
+      let pages = 0;
+      beforePages(client, async () => {
+        if (++pages > 1) return;
+        for (const part of size === 1 ? [pairs] : pairs.map((pair) => [pair]))
+          await other.putAll(Object.fromEntries(part));
+      });
+      expect(await client.deleteRange(range, paged)).to.include({ deleted: 300 });
+      expect(pages).to.be.above(3);
+      expect(await client.deleteRange(range)).to.include({ deleted: length });
+    });
+
+  for (const [where, code] of [
+    ["", null],
+    [", at a node before 0.8", "BAD_REQUEST"],
+    [", below cluster version 14", "ROUTE_NOT_FOUND"],
+  ] as const)
+    it(`leaves keys that others write meanwhile, and does not count those that they delete${where}`, async () => {
+      const written = [keyOf(5), `${keyOf(5)}x`, keyOf(200), `${keyOf(200)}x`, keyOf(201)];
+      beforePages(client, async (page) => {
+        if (page === 1 && code !== null) throw new BalsaError(code, "max-mod-revision is unknown");
+        if (page !== (code === null ? 1 : 2)) return;
+        for (const at of [6, 201, 250]) await other.delete(keyOf(at));
+        for (const key of written) await other.put(key, "new");
+      });
+      expect(await client.deleteRange(range, paged)).to.include({ deleted: 295 });
+      expect(await keysLeft()).to.deep.equal(written);
+    });
 
   it("leaves a key that its own client writes right after the call", async () => {
     await client.put("warm", "v");
@@ -108,8 +146,9 @@ describe("a paged deletion", () => {
   });
 
   it("outlasts compactions", async () => {
+    await addPages();
     beforePages(client, async () => other.compact((await other.put("other", "v")).revision));
-    expect(await client.deleteRange(range, paged)).to.include({ deleted: 300 });
+    expect(await client.deleteRange(range, paged)).to.include({ deleted: 2100 });
   });
 
   it("deletes more bytes than an atomic deletion, whose error names the option", async () => {
@@ -123,11 +162,12 @@ describe("a paged deletion", () => {
   });
 
   it("stops when it is aborted", async () => {
+    await addPages();
     const controller = new AbortController();
     beforePages(client, (page) => page === 2 && controller.abort());
     const error = await client.deleteRange(range, { ...paged, signal: controller.signal }).catch(caught);
     expect(error).to.equal(controller.signal.reason);
-    expect(await keysLeft()).to.have.length(300 - 128);
+    expect(await other.deleteRange(range)).to.include({ deleted: 2100 - 1024 });
   });
 
   it("needs no permission outside its range", async () => {
@@ -151,11 +191,12 @@ describe("a paged deletion", () => {
     [2, "unknown"],
   ] as const)
     it(`has the outcome ${outcome} if page ${failing} is rejected`, async () => {
+      await addPages();
       const narrow = await connectWith(["k/"], ["k/"]);
       beforePages(narrow, (page) => page === failing && other.tokens.revoke("narrow"));
       const error = await narrow.deleteRange(range, paged).catch(caught);
       expect(error).to.include({ outcome });
-      expect(String(error).includes("128 keys were deleted")).to.equal(failing === 2);
+      expect(String(error).includes("1024 keys were deleted")).to.equal(failing === 2);
     });
 
   it("rejects an idempotency key, and a flag that is no boolean", async () => {

@@ -173,6 +173,7 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
       .map((keys): Operation => ({ kind: "putAll", pairs: keys.map((each) => ({ key: each, value: bytes("all") })) })),
   },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("deleteRange" as const), range }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant("deleteRange" as const), range, modRevisionMax: fc.nat(12) }) },
   { weight: 6, arbitrary: fc.record({ kind: fc.constant("txn" as const), transaction }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("leaseGrant" as const), ttlMs }) },
   {

@@ -202,7 +202,7 @@ export class Model {
         for (const { key, value } of operation.pairs) this.#put(work, latin1Of(key), latin1Of(value), 0);
         return { kind: "putAll" };
       case "deleteRange":
-        return { kind: "deleted", deleted: this.#deleteRange(work, operation.range, { keys: 0 }) };
+        return { kind: "deleted", deleted: this.#deleteRangeOrPage(work, operation.range, operation.modRevisionMax) };
       case "txn":
         if (changesTwice(operation.transaction)) throw new RejectionError({ kind: "keyChangedTwice" });
         return { kind: "txn", ...this.#transact(work, operation.transaction, { keys: 0 }) };
@@ -355,6 +355,13 @@ export class Model {
       case "txn":
         return { kind: "txn", ...this.#transact(work, operation.transaction, deleted) };
     }
+  }
+
+  #deleteRangeOrPage(work: WorkingState, range: KeyRange, modRevisionMax: number | undefined): number {
+    if (modRevisionMax === undefined) return this.#deleteRange(work, range, { keys: 0 });
+    const old = within(work.records, range).filter(([, { modRevision }]) => modRevision <= modRevisionMax);
+    for (const [key] of old) this.#delete(work, key);
+    return old.length;
   }
 
   #deleteRange(work: WorkingState, range: KeyRange, deleted: { keys: number }): number {

@@ -5,7 +5,11 @@
  */
 
 import { assert } from "../../../base/errors/assert.ts";
-import { operationClusterVersion, operationClusterVersions } from "../../../storage/format/cluster-version.ts";
+import {
+  isPageDeletion,
+  operationClusterVersion,
+  operationClusterVersions,
+} from "../../../storage/format/cluster-version.ts";
 import type { IngressContext } from "../context.ts";
 import type { IngressRequest, Rejection, Ticket } from "../request.ts";
 import { clusterVersionRejection } from "../writes/cluster-version.ts";
@@ -36,6 +40,8 @@ export class ClusterVersionWaits {
   /** False when the request need not wait. */
   tryHold(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (request.kind !== "write") return false;
+    // The client falls back on transactions, so a wait would only delay it.
+    if (isPageDeletion(request.operation)) return false;
     if (operationClusterVersion(request.operation) < firstHeldVersion && request.principal === undefined) return false;
     if (this.#rejectionOf(request) === null) return false;
     this.#held.add(ticket, request, deadlineMs, holdMsMax);

@@ -24,7 +24,8 @@ const features: Readonly<Record<number, string>> = {
   [operationClusterVersions.increment]: "increments, and writes that set or keep an expiry,",
   [operationClusterVersions.take]: "takes from a queue",
   [queueOptionsClusterVersion]: "takes with a rate",
-  [wholeRangeClusterVersion]: "transactions that read a large range without a limit, and then delete it,",
+  [wholeRangeClusterVersion]:
+    "deletions with max-mod-revision, and transactions that read a large range without a limit, and then delete it,",
 };
 
 /** Returns null if the cluster version allows the command. `configuration` is the one applied here. */

@@ -79,7 +79,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "DELETE /keys": {
     summary: "Delete a range",
-    parameters: [...write, ...rangeParameters],
+    parameters: [...write, ...rangeParameters, "max-mod-revision"],
     headers: revision,
     responses: { 200: fields({ deleted: integer, revision: integer }) },
   },

@@ -13,6 +13,7 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   "max-age": [duration, "Reject the node's state if it is older"],
   redirect: [flag, "A follower responds 307 instead of forwarding the request"],
   revision: [integer, "Read as of this revision"],
+  "max-mod-revision": [integer, "Keys that were written after this revision stay"],
   key: [text, "One key"],
   keyBase64: [base64, "One key that is not UTF-8"],
   prefix: [text, "Keys with this prefix"],

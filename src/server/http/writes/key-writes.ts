@@ -18,7 +18,7 @@ import { parseJsonObject } from "../../parse/json-text.ts";
 import type { OnApplied } from "../../service/dispatcher.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { parseFlag, parseQuery, type QueryParameters } from "../exchange/query.ts";
+import { parseFlag, parseQuery, parseRevision, type QueryParameters } from "../exchange/query.ts";
 import { isAnyTag, parseRevisions } from "../keys/entity-tag.ts";
 import { hasRange, parseKeyPath, parseKeyRange, rangeParameters } from "../keys/key.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
@@ -30,7 +30,7 @@ const unsupportedKeyHeaders: readonly string[] = ["balsa-min-revision"];
 const lifetimeParameters: readonly string[] = ["ttl", "lease", "expires"];
 const putParameters: readonly string[] = [...writeParameters, ...lifetimeParameters, "keep-expiry"];
 const incrementParameters: readonly string[] = [...writeParameters, ...lifetimeParameters, "by"];
-const deleteRangeParameters: readonly string[] = [...writeParameters, ...rangeParameters];
+const deleteRangeParameters: readonly string[] = [...writeParameters, ...rangeParameters, "max-mod-revision"];
 
 export function putKey(context: Context, call: ExchangeCall, { path, query }: Target): void {
   const { headers } = call.request;
@@ -104,7 +104,9 @@ export function deleteRange({ service, options }: Context, call: ExchangeCall, {
   const parameters = parseQuery(query, deleteRangeParameters);
   const fields = Fields.ofQuery(parameters);
   if (!hasRange(fields)) throw badRequest("say which keys: prefix, or start and end; prefix= means all of them");
-  const operation: Operation = { kind: "deleteRange", range: parseKeyRange(fields, options.keyBytesMax) };
+  const range = parseKeyRange(fields, options.keyBytesMax);
+  const modRevisionMax = parseRevision(parameters, "max-mod-revision");
+  const operation: Operation = { kind: "deleteRange", range, ...(modRevisionMax !== undefined && { modRevisionMax }) };
   service.kv.write(
     call,
     operation,

@@ -77,8 +77,10 @@ function wireOfOperation(operation: Operation): unknown[] {
     }
     case "putAll":
       return [3, operation.pairs.flatMap(({ key, value }) => [key, value])];
-    case "deleteRange":
-      return [5, operation.range.from, operation.range.to];
+    case "deleteRange": {
+      const { range, modRevisionMax } = operation;
+      return modRevisionMax === undefined ? [5, range.from, range.to] : [23, range.from, range.to, modRevisionMax];
+    }
     case "txn":
       return [6, wireOfTransaction(operation.transaction)];
     case "rangeTxn":
@@ -266,6 +268,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
     })
     .map((pairs): Operation => ({ kind: "putAll", pairs })),
   fc.record({ kind: fc.constant("deleteRange" as const), range }),
+  fc.record({ kind: fc.constant("deleteRange" as const), range, modRevisionMax: fc.constantFrom(...boundaries) }),
   fc.record({ kind: fc.constant("txn" as const), transaction: transaction.filter(isWithinBounds) }),
   fc.record({ kind: fc.constant("leaseGrant" as const), ttlMs }),
   fc.record({ kind: fc.constant("leaseGrant" as const), ttlMs, leaseId: anyLeaseId }),
