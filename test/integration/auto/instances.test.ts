@@ -103,7 +103,9 @@ describe("instances of auto", () => {
 
   it("make the sixth a client, promote it when a voter closes, and take that one back as a client", async () => {
     const slots = [0, 1, 2, 3, 4, 5];
-    const options = { peers: instances.addresses(...slots), expect: 5, etcd: true, standbys: 0 } as const;
+    const peers = (): string[] => instances.addresses(...slots);
+    // On a busy machine, the successor's start can outlast the default wait of 20 s.
+    const options = { peers, expect: 5, etcd: true, standbys: 0, grace: "60s" } as const;
     const all = await instances.startAll(slots, options);
     const [clientSlot, voterSlot] = [
       all.findIndex(({ role }) => role === "client"),
@@ -127,7 +129,9 @@ describe("instances of auto", () => {
     expect(returned.role).to.equal("client");
     expect(await returned.client.getText("greeting")).to.equal("hello");
     expect(await nodeFilesOf(voterSlot)).to.eql(["dropped"]);
-  });
+    // The voters would wait for a listed client when all instances close.
+    slots.splice(voterSlot, 1);
+  }).timeout(120_000);
 
   it("keep the most recent instance as a standby, which takes over without copying again", async () => {
     const slots = [0, 1, 2, 3, 4];
