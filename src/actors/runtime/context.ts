@@ -55,6 +55,8 @@ export interface ActorContext<Config> {
    */
   channel<Received, Sent>(peer: ActorName | "main"): Channel<Received, Sent>;
   readonly supervisor: Supervisor;
+  /** Frees dead buffers. Channels call it for each frame, so only long work without frames must call it. */
+  readonly onWork?: (() => void) | undefined;
   /** Stops the node with an error that names this actor. Nothing is sent afterwards. */
   fail(cause: unknown): void;
 }

@@ -48,6 +48,7 @@ function contextOf<Config>(
     counters,
     supervisor,
     fail,
+    onWork: onFrame,
     channel<Received, Sent>(peer: ActorName | "main"): Channel<Received, Sent> {
       return new Channel<Received, Sent>(portTo(data, peer), counters, { own: data.name, peer }, forms, onFrame);
     },

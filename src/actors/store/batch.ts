@@ -12,6 +12,7 @@ import { assert } from "../../base/errors/assert.ts";
 import { machineLimits } from "../../kv/limits.ts";
 import { authorizationScans } from "../../kv/machine/authorize.ts";
 import { scansOf } from "../../kv/machine/execute.ts";
+import type { StateWrite } from "../../kv/machine/history-ahead.ts";
 import { type AppliedBatch, applyBatch, type MachineEntry, type OwnResult } from "../../kv/machine/machine.ts";
 import type { Trim } from "../../kv/machine/trim.ts";
 import { resultToWire } from "../../kv/result.ts";
@@ -36,6 +37,8 @@ export function startBatch(state: StoreState, stateAwaited: boolean): void {
   }
   const { batchRun } = state;
   if (batchRun.isWaiting) return;
+  const ahead = batchRun.writesAhead.shift();
+  if (ahead !== undefined) return startWriteAhead(state, ahead);
   const step = batchRun.steps.next();
   if (step.done === true) return startWrite(state, step.value, batchRun.trim, stateAwaited);
   batchRun.isWaiting = true;
@@ -46,7 +49,8 @@ export function startBatch(state: StoreState, stateAwaited: boolean): void {
 
 function createBatchRun(state: StoreState): BatchRun {
   const { options, generation, readAhead, queueHeads, spans, trim } = state;
-  const { origin, batchEntriesMax, itemsPerStep } = options;
+  const { origin, batchEntriesMax, itemsPerStep, heldBytesMax } = options;
+  const writesAhead: StateWrite[] = [];
   const entries = state.waiting.slice(0, batchEntriesMax);
   const steps = applyBatch(state.meta, generation.reader, entries, {
     origin,
@@ -57,10 +61,20 @@ function createBatchRun(state: StoreState): BatchRun {
     queueHeads,
     spans,
     changesMax: batchChangesMax,
+    heldBytesMax,
+    writesAhead,
     itemsPerStep,
     trim,
   });
-  return { steps, entries, trim, isWaiting: false };
+  return { steps, entries, trim, writesAhead, isWaiting: false };
+}
+
+/** Writes history of the executing batch, as a batch without entries. */
+function startWriteAhead(state: StoreState, write: StateWrite): void {
+  const never = { earliestDue: Number.POSITIVE_INFINITY, earliestExpiry: Number.POSITIVE_INFINITY };
+  state.writing = { ...write, ...never, results: [], changes: 0, checkpoints: [], writeSessions: null, metadata: [] };
+  state.outbox.write = state.writing;
+  state.outbox.working = true;
 }
 
 function startWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null, stateAwaited: boolean): void {

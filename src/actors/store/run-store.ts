@@ -152,6 +152,7 @@ class RunningStore implements RunningActor {
     this.#stepStartedMs = performance.now();
     const effects = stepStore(this.#state, inputs, this.#context.counters.get("stateAwaited") === 1);
     executeEffects(effects, this.#dependencies);
+    if (effects.working) this.#context.onWork?.();
     for (const warning of effects.warnings) this.#context.supervisor.log("warn", warning);
   }
 
@@ -170,6 +171,8 @@ class RunningStore implements RunningActor {
     const stepStartedMs = this.#stepStartedMs;
     const stopWriteProgress = reportWriteProgress(this.#context.counters, batch.rows.length);
     const stopCompactionProgress = reportCompactionProgress(this.#context.counters, this.#state.generation.path);
+    // A batch that writes its history ahead needs the memory more than the cache does.
+    if (this.#state.batchRun !== null) this.dropCaches();
     try {
       await this.#disk.write(batch.rows);
       this.#space.onWritten(this.#disk.writtenBytes);

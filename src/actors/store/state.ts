@@ -5,6 +5,7 @@
 
 import { crc32 } from "node:zlib";
 import type { DueLease, Operation } from "../../kv/command.ts";
+import type { StateWrite } from "../../kv/machine/history-ahead.ts";
 import type { AppliedBatch, MachineEntry } from "../../kv/machine/machine.ts";
 import type { HistoryLimits, OldestChunk, Trim } from "../../kv/machine/trim.ts";
 import { readCounters } from "../../kv/machine/write-session.ts";
@@ -40,6 +41,8 @@ export interface StoreOptions {
   readonly dueRowsMax: number;
   /** The size limit for a batch whose results are published before LevelDB has it. */
   readonly redoBytesMax: number;
+  /** As in `BatchBounds`. */
+  readonly heldBytesMax?: number | undefined;
 }
 
 /** The phase of a snapshot installation. Nothing is applied from `building` until its end. */
@@ -55,6 +58,8 @@ export interface BatchRun {
   readonly steps: Steps<AppliedBatch>;
   readonly entries: readonly MachineEntry[];
   readonly trim: Trim | null;
+  /** The history to write before it continues. */
+  readonly writesAhead: StateWrite[];
   /** Whether it waits for rows, or for the next step. */
   isWaiting: boolean;
 }
@@ -140,7 +145,7 @@ export interface StoreState {
   readonly readAhead: ReadAhead;
   readonly queueHeads: QueueHeads;
   readonly spans: KnownSpans;
-  /** The executing batch. Nothing is written until it is done. */
+  /** The executing batch. Only its history is written before it is done. */
   batchRun: BatchRun | null;
   trim: Trim | null;
   /** The history's size after the last planned trim, or when none was due. Writers have added the rest since. */

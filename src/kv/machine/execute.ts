@@ -165,7 +165,7 @@ function* putAll(
   pairs: readonly KeyValue[],
 ): Steps<ExecutionOutcome> {
   for (const [ordinal, { key, value }] of pairs.entries()) {
-    if (shouldYield(ordinal, itemsPerStep)) yield null;
+    if (batch.ahead.flushIfFull() || shouldYield(ordinal, itemsPerStep)) yield null;
     batch.put(key, value, { leaseId: 0 }, { revision, ordinal }, time);
   }
   return { result: { kind: "putAll" }, changed: true };
@@ -304,11 +304,12 @@ function* stageDraft(execution: Execution, draft: DraftedChanges, result: Result
   for (const change of draft.changes) {
     if (change.kind === "delete") {
       for (const { key, value: row } of change.rows) {
-        if (shouldYield(ordinal, itemsPerStep)) yield null;
+        if (batch.ahead.flushIfFull() || shouldYield(ordinal, itemsPerStep)) yield null;
         batch.delete(key, row, { revision, ordinal: ordinal++ }, time);
       }
       continue;
     }
+    if (batch.ahead.flushIfFull()) yield null;
     if (change.kind === "deleteAfterPut") {
       batch.deleteEvenIfAbsent(change.key, { revision, ordinal: ordinal++ }, time);
       continue;

@@ -17,7 +17,7 @@ export function* expireKeys(
 ): Steps<ExecutionOutcome> {
   let deleted = 0;
   for (const [at, { key, modRevision }] of keys.entries()) {
-    if (shouldYield(at, itemsPerStep)) yield null;
+    if (batch.ahead.flushIfFull() || shouldYield(at, itemsPerStep)) yield null;
     const record = batch.present(key);
     if (record?.expiresAt === undefined || record.expiresAt > wallTime || record.createRevision > modRevision) continue;
     batch.delete(key, record.row, { revision, ordinal: deleted++ }, time);

@@ -63,7 +63,7 @@ function stagingOf(execution: Execution, endedLeases: readonly EndedLease[]): St
     let deleted = 0;
     for (const ended of endedLeases) {
       for (const key of ended.keys) {
-        if (shouldYield(deleted, execution.itemsPerStep)) yield null;
+        if (execution.batch.ahead.flushIfFull() || shouldYield(deleted, execution.itemsPerStep)) yield null;
         deleteKey(execution, ended.leaseId, key, deleted++);
       }
       execution.batch.leases.remove(ended.leaseId, ended.lease);

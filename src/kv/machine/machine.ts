@@ -27,9 +27,10 @@ import type { WriteSessionCounters } from "../rows/write-session-row.ts";
 import { authorize } from "./authorize.ts";
 import { executeSmall, isSmall, prepare } from "./execute.ts";
 import { type Execution, type ExecutionOutcome, runStaging } from "./execution.ts";
+import { historyAheadClusterVersion } from "./history-ahead.ts";
 import { IdempotencyTable, type ResultCodec, type ResultStore, type SavedResult } from "./idempotency.ts";
 import { leaseOwnerClusterVersion } from "./lease-owner.ts";
-import { StagedBatch } from "./staged-batch.ts";
+import { type BatchBounds, StagedBatch } from "./staged-batch.ts";
 import type { Trim } from "./trim.ts";
 import { WriteSessions } from "./write-session.ts";
 
@@ -91,7 +92,7 @@ export interface AppliedBatch {
   readonly metadata: readonly ChangedMetadataItem[];
 }
 
-export interface BatchOptions {
+export interface BatchOptions extends BatchBounds {
   /** Results are returned only for this process's commands. */
   readonly origin: number;
   readonly crc32: Crc32;
@@ -103,8 +104,6 @@ export interface BatchOptions {
   readonly queueHeads?: QueueHeads;
   /** Likewise. */
   readonly spans?: KnownSpans;
-  /** A batch ends after the entry that brings it to this many key changes. */
-  readonly changesMax: number;
   /** The number of keys that a large command processes between two yields. */
   readonly itemsPerStep: number;
   /** The history to delete with this batch. */
@@ -113,7 +112,7 @@ export interface BatchOptions {
 
 /**
  * A batch ends after the entry that brings its changed rows and its results to this size. The size of the entries does
- * not bound it: a short transaction may return large values, or keep them and so write them again.
+ * not bound it: a short transaction may return or delete large values, or keep them and so write them again.
  */
 const batchBytesMax = 16 * 1024 * 1024;
 
@@ -132,7 +131,7 @@ export function* applyBatch(
   options: BatchOptions,
 ): Steps<AppliedBatch> {
   const { crc32, readAhead, queueHeads = new QueueHeads(), spans = new KnownSpans() } = options;
-  const batch = new StagedBatch(before, { reader, readAhead, queueHeads, spans, crc32 }, options.changesMax);
+  const batch = new StagedBatch(before, { reader, readAhead, queueHeads, spans, crc32 }, options);
   const idempotencyTable = new IdempotencyTable(batch.rows, before, options);
   let { appliedIndex, appliedTerm, time, termStartTime } = before;
   const execution = createExecution(before, batch, options);
@@ -152,6 +151,11 @@ export function* applyBatch(
     if (entry.kind === "command") {
       const { origin, sequence } = entry.command;
       useClusterVersion(execution, entry.command, entry.clusterVersion ?? 1);
+      // A cluster version that this batch raises is not stored yet.
+      batch.ahead.isAllowed =
+        options.writesAhead !== undefined &&
+        configuration === null &&
+        execution.clusterVersion >= historyAheadClusterVersion;
       const isFirst = appliedIndex === before.appliedIndex;
       const executed =
         tryExecuteSmall(execution, entry.command) ??
@@ -172,6 +176,7 @@ export function* applyBatch(
     time = entry.time;
     termStartTime = execution.termStartTime;
   }
+  if (batch.ahead.isStarted) yield* batch.finishAhead(time);
   const writeSessionCounters = execution.writeSessions.flush();
   if (configuration !== null) batch.putRow(configurationRow(configuration, crc32));
   if (options.trim !== null) batch.trim(options.trim);
@@ -179,14 +184,13 @@ export function* applyBatch(
   const { compactedRevision } = execution;
   const { counters } = idempotencyTable;
   const after = { appliedIndex, appliedTerm, time, termStartTime, revision, compactedRevision, ...counters };
-  const { rows, meta } = batch.finish(after, before.batch + 1);
-  const { earliestDue } = batch.leases;
+  const { rows, meta } = batch.finish(after);
   return {
     rows,
     meta,
     results,
     changes: batch.changes,
-    earliestDue,
+    earliestDue: batch.leases.earliestDue,
     earliestExpiry: batch.earliestExpiry,
     checkpoints,
     writeSessions: writeSessionCounters,

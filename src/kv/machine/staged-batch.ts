@@ -43,7 +43,9 @@ import {
 } from "../rows/record.ts";
 import type { Order, RowChange, RowChanges, RowReader, Scan } from "../rows/row.ts";
 import { changesWithin, StagedRows } from "../rows/staged-rows.ts";
+import type { Steps } from "../rows/steps.ts";
 import { isEmptyRange } from "../transaction.ts";
+import { HistoryAhead, type StateWrite } from "./history-ahead.ts";
 import { LeaseTable } from "./lease.ts";
 import type { Keyed } from "./transaction-run.ts";
 import type { Trim } from "./trim.ts";
@@ -69,14 +71,29 @@ export interface BatchSource {
   readonly crc32: Crc32;
 }
 
+export interface BatchBounds {
+  /** A batch ends after the entry that brings it to this many key changes. */
+  readonly changesMax: number;
+  /** The size of the old records that a batch holds. Further ones are read again, or written ahead. Default: 4 MiB. */
+  readonly heldBytesMax?: number | undefined;
+  /**
+   * Receives the history that is written ahead. At each yield, the caller must remove these writes, and complete them in
+   * order. Without it, the batch holds all its history.
+   */
+  readonly writesAhead?: StateWrite[];
+}
+
 export class StagedBatch {
+  readonly ahead: HistoryAhead;
+  /** The size of the deleted rows that a draft holds. They are packed, and freed before the batch is written. */
+  readonly draftBytesMax: number;
   readonly leases: LeaseTable;
   readonly queueHeads: QueueHeads;
   /** The batch's changes to rows other than user keys. */
   readonly rows: StagedRows;
   /** The earliest `expiresAt` that the batch has put. */
   earliestExpiry: number = Number.POSITIVE_INFINITY;
-  /** The size of the rows that the key changes so far have made. */
+  /** The size of the rows that the key changes so far have made, or replaced if those are larger. */
   changedBytes = 0;
   /** The format of the chunks that are closed from now on. */
   chunkFormat: ChunkFormat = chunkFormats.complete;
@@ -86,6 +103,9 @@ export class StagedBatch {
   readonly #crc32: Crc32;
   readonly #changesMax: number;
   readonly #staged = new Map<string, Staged>();
+  /** Once this is used up, a key that was only read stays staged only until the next key is read. */
+  #unreadBytes: number;
+  #lastRead = "";
   readonly #rows: RowChange[] = [];
   /** No further command follows in this batch, so keys deleted from now on need only their rows, not a staged entry. */
   #isLast = false;
@@ -101,8 +121,11 @@ export class StagedBatch {
   #stateHash: number;
   #changes = 0;
 
-  /** The batch gets no further command after `changesMax` changes. */
-  constructor(before: StateMeta, { reader, readAhead, queueHeads, spans, crc32 }: BatchSource, changesMax: number) {
+  constructor(before: StateMeta, { reader, readAhead, queueHeads, spans, crc32 }: BatchSource, bounds: BatchBounds) {
+    const { changesMax, heldBytesMax = 4 * 1024 * 1024, writesAhead = [] } = bounds;
+    this.ahead = new HistoryAhead(before, writesAhead, heldBytesMax, crc32);
+    this.draftBytesMax = 4 * heldBytesMax;
+    this.#unreadBytes = heldBytesMax;
     this.#changesMax = changesMax;
     this.#reader = reader;
     this.#readAhead = readAhead;
@@ -184,8 +207,9 @@ export class StagedBatch {
     this.#isLast = this.#changes + changes >= this.#changesMax;
   }
 
-  /** `row` is the key's current row, which is not read again. */
-  delete(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
+  /** `held` is the key's current row, or null to read it again. */
+  delete(key: Uint8Array, held: Uint8Array | null, position: ChangePosition, time: number): void {
+    const row = held ?? this.#existing(currentKey(key)).value.row;
     this.#delete(key, row, position, time);
     const leaseId = leaseIdOfRow(row);
     if (leaseId === 0) return;
@@ -224,7 +248,7 @@ export class StagedBatch {
     for (let scan: Scan | null = currentScan(range, order); scan !== null; ) {
       const { part, names, rest }: ScanPart = this.#spans.firstPart(scan);
       if (names === null) yield* this.#scan(part, new SpanRecorder(this.#spans, part));
-      else for (const name of names) yield this.#existing(name);
+      else for (const name of names) yield this.#existing(bytesOfName(name));
       scan = rest;
     }
   }
@@ -254,11 +278,11 @@ export class StagedBatch {
     }
   }
 
-  /** Reads a key of a known span. It is not staged, so that the batch does not hold every value that it passes. */
-  #existing(rowName: string): Keyed<ValueRecord> {
-    const rowKey = bytesOfName(rowName);
+  /** Reads a key that must exist. It is not staged, so that the batch does not hold every value that it passes. */
+  #existing(rowKey: Uint8Array): Keyed<ValueRecord> {
     const key = keyOfCurrent(rowKey);
-    const row = this.#staged.get(rowName.slice(1))?.row ?? this.#reader.get(rowKey);
+    const staged = this.#staged.size === 0 ? undefined : this.#staged.get(keyName(key));
+    const row = staged?.row ?? this.#reader.get(rowKey);
     const record = row === undefined ? undefined : decodeRecord(key, row, this.#crc32);
     if (record?.kind !== "value") throw new RecordFormatError("the state has lost the row of a key");
     return { key, value: record };
@@ -283,8 +307,15 @@ export class StagedBatch {
     }
   }
 
+  /** Must precede `finish` if `ahead` has started. */
+  *finishAhead(time: number): Steps<void> {
+    this.#closeChunk(time);
+    if (this.ahead.flush()) yield null;
+  }
+
   /** Returns all rows of the batch, and the state's meta after it. */
-  finish(after: Omit<StateMeta, OwnFields>, batch: number): Finished {
+  finish(after: Omit<StateMeta, OwnFields>): StateWrite {
+    const batch = this.ahead.meta.batch + 1;
     this.#closeChunk(after.time);
     for (const row of this.rows.changes()) this.#rows.push(row);
     for (const staged of this.#staged.values())
@@ -319,6 +350,10 @@ export class StagedBatch {
     const row = this.#reader.get(rowKey) ?? null;
     const record = row === null ? null : decodeRecord(key, row, this.#crc32);
     const staged: Staged = { key, rowKey, row, record, changed: false };
+    if (this.#unreadBytes < 0 && this.#staged.get(this.#lastRead)?.changed === false)
+      this.#staged.delete(this.#lastRead);
+    this.#unreadBytes -= row?.length ?? 0;
+    this.#lastRead = name;
     this.#staged.set(name, staged);
     return staged;
   }
@@ -352,7 +387,8 @@ export class StagedBatch {
     const exists = !isDeletedRow(change.after);
     this.queueHeads.onChange(change.key, exists);
     if (exists !== (change.before !== null && !isDeletedRow(change.before))) this.#spans.onChange(change.key, exists);
-    this.changedBytes += change.after.length;
+    this.changedBytes += Math.max(change.after.length, change.before?.length ?? 0);
+    this.ahead.onChange(change);
     if (this.#chunk.length === 0) this.#chunkFirst = position;
     this.#chunk.push(change);
     this.#chunkBytes += changeBytes(change);
@@ -362,17 +398,11 @@ export class StagedBatch {
 
   #closeChunk(time: number): void {
     if (this.#chunk.length === 0) return;
-    const { key, value, bytes, indexRows } = encodeChunk(
-      this.#chunkFirst,
-      this.#chunk,
-      time,
-      this.#crc32,
-      this.chunkFormat,
-    );
-    for (const row of [{ key, value }, ...indexRows]) {
-      if (this.#isLast) this.#packed.add(row.key, row.value);
-      else this.#rows.push(row);
-    }
+    const chunk = encodeChunk(this.#chunkFirst, this.#chunk, time, this.#crc32, this.chunkFormat);
+    const { key, value, bytes, indexRows } = chunk;
+    if (this.ahead.isStarted) this.ahead.add(chunk);
+    else if (this.#isLast) for (const row of [chunk, ...indexRows]) this.#packed.add(row.key, row.value);
+    else this.#rows.push({ key, value }, ...indexRows);
     this.#historyBytes += bytes;
     this.#chunk = [];
     this.#chunkBytes = 0;
@@ -385,11 +415,6 @@ type OwnFields = "stateHash" | "batch" | "historyBytes" | "historyFrom" | "lease
 /** The size that a key counts towards its lease's limit. */
 export function leaseBytesOf(key: Uint8Array, rowBytes: number): number {
   return key.length + rowBytes;
-}
-
-interface Finished {
-  readonly rows: RowChanges;
-  readonly meta: StateMeta;
 }
 
 class JoinedRows implements RowChanges {

@@ -12,7 +12,7 @@ import type { LeaseId } from "../rows/lease-id.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
 import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
-import type { Order, Row } from "../rows/row.ts";
+import type { Order, RowChange } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import { isInRange, rangeLimitDefault, type Transaction, type TransactionOperation } from "../transaction.ts";
 
@@ -23,6 +23,8 @@ export interface Keyed<Value> {
 
 /** The state before the transaction. */
 export interface RecordSource {
+  /** The size of the deleted rows that a draft holds. Default: 0. */
+  readonly draftBytesMax?: number;
   present(key: Uint8Array): ValueRecord | undefined;
   /** May throw `RowsMissingError`. */
   records(range: KeyRange, order: Order): Iterable<Keyed<ValueRecord>>;
@@ -40,8 +42,8 @@ export type DraftedChange =
     }
   /** The transaction put the key before it deleted it, so the state may lack it. */
   | { readonly kind: "deleteAfterPut"; readonly key: Uint8Array }
-  /** The keys with their current rows. They can be iterated only once. */
-  | { readonly kind: "delete"; readonly rows: Iterable<Row> };
+  /** The keys with their current rows, or null for a row that must be read again. They can be iterated only once. */
+  | { readonly kind: "delete"; readonly rows: Iterable<RowChange> };
 
 export interface Draft {
   readonly kind: "draft";
@@ -196,11 +198,10 @@ class DraftBuilder {
   /** A transaction never puts a key that it deletes, so the state before it has all keys to delete. */
   *#deleteRange(range: KeyRange): Steps<number> {
     const { itemsPerStep } = this.#options;
-    const rows = new PackedRows<Row>();
+    const rows = new PackedRows();
     const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(remaining, "asc");
     yield* forEachRecord({ itemsPerStep, range, order: "asc", records }, ({ key, value: record }) => {
-      this.#countDeleted(key, record);
-      rows.add(key, record.row);
+      rows.add(key, this.#countDeleted(key, record));
       return this.tooLarge === null;
     });
     if (this.tooLarge !== null) rows.release();
@@ -212,18 +213,19 @@ class DraftBuilder {
   #delete(key: Uint8Array): number {
     const record = this.#source.present(key);
     if (record === undefined) return 0;
-    this.#countDeleted(key, record);
     this.#drafted.set(keyName(key), { key, value: null });
-    this.changes.push({ kind: "delete", rows: [{ key, value: record.row }] });
+    this.changes.push({ kind: "delete", rows: [{ key, value: this.#countDeleted(key, record) }] });
     return 1;
   }
 
-  #countDeleted(key: Uint8Array, record: KeyRecord): void {
+  /** Returns the row if the draft may hold it. */
+  #countDeleted(key: Uint8Array, record: ValueRecord): Uint8Array | null {
     const { deletedKeysMax, deletedBytesMax } = this.#options.limits;
     this.#deletedKeys++;
     this.changedKeys++;
     this.#deletedBytes += key.length + record.value.length;
     if (this.#deletedKeys > deletedKeysMax || this.#deletedBytes > deletedBytesMax) this.tooLarge = "deletion";
+    return this.#deletedBytes > (this.#source.draftBytesMax ?? 0) ? null : record.row;
   }
 
   #present(key: Uint8Array): KeyRecord | undefined {

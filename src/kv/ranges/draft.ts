@@ -12,7 +12,7 @@ import type { Rejection } from "../result.ts";
 import { compareBytes, type KeyRange, keyName } from "../rows/keys.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
-import type { Row } from "../rows/row.ts";
+import type { RowChange } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import { isEmptyRange, isInRange } from "../transaction.ts";
 import { holdsFor, type RangeCompare } from "./compare.ts";
@@ -90,7 +90,7 @@ function operationsOn({ operations }: Path): readonly (RangePut | RangeRead | Ra
   return operations.flatMap((each) => (each.kind === "txn" ? operationsOn(each) : each));
 }
 
-function* rowsExcept(rows: Iterable<Row>, names: ReadonlySet<string>): Generator<Row> {
+function* rowsExcept(rows: Iterable<RowChange>, names: ReadonlySet<string>): Generator<RowChange> {
   for (const row of rows) if (!names.has(keyName(row.key))) yield row;
 }
 
@@ -220,13 +220,13 @@ class RangeDraftBuilder {
   *#delete({ range, previous }: RangeDelete): Steps<RangeOperationResult> {
     const { deletedKeysMax, deletedBytesMax } = this.#execution.limits;
     const deleted = this.#deleted;
-    const rows = new PackedRows<Row>();
+    const rows = new PackedRows();
     const items: KeyItem[] = [];
     yield* this.#scan(range, ({ key, value: record }) => {
       deleted.keys++;
       deleted.bytes += key.length + record.value.length;
       if (deleted.keys > deletedKeysMax || deleted.bytes > deletedBytesMax) this.#exceeded ??= "deletion";
-      rows.add(key, record.row);
+      rows.add(key, deleted.bytes > this.#execution.batch.draftBytesMax ? null : record.row);
       if (previous) items.push(this.#returned(itemOf(key, record, true)));
       return true;
     });

@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
+import { isAhead } from "../../kv/machine/history-ahead.ts";
 import { errorCode, privateFileMode } from "../disk/files.ts";
 import type { StateSnapshot } from "../state/state-storage.ts";
 import {
@@ -35,7 +36,8 @@ const blockMemoryBytes = blockBytesTarget + 64 * 1024;
 /**
  * Writes and syncs the file, and returns its size. The caller must make its name durable.
  *
- * Batch rows are left out, because they count this node's own writes. `isStopped` is checked between reads.
+ * Batch rows are left out, because they count this node's own writes. So is the history of an unfinished batch.
+ * `isStopped` is checked between reads.
  */
 export async function writeSnapshot(
   path: string,
@@ -49,7 +51,7 @@ export async function writeSnapshot(
     try {
       const writer = new SnapshotWriter(file);
       await writer.writeHead(header);
-      await writeBlocks(writer, rows, jobs, isStopped);
+      await writeBlocks(writer, header, rows, jobs, isStopped);
       const bytes = await writer.writeTrailer();
       await file.sync();
       return bytes;
@@ -72,6 +74,7 @@ export class SnapshotStoppedError extends Error {
 
 async function writeBlocks(
   writer: SnapshotWriter,
+  { meta }: SnapshotHeader,
   rows: SnapshotRows,
   jobs: SnapshotJobs,
   isStopped: () => boolean,
@@ -90,7 +93,7 @@ async function writeBlocks(
       const read = await rows.next();
       if (read.length === 0) break;
       for (const row of read) {
-        if (!isSnapshotRow(row.key)) continue;
+        if (!isSnapshotRow(row.key) || isAhead(row, meta.revision)) continue;
         block.add(row);
         if (block.byteLength < blockBytesTarget) continue;
         deflate();

@@ -87,6 +87,8 @@ const sometimes = [
   "a rollback was resolved",
   "an input came from before a restart",
   "history was trimmed",
+  "history was written ahead",
+  "a start found history that was written ahead",
   "a pending batch was read",
   "a pending batch was redone",
   "all nodes were down",

@@ -136,6 +136,8 @@ export interface Swarm {
   readonly dueRowsMax: number;
   /** The maximum size of a batch that is acknowledged before LevelDB writes it. */
   readonly redoBytesMax: number;
+  /** Small values make commands write their history ahead. */
+  readonly heldBytesMax: number | undefined;
   readonly proposalsInFlightMax: number;
   readonly historyBytesMax: number;
   readonly chunkBytesMax: number;
@@ -188,7 +190,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     nodes,
     faultPhaseUs,
     electionTimeoutTicks,
-    redoBytesMax: new Random(seed, "redo").pick([0, 1_000, redoBytesMax, redoBytesMax]),
+    ...drawBatchSizes(seed),
     heartbeatTicks,
     idleHeartbeatTicks: Math.max(heartbeatTicks, idleTicks),
     preVote: random.chance(0.85),
@@ -233,6 +235,13 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     faults,
     ...drawLoad(seed),
     ...(seed < managedSeedsFrom ? {} : drawManaged(seed, faults)),
+  };
+}
+
+function drawBatchSizes(seed: number): Pick<Swarm, "redoBytesMax" | "heldBytesMax"> {
+  return {
+    redoBytesMax: new Random(seed, "redo").pick([0, 1_000, redoBytesMax, redoBytesMax]),
+    heldBytesMax: new Random(seed, "held records").pick([0, 20, undefined, undefined]),
   };
 }
 

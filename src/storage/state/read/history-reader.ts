@@ -48,12 +48,15 @@ export class HistoryReader {
   /** Finds the new records that chunks omit. */
   readonly #records: RecordFinder;
   readonly #rows: RowView;
+  readonly #revision: number;
   /** The newest last. */
   #cached: HistoryChunk[] = [];
   /** The changes of the cached chunks that were needed again, by `keyName`. */
   readonly #indexes = new WeakMap<HistoryChunk, Map<string, StoredChange[]>>();
 
-  constructor(rows: RowView) {
+  /** Chunks above the view's `revision` belong to an unfinished batch. */
+  constructor(rows: RowView, revision: number) {
+    this.#revision = revision;
     this.#rows = rows;
     this.#records = new RecordFinder({ get: (key) => (rows.getLatest ? rows.getLatest(key) : rows.get(key)) });
   }
@@ -91,7 +94,8 @@ export class HistoryReader {
 
   /** A cursor over all chunks from this position on. The caller must close it. */
   chunksFrom(position: ChangePosition, { allowsGaps = false }: Pick<Scan, "allowsGaps"> = {}): RowCursor {
-    return this.#rows.scan({ from: historyKey(position), to: history.to, order: "asc", allowsGaps });
+    const to = historyKey({ revision: this.#revision + 1, ordinal: 0 });
+    return this.#rows.scan({ from: historyKey(position), to, order: "asc", allowsGaps });
   }
 
   /** A cursor that starts at the chunk with the first change above the revision. The caller must close it. */

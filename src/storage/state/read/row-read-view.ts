@@ -69,7 +69,7 @@ export class RowReadView implements ReadView {
     this.#rows = rows;
     const row = rows.get(metaKey);
     this.#meta = row === undefined ? emptyMeta : verifiedSync(() => decodeMeta(row, crc32));
-    this.#history = new HistoryReader(rows);
+    this.#history = new HistoryReader(rows, this.#meta.revision);
     this.#keys = { rows, history: this.#history, meta: this.#meta, runs };
   }
 

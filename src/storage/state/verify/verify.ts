@@ -5,7 +5,17 @@
  */
 
 import { crc32 } from "node:zlib";
-import { batchKey, metaKey, numberOfKey, rangeOf, rowPrefixes } from "../../../kv/rows/keys.ts";
+import { numberedWrite } from "../../../kv/machine/history-ahead.ts";
+import { summarizeChunk } from "../../../kv/rows/history.ts";
+import {
+  batchKey,
+  historyKey,
+  metaKey,
+  numberOfKey,
+  rangeOf,
+  rowPrefixes,
+  successorOf,
+} from "../../../kv/rows/keys.ts";
 import { batchRowsKept, decodeBatchRow, decodeMeta, emptyMeta, type StateMeta } from "../../../kv/rows/meta.ts";
 import { RecordFormatError } from "../../../kv/rows/record.ts";
 import type { RedoFile } from "../redo-file.ts";
@@ -19,20 +29,40 @@ export type Verification =
   | { readonly kind: "damaged"; readonly reason: string };
 
 /** Checks that the numbered rows have no gap and end with the batch that the meta row names. */
-export async function verifyState(storage: StateStorage): Promise<Verification> {
-  try {
-    return await verify(storage);
-  } catch (error) {
-    if (error instanceof RecordFormatError) return damaged(error.message);
-    throw error;
-  }
+export function verifyState(storage: StateStorage): Promise<Verification> {
+  return verify(storage).catch(asDamaged);
 }
 
-/** Like `verifyState`, and also writes the batch that was pending when the last process ended, if LevelDB lacks it. */
+/**
+ * Like `verifyState`, and also writes the batch that was pending when the last process ended, if LevelDB lacks it. Then
+ * it deletes the history of a batch that was unfinished.
+ */
 export async function verifyAndRedo(
   storage: StateStorage,
   file: Pick<RedoFile, "load" | "remove">,
 ): Promise<Verification> {
+  const found = await redo(storage, file);
+  return found.kind === "damaged" ? found : await dropHistoryAhead(storage, found.meta).catch(asDamaged);
+}
+
+/** The replay may form other batches, and so would not overwrite these chunks. */
+async function dropHistoryAhead(storage: StateStorage, found: StateMeta): Promise<Verification> {
+  const { to } = rangeOf(rowPrefixes.history);
+  let from = historyKey({ revision: found.revision + 1, ordinal: 0 });
+  for (let meta = found; ; ) {
+    const chunks = await storage.read({ from, to, rowsMax: 16, bytesMax: Number.POSITIVE_INFINITY, allowsGaps: true });
+    const last = chunks.at(-1);
+    if (last === undefined) return { kind: "prefix", meta };
+    const keys = chunks.flatMap(({ key, value, gaps }) => [key, ...summarizeChunk(key, value, crc32, gaps).indexKeys]);
+    const deletions = keys.map((key) => ({ key, value: null }));
+    const write = numberedWrite(meta, deletions, crc32);
+    await storage.write(write.rows);
+    meta = write.meta;
+    from = successorOf(last.key);
+  }
+}
+
+async function redo(storage: StateStorage, file: Pick<RedoFile, "load" | "remove">): Promise<Verification> {
   const found = await verifyState(storage);
   if (found.kind === "damaged") return found;
   const batch = file.load();
@@ -66,6 +96,11 @@ async function verify(storage: StateStorage): Promise<Verification> {
   if (last === undefined || decodeBatchRow(meta.batch, last, crc32) !== meta.appliedIndex)
     return damaged(`batch ${meta.batch} does not end at the state's applied index`);
   return { kind: "prefix", meta };
+}
+
+function asDamaged(error: unknown): Verification {
+  if (error instanceof RecordFormatError) return damaged(error.message);
+  throw error;
 }
 
 function damaged(reason: string): Verification {

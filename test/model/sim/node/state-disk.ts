@@ -9,6 +9,7 @@ import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { decode } from "../../../../src/base/cbor/codec.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
+import { isAhead } from "../../../../src/kv/machine/history-ahead.ts";
 import { configurationOf } from "../../../../src/kv/machine/machine.ts";
 import { batchKey, configurationKey, keyName, metaKey, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { decodeMeta, emptyMeta, encodeBatchRow, encodeMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
@@ -218,16 +219,20 @@ export class StateDisk implements DiskContents {
       for (const generation of this.#generations.keys()) {
         if (generation !== this.#current) this.#generations.delete(generation);
       }
-      const written = current.get(metaKey);
+      const written = metaOf(current).appliedIndex;
+      if (hasHistoryAhead(current)) this.#world.coverage.sometimes("a start found history that was written ahead");
       const verification = await verifyAndRedo(current, {
         load: () => current.redo,
         remove: () => current.removeRedo(),
       });
-      if (current.get(metaKey) !== written) this.#world.coverage.sometimes("a pending batch was redone");
+      if (metaOf(current).appliedIndex !== written) this.#world.coverage.sometimes("a pending batch was redone");
       if (verification.kind === "prefix") {
         const { appliedIndex } = verification.meta;
         this.#world.check(appliedIndex >= current.publishedIndex, "Applied entries survive a restart", () => {
           return `${this.#disk.node} had applied entry ${current.publishedIndex}, and opens its state at ${appliedIndex}`;
+        });
+        this.#world.check(!hasHistoryAhead(current), "A start leaves no part of a batch", () => {
+          return `${this.#disk.node} opens its state with history of entries after ${appliedIndex}`;
         });
         return openedState(this.#current, current);
       }
@@ -258,7 +263,8 @@ export class StateDisk implements DiskContents {
     };
     const taken: Row[] = [];
     for (const kind of snapshotRowKinds) {
-      for (const row of rows.rows(Uint8Array.of(kind), Uint8Array.of(kind + 1))) taken.push(row);
+      for (const row of rows.rows(Uint8Array.of(kind), Uint8Array.of(kind + 1)))
+        if (!isAhead(row, meta.revision)) taken.push(row);
     }
     const [head, packed] = [encodeHead({ metadata, meta }), packRows(taken)];
     const bytes = new Uint8Array(head.byteLength + packed.byteLength + digestBytes);
@@ -355,6 +361,12 @@ function replaceAll<Key, Value>(map: Map<Key, Value>, entries: readonly (readonl
 
 function openedState(generation: number, rows: StateRows): OpenedState {
   return { generation, rows, meta: metaOf(rows), configuration: configurationIn(rows) };
+}
+
+function hasHistoryAhead(rows: StateRows): boolean {
+  const { revision } = metaOf(rows);
+  const history = rows.rows(Uint8Array.of(rowPrefixes.history), Uint8Array.of(rowPrefixes.historyIndex + 1));
+  return history.some((row) => isAhead(row, revision));
 }
 
 function metaOf(rows: RowReader): StateMeta {

@@ -81,8 +81,8 @@ export class SimulatedStoreActor {
     if (!lifecycle.isAlive) return;
     const { swarm } = world;
     const limits = { bytesMax: swarm.historyBytesMax, ageMax: historyAgeMax, revisionsMin: historyRevisionsMin };
-    const { batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax } = swarm;
-    const options = { origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
+    const { batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax, heldBytesMax } = swarm;
+    const options = { origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax, heldBytesMax };
     this.#rows = opened.rows;
     const spans = new SimulatedSpans(world.coverage);
     this.#state = { ...createStore(options, generationOf(opened), states.newestIndex()), spans };
@@ -111,6 +111,7 @@ export class SimulatedStoreActor {
     if (meta.historyFrom > (this.#state?.meta.historyFrom ?? 0)) {
       this.#options.world.coverage.sometimes("history was trimmed");
     }
+    if (this.#state?.batchRun) this.#options.world.coverage.sometimes("history was written ahead");
     const write = (): void =>
       this.#later("writes", () => {
         rows.put(changes, false);
