@@ -11,6 +11,7 @@ import type { Result } from "../../kv/result.ts";
 import type { Call } from "./auth/access.ts";
 import { principalOf, scopedTo } from "./auth/token-table.ts";
 import type { Backend } from "./backend.ts";
+import { DeletionGate } from "./deletion-gate.ts";
 import { StateError } from "./errors.ts";
 import { tooStale } from "./freshness.ts";
 import type { ServiceOptions } from "./options.ts";
@@ -64,17 +65,19 @@ export const linearizableRead: IngressRequest = { kind: "read", stale: false, mi
 export class Dispatcher {
   readonly backend: Backend;
   readonly options: ServiceOptions;
+  readonly #gate: DeletionGate | undefined;
   #waiting = 0;
   #stopping = false;
 
   constructor(backend: Backend, options: ServiceOptions) {
     this.backend = backend;
     this.options = options;
+    if (options.deletionBytesMax !== undefined) this.#gate = new DeletionGate(backend, options.deletionBytesMax);
   }
 
   /** The number of requests that wait for the backend. */
   get waiting(): number {
-    return this.#waiting;
+    return this.#waiting + (this.#gate?.waiting ?? 0);
   }
 
   get stopping(): boolean {
@@ -124,7 +127,17 @@ export class Dispatcher {
   ): void {
     const write = authorizedWrite(call, operation, redirect);
     const submission = idempotency === undefined ? write : { ...write, idempotency: scopedTo(call.grant, idempotency) };
-    this.submit(call, submission, this.timeoutMsOf(call), deliverApplied, onApplied);
+    const timeoutMs = this.timeoutMsOf(call);
+    if (!this.#gate?.delays(operation)) return this.submit(call, submission, timeoutMs, deliverApplied, onApplied);
+    const { request } = call;
+    this.#gate.add({
+      operation,
+      hasTime: () => request.isOpen && this.options.clock.monotonic() < request.startedAtMs + timeoutMs / 2,
+      propose: () => {
+        if (request.isOpen) this.submit(call, submission, timeoutMs, deliverApplied, onApplied);
+      },
+      fail: (error) => this.fail(request, error),
+    });
   }
 
   /** Like `write`, but the outcome is ignored. */

@@ -1,0 +1,78 @@
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { memoryScaleOf } from "../../../../src/cluster/host/container-memory.ts";
+import type { Operation } from "../../../../src/kv/command.ts";
+import { deletionBytesMaxOf } from "../../../../src/server/service/deletion-gate.ts";
+import { always, keys, nested } from "../../kv/range-commands.ts";
+import { putOperation, TestNode, write } from "./support.ts";
+
+const deletion = (range: string) => ({ kind: "deleteRange", range: keys(range) }) as const;
+const rejected = { error: "BAD_REQUEST" };
+
+describe("service: range deletions on a node with little memory", () => {
+  let node: TestNode;
+
+  beforeEach(() => {
+    node = new TestNode({ tokens: "accepted", deletionBytesMax: 1000, defaultTimeoutMs: 1e9 });
+    for (const prefix of ["a/1/", "a/2/"]) node.apply(putOperation(prefix.padEnd(600, "k"), "v".repeat(2000)));
+  });
+
+  afterEach(() => {
+    node.service.stop();
+    expect(node.state.openViews).to.equal(0);
+    expect(node.failures).to.deep.equal([]);
+  });
+
+  const proposed = (): unknown[] =>
+    node.submitted.map(({ request }) => request.kind === "write" && request.operation.kind);
+
+  it("are limited only below 512 MB", () => {
+    const limits = [2 ** 28, 512e6, Number.POSITIVE_INFINITY].map((bytes) =>
+      deletionBytesMaxOf(memoryScaleOf(bytes, 1)),
+    );
+    expect(limits).to.deep.equal([24 * 2 ** 20, undefined, undefined]);
+  });
+
+  it("are not proposed if their keys do not fit", async () => {
+    expect(await node.run(write(deletion("a/*")))).to.deep.equal(rejected);
+    expect(proposed()).to.deep.equal([]);
+    expect(await node.run(write(deletion("a/1/*")))).to.nested.include({ "value.deleted": 1 });
+  });
+
+  it("count the values that they return", async () => {
+    const txn = (previous: boolean): Operation => ({
+      kind: "rangeTxn",
+      transaction: always(nested(always({ kind: "delete", range: keys("a/1/*"), previous }))),
+    });
+    expect(await node.run(write(txn(true)))).to.deep.equal(rejected);
+    expect(await node.run(write(txn(false)))).to.nested.include({ "value.succeeded": true });
+  });
+
+  it("add up within a branch, and not across branches", async () => {
+    const [one, other] = [deletion("a/1/*"), deletion("a/2/*")];
+    const together = { compares: [], success: [one, other], failure: [] };
+    expect(await node.run(write({ kind: "txn", transaction: together }))).to.deep.equal(rejected);
+    const apart = { compares: [], success: [one], failure: [other] };
+    expect(await node.run(write({ kind: "txn", transaction: apart }))).to.nested.include({ "value.succeeded": true });
+  });
+
+  it("are overtaken only by keep-alives", async () => {
+    const operations: Operation[] = [
+      deletion("a/1/*"),
+      putOperation("a/1/new"),
+      { kind: "leaseKeepAlive", leaseIds: [1] },
+    ];
+    await Promise.all(operations.map((operation) => node.run(write(operation))));
+    expect(proposed()).to.deep.equal(["leaseKeepAlive", "deleteRange", "put"]);
+  });
+
+  it("are not proposed once their client is gone", async () => {
+    node.start(write(deletion("a/*"))).isOpen = false;
+    await node.run(write(putOperation("b")));
+    expect(proposed()).to.deep.equal(["put"]);
+  });
+
+  it("are proposed if there is no time to measure them", async () => {
+    expect(await node.run(write(deletion("a/*")), { timeoutMs: 0 })).to.nested.include({ "value.deleted": 2 });
+  });
+});
