@@ -19,6 +19,8 @@ const mebibyte = 1024 * 1024;
 const step = { rowsMax: 128, bytesMax: 128 * 1024 };
 /** What a returned item takes besides its key and value. */
 const itemOverheadBytes = 128;
+/** What the rows of a lease take. Each key with a `ttl` has its own. */
+const leaseOverheadBytes = 160;
 
 type AnyOperation = Operation | TransactionOperation | RangeOperation;
 
@@ -103,6 +105,7 @@ export class DeletionGate {
         for (const { key, value, leaseId, expiresAt } of items) {
           // A key that expires is also in an index.
           bytes += leaseId === 0 && expiresAt === undefined ? key.length : 2 * key.length;
+          if (leaseId !== 0) bytes += leaseOverheadBytes;
           if (value !== null) bytes += itemOverheadBytes + key.length + value.length;
         }
         if (done) break;

@@ -39,6 +39,12 @@ describe("service: range deletions on a node with little memory", () => {
     expect(await node.run(write(deletion("a/1/*")))).to.nested.include({ "value.deleted": 1 });
   });
 
+  it("count the rows of leases", async () => {
+    node.apply({ kind: "leaseGrant", ttlMs: 1e6, leaseId: 5 });
+    node.apply(putOperation("b/".padEnd(450, "k"), "v", 5));
+    expect(await node.run(write(deletion("b/*")))).to.deep.equal(rejected);
+  });
+
   it("count the values that they return", async () => {
     const txn = (previous: boolean): Operation => ({
       kind: "rangeTxn",
