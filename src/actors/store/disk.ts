@@ -6,6 +6,7 @@
 import { crc32 } from "node:zlib";
 import { DamageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { machineLimits } from "../../kv/limits.ts";
 import { metaKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
 import type { RowChanges } from "../../kv/rows/row.ts";
@@ -111,6 +112,12 @@ export class StoreDisk {
   /** The bytes written to the open generation so far. */
   get writtenBytes(): number {
     return this.#opened.storage.writtenBytes;
+  }
+
+  /** Whether the large values of any deletion take at most half of the free space, which is 0 while it is unknown. */
+  canCopyValues(availableBytes: number): boolean {
+    const bytes = Math.min(this.#opened.storage.currentValueBytes, machineLimits.deletedBytesMax);
+    return availableBytes === 0 || 2 * bytes <= availableBytes;
   }
 
   async size(): Promise<StateSize> {

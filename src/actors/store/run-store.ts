@@ -73,7 +73,19 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
   };
   const newest = await newestOwnSnapshot(snapshots, config.identity);
   const { origin, historyYields } = config;
-  const options = { origin, limits, historyYields, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
+  const options = {
+    origin,
+    limits,
+    historyYields,
+    batchEntriesMax,
+    itemsPerStep,
+    dueRowsMax,
+    redoBytesMax,
+    // History that is written ahead copies large values. A deletion must also work on a disk that is too full for that.
+    get heldBytesMax() {
+      return disk.canCopyValues(context.counters.get("diskAvailableBytes")) ? undefined : Number.POSITIVE_INFINITY;
+    },
+  };
   return new RunningStore(context, { disk, space, raft }, createStore(options, disk.current(), newest?.index ?? 0));
 };
 

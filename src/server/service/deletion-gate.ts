@@ -19,16 +19,15 @@ const mebibyte = 1024 * 1024;
 const step = { rowsMax: 128, bytesMax: 128 * 1024 };
 /** What a returned item takes besides its key and value. */
 const itemOverheadBytes = 128;
-/** What the rows of a lease take. Each key with a `ttl` has its own. */
-const leaseOverheadBytes = 160;
+/** What the rows of a lease take, as measured. Each key with a `ttl` has its own. */
+const leaseOverheadBytes = 320;
 
 type AnyOperation = Operation | TransactionOperation | RangeOperation;
 
 export interface GatedWrite {
   readonly operation: Operation;
-  /** Once it returns false, only the keys so far count. A slow node must still be able to delete. */
-  hasTime(): boolean;
-  propose(): void;
+  readonly request: { readonly isOpen: boolean };
+  propose(wasMeasured: boolean): void;
   fail(error: unknown): void;
 }
 
@@ -62,8 +61,9 @@ export class DeletionGate {
     this.waiting++;
     this.#last = this.#last.then(async () => {
       try {
-        if (deletesRange(write.operation)) await this.#check(write);
-        write.propose();
+        const isMeasured = deletesRange(write.operation);
+        if (isMeasured) await this.#check(write);
+        if (write.request.isOpen) write.propose(isMeasured);
       } catch (error) {
         write.fail(error);
       }
@@ -99,7 +99,7 @@ export class DeletionGate {
     const values = "previous" in operation && operation.previous;
     const cursor = view.range({ range, revision: view.revision, order: "asc", values });
     try {
-      for (let keys = 0; keys <= machineLimits.deletedKeysMax && bytes <= this.#bytesMax && write.hasTime(); ) {
+      for (let keys = 0; keys <= machineLimits.deletedKeysMax && bytes <= this.#bytesMax && write.request.isOpen; ) {
         const { items, done } = await cursor.next(step);
         keys += items.length;
         for (const { key, value, leaseId, expiresAt } of items) {
@@ -131,5 +131,8 @@ function deletedRangeOf(operation: AnyOperation): KeyRange | undefined {
 }
 
 function branchesOf(operation: AnyOperation): readonly (readonly AnyOperation[])[] {
-  return "transaction" in operation ? [operation.transaction.success, operation.transaction.failure] : [];
+  if (!("transaction" in operation)) return [];
+  const { compares, success, failure } = operation.transaction;
+  // A paged deletion has its whole range authorized in a branch that cannot run.
+  return compares.length === 0 ? [success] : [success, failure];
 }

@@ -130,14 +130,18 @@ export class Dispatcher {
     const timeoutMs = this.timeoutMsOf(call);
     if (!this.#gate?.delays(operation)) return this.submit(call, submission, timeoutMs, deliverApplied, onApplied);
     const { request } = call;
-    this.#gate.add({
-      operation,
-      hasTime: () => request.isOpen && this.options.clock.monotonic() < request.startedAtMs + timeoutMs / 2,
-      propose: () => {
-        if (request.isOpen) this.submit(call, submission, timeoutMs, deliverApplied, onApplied);
-      },
-      fail: (error) => this.fail(request, error),
-    });
+    const propose = (wasMeasured: boolean): void => {
+      // The timeout starts again, or a slow node could never delete a large range.
+      const elapsedMs = wasMeasured ? this.options.clock.monotonic() - request.startedAtMs : 0;
+      this.submit(call, submission, elapsedMs + timeoutMs, deliverApplied, onApplied);
+    };
+    const gated = { operation, request, propose, fail: (error: unknown) => this.fail(request, error) };
+    // An earlier attempt may have deleted the range. So a rejection counts only once this node has caught up.
+    const recheck = (error: unknown): void => {
+      if (!(error instanceof BalsaError) || this.#stopping) return gated.fail(error);
+      this.wait(call, linearizableRead, timeoutMs, () => this.#gate?.add(gated));
+    };
+    this.#gate.add(idempotency === undefined ? gated : { ...gated, fail: recheck });
   }
 
   /** Like `write`, but the outcome is ignored. */

@@ -1,4 +1,4 @@
-import { readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MessageChannel } from "node:worker_threads";
 import { expect } from "chai";
@@ -16,7 +16,7 @@ import { LevelStateView } from "../../../../src/storage/state/level-state-view.t
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { cleansUp, cleanUp, TestLevelHandles, temporaryDirectory } from "../../storage/state/support.ts";
-import { applyMessage, bytes, configuration, configurationAt, origin, put } from "./support.ts";
+import { applyMessage, bytes, command, configuration, configurationAt, origin, put } from "./support.ts";
 
 /** The other end of a channel: records messages, and waits for new ones. */
 class Peer<Received extends { readonly kind: string }, Sent> {
@@ -364,4 +364,25 @@ describe("the store on its thread", () => {
     expect(node.counters.get("compactedRevision")).to.be.above(1000);
     expect(node.failures).to.deep.equal([]);
   });
+});
+
+describe("a deletion of large values", () => {
+  cleansUp();
+
+  for (const [availableBytes, copies] of [
+    [1e9, true],
+    [1e6, false],
+  ] as const) {
+    it(`${copies ? "copies some" : "copies none"} of them with ${availableBytes} bytes free`, async () => {
+      const { raft, ingress, counters } = await start(await temporaryDirectory());
+      const get = counters.get.bind(counters);
+      counters.get = (name) => (name === "diskAvailableBytes" ? availableBytes : get(name));
+      const { path } = await ingress.next("generationReady");
+      const puts = [2, 3, 4, 5, 6, 7].map((index) => put(index, `k${index}`, "v".repeat(1e6)));
+      const deletion = command({ kind: "deleteRange", range: { from: bytes("k"), to: null } }, 8);
+      raft.edge.send([applyMessage([configurationAt(1), ...puts, deletion], [{ ...configuration, level: 14 }])]);
+      await raft.next("applied");
+      expect((await stat(join(path, "1.values"))).size > 6e6).to.equal(copies);
+    });
+  }
 });

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { memoryScaleOf } from "../../../../src/cluster/host/container-memory.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { deletionBytesMaxOf } from "../../../../src/server/service/deletion-gate.ts";
+import { untilTrue } from "../../../support/until.ts";
 import { always, keys, nested } from "../../kv/range-commands.ts";
 import { putOperation, TestNode, write } from "./support.ts";
 
@@ -58,7 +59,8 @@ describe("service: range deletions on a node with little memory", () => {
     const [one, other] = [deletion("a/1/*"), deletion("a/2/*")];
     const together = { compares: [], success: [one, other], failure: [] };
     expect(await node.run(write({ kind: "txn", transaction: together }))).to.deep.equal(rejected);
-    const apart = { compares: [], success: [one], failure: [other] };
+    const compares = [{ key: Buffer.from("b"), target: "version", operator: "=", operand: 0 } as const];
+    const apart = { compares, success: [one], failure: [other] };
     expect(await node.run(write({ kind: "txn", transaction: apart }))).to.nested.include({ "value.succeeded": true });
   });
 
@@ -78,7 +80,24 @@ describe("service: range deletions on a node with little memory", () => {
     expect(proposed()).to.deep.equal(["put"]);
   });
 
-  it("are proposed if there is no time to measure them", async () => {
-    expect(await node.run(write(deletion("a/*")), { timeoutMs: 0 })).to.nested.include({ "value.deleted": 2 });
+  it("are measured however long that takes", async () => {
+    expect(await node.run(write(deletion("a/*")), { timeoutMs: 0 })).to.deep.equal(rejected);
+  });
+
+  it("do not count in the branch by which a paged deletion is authorized", async () => {
+    const transaction = { compares: [], success: [], failure: [deletion("a/*")] };
+    expect(await node.run(write({ kind: "txn", transaction }))).to.nested.include({ "value.succeeded": true });
+  });
+
+  it("get the result of an earlier attempt that this node had not applied yet", async () => {
+    const idempotency = { key: Buffer.from("once"), requestHash: new Uint8Array(16) };
+    const attempt = write(deletion("a/*"), { redirect: false, idempotency });
+    expect(await node.run(attempt)).to.deep.equal(rejected);
+    node.isPaused = true;
+    const retry = node.run(attempt);
+    await untilTrue("the retry waits for a read barrier", () => node.submitted.length === 2);
+    node.apply(deletion("a/*"), { idempotency });
+    node.resume();
+    expect(await retry).to.nested.include({ "value.deleted": 2 });
   });
 });
