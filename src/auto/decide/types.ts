@@ -285,7 +285,7 @@ export type Poll =
       readonly failure: string;
       /** The latest response, if there was one since the address was listed. */
       readonly last?: InstanceStatus;
-      /** Set until the first request has ended. */
+      /** Set until the first request has ended, and by `surveyedPolls` during any request. */
       readonly isPending?: true;
     };
 
