@@ -41,9 +41,10 @@ export async function queueUpgradeChecks(stage: Stage, old: Build, directory: st
   await using newClient = new BalsaClient({ endpoints });
   const shared = new SharedQueue(oldClient, newClient);
   const connectOld = (): BalsaClient => new OldClient({ endpoints });
-  // The checks of the additions use calls that came with release 0.6.
+  // The checks of the additions use calls that came with release 0.6, and expect workers that lack those of 0.7.
+  const isRelease06 = "clear" in oldClient.queue("shared") && !("repeat" in oldClient.queue("shared"));
   const additions = async (isRaised: boolean, when: string): Promise<readonly Check[]> =>
-    "clear" in oldClient.queue("shared") ? await additionChecks({ connectOld, newClient, isRaised }, when) : [];
+    isRelease06 ? await additionChecks({ connectOld, newClient, isRaised }, when) : [];
   try {
     await storeItems(oldClient, OldClient, endpoints);
     const checks = [await shared.round("on the old nodes")];
