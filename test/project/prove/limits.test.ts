@@ -36,7 +36,8 @@ describe("the experiment limits", () => {
         process.stdout.write(`    skipped: ${noDisk}\n`);
         this.skip();
       }
-      expect((await shortageChecks(shortage)).filter(({ holds }) => !holds)).to.deep.equal([]);
+      const failed = (await shortageChecks(shortage)).filter(({ holds }) => !holds);
+      expect(failed, JSON.stringify(failed)).to.deep.equal([]);
     });
   }
 });
