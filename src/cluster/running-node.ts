@@ -75,7 +75,7 @@ export class RunningNode implements BalsaNode {
   readonly #identity: Identity;
   readonly #credentials: NodeCredentials;
   readonly #calls: NodeCalls;
-  readonly #levelHandles = new LevelHandles();
+  readonly #levelHandles: LevelHandles;
   readonly #localAccess: LocalAccess;
   readonly #threads: Threads;
   readonly #cancellation = new AbortController();
@@ -97,6 +97,7 @@ export class RunningNode implements BalsaNode {
     this.data = options.data;
     this.#isTemporary = isTemporary;
     this.#localAccess = new LocalAccess(localToken);
+    this.#levelHandles = new LevelHandles(config.containerBytes);
     this.#options = options;
     this.#addresses = addresses;
     this.#begin = begin;

@@ -13,6 +13,13 @@ import { loadLevel } from "../package-files.ts";
 
 export class LevelHandles {
   readonly #databases = new Map<string, Level<Uint8Array, Uint8Array>>();
+  readonly #options: typeof stateDatabaseOptions;
+
+  /** The smallest containers get smaller write buffers, which save 10 MiB at the cost of more merges. */
+  constructor(containerBytes: number = Number.POSITIVE_INFINITY) {
+    const writeBufferSize = stateDatabaseOptions.writeBufferSize / (containerBytes <= 256 * 1024 * 1024 ? 4 : 1);
+    this.#options = { ...stateDatabaseOptions, writeBufferSize };
+  }
 
   get paths(): readonly string[] {
     return [...this.#databases.keys()];
@@ -22,7 +29,7 @@ export class LevelHandles {
   async acquire(realPath: string): Promise<void> {
     if (this.#databases.has(realPath)) return;
     const Database = loadLevel();
-    const database = new Database<Uint8Array, Uint8Array>(realPath, stateDatabaseOptions);
+    const database = new Database<Uint8Array, Uint8Array>(realPath, this.#options);
     this.#databases.set(realPath, database);
     try {
       await database.open();
