@@ -10,7 +10,7 @@ import { caFingerprintOf } from "../base/tls/fingerprint.ts";
 import { hasSecret, type PortTls } from "../base/tls/mode.ts";
 import { certificatesIn } from "../base/tls/node-callers.ts";
 import { type HttpOptions, httpDefaults } from "./http/exchange/options.ts";
-import { deletionBytesMaxOf } from "./service/deletion-gate.ts";
+import { commandMemoryMaxOf } from "./service/memory-gate.ts";
 import { type ServiceOptions, serviceDefaults } from "./service/options.ts";
 
 export function limitsOf(config: IngressConfig): IngressLimits {
@@ -33,7 +33,7 @@ export function serviceOptionsOf(config: IngressConfig): ServiceOptions {
   const [signer] = hasSecret(config.peerTls) ? certificatesIn(caCertificatesOf(config.peerTls)) : [];
   const caFingerprint = signer && caFingerprintOf(signer.publicKey);
   const watchesBytesMax = scaled(serviceDefaults.watchesBytesMax, config);
-  const bounds = { watchesBytesMax, deletionBytesMax: deletionBytesMaxOf(config.memoryScale) };
+  const bounds = { watchesBytesMax, commandMemoryMax: commandMemoryMaxOf(config.memoryScale) };
   return { ...serviceDefaults, ...bounds, ...config, clusterId, nodeId, caFingerprint, isExposed };
 }
 

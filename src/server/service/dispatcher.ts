@@ -11,9 +11,9 @@ import type { Result } from "../../kv/result.ts";
 import type { Call } from "./auth/access.ts";
 import { principalOf, scopedTo } from "./auth/token-table.ts";
 import type { Backend } from "./backend.ts";
-import { DeletionGate } from "./deletion-gate.ts";
 import { StateError } from "./errors.ts";
 import { tooStale } from "./freshness.ts";
+import { MemoryGate } from "./memory-gate.ts";
 import type { ServiceOptions } from "./options.ts";
 import type { ServiceRequest } from "./request.ts";
 
@@ -65,14 +65,16 @@ export const linearizableRead: IngressRequest = { kind: "read", stale: false, mi
 export class Dispatcher {
   readonly backend: Backend;
   readonly options: ServiceOptions;
-  readonly #gate: DeletionGate | undefined;
+  readonly #gate: MemoryGate | undefined;
   #waiting = 0;
   #stopping = false;
 
   constructor(backend: Backend, options: ServiceOptions) {
     this.backend = backend;
     this.options = options;
-    if (options.deletionBytesMax !== undefined) this.#gate = new DeletionGate(backend, options.deletionBytesMax);
+    const { commandMemoryMax, keyBytesMax, valueBytesMax } = options;
+    if (commandMemoryMax !== undefined)
+      this.#gate = new MemoryGate(backend, commandMemoryMax, keyBytesMax + valueBytesMax);
   }
 
   /** The number of requests that wait for the backend. */

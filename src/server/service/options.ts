@@ -41,8 +41,8 @@ export interface ServiceOptions extends ConfiguredOptions, FixedOptions {
   readonly caFingerprint?: string | undefined;
   /** Whether the port for clients listens outside loopback. Default: false. */
   readonly isExposed?: boolean;
-  /** Maximum size of the keys and returned values of one deletion. Undefined if the node has enough memory. */
-  readonly deletionBytesMax?: number | undefined;
+  /** Maximum size of the deleted keys and returned items of one command. Undefined if the node has enough memory. */
+  readonly commandMemoryMax?: number | undefined;
   readonly nodeToken?: string | undefined;
   readonly nodeTokenFile?: string | undefined;
 }

@@ -2,19 +2,20 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { memoryScaleOf } from "../../../../src/cluster/host/container-memory.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
-import { deletionBytesMaxOf } from "../../../../src/server/service/deletion-gate.ts";
+import type { RangeOperation } from "../../../../src/kv/ranges/transaction.ts";
+import { commandMemoryMaxOf } from "../../../../src/server/service/memory-gate.ts";
 import { untilTrue } from "../../../support/until.ts";
-import { always, keys, nested } from "../../kv/range-commands.ts";
+import { always, deleteKeys, keys, nested, putKey, readKeys } from "../../kv/range-commands.ts";
 import { putOperation, TestNode, write } from "./support.ts";
 
 const deletion = (range: string) => ({ kind: "deleteRange", range: keys(range) }) as const;
 const rejected = { error: "BAD_REQUEST" };
 
-describe("service: range deletions on a node with little memory", () => {
+describe("service: large writes on a node with little memory", () => {
   let node: TestNode;
 
   beforeEach(() => {
-    node = new TestNode({ tokens: "accepted", deletionBytesMax: 1000, defaultTimeoutMs: 1e9 });
+    node = new TestNode({ tokens: "accepted", commandMemoryMax: 1000, defaultTimeoutMs: 1e9 });
     for (const prefix of ["a/1/", "a/2/"]) node.apply(putOperation(prefix.padEnd(600, "k"), "v".repeat(2000)));
   });
 
@@ -29,7 +30,7 @@ describe("service: range deletions on a node with little memory", () => {
 
   it("are limited only below 512 MB", () => {
     const limits = [2 ** 28, 512e6, Number.POSITIVE_INFINITY].map((bytes) =>
-      deletionBytesMaxOf(memoryScaleOf(bytes, 1)),
+      commandMemoryMaxOf(memoryScaleOf(bytes, 1)),
     );
     expect(limits).to.deep.equal([24 * 2 ** 20, undefined, undefined]);
   });
@@ -53,6 +54,24 @@ describe("service: range deletions on a node with little memory", () => {
     });
     expect(await node.run(write(txn(true)))).to.deep.equal(rejected);
     expect(await node.run(write(txn(false)))).to.nested.include({ "value.succeeded": true });
+  });
+
+  it("count what a range transaction reads or replaces", async () => {
+    const run = (...operations: RangeOperation[]) =>
+      node.run(write({ kind: "rangeTxn", transaction: always(putKey("b"), ...operations) }));
+    const large = "a/1/".padEnd(600, "k");
+    for (const each of [readKeys("a/*"), readKeys(large), putKey(large, { previous: true }), deleteKeys(large, true)])
+      expect(await run(each)).to.deep.equal(rejected);
+    expect(proposed()).to.deep.equal([]);
+    for (const changes of [{ returns: "count" }, { returns: "keys" }, { modRevision: { min: 99, max: 0 } }] as const)
+      expect(await run(readKeys("a/1/*", changes))).to.nested.include({ "value.succeeded": true });
+  });
+
+  it("attach no key that would make the end of a lease too large", async () => {
+    node.apply({ kind: "leaseGrant", ttlMs: 1e6, leaseId: 5 });
+    const put = (key: string) => node.run(write(putOperation(key, "v", 5)));
+    for (const key of ["b", "c", "d".repeat(200), "d".repeat(200)]) expect(await put(key)).to.have.property("value");
+    expect(await put("e".repeat(200))).to.deep.equal(rejected);
   });
 
   it("add up within a branch, and not across branches", async () => {
