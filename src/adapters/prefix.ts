@@ -26,13 +26,16 @@ export function prefixOf(
   defaults: {
     readonly adapter: string;
     readonly prefix: string;
+    /** How errors name the client. Default: "the first argument". */
+    readonly clientName?: string;
     readonly others?: readonly string[];
     readonly critical?: readonly string[];
   },
 ): string {
+  const { clientName = "the first argument" } = defaults;
   try {
     if (typeof client !== "object" || client === null || !("txn" in client))
-      throw badRequest("the first argument has to be a Balsa client, such as the `client` of `await auto(…)`");
+      throw badRequest(`${clientName} has to be a Balsa client, such as the \`client\` of \`await auto(…)\``);
     const critical = ["prefix", ...(defaults.critical ?? [])];
     checkOptions("the adapter", options, { known: [...critical, ...(defaults.others ?? [])], critical });
     const { prefix = defaults.prefix } = options ?? {};

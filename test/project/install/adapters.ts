@@ -258,7 +258,7 @@ describe("the installed adapters", function () {
     cwd = await mkdtemp(join(tmpdir(), "balsa-adapters-"));
     const { peerDependencies, devDependencies } = await readManifest();
     const peers = Object.keys(peerDependencies);
-    expect(peers).to.have.length(13);
+    expect(peers).to.have.length(14);
     await writeFile(join(cwd, "package.json"), '{"type":"module"}');
     await packBuild(join(cwd, "balsa.tgz"));
     try {

@@ -1,0 +1,82 @@
+/**
+ * @module
+ * The entry point of `balsa/rate-limiter-flexible`: a limiter that replaces that package's `RateLimiterRedis`.
+ */
+
+import { RateLimiterRedis, RateLimiterRes, type RateLimiterStoreAbstract } from "rate-limiter-flexible";
+import type { Clock } from "../base/async/clock.ts";
+import { clockOf } from "../client/internals.ts";
+import type { StoreClient } from "../client/store-client.ts";
+import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { withPrivateKeys } from "./private-keys.ts";
+import { checkTimeout } from "./rate-limit/timeout.ts";
+import { type Counter, WindowCounters } from "./rate-limit/window-counters.ts";
+import { nameOf } from "./rate-limit/windows.ts";
+
+type StoreOptions = ConstructorParameters<typeof RateLimiterStoreAbstract>[0];
+
+export interface RateLimiterBalsaOptions extends StoreOptions, AdapterOptions {
+  storeClient: StoreClient;
+  /** The time limit of each call to the cluster: 1 to 60 000. Default: the client's `timeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+}
+
+const adapter = "RateLimiterBalsa";
+/** The package declares this class, but does not export it. */
+const AbstractStore = Object.getPrototypeOf(RateLimiterRedis) as typeof RateLimiterStoreAbstract;
+
+/**
+ * A limiter of rate-limiter-flexible with exact counts. A window starts with a key's first call. Limiters with the same
+ * `prefix` and `keyPrefix` share their counts. The default prefix is `rate-limiter/`.
+ *
+ * @example
+ * const logins = new RateLimiterBalsa({ storeClient: client, keyPrefix: "logins", points: 5, duration: 60 });
+ * const { remainingPoints } = await logins.consume("ann");
+ */
+export class RateLimiterBalsa extends AbstractStore {
+  readonly #prefix: string;
+  readonly #clock: Clock;
+  readonly #counters: WindowCounters;
+
+  constructor(options: RateLimiterBalsaOptions) {
+    const { storeClient, prefix, timeoutMs } = { ...options };
+    const folder = prefixOf(storeClient, { prefix }, { adapter, prefix: "rate-limiter/", clientName: "storeClient" });
+    super(options);
+    this.#prefix = folder;
+    this.#clock = clockOf(storeClient);
+    this.#counters = new WindowCounters(storeClient, { timeoutMs: checkTimeout(timeoutMs, adapter) });
+  }
+
+  protected _upsert(key: unknown, points: number | string, durationMs: number, replaces = false): Promise<Counter> {
+    return this.#run(key, (counter) => {
+      const count = typeof points === "string" && /^[1-9]\d*$/.test(points) ? Number(points) : points;
+      if (typeof count !== "number" || !Number.isSafeInteger(count))
+        throw badRequest(`the number of points is ${formatValue(points)}, and has to be a safe integer`);
+      const windowMs = this._getStoredMsDuration(durationMs) || Number.POSITIVE_INFINITY;
+      return replaces ? this.#counters.set(counter, count, windowMs) : this.#counters.add(counter, count, windowMs);
+    });
+  }
+
+  protected _get(key: unknown): Promise<Counter | null> {
+    return this.#run(key, (counter) => this.#counters.get(counter));
+  }
+
+  protected _delete(key: unknown): Promise<boolean> {
+    return this.#run(key, (counter) => this.#counters.delete(counter));
+  }
+
+  protected _getRateLimiterRes(_key: unknown, changedPoints: number, { count, end }: Counter): RateLimiterRes {
+    const msBeforeNext = Number.isFinite(end) ? Math.max(0, end - this.#clock.now()) : -1;
+    return new RateLimiterRes(Math.max(0, this.points - count), msBeforeNext, count, count === changedPoints);
+  }
+
+  /** Rounds down to whole seconds, but to at least one, as `RateLimiterRedis` does. 0 means no end. */
+  protected _getStoredMsDuration(durationMs: number): number {
+    return durationMs > 0 ? Math.max(1, Math.floor(durationMs / 1_000)) * 1_000 : 0;
+  }
+
+  #run<T>(key: unknown, work: (counter: string) => Promise<T>): Promise<T> {
+    return withPrivateKeys(adapter, this.#prefix, () => work(this.#prefix + nameOf(key)));
+  }
+}
