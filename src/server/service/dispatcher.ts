@@ -72,9 +72,7 @@ export class Dispatcher {
   constructor(backend: Backend, options: ServiceOptions) {
     this.backend = backend;
     this.options = options;
-    const { commandMemoryMax, keyBytesMax, valueBytesMax } = options;
-    if (commandMemoryMax !== undefined)
-      this.#gate = new MemoryGate(backend, commandMemoryMax, keyBytesMax + valueBytesMax);
+    if (options.commandMemoryMax !== undefined) this.#gate = new MemoryGate(backend, options.commandMemoryMax, options);
   }
 
   /** The number of requests that wait for the backend. */
@@ -132,16 +130,15 @@ export class Dispatcher {
     const timeoutMs = this.timeoutMsOf(call);
     if (!this.#gate?.delays(operation)) return this.submit(call, submission, timeoutMs, deliverApplied, onApplied);
     const { request } = call;
-    const propose = (wasMeasured: boolean): void => {
-      // The timeout starts again, or a slow node could never delete a large range.
-      const elapsedMs = wasMeasured ? this.options.clock.monotonic() - request.startedAtMs : 0;
-      this.submit(call, submission, elapsedMs + timeoutMs, deliverApplied, onApplied);
-    };
+    // The timeout starts again after a measurement, or a slow node could never delete a large range.
+    const extendedMs = (): number => this.options.clock.monotonic() - request.startedAtMs + timeoutMs;
+    const propose = (wasMeasured: boolean): void =>
+      this.submit(call, submission, wasMeasured ? extendedMs() : timeoutMs, deliverApplied, onApplied);
     const gated = { operation, request, propose, fail: (error: unknown) => this.fail(request, error) };
     // An earlier attempt may have deleted the range. So a rejection counts only once this node has caught up.
     const recheck = (error: unknown): void => {
       if (!(error instanceof BalsaError) || this.#stopping) return gated.fail(error);
-      this.wait(call, linearizableRead, timeoutMs, () => this.#gate?.add(gated));
+      this.wait(call, linearizableRead, extendedMs(), () => this.#gate?.add(gated));
     };
     this.#gate.add(idempotency === undefined ? gated : { ...gated, fail: recheck });
   }

@@ -53,10 +53,17 @@ export class MemoryGate {
   readonly #backend: Pick<Backend, "view">;
   readonly #bytesMax: number;
   readonly #itemBytesMax: number;
+  readonly #keyBytesMax: number;
   #last: Promise<void> = Promise.resolve();
 
-  constructor(backend: Pick<Backend, "view">, bytesMax: number, itemBytesMax: number) {
-    this.#itemBytesMax = itemBytesMax;
+  constructor(
+    backend: Pick<Backend, "view">,
+    bytesMax: number,
+    limits: { keyBytesMax: number; valueBytesMax: number },
+  ) {
+    this.#keyBytesMax = limits.keyBytesMax;
+    // A value from etcd's port may have 1.5 MiB.
+    this.#itemBytesMax = limits.keyBytesMax + Math.max(limits.valueBytesMax, 1.5 * mebibyte);
     this.#backend = backend;
     this.#bytesMax = bytesMax;
   }
@@ -109,17 +116,15 @@ export class MemoryGate {
     }
   }
 
-  /** Reads a lease's keys only if they would not fit at the length of the new key. */
   async #checkLeases(operation: Operation, view: ReadView): Promise<void> {
     const bytesMax = this.#bytesMax / leaseEndFactor;
     const addedBytes = new Map<LeaseId, number>();
     for (const each of leavesOf(operation)) {
       if (!this.#isLongLeasedKey(each) || view.get(each.key)?.leaseId === each.leaseId) continue;
-      const { key, leaseId } = each;
-      if (((view.lease(leaseId)?.keys ?? 0) + 1) * key.length > bytesMax)
-        addedBytes.set(leaseId, (addedBytes.get(leaseId) ?? 0) + key.length);
+      addedBytes.set(each.leaseId, (addedBytes.get(each.leaseId) ?? 0) + each.key.length);
     }
     for (let [leaseId, bytes] of addedBytes) {
+      if (bytes + (view.lease(leaseId)?.keys ?? 0) * this.#keyBytesMax <= bytesMax) continue;
       let keys: readonly Uint8Array[] = [];
       do {
         keys = await view.leaseKeys({ leaseId, after: keys.at(-1) ?? null, limit: step.rowsMax });
@@ -137,7 +142,7 @@ export class MemoryGate {
     let bytes = 0;
     for (const branch of branchesOf(operation)) {
       let sum = 0;
-      for (const each of branch) sum += await this.#bytesOf(each, view, write);
+      for (const each of branch) if (sum <= this.#bytesMax) sum += await this.#bytesOf(each, view, write);
       bytes = Math.max(bytes, sum);
     }
     const range = rangeOf(operation);

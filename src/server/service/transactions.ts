@@ -252,12 +252,12 @@ type DeferredReads = ReadonlyMap<RangeRead, "before" | "after">;
  */
 function deferrableReads(
   transaction: RangeTransaction,
-  { keyBytesMax, valueBytesMax }: Pick<ServiceOptions, "keyBytesMax" | "valueBytesMax">,
+  { keyBytesMax, valueBytesMax, commandMemoryMax }: ServiceOptions,
 ): DeferredReads {
   const operations = operationsIn(transaction);
   const deferrable = new Map<RangeRead, "before" | "after">();
   let examined = 0;
-  let freeBytes = machineLimits.rangeResultBytesMax;
+  let freeBytes = commandMemoryMax ?? machineLimits.rangeResultBytesMax;
   for (const [at, read] of operations.entries()) {
     if (read.kind !== "range" || read.revision !== 0 || isSingleKey(read.range) || isEmptyRange(read.range)) continue;
     const itemsMax = read.returns === "count" ? 0 : read.limit || Number.POSITIVE_INFINITY;

@@ -71,7 +71,8 @@ describe("service: large writes on a node with little memory", () => {
     node.apply({ kind: "leaseGrant", ttlMs: 1e6, leaseId: 5 });
     const put = (key: string) => node.run(write(putOperation(key, "v", 5)));
     for (const key of ["b", "c", "d".repeat(200), "d".repeat(200)]) expect(await put(key)).to.have.property("value");
-    expect(await put("e".repeat(200))).to.deep.equal(rejected);
+    expect(await put("e".repeat(100))).to.have.property("value");
+    expect(await put("f".repeat(40))).to.deep.equal(rejected);
   });
 
   it("add up within a branch, and not across branches", async () => {
