@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { RateLimiterBalsa } from "../../src/adapters/rate-limiter-flexible.ts";
 import { type BalsaClient, textOf } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/index.ts";
 import { callCli } from "../support/cluster/call-cli.ts";
@@ -38,6 +39,16 @@ describe("three nodes", () => {
 });
 
 function testKeys(): void {
+  it("rate limits: three instances that consume one key at once admit exactly its points", async () => {
+    const calls = [first, second, third].flatMap((storeClient) => {
+      const limiter = new RateLimiterBalsa({ storeClient, points: 50, duration: 3_600 });
+      return Array.from({ length: 40 }, () => limiter.consume("hot"));
+    });
+    const results = await Promise.allSettled(calls);
+    expect(results.filter(({ status }) => status === "fulfilled")).to.have.length(50);
+    expect(await first.getText("rate-limiter/rlflx:hot")).to.equal("120");
+  });
+
   it("HTTP: every node serves writes and reads", async () => {
     expect((await fetch(urlAt("n2", "/key/http"), { method: "PUT", body: "1" })).status).to.equal(204);
     expect(await (await fetch(urlAt("n3", "/key/http"))).text()).to.equal("1");

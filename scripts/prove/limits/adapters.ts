@@ -19,6 +19,7 @@ import * as fastify from "../../../src/adapters/fastify.ts";
 import { keyvStore } from "../../../src/adapters/keyv.ts";
 import { runCoordinator } from "../../../src/adapters/node-cron.ts";
 import { flagProvider } from "../../../src/adapters/openfeature.ts";
+import { RateLimiterBalsa } from "../../../src/adapters/rate-limiter-flexible.ts";
 import { createAdapter } from "../../../src/adapters/socket-io/index.ts";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { textOf } from "../../../src/client/index.ts";
@@ -74,6 +75,11 @@ export const adapters: Readonly<Record<string, Subject>> = {
           store.incr("ada", (error) => (error ? reject(error) : resolve()), windowMs),
         ),
     );
+  },
+
+  "flexible-limit"({ client, name, repeat }) {
+    const limiter = new RateLimiterBalsa({ storeClient: client, prefix: `${name}/`, points: 1e9, duration: 60 });
+    repeat(() => limiter.consume("ada"));
   },
 
   throttler({ client, name, repeat }) {

@@ -26,6 +26,11 @@ import { rateLimit } from "express-rate-limit";
 app.use("/login", rateLimit({ windowMs: 60_000, limit: 5, store: rateLimitStore(client, { prefix: "logins/" }) }));
 app.use("/api", rateLimit({ windowMs: 60_000, limit: 600, store: rateLimitStore(client, { syncEvery: "100ms" }) }));
 
+import { RateLimiterBalsa } from "balsa/rate-limiter-flexible";
+
+const logins = new RateLimiterBalsa({ storeClient: client, keyPrefix: "logins", points: 5, duration: 60 });
+await logins.consume("ann"); // Above the limit, it rejects with a RateLimiterRes.
+
 import { keyvStore } from "balsa/keyv";
 import { Keyv } from "keyv";
 

@@ -151,7 +151,7 @@ await cluster.close();
 /** The oldest versions that the manual names, but a keyv with `iterator`. express-rate-limit 6.0 needs Express 4. */
 const oldestPackages = [
   ...["express@4", "express-rate-limit@6.0.0", "express-session@1.5.0", "keyv@5.2.3", "node-cron@4.4.1"],
-  ...["@openfeature/server-sdk@1.13.0", "@aws-sdk/client-s3@3.521.0"],
+  ...["@openfeature/server-sdk@1.13.0", "@aws-sdk/client-s3@3.521.0", "rate-limiter-flexible@2.4.2"],
 ];
 
 /** Each adapter works, and then its calls fail. An unhandled rejection ends the program with an error. */
@@ -165,6 +165,7 @@ import { sessionStore } from "balsa/express-session";
 import { keyvStore } from "balsa/keyv";
 import { runCoordinator } from "balsa/node-cron";
 import { flagProvider } from "balsa/openfeature";
+import { RateLimiterBalsa } from "balsa/rate-limiter-flexible";
 import { s3Backups } from "balsa/s3";
 import { memoryCluster } from "balsa/testing";
 import express from "express";
@@ -199,6 +200,10 @@ await (await fetch(url + "/close")).text();
 console.log((await warned)[0].message.split(",")[0], (await fetch(url, { headers })).status);
 
 client = cluster.connect();
+const flexible = new RateLimiterBalsa({ storeClient: client, points: 1, duration: 1, blockDuration: 5 });
+await flexible.consume("a");
+console.log("blocked", await flexible.consume("a").catch(({ msBeforeNext }) => String(msBeforeNext)));
+
 const store = keyvStore(client);
 const keyv = new Keyv({ store });
 await keyv.set("a", 1);
@@ -347,6 +352,7 @@ describe("the installed adapters", function () {
     expect(stdout.trim().split("\n")).to.deep.equal([
       "session 1 2",
       "rateLimitStore: decrement failed 500",
+      "blocked 5000",
       "keyv a 1",
       "cron coordinator-error",
       "flag true false",

@@ -65,6 +65,9 @@ it("calls a node over TLS", async () => {
 it("runs a cluster in memory", async () => {
   const cluster = await require("balsa/testing").memoryCluster();
   expect(await cluster.client.increment("count")).toBe(1);
+  const { RateLimiterBalsa } = require("balsa/rate-limiter-flexible");
+  const limiter = new RateLimiterBalsa({ storeClient: cluster.client, points: 1, duration: 1 });
+  await expect(limiter.consume("a", 2)).rejects.toBeInstanceOf(require("rate-limiter-flexible").RateLimiterRes);
   await cluster.close();
 });
 `;
@@ -90,7 +93,13 @@ describe("a CommonJS project", function () {
   before(async function () {
     cwd = await mkdtemp(join(tmpdir(), "balsa-jest-"));
     const { devDependencies: versions } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
-    const peers = ["@aws-sdk/client-s3", "@openfeature/server-sdk", "express-session", "socket.io-adapter"];
+    const peers = [
+      "@aws-sdk/client-s3",
+      "@openfeature/server-sdk",
+      "express-session",
+      "rate-limiter-flexible",
+      "socket.io-adapter",
+    ];
     const packages = [
       ...["jest-29@npm:jest@29", "jest-30@npm:jest@30"],
       // NestJS 12 is made of ES modules.
