@@ -6,7 +6,7 @@
 import type { Item, KeyHead } from "../api/item.ts";
 import type { KeyClient } from "../key-client.ts";
 import type { QueueControls } from "../recipes/queue/work-queue.ts";
-import { bytesOf, type KeyLike, textOf } from "../support/bytes.ts";
+import { bytesOf, compareBytes, type KeyLike, textOf } from "../support/bytes.ts";
 import { kindPrefixOf } from "../tasks/options.ts";
 import { afterPrefix, folderBelow, outermost, startsWith } from "./key-bytes.ts";
 
@@ -150,9 +150,4 @@ function nameIn(recipe: Recipe, folder: Uint8Array | undefined): string | undefi
   } catch {
     return undefined;
   }
-}
-
-function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const at = a.findIndex((byte, index) => byte !== b[index]);
-  return at < 0 ? a.length - b.length : (a[at] ?? 0) - (b[at] ?? -1);
 }

@@ -115,3 +115,9 @@ function escaped(bytes: Uint8Array, plain: RegExp): string {
   }
   return text;
 }
+
+/** Compares in the order of keys. */
+export function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  const at = a.findIndex((byte, index) => byte !== b[index]);
+  return at < 0 ? a.length - b.length : (a[at] ?? 0) - (b[at] ?? -1);
+}

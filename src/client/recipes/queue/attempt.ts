@@ -16,7 +16,7 @@ import { describeFailure, describeStack, hasCode } from "../../support/thrown.ts
 import { abortError, isAbortOf } from "../../tasks/abort-error.ts";
 import type { Turn, TurnControl } from "../../tasks/task.ts";
 import { isPermanent } from "./failure.ts";
-import { cancelledTtlMs, exists, isLastAttempt, shortReasonOf, wasPostponed, writtenAt } from "./layout.ts";
+import { cancelledTtlMs, doneRecord, exists, isLastAttempt, shortReasonOf, wasPostponed, writtenAt } from "./layout.ts";
 import type { SlotCheck } from "./monitors/slot-check.ts";
 import type { SpaceWatch } from "./monitors/space-watch.ts";
 import type { FailedAttempt, WorkSettings } from "./options.ts";
@@ -27,6 +27,8 @@ export interface Job extends Turn {
   readonly id: string;
   /** Counted from 1. */
   readonly attempt: number;
+  /** The limit of attempts for this item: its own, or else the worker's. A worker always sets it. */
+  readonly attemptsMax?: number;
   /**
    * Acknowledges the item now, in one transaction with `operations`, which so happen exactly once. A former holder gets
    * `PRECONDITION_FAILED`. On a full disk, it waits for space until the item's `timeout` or `stop()`.
@@ -156,8 +158,9 @@ export class Attempt {
   #call<T>(run: Run<T>, signal: AbortSignal): Promise<Failure> {
     const { task, context } = this.#session;
     const { running, fence, value } = this.#taken;
-    const { id, attempt } = running;
-    const job: Job = { id, attempt, fence, held: this.#held, signal, done: (...given) => this.#done(given) };
+    const { id, attempt, attemptsMax } = running;
+    const done: Job["done"] = (...given) => this.#done(given);
+    const job: Job = { id, attempt, attemptsMax, fence, held: this.#held, signal, done };
     return new Promise((resolve) => {
       const timer = context.clock.setTimer(this.#settings.timeoutMs, () => resolve(this.#timedOut()));
       timer.unref();
@@ -293,10 +296,10 @@ export class Attempt {
   #keep(result?: string): Operation[] {
     const { layout, clock } = this.#session.context;
     const { running, value = "null" } = this.#taken;
-    const expires = new Date(clock.now() + this.#settings.keepMs);
-    const done = `{"attempts":${running.attempt}${result === undefined ? "" : `,"result":${result}`}}`;
+    const now = clock.now();
+    const expires = new Date(now + this.#settings.keepMs);
     return [
-      { put: { key: layout.done + running.id, value: done, expires } },
+      { put: { key: layout.done + running.id, value: doneRecord(now, running.attempt, result), expires } },
       { put: { key: layout.kept + running.id, value, expires } },
     ];
   }

@@ -230,7 +230,8 @@ export function outcomeOf(state: "dead" | "done", record: Item): Omit<QueueItem<
     return { state, attempts, error };
   }
   const fields = parseJson(record.value);
-  return { state, attempts: 1, ...(isObject(fields) ? fields : null) };
+  const { attempts, result } = isObject(fields) ? fields : { attempts: 1, result: undefined };
+  return { state, attempts: Number(attempts ?? 1), ...(result === undefined ? null : { result }) };
 }
 
 /** Whether the key of a done item still counts. The cluster deletes it a little later. */

@@ -4,6 +4,7 @@
  * them. The state machine's take (src/kv/queue) reads the same keys.
  */
 
+import { timeMsMax } from "../../../base/json/time.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
 import { isObject, parseJson } from "../../call/response.ts";
 
@@ -348,6 +349,21 @@ export function deadOf(value: Uint8Array): Dead {
 
 export function errorOf(value: Uint8Array): string {
   return deadOf(value).error;
+}
+
+/** The value of a done item's key. `result` is JSON. The time goes first, so that it can be read without the result. */
+export function doneRecord(now: number, attempts: number, result?: string): string {
+  return `{"doneAt":${Math.floor(now)},"attempts":${attempts}${result === undefined ? "" : `,"result":${result}`}}`;
+}
+
+/** The start of a done record that contains its time. */
+export const doneTimeBytes = 32;
+
+/** When an item died or was done. Undefined for a record of an earlier release that has no time. */
+export function finishedAtOf(state: "dead" | "done", record: Uint8Array): Date | undefined {
+  const start = String.fromCharCode(...record.subarray(0, doneTimeBytes));
+  const time = state === "dead" ? deadOf(record).diedAt : Number(/^\{"doneAt":(\d+),/.exec(start)?.[1]);
+  return typeof time === "number" && Math.abs(time) <= timeMsMax ? new Date(time) : undefined;
 }
 
 function recordOf<R>(value: Uint8Array, numbers: readonly (keyof R & string)[]): R | undefined {

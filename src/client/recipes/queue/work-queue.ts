@@ -18,6 +18,7 @@ import { getItem, type QueueItem } from "./find.ts";
 import { QueueLayout } from "./layout.ts";
 import { finished } from "./listing/finished.ts";
 import { countItems, listItems } from "./listing/states.ts";
+import { listSettingsOf } from "./options/list-options.ts";
 import { type AddOptions, checkId, isNameAndData, workSettingsOf } from "./options.ts";
 import { countsOf, despiteCompaction, listRunning, type QueueContext, type QueueCounts } from "./orphans.ts";
 import type { FullQueue, Queue, WorkQueue } from "./queue-types.ts";
@@ -98,10 +99,16 @@ export function workQueue<T>(client: KeyClient, runtime: TaskRuntime, name: stri
     finished: method("finished", (id, options) => finished(context, checkId(id), options)),
     repeat: method("repeat", (id, cron, value, options) => setRepeat(context, id, cron, value, options)),
     repeats: (...given) =>
-      listing(`${label}.repeats`, () => checkArguments(given, 0, "repeats()"), listRepeats<T>(context)),
-    dead: (...given) => listing(`${label}.dead`, () => checkArguments(given, 0, "dead()"), listDead<T>(context)),
-    list: (...given) =>
-      listing(`${label}.list`, () => checkArguments(given, 1, "list(state)"), listItems<T>(context, given[0])),
+      listing(`${label}.repeats`, () => {
+        checkArguments(given, 0, "repeats()");
+        return listRepeats<T>(context);
+      }),
+    dead: (...given) =>
+      listing(`${label}.dead`, () => {
+        checkArguments(given, 0, "dead()");
+        return listDead<T>(context);
+      }),
+    list: (...given) => listing(`${label}.list`, () => listItems<T>(context, given[0], listSettingsOf(given))),
     work: (...given) => {
       const [run, options = {}] = given;
       const settings = runCallSync(`${label}.work`, undefined, () => {
@@ -146,11 +153,10 @@ async function counts(context: QueueContext): Promise<QueueCounts> {
   );
 }
 
-/** Checks the arguments when the loop starts, and names the call in errors. */
-async function* listing<I>(call: string, check: () => void, items: AsyncIterable<I>): AsyncGenerator<I, void, void> {
+/** Calls `start` when the loop starts, and names the call in errors. */
+async function* listing<I>(call: string, start: () => AsyncIterable<I>): AsyncGenerator<I, void, void> {
   try {
-    check();
-    yield* items;
+    yield* start();
   } catch (cause) {
     throw withCallName(cause, call);
   }

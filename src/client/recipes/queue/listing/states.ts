@@ -6,13 +6,14 @@
 
 import type { Item, KeyHead } from "../../../api/item.ts";
 import { rangeAfter } from "../../../api/listing.ts";
-import type { KeyRange } from "../../../call/range.ts";
-import { textOf } from "../../../support/bytes.ts";
+import type { KeyRange, Order } from "../../../call/range.ts";
+import { bytesOf, compareBytes, textOf } from "../../../support/bytes.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
 import { listChanges } from "../changes.ts";
 import { countKeys } from "../count-keys.ts";
 import { type Found, find, isKept, itemOf, type QueueItem, readAt, stateOf, type View } from "../find.ts";
-import { isLastAttempt, runningOf, timeOf, waitingOf } from "../layout.ts";
+import { finishedAtOf, isLastAttempt, runningOf, timeOf, waitingOf } from "../layout.ts";
+import type { ListSettings } from "../options/list-options.ts";
 import { despiteCompaction, listRunning, type Orphan, type QueueContext, type RunningItems } from "../orphans.ts";
 import { readGroups } from "./read-groups.ts";
 
@@ -23,6 +24,8 @@ export interface ListedItem<T> extends QueueItem<T> {
   readonly id: string;
   /** When a waiting item becomes due. Absent once it is due. */
   readonly at?: Date;
+  /** With the option `times`: when the item died or was done, by the clock of the process that recorded it. */
+  readonly finishedAt?: Date;
 }
 
 /** An item to read. `keys` start with that of its value; `locate` gets the value and the items of the others. */
@@ -32,34 +35,66 @@ interface Row {
   readonly locate: (item: Item, others: readonly (Item | undefined)[]) => Found | undefined;
 }
 
+interface Page {
+  readonly rows: readonly Row[];
+  /** The key after which the next page starts. */
+  readonly last: Uint8Array | undefined;
+}
+
 const states: readonly ListedState[] = ["waiting", "delayed", "running", "dead", "done"];
 const pageSize = 128;
 
-export async function* listItems<T>(context: QueueContext, state: ListedState): AsyncGenerator<ListedItem<T>> {
+export async function* listItems<T>(
+  context: QueueContext,
+  state: ListedState,
+  { reverse, times }: ListSettings,
+): AsyncGenerator<ListedItem<T>> {
   checkState(state);
+  if (reverse) {
+    for await (const rows of descendingPages(context, state)) yield* readRows<T>(context, state, rows, times);
+    return;
+  }
   // The exceptions go first: if a worker gives one its key meanwhile, the pages still have it.
   const listed = new Set<string>();
-  if (state !== "running" && state !== "done") {
-    const { orphans, changed } = await despiteCompaction(() => findExceptions(context));
-    const orphanRows = orphans
-      .filter((orphan) => stateOfOrphan(orphan) === state)
-      .map((slot) => runningRow(context, slot));
-    const changeRows = state === "dead" ? [] : changed.map((id) => ({ id, keys: [], locate: () => undefined }));
-    for await (const item of readRows<T>(context, state, [...orphanRows, ...changeRows])) {
-      listed.add(item.id);
-      yield item;
-    }
+  for await (const item of readRows<T>(context, state, await exceptionRows(context, state), times)) {
+    listed.add(item.id);
+    yield item;
   }
+  for await (const { rows } of readPages(context, state, "asc")) {
+    const unlisted = rows.filter(({ id }) => !listed.has(id));
+    yield* readRows<T>(context, state, unlisted, times);
+  }
+}
+
+/** Sorts each exception into the page that covers its id. */
+async function* descendingPages(context: QueueContext, state: ListedState): AsyncGenerator<Row[]> {
+  const descending = (a: Row, b: Row): number => compareBytes(bytesOf(b.id), bytesOf(a.id));
+  let pending = await exceptionRows(context, state);
+  const exceptions = new Set(pending.map(({ id }) => id));
+  for await (const { rows, last } of readPages(context, state, "desc")) {
+    const lowest = last && rows.at(-1);
+    const isLater = (row: Row): boolean => lowest !== undefined && descending(row, lowest) > 0;
+    yield [...rows.filter(({ id }) => !exceptions.has(id)), ...pending.filter((row) => !isLater(row))].sort(descending);
+    pending = pending.filter(isLater);
+  }
+}
+
+async function exceptionRows(context: QueueContext, state: ListedState): Promise<Row[]> {
+  if (state === "running" || state === "done") return [];
+  const { orphans, changed } = await despiteCompaction(() => findExceptions(context));
+  const slots = orphans.filter((orphan) => stateOfOrphan(orphan) === state);
+  if (state === "dead") return slots.map((slot) => deadOrphanRow(context, slot));
+  const changeRows = changed.map((id) => ({ id, keys: [], locate: () => undefined }));
+  return [...slots.map((slot) => runningRow(context, slot)), ...changeRows];
+}
+
+/** Each page is read at the newest revision, so no compaction ends the listing. */
+async function* readPages(context: QueueContext, state: ListedState, order: Order): AsyncGenerator<Page> {
   const whole = rangeOf(context, state);
-  // Each page is read at the newest revision, so no compaction ends the listing.
   for (let range: KeyRange | undefined = whole; range !== undefined; ) {
-    const { rows, last } = await readPage(context, state, range);
-    yield* readRows<T>(
-      context,
-      state,
-      rows.filter(({ id }) => !listed.has(id)),
-    );
-    range = last && rangeAfter(last, whole, "asc");
+    const page = await readPage(context, state, range, order);
+    yield page;
+    range = page.last && rangeAfter(page.last, whole, order);
   }
 }
 
@@ -119,8 +154,7 @@ async function countStateKeys(context: QueueContext, state: ListedState, revisio
   return count;
 }
 
-/** `last` is the key after which the next page starts. */
-async function readPage(context: QueueContext, state: ListedState, range: KeyRange) {
+async function readPage(context: QueueContext, state: ListedState, range: KeyRange, order: Order): Promise<Page> {
   const { client, layout } = context;
   const pageOf = <H extends KeyHead>(
     page: { items: readonly H[]; cursor?: string },
@@ -130,7 +164,7 @@ async function readPage(context: QueueContext, state: ListedState, range: KeyRan
     last: page.cursor === undefined ? undefined : page.items.at(-1)?.key,
   });
   if (state === "dead" || state === "done")
-    return pageOf(await client.keysPage(range, { limit: pageSize }), ({ key }) =>
+    return pageOf(await client.keysPage(range, { limit: pageSize, order }), ({ key }) =>
       endedRow(context, state, textOf(key).slice(layout[state].length)),
     );
   return pageOf(await client.listPage(range, { limit: pageSize }), ({ key, value, modRevision }) => {
@@ -156,6 +190,14 @@ function runningRow({ layout }: QueueContext, slot: Orphan): Row {
   return { id, keys: [layout.items + id, slot.key, layout.workerOf(slot.key)], locate };
 }
 
+/** A worker may record the death before the row is read. */
+function deadOrphanRow(context: QueueContext, slot: Orphan): Row {
+  const { id, keys, locate } = runningRow(context, slot);
+  const locateEither: Row["locate"] = (item, [running, worker, record]) =>
+    record === undefined ? locate(item, [running, worker]) : { state: "dead", item, record };
+  return { id, keys: [...keys, context.layout.dead + id], locate: locateEither };
+}
+
 function endedRow({ layout, clock }: QueueContext, state: "dead" | "done", id: string): Row {
   if (state === "dead")
     return {
@@ -175,6 +217,7 @@ async function* readRows<T>(
   context: QueueContext,
   state: ListedState,
   rows: readonly Row[],
+  times: boolean,
 ): AsyncGenerator<ListedItem<T>> {
   const groups = rows.map((row) => ({ ...row, keys: [context.layout.plans + row.id, ...row.keys] }));
   for await (const [{ id, locate }, [plan, value, ...others]] of readGroups(context, groups)) {
@@ -184,8 +227,14 @@ async function* readRows<T>(
     const item = isIn(context, state, view) ? itemOf<T>(view) : undefined;
     if (item === undefined) continue;
     const time = dueTimeOf(context, view);
-    yield { id, ...item, ...(state === "delayed" || time > context.clock.now() ? { at: new Date(time) } : null) };
+    const due = state === "delayed" || time > context.clock.now() ? { at: new Date(time) } : null;
+    const finishedAt = times ? endOf(view) : undefined;
+    yield { id, ...item, ...due, ...(finishedAt && { finishedAt }) };
   }
+}
+
+function endOf({ found, change }: View): Date | undefined {
+  return change === undefined && found && "record" in found ? finishedAtOf(found.state, found.record.value) : undefined;
 }
 
 function isIn(context: QueueContext, state: ListedState, view: View): boolean {

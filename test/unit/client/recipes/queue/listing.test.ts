@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { ListedItem, ListedState, WorkOptions } from "../../../../../src/client/index.ts";
-import { queueStage } from "../../../../support/client/queue-stage.ts";
+import { type HeldRun, queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
 
 const states = ["waiting", "delayed", "running", "dead", "done"] as const;
@@ -17,9 +17,9 @@ describe("the listings of a work queue", () => {
   const queue = () => stage.cluster.client.queue("q");
   const inMs = (ms: number): Date => new Date(stage.cluster.now.getTime() + ms);
 
-  async function list(state: ListedState, from = queue()): Promise<ListedItem<unknown>[]> {
+  async function list(state: ListedState, from = queue(), options = {}): Promise<ListedItem<unknown>[]> {
     const items: ListedItem<unknown>[] = [];
-    for await (const item of from.list(state)) items.push(item);
+    for await (const item of from.list(state, options)) items.push(item);
     return items;
   }
 
@@ -191,6 +191,96 @@ describe("the listings of a work queue", () => {
     await fill(3_000);
     expect(await firstRequests()).to.deep.equal(few);
     expect([await queue().count("waiting"), await queue().count("delayed")]).to.deep.equal([3_001, 1]);
+  });
+
+  for (const state of ["done", "dead"] as const)
+    it(`have the latest ${state} item first with reverse, at a cost that more items do not raise`, async () => {
+      const run = () => (state === "done" ? undefined : Promise.reject(new Error("no")));
+      stage.work(run, { attempts: 1, keep: "1h", concurrency: 50 });
+      const requestsAfter = async (values: number[]): Promise<number> => {
+        await queue().addMany(values.map((value) => ({ value })));
+        await stage.settle();
+        stage.requests.length = 0;
+        for await (const _ of queue().list(state, { reverse: true })) break;
+        return stage.requests.length;
+      };
+      expect(await requestsAfter([0, 1])).to.equal(await requestsAfter(numbers(300).slice(2)));
+      const items = await list(state, queue(), { reverse: true });
+      expect(items.map(({ value }) => value)).to.deep.equal(numbers(300).reverse());
+    });
+
+  it("sort the items that died with their worker into the reverse pages, also while a worker records them", async () => {
+    // UTF-16 has the last two in the other order.
+    const ids = [...numbers(140).map((at) => `i${100 + at}`), "\uffff", "😀"];
+    const crashed = ["i100", "i105", "i200", "😀"];
+    await queue().addMany(ids.filter((id) => !crashed.includes(id)).map((id) => ({ id, value: 1 })));
+    const task = stage.work(() => Promise.reject(new Error("no")), { attempts: 1, concurrency: 50 });
+    await stage.settle();
+    await task.stop();
+    await queue().addMany(crashed.map((id) => ({ id, value: 1 })));
+    await crash({ attempts: 1, concurrency: 4 });
+    const items = await list("dead", queue(), { reverse: true, times: true });
+    expect(items.map(({ id }) => id)).to.deep.equal(ids.toReversed());
+    expect(items.filter((item) => !("finishedAt" in item)).map(({ id }) => id)).to.have.members(crashed);
+    const seen: string[] = [];
+    for await (const { id } of queue().list("dead", { reverse: true })) {
+      if (seen.push(id) > 1) continue;
+      stage.hold();
+      await stage.settle();
+    }
+    expect(seen).to.deep.equal(ids.toReversed());
+  });
+
+  it("have the time of each kind of end, only with times", async () => {
+    await queue().addMany(numbers(4).map((value) => ({ value })));
+    const { runs } = stage.hold({ attempts: 1, keep: "1h" });
+    const ends: ((run: HeldRun) => unknown)[] = [
+      ({ finish }) => finish(),
+      ({ job, finish }) => job.done().then(finish),
+      // This result is not JSON.
+      ({ finish }) => Reflect.apply(finish, undefined, [1n]),
+      ({ fail }) => fail(new Error("no")),
+    ];
+    const expected = ends.map((_, at) => inMs(1_000 * (at + 1)));
+    for (const end of ends) {
+      await stage.cluster.advance("1s");
+      await Promise.all(runs.splice(0).map(end));
+      await stage.settle();
+    }
+    const items = [
+      ...(await list("done", queue(), { times: true })),
+      ...(await list("dead", queue(), { times: true })),
+    ];
+    expect(items.map(({ finishedAt }) => finishedAt)).to.deep.equal(expected);
+    for (const item of await list("done")) expect(item).to.have.keys("id", "state", "value", "attempts");
+  });
+
+  it("have no time for the records of earlier releases", async () => {
+    const records = {
+      "done/a": '{"attempts":2,"result":null}',
+      "kept/a": "1",
+      "dead/b": '{"error":"no"}',
+      "item/b": "1",
+    };
+    for (const [key, value] of Object.entries(records))
+      await stage.cluster.client.put(`balsa/queue/q/${key}`, value, { expires: inMs(60_000) });
+    expect([await list("done", queue(), { times: true }), await list("dead", queue(), { times: true })]).to.deep.equal([
+      [{ id: "a", state: "done", value: 1, attempts: 2, result: null }],
+      [{ id: "b", state: "dead", value: 1, attempts: 1, error: "no" }],
+    ]);
+  });
+
+  it("reject wrong options, but not the arguments of map", async () => {
+    await fillEachState();
+    for (const state of ["waiting", "delayed", "running"] as const) {
+      expect(String(await failureOf(list(state, queue(), { reverse: true })))).to.include('"done" for reverse');
+      expect(await list(state, queue(), { reverse: false, times: true })).to.deep.equal(await list(state));
+    }
+    for (const options of [{ reverse: "yes" }, { times: 1 }, { revers: true }, { times: true, revers: true }, true])
+      expect(await failureOf(list("done", queue(), options))).to.include({ code: "BAD_REQUEST" });
+    const ids: string[] = [];
+    for (const items of states.map(queue().list.bind(undefined))) for await (const { id } of items) ids.push(id);
+    expect(ids).to.deep.equal(Object.values(eachState).flat());
   });
 
   it("reject a wrong state with its cause", async () => {
