@@ -13,6 +13,8 @@ export interface Rate {
   readonly perMs: number;
 }
 
+/** The default step of the cluster's time. */
+const stepMs = 100;
 const example = '{ max: 10, per: "1s" }';
 
 /** Ignores an unusable value with a warning, since release 0.6 accepts any. */
@@ -33,5 +35,18 @@ export function rateOf({ rate, limiter }: { readonly rate?: unknown; readonly li
 
 function parse(max: unknown, per: unknown): Rate | undefined {
   const perMs = millisecondsOf(per) ?? 0;
-  return isCount(max) && perMs > 0 ? { max, perMs } : undefined;
+  if (!(isCount(max) && perMs > 0)) return undefined;
+  warnIfRounded({ max, perMs });
+  return { max, perMs };
+}
+
+/** Warns if the rate is over a tenth lower than it would be with a window of a second. */
+function warnIfRounded({ max, perMs }: Rate): void {
+  const roundedMs = Math.ceil(perMs / stepMs) * stepMs;
+  const perSecond = Math.floor((max * 1_000) / perMs);
+  if ((max * 1_000) / roundedMs >= 0.9 * perSecond) return;
+  warnOnce(
+    `work cannot reach a rate of ${max} in ${perMs} ms: by default, a cluster rounds that window up to ` +
+      `${roundedMs} ms; use rate: { max: ${perSecond}, per: "1s" }`,
+  );
 }

@@ -132,7 +132,10 @@ async function apply(context: BatchContext, repeats: readonly DueRepeat[], clust
     // If the results were lost, a doubled report is better than none.
     if (blocker === undefined || (results !== null && !hasSucceeded(results[at]))) continue;
     const what = `the item ${formatValue(blocker)} has blocked later ticks for ${blockedMinutes} minutes`;
-    task.report(withCallName(new BalsaError("TIMEOUT", `${what}: it still waits or runs`), "repeat", id));
+    const remedy = `the queue's cancel(${JSON.stringify(blocker)}) ends the block`;
+    const advice = "give a frequent repeat few attempts, since a backoff blocks it too";
+    const message = `${what}: it still waits or runs; ${remedy}; ${advice}`;
+    task.report(withCallName(new BalsaError("TIMEOUT", message), "repeat", id));
   }
   return results?.every(hasSucceeded) ?? true;
 }

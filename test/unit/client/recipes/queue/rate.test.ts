@@ -62,6 +62,18 @@ describe("a queue's rate", () => {
     expect(attempts).to.deep.equal([1, 1, 1]);
   });
 
+  it("warns once of a window that is too short, with the rate per second", async () => {
+    const warnings = await warningsDuring(async () => {
+      for (const per of ["10ms", "10ms", "99ms", "100ms", "150ms", "510ms", "1s", "1050ms"])
+        work("q", { rate: { max: 1, per } });
+      const options = { concurrency: 1, limiter: { max: 2, duration: 5 } };
+      stage.work(() => undefined, options);
+      await stage.settle();
+    });
+    const advised = warnings.map((text) => /use rate: \{ max: (\d+), per: "1s" \}/.exec(text)?.[1]);
+    expect(advised).to.deep.equal(["100", "6", "400"]);
+  });
+
   it("holds on a full disk", async () => {
     await stage.queue.addMany(items(9));
     const attempts = work();

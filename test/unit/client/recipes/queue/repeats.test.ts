@@ -168,6 +168,18 @@ describe("a queue's repeats", () => {
       expect((await queue().counts()).waiting).to.equal(2);
     });
 
+    it("resume after the call that the report of a long backoff names", async () => {
+      await queue().repeat("a".repeat(120), "*/10 * * * *", "a", { backoff: "1d" });
+      const { runs } = stage.hold({ ttl });
+      await advance("10m");
+      runs[0]?.fail(new Error("no"));
+      await advance("25m");
+      expect(await queue().cancel(/cancel\("(.+)"\)/.exec(messages().join())?.[1] ?? "")).to.equal(true);
+      await advance("5m");
+      expect(runs).to.have.length(2);
+      runs[1]?.finish();
+    });
+
     it("are dropped while the last item waits or runs, which is reported once after 15 minutes", async () => {
       await queue().repeat("a", "*/10 * * * *", "a");
       await queue().pause();
@@ -176,7 +188,9 @@ describe("a queue's repeats", () => {
       expect(stage.errors).to.deep.equal([]);
       await advance("1m");
       const blocked = 'the item "repeat:a:2030-01-01T00:10:00.000Z" has blocked later ticks for 15 minutes';
-      expect(messages()).to.deep.equal([`repeat("a"): ${blocked}: it still waits or runs`]);
+      const remedy = `the queue's cancel("repeat:a:2030-01-01T00:10:00.000Z") ends the block`;
+      const advice = "give a frequent repeat few attempts, since a backoff blocks it too";
+      expect(messages()).to.deep.equal([`repeat("a"): ${blocked}: it still waits or runs; ${remedy}; ${advice}`]);
       await advance("24m");
       await queue().resume();
       await advance("2m");
