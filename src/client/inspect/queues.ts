@@ -10,6 +10,7 @@ import { isObject, parseJson } from "../call/response.ts";
 import {
   deadOf,
   errorOf,
+  finishedAtOf,
   isLastAttempt,
   planOf,
   QueueLayout,
@@ -24,7 +25,7 @@ import { bytesOf, textOf } from "../support/bytes.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
 import { afterPrefix, utf8Of } from "./key-bytes.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";
-import type { ValueStart } from "./value-starts.ts";
+import type { ValueStart, ValueStarts } from "./value-starts.ts";
 
 export interface Count {
   readonly count: number;
@@ -58,7 +59,12 @@ export interface RunningRow extends Running, ItemRow {
   readonly lease: string | null;
 }
 
-export interface DoneRow extends ItemRow {
+export interface FinishedRow extends ItemRow {
+  /** Undefined if the item has not recorded it. For a done item, `addDoneTimes` adds it. */
+  readonly finishedAt?: Date | undefined;
+}
+
+export interface DoneRow extends FinishedRow {
   readonly expires: Date | undefined;
 }
 
@@ -68,7 +74,7 @@ export interface ItemContent {
   readonly result?: string | undefined;
 }
 
-export interface DeadRow extends ItemRow {
+export interface DeadRow extends FinishedRow {
   readonly error: string;
 }
 
@@ -170,7 +176,12 @@ function rowOfChange(layout: QueueLayout, record: Item): WaitingRow {
 export async function loadDead(reader: Reader, { prefix }: Named, request: PageRequest): Promise<RowPage<DeadRow>> {
   const { dead } = new QueueLayout(prefix);
   const { rows, next } = await readPage(reader, dead, request);
-  return { rows: rows.map(({ key, value }) => ({ id: textOf(key).slice(dead.length), error: errorOf(value) })), next };
+  const rowOf = ({ key, value }: Item): DeadRow => ({
+    id: textOf(key).slice(dead.length),
+    error: errorOf(value),
+    finishedAt: finishedAtOf("dead", value),
+  });
+  return { rows: rows.map(rowOf), next };
 }
 
 /** The done items by id. The filter is the start of the id. Their results may be large, so it reads no values. */
@@ -182,6 +193,16 @@ export async function loadDone(reader: Reader, { prefix }: Named, request: PageR
     return id === undefined ? [] : { id, expires };
   });
   return { rows, next: heads[request.size]?.key };
+}
+
+/** `records` remembers the starts of the done records, so a list that is polled transfers each result only once. */
+export async function addDoneTimes(reader: Reader, records: ValueStarts, rows: readonly DoneRow[]): Promise<DoneRow[]> {
+  const read = await records.addTo(reader, rows);
+  return read.map(({ id, expires, value }) => ({
+    id,
+    expires,
+    finishedAt: value && finishedAtOf("done", value.bytes),
+  }));
 }
 
 /** The waiting items by priority, and then by time. A delayed item is among those of priority 0 until it is due. */

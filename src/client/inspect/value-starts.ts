@@ -37,9 +37,10 @@ export class ValueStarts {
   readonly #bytesMax: number;
   #known: ReadonlyMap<string, ValueStart> = new Map();
 
-  constructor(queue: Named, bytesMax: number, state?: "done") {
+  /** With `doneRecord`, it reads the records of done items in place of their values. */
+  constructor(queue: Named, bytesMax: number, source: "item" | "done" | "doneRecord" = "item") {
     const layout = new QueueLayout(queue.prefix);
-    this.#prefix = state === "done" ? layout.kept : layout.items;
+    this.#prefix = { item: layout.items, done: layout.kept, doneRecord: layout.done }[source];
     this.#changePrefix = layout.next;
     this.#bytesMax = bytesMax;
   }

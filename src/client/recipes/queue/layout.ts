@@ -357,7 +357,7 @@ export function doneRecord(now: number, attempts: number, result?: string): stri
 }
 
 /** The start of a done record that contains its time. */
-export const doneTimeBytes = 32;
+const doneTimeBytes = 32;
 
 /** When an item died or was done. Undefined for a record of an earlier release that has no time. */
 export function finishedAtOf(state: "dead" | "done", record: Uint8Array): Date | undefined {

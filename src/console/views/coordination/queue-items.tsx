@@ -7,8 +7,10 @@ import type { ComponentChildren, VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ItemRow, Queue } from "../../../client/inspect/queues.ts";
 import {
+  addDoneTimes,
   type DeadRow,
   type DoneRow,
+  type FinishedRow,
   loadDead,
   loadDone,
   loadWaiting,
@@ -60,8 +62,12 @@ export const valueColumn: Column<ItemRow> = {
 };
 const errorColumn: Column<DeadRow> = { header: "Error", cell: ({ error }) => <KeyText value={error} max={160} /> };
 
-export function useValueStarts(queue: Named, state?: "done"): ValueStarts {
-  return useMemo(() => new ValueStarts(queue, shownBytesMax, state), [queue.prefix, state]);
+function finishedColumn(header: string): Column<FinishedRow> {
+  return { header, cell: ({ finishedAt }) => finishedAt && <Moment atMs={finishedAt.getTime()} /> };
+}
+
+export function useValueStarts(queue: Named, source?: "done" | "doneRecord"): ValueStarts {
+  return useMemo(() => new ValueStarts(queue, shownBytesMax, source), [queue.prefix, source]);
 }
 
 function useItems<Row extends ItemRow>(
@@ -130,7 +136,7 @@ export function DeadItems(props: ItemsProps): VNode {
     kind: "actions",
     cell: (row) => buttons(row, retryButton(row)),
   };
-  const columns = [idColumn, valueColumn, errorColumn, actions];
+  const columns = [idColumn, valueColumn, errorColumn, { ...finishedColumn("Died"), optional: true }, actions];
   const { filter } = paged;
   const abandoned = paged.number === 1 ? queue.abandoned.filter(({ id }) => id.startsWith(filter)) : [];
   const shared = { queue, filter, retried, onRetried: setRetried, onChange: refresh };
@@ -217,12 +223,18 @@ export function WaitingItems(props: ItemsProps): VNode {
 }
 
 export function DoneItems(props: ItemsProps): VNode {
-  const paged = useItems(props.queue, loadDone, "done");
+  const records = useValueStarts(props.queue, "doneRecord");
+  const load: typeof loadDone = async (reader, queue, request) => {
+    const { rows, next } = await loadDone(reader, queue, request);
+    return { rows: await addDoneTimes(reader, records, rows), next };
+  };
+  const paged = useItems(props.queue, load, "done");
   const { buttons, dialog } = useItemActions(props, paged);
   const columns: Column<DoneRow>[] = [
     idColumn,
     valueColumn,
-    { header: "Expires", cell: ({ expires }) => expires && <Moment atMs={expires.getTime()} /> },
+    finishedColumn("Finished"),
+    { header: "Expires", optional: true, cell: ({ expires }) => expires && <Moment atMs={expires.getTime()} /> },
     { header: "Actions", kind: "actions", cell: ({ id }) => buttons({ id }) },
   ];
   return (

@@ -9,6 +9,7 @@ import { hostname } from "node:os";
 import { describe, it } from "mocha";
 import type { Task } from "../../../../src/client/index.ts";
 import {
+  addDoneTimes,
   countMax,
   loadContent,
   loadDead,
@@ -300,6 +301,10 @@ describe("the console's Coordination view", () => {
       assert.deepEqual((await loadDone(reader(), named, { ...firstPage, from: first.next })).rows, [
         { id: "plain", expires },
       ]);
+      assert.deepEqual(
+        await addDoneTimes(reader(), new ValueStarts(named, 80, "doneRecord"), first.rows),
+        first.rows.map((row) => ({ ...row, finishedAt: new Date("2030-01-01") })),
+      );
       assert.deepEqual(await loadContent(reader(), named, "low"), {
         value: bytesOf('"low"'),
         result: '{"sent":"low"}',
@@ -322,12 +327,13 @@ describe("the console's Coordination view", () => {
 
     it("pages through dead items, reads their values, and retries them", async () => {
       await (await kill(["..", "a", "b"])).stop();
+      const finishedAt = new Date("2030-01-01");
       const first = await loadDead(reader(), named, { ...firstPage, size: 2 });
       assert.deepEqual(first.rows, [
-        { id: "..", error: "no route" },
-        { id: "a", error: "no route" },
+        { id: "..", error: "no route", finishedAt },
+        { id: "a", error: "no route", finishedAt },
       ]);
-      const last = { rows: [{ id: "b", error: "no route" }], next: undefined };
+      const last = { rows: [{ id: "b", error: "no route", finishedAt }], next: undefined };
       assert.deepEqual(await loadDead(reader(), named, { ...firstPage, from: first.next }), last);
       assert.deepEqual(await loadDead(reader(), named, { ...firstPage, filter: "b" }), last);
       assert.deepEqual(await loadContent(reader(), named, ".."), { value: bytesOf('{"id":".."}') });
