@@ -142,12 +142,13 @@ type OptionsOfWork = WorkOptions & {
   readonly rate?: AddedOptions<Partial<RatedWorkOptions["rate"]>> | null | undefined;
 };
 
-type OptionsOfList = AddedOptions<{
+/** An alias, so that a program's declarations can inline it. */
+type OptionsOfList = {
   /** Lists in descending order of ids. Only `done` and `dead` take it. Default false. */
   readonly reverse?: boolean | undefined;
   /** Adds `finishedAt` to the done and dead items that have recorded it. Default false. */
   readonly times?: boolean | undefined;
-}>;
+};
 
 /** What `client.queue` returns. It has no overloads, since those cannot be called on a union of queues. */
 export interface FullQueue<T> extends Queue<T> {
@@ -185,7 +186,7 @@ export interface FullQueue<T> extends Queue<T> {
    * for await (const { id, at } of mails.list("delayed")) console.log(id, at);
    * for await (const { finishedAt } of mails.list("done", { reverse: true, times: true })) console.log(finishedAt);
    */
-  list(state: ListedState, options?: OptionsOfList): AsyncIterable<ListedItem<T>>;
+  list(state: ListedState, options?: AddedOptions<OptionsOfList>): AsyncIterable<ListedItem<T>>;
 
   /**
    * Counts the items in one state, at one revision. `waiting` includes the delayed items.
