@@ -23,6 +23,7 @@ export const slowPaths: readonly string[] = [
   "test/project/bench",
   "test/project/compose.test.ts",
   "test/project/deploy-auto.test.ts",
+  "test/project/frameworks.test.ts",
   "test/project/install",
   "test/project/kubernetes.test.ts",
   "test/project/monitoring",

@@ -1,0 +1,68 @@
+/**
+ * @module
+ * Runs the Fastify and NestJS apps of docs/guides/frameworks.md, and the logger of docs/operate/operation.md.
+ */
+
+import { copyFile, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { Child, run } from "../../scripts/stage/child.ts";
+import { until } from "../support/until.ts";
+
+const root = fileURLToPath(new URL("../../../", import.meta.url));
+const compiled = fileURLToPath(new URL("./examples/frameworks/", import.meta.url));
+
+describe("the examples for frameworks", function () {
+  this.timeout(90_000);
+  let cwd: string;
+  let child: Child | undefined;
+
+  beforeEach(async () => {
+    cwd = await mkdtemp(join(tmpdir(), "balsa-frameworks-"));
+  });
+
+  afterEach(async () => {
+    child?.process.kill("SIGKILL");
+    await child?.exited;
+    await rm(cwd, { recursive: true, force: true });
+  });
+
+  function start(name: string, env: Record<string, string> = {}): Child {
+    child = new Child(process.execPath, [join(compiled, name)], { cwd, env });
+    return child;
+  }
+
+  it("Fastify keeps its sessions and limits in Balsa, and ends on SIGTERM", async () => {
+    const app = start("fastify.js", { PORT: "0", SESSION_SECRET: "s".repeat(32) });
+    const urlIn = (stream: "stdout" | "stderr"): string | undefined => {
+      expect(app.process.exitCode, String(app.output("both"))).to.equal(null);
+      return /http:\/\/\S+:\d+/.exec(String(app.output(stream)))?.[0];
+    };
+    const response = await fetch(await until("it listens", () => urlIn("stdout"), 60_000));
+    expect([await response.text(), response.headers.get("x-ratelimit-remaining")]).to.deep.equal(["1", "99"]);
+    const keys = await (await fetch(`${urlIn("stderr")}/keys?values=false`)).text();
+    expect(keys).to.include('"sessions/').and.include('"rate-limits/');
+    app.process.kill("SIGTERM");
+    expect((await app.exited).code).to.equal(0);
+  });
+
+  it("NestJS claims its ticks and counts its hits in Balsa", async () => {
+    const source = join(compiled, "nestjs.mts");
+    await copyFile(join(root, "test/project/examples/frameworks/nestjs.ts.txt"), source);
+    await run(process.execPath, [
+      ...[join(root, "node_modules/typescript/bin/tsc"), source, "--ignoreConfig", "--strict", "--skipLibCheck"],
+      ...["--module", "nodenext", "--types", "node", "--experimentalDecorators", "--emitDecoratorMetadata"],
+    ]);
+    const { code, stderr } = await start("nestjs.mjs", { NODE_ENV: "test" }).finish();
+    expect(code, stderr).to.equal(0);
+  });
+
+  it("pino gets the lines of the option log, with their fields", async () => {
+    const { code, stdout, stderr } = await start("log.js").finish();
+    expect([code, stderr]).to.deep.equal([0, ""]);
+    expect(stdout).to.match(/^\{"level":30,.*"term":\d+,.*"msg":".+"\}$/m);
+  });
+});
