@@ -3,6 +3,8 @@
  * The Fastify app of docs/guides/frameworks.md, word for word: a test compares them.
  */
 
+// oxlint-disable no-console -- The example prints its address.
+
 import cookie from "@fastify/cookie";
 import rateLimit from "@fastify/rate-limit";
 import session from "@fastify/session";
