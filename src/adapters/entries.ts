@@ -69,9 +69,10 @@ export class Entries<Value> {
   async delete(name: string): Promise<boolean> {
     const formerKeys = this.#formerKeysOf(name);
     if (formerKeys.length === 0) return (await this.#client.delete(this.#keyOf(name))).deleted > 0;
-    const deletes = [this.#keyOf(name), ...formerKeys].map((key) => ({ delete: { key } }));
-    const { results } = await this.#client.txn({ then: deletes });
-    return results?.some((result) => "delete" in result && result.delete.deleted > 0) ?? true;
+    const keys = [this.#keyOf(name), ...formerKeys];
+    // A retry may lack the results of the deletions, but it has the outcome of the comparisons.
+    const allAbsent = keys.map((key) => ({ key, target: "version", op: "=", operand: 0 }) as const);
+    return !(await this.#client.txn({ if: allAbsent, else: keys.map((key) => ({ delete: { key } })) })).succeeded;
   }
 
   async *all(): AsyncGenerator<Entry<Value>, void, void> {

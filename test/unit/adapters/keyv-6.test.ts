@@ -43,6 +43,15 @@ describe("keyvStore with keyv 6", () => {
     }
   });
 
+  it("reports whether it has deleted an entry, even if the transaction's results were lost", async () => {
+    const { client } = cluster;
+    const txn = client.txn.bind(client);
+    const keyv = keyvOf("a");
+    await keyv.set("k", 1);
+    client.txn = async (transaction) => ({ ...(await txn(transaction)), results: null });
+    expect([await keyv.delete("k"), await keyv.delete("k")]).to.deep.equal([true, false]);
+  });
+
   it("uses the namespace of a store if it has none itself", async () => {
     await keyvOf(undefined, Object.assign(keyvStore(cluster.client), { namespace: "a" })).set("k", 1);
     expect([await keyvOf("a").get("k"), await keyvOf().get("k")]).to.deep.equal([1, undefined]);
