@@ -82,8 +82,10 @@ describe("the examples of the docs", () => {
     const shown = pages.flatMap((page) =>
       [...readFileSync(new URL(page, root), "utf8").matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text),
     );
-    const hooks = readFileSync(new URL("docs/examples/sveltekit/hooks.server.js", root), "utf8");
-    expect(shown).to.have.members([hooks, ...files.map(({ text }) => text).filter((text) => shown.includes(text))]);
+    const apps = ["sveltekit/hooks.server.js", "commonjs/start.cjs", "commonjs/app.cjs", "move.cjs"].map((name) =>
+      readFileSync(new URL(`docs/examples/${name}`, root), "utf8"),
+    );
+    expect(shown).to.have.members([...apps, ...files.map(({ text }) => text).filter((text) => shown.includes(text))]);
     const guide = readFileSync(new URL("docs/guides/testing.md", root), "utf8");
     for (const { name } of files.filter(({ text }) => !shown.includes(text))) {
       expect(guide).to.include(`](../examples/testing/${name})`);

@@ -4,25 +4,45 @@
  */
 
 import { once } from "node:events";
-import { copyFile, mkdtemp, rm } from "node:fs/promises";
+import { copyFile, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { BalsaClient } from "balsa/client";
 import { type MemoryCluster, memoryCluster } from "balsa/testing";
-import { Queue, Worker } from "bullmq";
+import Bull from "bull";
+import { FlowProducer, Queue, Worker } from "bullmq";
+import { Queue as Queue5 } from "bullmq-5";
 import { expect } from "chai";
 import { Redis } from "ioredis";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { findRedis } from "../../scripts/bench/redis/setups.ts";
 import { Child, run } from "../../scripts/stage/child.ts";
+import { freePortRange } from "../../scripts/stage/ports.ts";
 import { skip } from "../support/host/platform.ts";
-import { failureOf, untilTrue } from "../support/until.ts";
-import { move } from "./examples/from-redis/move.ts";
+import { failureOf, until, untilTrue } from "../support/until.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const compiled = fileURLToPath(new URL("./examples/from-redis/", import.meta.url));
 const hourMs = 3_600_000;
+const newYear = "0 0 1 1 *";
+
+const examples = new URL("../../../docs/examples/", import.meta.url);
+const { move } = (await import(new URL("move-jobs.mjs", examples).href)) as {
+  move: (old: object, redis: Redis, client: BalsaClient) => Promise<unknown>;
+};
+
+/** What the queues of all three libraries have. */
+interface OldQueue {
+  add(
+    name: string,
+    data: unknown,
+    options?: object,
+  ): Promise<{ readonly id?: string | number; remove(): Promise<void> }>;
+  count(): Promise<number>;
+  pause(): Promise<void>;
+  close(): Promise<void>;
+}
 
 /** The example asserts its own results. */
 async function expectSilentRun(name: string): Promise<void> {
@@ -46,8 +66,9 @@ describe("the examples of the guide for users of Redis", () => {
   }).timeout(60_000);
 });
 
-describe("the guide's move of a BullMQ queue", () => {
+describe("the guide's move of a queue", () => {
   let directory: string | undefined;
+  let path: string;
   let server: Child | undefined;
   let redis: Redis;
   let old: Queue;
@@ -58,7 +79,7 @@ describe("the guide's move of a BullMQ queue", () => {
     const found = await findRedis();
     if ("problem" in found) skip(this, found.problem);
     directory = await mkdtemp(join(tmpdir(), "balsa-redis-"));
-    const path = join(directory, "socket");
+    path = join(directory, "socket");
     const started = new Child("redis-server", ["--port", "0", "--unixsocket", path, "--dir", directory, "--save", ""]);
     server = started;
     await untilTrue("Redis is ready", () => /ready to accept connections/i.test(String(started.output("stdout"))));
@@ -99,19 +120,132 @@ describe("the guide's move of a BullMQ queue", () => {
     expect([await old.count(), await old.getActiveCount(), await old.getJobSchedulersCount()]).to.deep.equal([0, 0, 0]);
   }
 
-  it("keeps the data, the order and the attempts of waiting jobs", async () => {
-    await old.add("low", {}, { priority: 2_000 });
-    await old.add("high", {}, { priority: 1 });
-    await old.add("first", { to: "ada" }, { jobId: "welcome" });
-    await old.add("second", {});
-    await old.add("third", {});
-    await move(old, redis, client);
-    await expectEmptyRedis();
-    expect((await client.queue("mails").get("welcome"))?.value).to.deep.equal({ name: "first", data: { to: "ada" } });
-    const names = work("second");
-    await cluster.advance("1m");
-    expect(names).to.deep.equal(["first", "second", "third", "high", "low"]);
-  });
+  /** Returns each repeat's expression, time zone and value. */
+  async function repeatRules(): Promise<unknown[]> {
+    const rules: unknown[] = [];
+    for await (const { cron, timezone, value } of client.queue("mails").repeats()) rules.push([cron, timezone, value]);
+    return rules;
+  }
+
+  const libraries: Readonly<Record<string, (name: string) => OldQueue>> = {
+    "Bull 4": (name) => new Bull(name, { redis: { path } }),
+    "BullMQ 5": (name) => new Queue5(name, { connection: { path } }),
+    "BullMQ 6": (name) => new Queue(name, { connection: redis }),
+  };
+
+  for (const [library, open] of Object.entries(libraries)) {
+    describe(`of ${library}`, () => {
+      const isBull = library === "Bull 4";
+      const deduplicated = { [isBull ? "debounce" : "deduplication"]: { id: "sync" } };
+      let from: OldQueue;
+
+      beforeEach(() => {
+        from = open("mails");
+      });
+
+      afterEach(() => from.close());
+
+      /** Makes a repeatable job, except in BullMQ 6, which has only schedulers. */
+      function schedule(name: string, pattern: string | undefined, options: object = {}): ReturnType<OldQueue["add"]> {
+        const repeat = { [isBull ? "cron" : "pattern"]: pattern, tz: "Asia/Tokyo", ...options };
+        if (from instanceof Queue) return from.upsertJobScheduler(name, repeat, { name, data: [name] });
+        return from.add(name, [name], { repeat });
+      }
+
+      it("keeps the data, the order and the time of jobs, and gives each a second attempt", async () => {
+        const plain = Array.from({ length: 11 }, (_, index) => `plain ${index}`);
+        await from.add("later", { to: "ada" }, { jobId: "welcome", delay: hourMs });
+        await from.add("low", {}, { priority: 2_000 });
+        for (const name of plain) await from.add(name, {});
+        await from.add("high", {}, { priority: 1 });
+        expect(await move(from, redis, client)).to.deep.equal({ jobs: 14, repeats: [], failed: 0 });
+        expect(await from.count()).to.equal(0);
+        expect((await client.queue("mails").get("welcome"))?.value).to.deep.equal({
+          name: "later",
+          data: { to: "ada" },
+        });
+        const names = work("later");
+        await cluster.advance("59m");
+        expect(names).to.deep.equal(isBull ? ["high", "low", ...plain] : [...plain, "high", "low"]);
+        await cluster.advance("10m");
+        expect(names.slice(13)).to.deep.equal(["later", "later"]);
+      });
+
+      it("keeps the data of schedules that share a tick", async () => {
+        const names = ["backup", "mail:all"];
+        for (const name of names) await schedule(name, newYear);
+        await move(from, redis, client);
+        expect(await repeatRules()).to.have.deep.members(
+          names.map((name) => [newYear, "Asia/Tokyo", { name, data: [name] }]),
+        );
+        expect([await redis.keys("*repeat*"), await client.queue("mails").count("waiting")]).to.deep.equal([[], 0]);
+      });
+
+      it("names and leaves what it cannot move, and moves the rest", async () => {
+        const queue = client.queue("mails");
+        await schedule("every", undefined, { every: hourMs });
+        await schedule("limit", newYear, { limit: 3 });
+        await schedule("start", newYear, { startDate: Date.now() + hourMs });
+        await schedule("end", "0 0 * * *", { endDate: Date.now() + 48 * hourMs });
+        await from.add("large", "x".repeat(2 ** 20), { jobId: "large" });
+        await from.add("old", {}, { jobId: "taken" });
+        await queue.add("new", { id: "taken" });
+        await from.add("plain", {});
+        const error = await failureOf(move(from, redis, client));
+        expect(error).to.include({ jobs: 1 }).and.to.have.property("left").with.lengthOf(6);
+        expect(String(error)).to.include("large: ").and.to.include("taken: Balsa has another item");
+        expect([await from.count(), await old.getJobSchedulersCount()]).to.deep.equal([6, 4]);
+        expect([await repeatRules(), await queue.count("waiting"), await queue.isPaused()]).to.deep.equal([
+          [],
+          2,
+          false,
+        ]);
+      });
+
+      it("keeps a deduplication id, and moves each job once if every write is interrupted", async () => {
+        await schedule("backup", newYear);
+        await from.add("plain", {});
+        await from.add("sync", {}, deduplicated);
+        await redis.del(old.toKey("de:sync")); // As when its ttl ends.
+        await from.add("sync", {}, deduplicated);
+        const names = work();
+        const queue = client.queue("mails");
+        const addMany = queue.addMany.bind(queue);
+        queue.addMany = async (items) => {
+          const results = await addMany(items);
+          if (results.some(({ added }) => added)) throw new Error("interrupted");
+          return results;
+        };
+        client.queue = (() => queue) as BalsaClient["queue"];
+        for (const count of [3, 2, 1]) {
+          expect(String(await failureOf(move(from, redis, client)))).to.equal("Error: interrupted");
+          await cluster.advance("1s");
+          expect([await from.count(), names]).to.deep.equal([count, []]);
+        }
+        await queue.add({ name: "duplicate" }, { deduplication: { id: "sync" } } as object);
+        await move(from, redis, client);
+        await cluster.advance("1s");
+        expect([await from.count(), names]).to.deep.equal([0, ["plain", "sync", "sync"]]);
+      });
+
+      it("keeps a pause", async () => {
+        await from.add("before", {});
+        await from.pause();
+        await from.add("after", {});
+        expect(await move(from, redis, client)).to.include({ jobs: 2 });
+        const queue = client.queue("mails");
+        expect([await queue.isPaused(), await queue.count("waiting")]).to.deep.equal([true, 2]);
+      });
+
+      if (library === "BullMQ 6") return;
+
+      it("leaves a repeatable job whose data is gone", async () => {
+        await redis.del(old.toKey(String((await schedule("backup", newYear)).id)));
+        expect(String(await failureOf(move(from, redis, client)))).to.include("found no job with this schedule's data");
+        expect([await repeatRules(), await old.getJobSchedulersCount()]).to.deep.equal([[], 1]);
+      });
+    });
+  }
 
   it("keeps the time of a delayed job, and the time and remaining attempts of one that has failed", async () => {
     await old.add("later", {}, { delay: 3 * hourMs });
@@ -150,7 +284,7 @@ describe("the guide's move of a BullMQ queue", () => {
     expect((await queue.get(String(tick.id)))?.value).to.deep.equal({ name: "poll", data: {} });
   });
 
-  it("fails at the job of a killed worker, and adds nothing twice when it runs again", async () => {
+  it("leaves the job of a killed worker, and adds nothing twice when it runs again", async () => {
     const active = await old.add("active", {});
     await old.add("waiting", {});
     const worker = new Worker("mails", null, { connection: redis });
@@ -164,23 +298,68 @@ describe("the guide's move of a BullMQ queue", () => {
     for (const _ of ["again", "after its success"]) {
       await move(old, redis, client);
       await cluster.advance("1m");
-      expect(names).to.deep.equal(["active", "waiting"]);
+      expect(names).to.deep.equal(["waiting", "active"]);
     }
     await expectEmptyRedis();
   });
 
-  it("keeps a pause", async () => {
-    await old.add("before", {});
-    await old.pause();
-    await old.add("after", {});
-    await move(old, redis, client);
-    const queue = client.queue("mails");
-    expect([await queue.isPaused(), await queue.count("waiting")]).to.deep.equal([true, 2]);
+  it("leaves a flow, a job with a stored successor, and a scheduler whose id is taken", async () => {
+    const options = { deduplication: { id: "sync", keepLastIfActive: true } };
+    const active = await old.add("sync", 1, options);
+    const worker = new Worker("mails", null, { connection: redis });
+    await worker.getNextJob("token");
+    await worker.close(true);
+    await old.add("sync", 2, options);
+    await redis.del(`${old.toKey(String(active.id))}:lock`);
+    const flows = new FlowProducer({ connection: redis });
+    await flows.add({ name: "parent", queueName: "mails", children: [{ name: "child", queueName: "mails" }] });
+    await flows.close();
+    await old.upsertJobScheduler("greet", { pattern: newYear });
+    await client.queue("mails").repeat("greet", newYear, "new");
+    expect(String(await failureOf(move(old, redis, client)))).to.match(/another repeat.*keepLastIfActive.*flow.*flow/s);
+    expect([await old.count(), await old.getActiveCount()]).to.deep.equal([3, 1]);
+    expect(await repeatRules()).to.deep.equal([[newYear, "UTC", "new"]]);
   });
 
-  it("changes nothing if a scheduler has no counterpart", async () => {
-    await old.upsertJobScheduler("poll", { every: 1_500 });
-    expect(String(await failureOf(move(old, redis, client)))).to.include("replace the scheduler poll");
-    expect([await client.queue("mails").isPaused(), await old.getJobSchedulersCount()]).to.deep.equal([false, 1]);
+  it("rejects a client of another database, which has no job's time", async () => {
+    await old.add("later", {}, { delay: hourMs });
+    const other = redis.duplicate({ db: 1 });
+    const error = await failureOf(move(old, other, client).finally(() => other.disconnect()));
+    expect(String(error)).to.include("the database that holds the queue mails");
   });
+
+  it("serves the CommonJS app, which runs each job through a restart", async () => {
+    const cwd = String(directory);
+    const port = await freePortRange(3);
+    const peer = `127.0.0.1:${port + 1}`;
+    const env = {
+      ...process.env,
+      PORT: String(port),
+      BALSA_PEER: peer,
+      BALSA_EXPECT: "1",
+      BALSA_DATA: join(cwd, "node"),
+    };
+    const links = Array.from({ length: 20 }, (_, index) => `old-${index}`);
+    const bull = new Bull("visits", { redis: { path } });
+    await bull.addBulk(links.map((link) => ({ data: { link } }))).finally(() => bull.close());
+    const hasRunAll = async (): Promise<true | undefined> => {
+      const lines = (await readFile(join(cwd, "visits.log"), "utf8").catch(() => "")).split("\n");
+      return links.every((link) => lines.includes(link)) || undefined;
+    };
+    for (const link of ["first", "second"]) {
+      const app = new Child(process.execPath, [fileURLToPath(new URL("commonjs/start.cjs", examples))], { cwd, env });
+      try {
+        const post = () => fetch(`http://127.0.0.1:${port}/visits/${link}`, { method: "POST" }).catch(() => undefined);
+        expect((await until("the app responds", post, 30_000)).status).to.equal(202);
+        links.push(link);
+        const script = [fileURLToPath(new URL("move.cjs", examples)), `redis://localhost?path=${path}`, peer];
+        if (link === "first") await run(process.execPath, script);
+        else await until("each job has run", hasRunAll);
+        app.process.kill("SIGTERM");
+        expect((await app.finish()).code).to.equal(0);
+      } finally {
+        app.process.kill("SIGKILL");
+      }
+    }
+  }).timeout(90_000);
 });

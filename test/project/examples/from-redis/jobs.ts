@@ -28,7 +28,7 @@ const mails = client.queue<Mail>("mails");
 await mails.add({ to: "ada" }, { id: "welcome/ada", attempts: 3, backoff: { type: "exponential", delay: 2000 } });
 await mails.repeat("digest", "0 6 * * *", { to: "all" }, { timezone: "Europe/Berlin" });
 
-const worker = mails.work((mail) => send(mail), { attempts: 1, keep: "1d", rate: { max: 10, per: "1s" }, onError });
+const worker = mails.work((mail) => send(mail), { attempts: 2, keep: "1d", rate: { max: 10, per: "1s" }, onError });
 
 const welcome = mails.finished("welcome/ada");
 await cluster.advance("10s");

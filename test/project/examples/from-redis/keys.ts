@@ -20,12 +20,24 @@ assert.equal(await client.getText("code"), undefined);
 
 async function getDel(key: string): Promise<string | undefined> {
   const { results } = await client.txn({ then: [{ get: { key } }, { delete: { key } }] });
-  const [read] = results ?? [];
+  if (results === null) throw new Error("the key is deleted, but the response with its value was lost");
+  const [read] = results;
   return read && "get" in read && read.get ? textOf(read.get.value) : undefined;
 }
 
 await client.put("code", "4711");
 assert.deepEqual((await Promise.all([getDel("code"), getDel("code")])).filter(Boolean), ["4711"]);
+
+// The retry of a transaction may get no results.
+const txn = client.txn.bind(client);
+client.txn = async (transaction) => ({ ...(await txn(transaction)), results: null });
+await client.put("code", "4711");
+await assert.rejects(getDel("code"), /was lost/);
+client.txn = txn;
+
+// The longest key.
+assert.equal(await client.getText("k".repeat(4096)), undefined);
+await assert.rejects(client.getText("k".repeat(4097)), /4096/);
 
 // A set.
 for (const member of ["ada", "bob", "ada", "eve"]) await client.put(`admins/${member}`, "");

@@ -1,0 +1,7 @@
+// start.cjs
+const { auto } = require("balsa");
+
+void auto({ name: "links" }).then((balsa) => {
+  exports.balsa = balsa;
+  require("./app.cjs");
+});

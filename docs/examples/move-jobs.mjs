@@ -1,0 +1,135 @@
+// Moves the unfinished jobs and the schedules of a queue from Bull 4, BullMQ 5 or BullMQ 6 to Balsa.
+// Copy this file into your app. docs/guides/from-redis.md has the steps.
+
+import { isDeepStrictEqual } from "node:util";
+
+/** An item's value. Adapt it to your new worker. It must be JSON, and the same in each call for the same job. */
+const itemValueOf = (name, data) => ({ name, data });
+
+/**
+ * Moves `old`, a `Queue` without running workers or producers, to the queue of the same name in `client`. `redis` is an
+ * ioredis client of its database. Nothing leaves Redis before Balsa has stored it, and a failed call is safe to repeat.
+ *
+ * Resolves with the number of moved `jobs`, the ids of the new `repeats`, and the number of `failed` jobs, which stay.
+ * If anything else has to stay, it moves the rest, and rejects with an error whose `left` has each `{ id, reason }`.
+ */
+export async function move(old, redis, client) {
+  const queue = client.queue(old.name);
+  const isBull = typeof old.process === "function";
+  const context = { old, redis, queue, isBull };
+  const states = ["active", "waiting", ...(isBull ? ["paused"] : ["prioritized", "waiting-children"]), "delayed"];
+  const jobs = (await old.getJobs(states, 0, -1, true)).filter(Boolean);
+  const schedules = (await (old.getJobSchedulers?.() ?? old.getRepeatableJobs())).filter(Boolean);
+  if (jobs.length > 0 && !(await redis.exists(old.toKey(jobs[0].id))))
+    throw new Error(`redis must be a client of the database that holds the queue ${old.name}, without a keyPrefix`);
+
+  const report = { jobs: 0, repeats: [], failed: await old.getFailedCount() };
+  const left = [];
+  const leave = (id) => (cause) => {
+    if (!(cause instanceof Unmovable || rejections.includes(cause.code))) throw cause;
+    left.push({ id, reason: cause.message });
+  };
+  const stored = new Map();
+  for await (const repeat of queue.repeats()) stored.set(repeat.id, repeat);
+
+  await queue.pause(); // No moved item runs, so a call after an interruption adds none twice.
+  const ticks = jobs.filter((job) => job.opts.repeat);
+  const plainJobs = new Set(jobs);
+  for (const schedule of schedules) {
+    const { key, next } = schedule;
+    // The job of the next tick moves or stays with its schedule. A tick that names no schedule always stays.
+    const candidates = ticks.filter((job) => job.id.endsWith(`:${next}`) && (scheduleKeyOf(job) ?? key) === key);
+    for (const job of candidates) plainJobs.delete(job);
+    const tick = candidates.find(scheduleKeyOf);
+    await moveSchedule(context, schedule, tick, stored.get(key)).then(() => report.repeats.push(key), leave(key));
+  }
+  for (const job of plainJobs) await moveJob(context, job).then(() => report.jobs++, leave(job.id));
+  if (!(await old.isPaused())) await queue.resume();
+
+  if (left.length === 0) return report;
+  const lines = left.map(({ id, reason }) => `\n  ${id}: ${reason}`).join("");
+  throw Object.assign(new Error(`these stay in Redis, in the queue ${old.name}:${lines}`), report, { left });
+}
+
+/** The reason why one job or schedule stays in Redis. */
+class Unmovable extends Error {}
+
+/** The codes with which Balsa rejects one value, id or cron expression. */
+const rejections = ["BAD_REQUEST", "VALUE_TOO_LARGE"];
+
+const scheduleKeyOf = (job) => job.repeatJobKey ?? job.opts.repeat.key;
+
+async function moveSchedule(context, schedule, tick, stored) {
+  const { old, queue } = context;
+  // After `add(name, data, { repeat })`, only the job of the next tick has the data and all the options.
+  if (!(tick || schedule.template || schedule.iterationCount))
+    throw new Unmovable("found no job with this schedule's data; replace the schedule by hand");
+  const rule = tick?.opts.repeat ?? schedule;
+  if (rule.every || rule.limit || rule.endDate || new Date(rule.startDate) > Date.now())
+    throw new Unmovable("a repeat has no every, limit, startDate or endDate; replace the schedule by hand");
+  const { data = {}, opts = {} } = schedule.template ?? tick ?? {};
+  const value = itemValueOf((tick ?? schedule).name, data);
+  const cron = rule.pattern ?? rule.cron;
+  const timezone = rule.utc ? "UTC" : (rule.tz ?? Intl.DateTimeFormat().resolvedOptions().timeZone);
+  if (stored && !isSameJson(stored.value, value)) throw new Unmovable("Balsa has another repeat with this id");
+
+  if (tick) await checkMovable(context, tick);
+  await queue.repeat(schedule.key, cron, value, { ...optionsOf(context, opts), timezone });
+  if (tick && (await timeOf(context, tick)) <= Date.now()) await copyJob(context, tick);
+  await (old.removeJobScheduler?.(schedule.key) ?? old.removeRepeatableByKey(schedule.key));
+  await tick?.remove();
+}
+
+async function moveJob(context, job) {
+  await checkMovable(context, job);
+  await copyJob(context, job);
+  await job.remove();
+}
+
+async function checkMovable({ old, redis }, job) {
+  const has = (...names) => redis.exists(...names.map((name) => old.toKey(name)));
+  if (await has(`${job.id}:lock`))
+    throw new Unmovable("it is locked by a worker; call move again when the lock has expired, by default after 30 s");
+  const children = ["dependencies", "processed", "failed", "unsuccessful"].map((name) => `${job.id}:${name}`);
+  if (job.parentKey || (await has(...children))) throw new Unmovable("it is part of a flow; let BullMQ finish it");
+  if (job.deduplicationId && (await has(`dn:${job.deduplicationId}`)))
+    throw new Unmovable("keepLastIfActive has stored a job behind it; let BullMQ finish it");
+}
+
+async function copyJob(context, job) {
+  const { queue } = context;
+  const id = await itemIdOf(context, job);
+  const value = itemValueOf(job.name, job.data);
+  const options = optionsOf(context, { ...job.opts, priority: job.priority ?? job.opts.priority }, job.attemptsMade);
+  const [{ added }] = await queue.addMany([{ ...options, id, value, at: await timeOf(context, job) }]);
+  if (added) return;
+  const item = await queue.get(id);
+  if (item?.state !== "waiting" || !isSameJson(item.value, value))
+    throw new Unmovable(`Balsa has another item with the id ${id}; call move again when that item is gone`);
+}
+
+/** Jobs can share a deduplication id, but only one item gets it. Redis keeps that choice for a repeated call. */
+async function itemIdOf({ old, redis, queue }, job) {
+  const shared = job.deduplicationId ?? job.debounceId;
+  if (!shared) return job.id;
+  const holder = await queue.get(shared);
+  await redis.hsetnx(old.toKey(job.id), "balsaId", holder && holder.state !== "done" ? job.id : shared);
+  return await redis.hget(old.toKey(job.id), "balsaId");
+}
+
+/** After a retry, only this score has the job's time. A job that is not delayed has none, and is due since 1970. */
+async function timeOf({ old, redis }, job) {
+  return new Date(Number(await redis.zscore(old.toKey("delayed"), job.id)) / 4096);
+}
+
+function optionsOf({ isBull }, { priority, attempts, backoff }, attemptsMade = 0) {
+  // Jobs without a priority run last in Bull, and first in BullMQ.
+  const rank = (isBull ? 101 : 0) - Math.min(priority, 100);
+  return {
+    priority: priority ? rank : 0,
+    attempts: Math.max(2, (attempts ?? 1) - attemptsMade), // In Balsa, an interruption uses up an attempt.
+    backoff: backoff ?? 0,
+  };
+}
+
+const isSameJson = (stored, value) => isDeepStrictEqual(stored, JSON.parse(JSON.stringify(value)));
