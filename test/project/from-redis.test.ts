@@ -216,7 +216,7 @@ describe("the guide's move of a queue", () => {
           if (results.some(({ added }) => added)) throw new Error("interrupted");
           return results;
         };
-        client.queue = (() => queue) as BalsaClient["queue"];
+        Object.assign(client, { queue: () => queue });
         for (const count of [3, 2, 1]) {
           expect(String(await failureOf(move(from, redis, client)))).to.equal("Error: interrupted");
           await cluster.advance("1s");
@@ -341,7 +341,8 @@ describe("the guide's move of a queue", () => {
     };
     const links = Array.from({ length: 20 }, (_, index) => `old-${index}`);
     const bull = new Bull("visits", { redis: { path } });
-    await bull.addBulk(links.map((link) => ({ data: { link } }))).finally(() => bull.close());
+    await bull.addBulk(links.map((link) => ({ data: { link } })));
+    await bull.close();
     const hasRunAll = async (): Promise<true | undefined> => {
       const lines = (await readFile(join(cwd, "visits.log"), "utf8").catch(() => "")).split("\n");
       return links.every((link) => lines.includes(link)) || undefined;

@@ -26,6 +26,7 @@ app.post("/visits/:link", (request, response, next) => {
 const server = app.listen(process.env.PORT ?? 3000);
 
 async function shutDown() {
+  setTimeout(() => server.closeAllConnections(), 5000).unref(); // A busy keep-alive connection never closes.
   await Promise.all([new Promise((resolve) => server.close(resolve)), worker.stop()]);
   await balsa.close();
 }

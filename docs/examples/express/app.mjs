@@ -71,6 +71,7 @@ const server = app.listen(Number(PORT), (error) => {
 });
 
 async function shutDown() {
+  setTimeout(() => server.closeAllConnections(), 5000).unref(); // A busy keep-alive connection never closes.
   await new Promise((resolve) => server.close(resolve));
   await report.stop();
   await balsa.close();

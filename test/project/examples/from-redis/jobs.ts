@@ -8,6 +8,7 @@ import { memoryCluster } from "balsa/testing";
 
 interface Mail {
   readonly to: string;
+  readonly addedAt?: number;
 }
 
 const cluster = await memoryCluster({ now: new Date("2030-01-01T00:00:00Z") });
@@ -54,7 +55,7 @@ await next.stop();
 assert.deepEqual(calls, ["00:00:00 ada", "00:00:02 ada", "00:00:06 ada", "00:01:40 bob", "05:00:00 all"]);
 
 // A status page.
-await mails.addMany([{ value: { to: "eve" } }, { value: { to: "joe" }, delay: `${1500}ms` }]);
+await mails.addMany([{ value: { to: "ann" } }, { value: { to: "joe" }, delay: `${1500}ms` }]);
 const delayed = await mails.count("delayed");
 const counts = {
   waiting: Math.max(0, (await mails.count("waiting")) - delayed),
@@ -63,16 +64,35 @@ const counts = {
   completed: await mails.count("done"),
   failed: await mails.count("dead"),
 };
-const due: Mail[] = [];
-for await (const { value, at } of mails.list("waiting")) {
-  if (at === undefined) due.push(value);
-  if (due.length === 20) break;
+
+await mails.add({ to: "eve", addedAt: Date.now() });
+
+async function recent(state: "done" | "dead") {
+  const rows = [];
+  for await (const { id, value, finishedAt, error } of mails.list(state, { reverse: true, times: true })) {
+    rows.push({ id, addedAt: value.addedAt, finishedAt, error });
+    if (rows.length === 20) break;
+  }
+  return rows;
 }
-assert.deepEqual([counts, due], [{ waiting: 1, delayed: 1, active: 0, completed: 3, failed: 0 }, [{ to: "eve" }]]);
+
+assert.deepEqual(counts, { waiting: 1, delayed: 1, active: 0, completed: 3, failed: 0 });
+await mails.clear("done");
+const last = mails.work((mail) => send(mail), { keep: "1d" });
+const finishedAt = cluster.now;
+await cluster.advance("1s");
+await last.stop();
+assert.deepEqual(
+  (await recent("done")).map((row) => [typeof row.addedAt, row.finishedAt]),
+  [
+    ["number", finishedAt],
+    ["undefined", finishedAt],
+  ],
+);
 
 // obliterate.
 for await (const { id } of mails.repeats()) assert.equal(await mails.unrepeat(id), true);
-assert.deepEqual([await mails.clear("waiting"), await mails.clear("dead"), await mails.clear("done")], [2, 0, 3]);
+assert.deepEqual([await mails.clear("waiting"), await mails.clear("dead"), await mails.clear("done")], [1, 0, 2]);
 
 // Progress, and an attempt that outlasts the default timeout.
 const imports = client.queue<string>("imports");

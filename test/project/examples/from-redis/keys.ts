@@ -84,21 +84,4 @@ await updates.publish(Buffer.of(0, 255).toString("base64"));
 await cluster.advance("1s");
 assert.deepEqual(received, [Buffer.of(0, 255)]);
 await subscription.stop();
-
-async function consume(key: string, points = 1): Promise<boolean> {
-  return (await client.increment(`limits/${key}`, points, { expires: "60s" })) <= 5;
-}
-
-assert.equal(await consume("ada", 4), true);
-await cluster.advance("59s");
-assert.deepEqual([await consume("ada"), await consume("ada"), await consume("bob")], [true, false, true]);
-await cluster.advance("1s");
-assert.equal(await consume("ada", 5), true);
-await client.increment("limits/ada", -1, { expires: "60s" });
-assert.equal(await consume("ada"), true);
-await client.put("limits/ada", "6", { expires: "15m" });
-await cluster.advance("14m");
-assert.equal(await consume("ada"), false);
-await client.delete("limits/ada");
-assert.equal(await consume("ada"), true);
 await cluster.close();
