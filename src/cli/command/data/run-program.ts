@@ -41,16 +41,8 @@ export function addRunCommands(program: Command, run: Run): void {
   const lock = program.command("lock <name>").description("run a command under a lock");
   lock.usage("[options] <name> [-- command…]");
   lock
-    .addOption(
-      new Option("--ttl <time>", "how long the lock stays taken after its holder disappeared (default 10s)").argParser(
-        durationOf,
-      ),
-    )
-    .addOption(
-      new Option("--wait <time>", "how long to wait for the lock; 0 fails at once if it is taken").argParser(
-        durationOrZeroOf,
-      ),
-    )
+    .option("--ttl <time>", "how long the lock stays taken after its holder disappeared (default 10s)", durationOf)
+    .option("--wait <time>", "how long to wait for the lock; 0 fails at once if it is taken", durationOrZeroOf)
     .addOption(
       new Option("--grace <time>", "if the lock is lost, send SIGKILL this long after SIGTERM")
         .argParser(durationOrZeroOf)
@@ -67,11 +59,11 @@ export function addRunCommands(program: Command, run: Run): void {
   const watch = program.command("watch [key]").description("print changes until Ctrl-C, or run a command for each");
   watch.usage("[options] [key] [-- command…]");
   watch
-    .addOption(new Option("--prefix", "watch all keys with this prefix"))
-    .addOption(new Option("--start <key>", "from this key on"))
-    .addOption(new Option("--end <key>", "up to before this key"))
-    .addOption(new Option("--since <revision>", "start with the changes after this revision").argParser(sinceOf))
-    .addOption(new Option("--prev", "add what the key was before"))
+    .option("--prefix", "watch all keys with this prefix")
+    .option("--start <key>", "from this key on")
+    .option("--end <key>", "up to before this key")
+    .option("--since <revision>", "start with the changes after this revision", sinceOf)
+    .option("--prev", "add what the key was before")
     .addOption(
       new Option("--on-failure <what>", "if the command fails: exit with its code, continue, or run it again")
         .choices(["stop", "continue", "retry"])
