@@ -8,7 +8,7 @@ import { type ServerClock, systemServerClock } from "../base/async/server-clock.
 import type { KeyRange } from "../kv/rows/keys.ts";
 import { ReadViewClosedError, type StateView } from "../kv/state-view.ts";
 import { RangeCounts } from "./service/ranges/counts.ts";
-import type { Family } from "./status/family.ts";
+import { type Family, gauge } from "./status/family.ts";
 
 const allKeys: KeyRange = { from: new Uint8Array(0), to: null };
 const waitMsMax = 250;
@@ -21,15 +21,12 @@ export class KeyCount {
   #keys: number | undefined;
   #nextAtMs = 0;
 
-  readonly family: Family = {
-    name: "balsa_keys",
-    help: "Keys in this node's state; absent until the first count has ended",
-    type: "gauge",
-    collect: () => (this.#keys === undefined ? [] : [{ labels: {}, value: this.#keys }]),
-  };
-
   constructor(clock: ServerClock = systemServerClock) {
     this.#clock = clock;
+  }
+
+  get family(): Family {
+    return gauge("balsa_keys", "Keys in this node's state; absent until the first count has ended", this.#keys ?? []);
   }
 
   /** Resolves when the count is current, or has taken too long. `onError` receives a failure to read the state. */

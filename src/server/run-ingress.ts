@@ -43,7 +43,7 @@ import type { Backend } from "./service/backend.ts";
 import { Service } from "./service/service.ts";
 import { certificateFamily, describeTls } from "./status/certificates.ts";
 import { DirectorySize } from "./status/directory-size.ts";
-import { type Family, formatMetrics } from "./status/family.ts";
+import { formatMetrics } from "./status/family.ts";
 import { alarmFamily, metricFamilies, roundTripFamily, tokenFamily } from "./status/metrics.ts";
 import { checkReadiness, describeStatus, hangDetail, listAlarms } from "./status/status.ts";
 import { Timers } from "./timers.ts";
@@ -93,8 +93,6 @@ class IngressThread implements RunningActor, Backend {
   #lacksNodeUri: boolean | undefined;
   #view: StateView | undefined;
   #stateSize: DirectorySize | undefined;
-  /** Measured before each scrape, because a scrape cannot wait. */
-  #scrapedStateBytes = 0;
   #instance: InstanceReport | undefined;
   #wokeAtMs = Number.NEGATIVE_INFINITY;
   /** The value last published in the shared counters. */
@@ -400,31 +398,28 @@ class IngressThread implements RunningActor, Backend {
 
   async metrics(): Promise<string> {
     await this.#keyCount.refresh(this.#view, (cause) => this.fail(cause));
-    this.#scrapedStateBytes = await this.stateBytes();
-    return formatMetrics(this.#metricFamilies());
-  }
-
-  #metricFamilies(): Family[] {
-    return metricFamilies({
+    const stateBytes = await this.stateBytes();
+    const families = metricFamilies({
       families: [
         ...this.#ports.etcdMetrics,
         this.#keyCount.family,
-        alarmFamily(() => listAlarms(this.#ingress.node, this.#instance)),
-        roundTripFamily(() => this.#ingress.node.roundTrips),
-        certificateFamily(() => this.#tls),
+        alarmFamily(listAlarms(this.#ingress.node, this.#instance)),
+        roundTripFamily(this.#ingress.node.roundTrips),
+        certificateFamily(this.#tls),
         tokenFamily(this.metadata),
       ],
       counters: this.#context.counters,
       meter: this.#ports.http.meter,
-      isLeader: () => this.#ingress.node.leadership.role === "leader",
-      members: () => this.#ingress.node.health,
-      pendingRequests: () => this.#ingress.pending,
-      commandsInFlight: () => this.#ingress.inFlight,
-      connections: () => this.#ports.connections,
-      stateBytes: () => this.#scrapedStateBytes,
-      watches: () => this.#service.watches.counts,
-      caches: () => this.#service.caches.counts,
+      isLeader: this.#ingress.node.leadership.role === "leader",
+      members: this.#ingress.node.health,
+      pendingRequests: this.#ingress.pending,
+      commandsInFlight: this.#ingress.inFlight,
+      connections: this.#ports.connections,
+      stateBytes,
+      watches: this.#service.watches.counts,
+      caches: this.#service.caches.counts,
     });
+    return formatMetrics(families);
   }
 
   warn(message: string, fields: LogFields): void {

@@ -3,35 +3,23 @@
  * The metrics of the port for etcd's clients. Labels come from fixed lists, never from a request.
  */
 
-import { type Family, histogramSamples, type Sample } from "./family.ts";
-import { addDuration, type Durations, durationBoundsMs, noDurations } from "./meter.ts";
-
-const boundsSeconds = durationBoundsMs.map((bound) => bound / 1000);
+import { counter, type Family } from "./family.ts";
+import { addDuration, type Durations, durationFamily, noDurations } from "./meter.ts";
 
 export class CallMeter {
   readonly #counts = new Map<string, Map<string, number>>();
   readonly #durations = new Map<string, Durations>();
 
-  readonly families: readonly Family[] = [
-    {
-      name: "balsa_etcd_requests_total",
-      help: "Calls of etcd's API that have ended, by gRPC status",
-      type: "counter",
-      collect: (): Sample[] =>
-        [...this.#counts].flatMap(([method, counts]) =>
-          [...counts].map(([code, value]) => ({ labels: { method, code }, value })),
-        ),
-    },
-    {
-      name: "balsa_etcd_request_seconds",
-      help: "From request headers to response, for calls of etcd's API that are not streams",
-      type: "histogram",
-      collect: (): Sample[] =>
-        [...this.#durations].flatMap(([method, { counts, sumMs }]) =>
-          histogramSamples("balsa_etcd_request_seconds", { method }, boundsSeconds, counts, sumMs / 1000),
-        ),
-    },
-  ];
+  get families(): readonly Family[] {
+    const calls = [...this.#counts].flatMap(([method, counts]) =>
+      [...counts].map(([code, value]) => ({ labels: { method, code }, value })),
+    );
+    const durationHelp = "From request headers to response, for calls of etcd's API that are not streams";
+    return [
+      counter("balsa_etcd_requests_total", "Calls of etcd's API that have ended, by gRPC status", calls),
+      durationFamily("balsa_etcd_request_seconds", durationHelp, "method", this.#durations),
+    ];
+  }
 
   count(method: string, code: string): void {
     const counts = this.#counts.get(method) ?? new Map<string, number>();

@@ -5,7 +5,7 @@
 
 import { expiryMsOfCredentials } from "../../base/tls/credentials.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
-import type { Family } from "./family.ts";
+import { type Family, gauge } from "./family.ts";
 
 type Ports = Readonly<Record<TlsPort, PortTls>>;
 
@@ -19,15 +19,13 @@ function describePort(tls: PortTls): object {
   return { mode: tls.mode, expiresAt: new Date(expiryMsOfCredentials(tls.credentials)).toISOString() };
 }
 
-/** `ports` returns the current TLS settings. */
-export function certificateFamily(ports: () => Ports): Family {
-  return {
-    name: "balsa_certificate_expiry_time_seconds",
-    help: "When this node's certificate expires, in seconds since 1970",
-    type: "gauge",
-    collect: () =>
-      Object.entries(ports()).flatMap(([port, tls]) =>
-        tls.mode === "off" ? [] : [{ labels: { port }, value: expiryMsOfCredentials(tls.credentials) / 1_000 }],
-      ),
-  };
+export function certificateFamily(ports: Ports): Family {
+  const times = Object.entries(ports).flatMap(([port, tls]) =>
+    tls.mode === "off" ? [] : [{ labels: { port }, value: expiryMsOfCredentials(tls.credentials) / 1_000 }],
+  );
+  return gauge(
+    "balsa_certificate_expiry_time_seconds",
+    "When this node's certificate expires, in seconds since 1970",
+    times,
+  );
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * A metric family: its name, its type, and how its samples are collected at a scrape. Also Prometheus's text format.
+ * A metric family: its name, its type, and its samples at one scrape. Also Prometheus's text format.
  */
 
 export interface Sample {
@@ -13,7 +13,18 @@ export interface Family {
   readonly name: string;
   readonly help: string;
   readonly type: "counter" | "gauge" | "histogram";
-  readonly collect: () => readonly Sample[];
+  readonly samples: readonly Sample[];
+}
+
+/** A number is one sample without labels. */
+type Values = number | readonly Sample[];
+
+export function gauge(name: string, help: string, values: Values): Family {
+  return { name, help, type: "gauge", samples: typeof values === "number" ? [{ labels: {}, value: values }] : values };
+}
+
+export function counter(name: string, help: string, values: Values): Family {
+  return { ...gauge(name, help, values), type: "counter" };
 }
 
 /** `counts` has one more item than `bounds`: the overflow bucket. */
@@ -41,12 +52,12 @@ export function histogramSamples(
 
 export const metricsContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-/** Collects the families, and writes them in the text exposition format. */
+/** Writes the families in the text exposition format. */
 export function formatMetrics(families: readonly Family[]): string {
   return families
-    .map(({ name, help, type, collect }) => {
-      const samples = collect().map((sample) => formatSample(name, sample));
-      return `# HELP ${name} ${escapeText(help)}\n# TYPE ${name} ${type}\n${samples.join("")}`;
+    .map(({ name, help, type, samples }) => {
+      const lines = samples.map((sample) => formatSample(name, sample));
+      return `# HELP ${name} ${escapeText(help)}\n# TYPE ${name} ${type}\n${lines.join("")}`;
     })
     .join("\n");
 }

@@ -3,6 +3,8 @@
  * Request counters and latencies, cheap enough for every request: numbers in arrays, no labels.
  */
 
+import { type Family, histogramSamples } from "./family.ts";
+
 export const requestKinds = [
   "staleRead",
   "read",
@@ -20,7 +22,7 @@ export type RequestKind = (typeof requestKinds)[number];
 export const countedMethods = ["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "other"] as const;
 
 /** Upper bounds in milliseconds, inclusive. */
-export const durationBoundsMs: readonly number[] = [
+const durationBoundsMs: readonly number[] = [
   0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000, 60_000,
 ];
 
@@ -41,6 +43,20 @@ export function addDuration(durations: Durations, milliseconds: number): void {
   while (bucket < durationBoundsMs.length && (durationBoundsMs[bucket] ?? 0) < milliseconds) bucket++;
   durations.counts[bucket] = (durations.counts[bucket] ?? 0) + 1;
   durations.sumMs += milliseconds;
+}
+
+/** A histogram in seconds, with one series for each value of `label`. */
+export function durationFamily(
+  name: string,
+  help: string,
+  label: string,
+  series: Iterable<[string, Durations]>,
+): Family {
+  const bounds = durationBoundsMs.map((bound) => bound / 1000);
+  const samples = [...series].flatMap(([value, { counts, sumMs }]) =>
+    histogramSamples(name, { [label]: value }, bounds, counts, sumMs / 1000),
+  );
+  return { name, help, type: "histogram", samples };
 }
 
 export class Meter {

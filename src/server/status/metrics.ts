@@ -17,24 +17,24 @@ import { decodeToken } from "../../kv/token.ts";
 import type { GroupCounts } from "../cache/group.ts";
 import type { NamedCounts } from "../cache/groups.ts";
 import type { WatchCounts } from "../service/watch/hub.ts";
-import { type Family, histogramSamples, type Sample } from "./family.ts";
-import { countedMethods, durationBoundsMs, type Meter, requestKinds } from "./meter.ts";
+import { counter, type Family, gauge, histogramSamples, type Sample } from "./family.ts";
+import { countedMethods, durationFamily, type Meter, requestKinds } from "./meter.ts";
 import { repairFamily } from "./repairs.ts";
 import { backupAgeMs } from "./status.ts";
 
 export interface MetricSources {
   readonly counters: SharedCounters;
   readonly meter: Meter;
-  readonly isLeader: () => boolean;
-  readonly members: () => readonly MemberHealth[];
-  readonly pendingRequests: () => number;
-  readonly commandsInFlight: () => number;
-  readonly connections: () => number;
-  readonly stateBytes: () => number;
-  readonly watches: () => WatchCounts;
+  readonly isLeader: boolean;
+  readonly members: readonly MemberHealth[];
+  readonly pendingRequests: number;
+  readonly commandsInFlight: number;
+  readonly connections: number;
+  readonly stateBytes: number;
+  readonly watches: WatchCounts;
   /** The metrics that other modules define. */
   readonly families: readonly Family[];
-  readonly caches: () => readonly NamedCounts[];
+  readonly caches: readonly NamedCounts[];
 }
 
 const gaugeCells: readonly (readonly [name: string, cell: CounterCell, help: string])[] = [
@@ -77,26 +77,19 @@ const sharedHistograms: readonly (readonly [name: string, histogram: HistogramNa
   ["balsa_apply_batch_seconds", "applyBatch", "Applying one batch to the state"],
 ];
 
-const loops: readonly (readonly [actor: string, histogram: HistogramName])[] = [
-  ["ingress", "loopDelay:ingress"],
-  ["raft", "loopDelay:raft"],
-  ["log", "loopDelay:log"],
-  ["store", "loopDelay:store"],
-  ["main", "loopDelay:main"],
-];
+const loops = ["ingress", "raft", "log", "store", "main"] as const;
 
-const channels: readonly (readonly [edge: string, sent: CounterCell, received: CounterCell])[] = [
-  ["ingress>raft", "ingress>raft:sent", "ingress>raft:received"],
-  ["raft>ingress", "raft>ingress:sent", "raft>ingress:received"],
-  ["raft>log", "raft>log:sent", "raft>log:received"],
-  ["log>raft", "log>raft:sent", "log>raft:received"],
-  ["raft>store", "raft>store:sent", "raft>store:received"],
-  ["store>raft", "store>raft:sent", "store>raft:received"],
-  ["store>ingress", "store>ingress:sent", "store>ingress:received"],
-  ["ingress>store", "ingress>store:sent", "ingress>store:received"],
-];
+const edges = [
+  "ingress>raft",
+  "raft>ingress",
+  "raft>log",
+  "log>raft",
+  "raft>store",
+  "store>raft",
+  "store>ingress",
+  "ingress>store",
+] as const;
 
-/** Each family reads its source when it is collected. */
 export function metricFamilies(sources: MetricSources): Family[] {
   return [
     ...sharedFamilies(sources),
@@ -111,74 +104,49 @@ export function metricFamilies(sources: MetricSources): Family[] {
 }
 
 function sharedFamilies({ counters, isLeader, stateBytes }: MetricSources): Family[] {
-  const single = (type: "gauge" | "counter") => {
-    return ([name, cell, help]: readonly [string, CounterCell, string]): Family => {
-      return { name, help, type, collect: () => [{ labels: {}, value: counters.get(cell) }] };
-    };
-  };
-  const depths = (): Sample[] =>
-    channels.map(([channel, sent, received]) => ({
-      labels: { edge: channel },
-      value: Math.max(0, counters.get(sent) - counters.get(received)),
-    }));
-  const frames = (): Sample[] =>
-    channels.map(([channel, sent]) => ({ labels: { edge: channel }, value: counters.get(sent) }));
+  const frames = edges.map((edge) => ({ labels: { edge }, value: counters.get(`${edge}:sent`) }));
+  const depths = edges.map((edge) => ({
+    labels: { edge },
+    value: Math.max(0, counters.get(`${edge}:sent`) - counters.get(`${edge}:received`)),
+  }));
+  const ageMs = backupAgeMs(counters);
   return [
-    ...gaugeCells.map(single("gauge")),
-    ...counterCells.map(single("counter")),
-    {
-      name: "balsa_backup_age_seconds",
-      help: "Age of the newest scheduled backup of this node, +Inf while there is none; absent without a schedule",
-      type: "gauge",
-      collect: () => {
-        const ageMs = backupAgeMs(counters);
-        return ageMs === undefined ? [] : [{ labels: {}, value: (ageMs ?? Number.POSITIVE_INFINITY) / 1000 }];
-      },
-    },
+    ...gaugeCells.map(([name, cell, help]) => gauge(name, help, counters.get(cell))),
+    ...counterCells.map(([name, cell, help]) => counter(name, help, counters.get(cell))),
+    gauge(
+      "balsa_backup_age_seconds",
+      "Age of the newest scheduled backup of this node, +Inf while there is none; absent without a schedule",
+      ageMs === undefined ? [] : (ageMs ?? Number.POSITIVE_INFINITY) / 1000,
+    ),
     gauge("balsa_state_bytes", "Bytes that the state takes on disk, with its history", stateBytes),
-    gauge("balsa_is_leader", "1 while this node leads", () => (isLeader() ? 1 : 0)),
-    { name: "balsa_edge_frames_total", help: "Frames sent between two actors", type: "counter", collect: frames },
-    { name: "balsa_edge_depth_frames", help: "Frames between two actors", type: "gauge", collect: depths },
+    gauge("balsa_is_leader", "1 while this node leads", isLeader ? 1 : 0),
+    counter("balsa_edge_frames_total", "Frames sent between two actors", frames),
+    gauge("balsa_edge_depth_frames", "Frames between two actors", depths),
     ...sharedHistograms.map(([name, histogram, help]): Family => {
-      return { name, help, type: "histogram", collect: () => sharedSamples(name, {}, counters, histogram) };
+      return { name, help, type: "histogram", samples: sharedSamples(name, {}, counters, histogram) };
     }),
-    {
-      name: "balsa_event_loop_delay_seconds",
-      help: "How late the event loop of an actor ran a timer",
-      type: "histogram",
-      collect: () =>
-        loops.flatMap(([actor, histogram]) =>
-          sharedSamples("balsa_event_loop_delay_seconds", { actor }, counters, histogram),
-        ),
-    },
+    loopFamily(counters),
   ];
 }
 
+function loopFamily(counters: SharedCounters): Family {
+  const name = "balsa_event_loop_delay_seconds";
+  const samples = loops.flatMap((actor) => sharedSamples(name, { actor }, counters, `loopDelay:${actor}`));
+  return { name, help: "How late the event loop of an actor ran a timer", type: "histogram", samples };
+}
+
 function httpFamilies({ meter, pendingRequests, commandsInFlight, connections }: MetricSources): Family[] {
-  const responses = (): Sample[] => {
-    const samples: Sample[] = [];
-    for (const method of countedMethods) {
-      for (const statusClass of [1, 2, 3, 4, 5] as const) {
-        const value = meter.responsesOf(method, statusClass);
-        if (value > 0) samples.push({ labels: { method, status: `${statusClass}xx` }, value });
-      }
+  const responses: Sample[] = [];
+  for (const method of countedMethods) {
+    for (const statusClass of [1, 2, 3, 4, 5] as const) {
+      const value = meter.responsesOf(method, statusClass);
+      if (value > 0) responses.push({ labels: { method, status: `${statusClass}xx` }, value });
     }
-    return samples;
-  };
-  const boundsSeconds = durationBoundsMs.map((bound) => bound / 1000);
-  const durations = (): Sample[] =>
-    requestKinds.flatMap((kind) => {
-      const { counts, sumMs } = meter.durations(kind);
-      return histogramSamples("balsa_http_request_seconds", { kind }, boundsSeconds, counts, sumMs / 1000);
-    });
+  }
+  const durations = new Map(requestKinds.map((kind) => [kind, meter.durations(kind)]));
   return [
-    { name: "balsa_http_requests_total", help: "Responses sent", type: "counter", collect: responses },
-    {
-      name: "balsa_http_request_seconds",
-      help: "From request headers to response",
-      type: "histogram",
-      collect: durations,
-    },
+    counter("balsa_http_requests_total", "Responses sent", responses),
+    durationFamily("balsa_http_request_seconds", "From request headers to response", "kind", durations),
     gauge("balsa_http_connections", "Open client connections", connections),
     gauge("balsa_pending_requests", "Requests that wait for a response", pendingRequests),
     gauge("balsa_commands_in_flight", "Commands proposed by this node and not known to be applied", commandsInFlight),
@@ -186,35 +154,21 @@ function httpFamilies({ meter, pendingRequests, commandsInFlight, connections }:
 }
 
 function watchFamilies({ watches }: MetricSources): Family[] {
-  const counter = (name: string, help: string, read: () => number): Family => {
-    return { name, help, type: "counter", collect: () => [{ labels: {}, value: read() }] };
-  };
   return [
-    gauge("balsa_watchers", "Open watches", () => watches().watchers),
-    counter("balsa_watch_events_total", "Events sent to watches", () => watches().events),
-    counter("balsa_watch_lagged_total", "Watches ended because they lagged", () => watches().lagged),
-    gauge("balsa_watch_backlog_bytes", "Unsent bytes of watch events", () => watches().backlogBytes),
+    gauge("balsa_watchers", "Open watches", watches.watchers),
+    counter("balsa_watch_events_total", "Events sent to watches", watches.events),
+    counter("balsa_watch_lagged_total", "Watches ended because they lagged", watches.lagged),
+    gauge("balsa_watch_backlog_bytes", "Unsent bytes of watch events", watches.backlogBytes),
   ];
 }
 
 function processFamilies(): Family[] {
+  const { user, system } = process.cpuUsage();
   return [
-    gauge("process_resident_memory_bytes", "Resident memory of the process", () => process.memoryUsage.rss()),
-    gauge("balsa_ingress_heap_bytes", "Heap used by the ingress thread", () => process.memoryUsage().heapUsed),
-    {
-      name: "process_cpu_seconds_total",
-      help: "Processor time of the process, user and system",
-      type: "counter",
-      collect: () => {
-        const { user, system } = process.cpuUsage();
-        return [{ labels: {}, value: (user + system) / 1e6 }];
-      },
-    },
+    gauge("process_resident_memory_bytes", "Resident memory of the process", process.memoryUsage.rss()),
+    gauge("balsa_ingress_heap_bytes", "Heap used by the ingress thread", process.memoryUsage().heapUsed),
+    counter("process_cpu_seconds_total", "Processor time of the process, user and system", (user + system) / 1e6),
   ];
-}
-
-function gauge(name: string, help: string, read: () => number): Family {
-  return { name, help, type: "gauge", collect: () => [{ labels: {}, value: read() }] };
 }
 
 const sharedBoundsSeconds = histogramBounds.map((bound) => bound / 1e6);
@@ -246,78 +200,55 @@ const cacheGauges: readonly (readonly [name: string, count: keyof GroupCounts, h
 ];
 
 /** The cache metrics in `/metrics`: the counters of `GET /cache`, labelled by group. */
-function cacheFamilies(groups: () => readonly NamedCounts[]): Family[] {
+function cacheFamilies(groups: readonly NamedCounts[]): Family[] {
   return [...cacheCounters, ...cacheGauges].map(([name, count, help], position) => ({
     name,
     help,
     type: position < cacheCounters.length ? "counter" : "gauge",
-    collect: () => groups().map((group) => ({ labels: { group: group.name }, value: group[count] })),
+    samples: groups.map((group) => ({ labels: { group: group.name }, value: group[count] })),
   }));
 }
 
 /** Only the leader has samples of alarms and lag. */
-function memberFamilies(members: () => readonly MemberHealth[]): Family[] {
-  const lag = (name: string, help: string, field: "lagEntries" | "lagBytes"): Family => ({
-    name,
-    help,
-    type: "gauge",
-    collect: () => members().map((member) => ({ labels: { member: member.id }, value: member[field] })),
-  });
+function memberFamilies(members: readonly MemberHealth[]): Family[] {
+  const lag = (field: "lagEntries" | "lagBytes"): Sample[] =>
+    members.map((member) => ({ labels: { member: member.id }, value: member[field] }));
+  const voters = members.filter(({ isVoter }) => isVoter);
+  const alarms = voters.flatMap(({ id, fault }) =>
+    memberFaults.map((kind) => ({ labels: { member: id, kind: `voter-${kind}` }, value: kind === fault ? 1 : 0 })),
+  );
   return [
-    {
-      name: "balsa_voter_alarm",
-      help: "1 while this leader has an alarm of that kind for the voter",
-      type: "gauge",
-      collect: () =>
-        members()
-          .filter(({ isVoter }) => isVoter)
-          .flatMap(({ id, fault }) =>
-            memberFaults.map((kind) => ({
-              labels: { member: id, kind: `voter-${kind}` },
-              value: kind === fault ? 1 : 0,
-            })),
-          ),
-    },
-    lag("balsa_member_lag_entries", "Entries that this leader has applied and the member has not", "lagEntries"),
-    lag("balsa_member_lag_bytes", "Bytes of those entries, as far as this leader's log holds them", "lagBytes"),
+    gauge("balsa_voter_alarm", "1 while this leader has an alarm of that kind for the voter", alarms),
+    gauge("balsa_member_lag_entries", "Entries that this leader has applied and the member has not", lag("lagEntries")),
+    gauge("balsa_member_lag_bytes", "Bytes of those entries, as far as this leader's log holds them", lag("lagBytes")),
   ];
 }
 
-export function alarmFamily(alarms: () => readonly Alarm[]): Family {
-  return {
-    name: "balsa_alarm",
-    help: "1 while the status of this node lists an alarm of that kind",
-    type: "gauge",
-    collect: () => {
-      const raised = new Set(alarms().map(({ kind }) => kind));
-      return alarmKinds.map((kind) => ({ labels: { kind }, value: raised.has(kind) ? 1 : 0 }));
-    },
-  };
+export function alarmFamily(alarms: readonly Alarm[]): Family {
+  const raised = new Set(alarms.map(({ kind }) => kind));
+  const samples = alarmKinds.map((kind) => ({ labels: { kind }, value: raised.has(kind) ? 1 : 0 }));
+  return gauge("balsa_alarm", "1 while the status of this node lists an alarm of that kind", samples);
 }
 
-export function roundTripFamily(roundTrips: () => readonly RoundTrip[]): Family {
-  return {
-    name: "balsa_peer_round_trip_seconds",
-    help: "How long the last ping to a connected peer took, or how long an outstanding one has taken",
-    type: "gauge",
-    collect: () => roundTrips().map(({ peer, ms }) => ({ labels: { peer }, value: ms / 1_000 })),
-  };
+export function roundTripFamily(roundTrips: readonly RoundTrip[]): Family {
+  return gauge(
+    "balsa_peer_round_trip_seconds",
+    "How long the last ping to a connected peer took, or how long an outstanding one has taken",
+    roundTrips.map(({ peer, ms }) => ({ labels: { peer }, value: ms / 1_000 })),
+  );
 }
 
 /** The metric for the expiry of tokens. It names no token, because only admins may list them. */
 export function tokenFamily(metadata: MetadataView): Family {
-  return {
-    name: "balsa_token_expiry_time_seconds",
-    help: "When the next token expires, in seconds since 1970; absent if none will",
-    type: "gauge",
-    collect: () => {
-      const nowMs = Date.now();
-      let nextMs = Number.POSITIVE_INFINITY;
-      for (const { value } of metadata.list("tokens").values()) {
-        const endsAtMs = decodeToken(value, { decode })?.endsAtMs ?? 0;
-        if (endsAtMs > nowMs) nextMs = Math.min(nextMs, endsAtMs);
-      }
-      return Number.isFinite(nextMs) ? [{ labels: {}, value: nextMs / 1_000 }] : [];
-    },
-  };
+  const nowMs = Date.now();
+  let nextMs = Number.POSITIVE_INFINITY;
+  for (const { value } of metadata.list("tokens").values()) {
+    const endsAtMs = decodeToken(value, { decode })?.endsAtMs ?? 0;
+    if (endsAtMs > nowMs) nextMs = Math.min(nextMs, endsAtMs);
+  }
+  return gauge(
+    "balsa_token_expiry_time_seconds",
+    "When the next token expires, in seconds since 1970; absent if none will",
+    Number.isFinite(nextMs) ? nextMs / 1_000 : [],
+  );
 }

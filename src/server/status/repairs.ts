@@ -31,11 +31,8 @@ export function runningRepairs(counters: SharedCounters): readonly Repair[] {
 }
 
 export function repairFamily(counters: SharedCounters): Family {
-  return {
-    ...repairMetric,
-    type: "gauge",
-    collect: () => repairKinds.map((kind) => ({ labels: { kind }, value: isRunning(counters, kind) ? 1 : 0 })),
-  };
+  const samples = repairKinds.map((kind) => ({ labels: { kind }, value: isRunning(counters, kind) ? 1 : 0 }));
+  return { ...repairMetric, type: "gauge", samples };
 }
 
 function isRunning(counters: SharedCounters, kind: Repair["kind"]): boolean {

@@ -29,7 +29,7 @@ describe("the metric balsa_keys", () => {
 
   async function scrape(): Promise<number | undefined> {
     await count.refresh(state, (cause) => errors.push(cause));
-    return [...count.family.collect()][0]?.value;
+    return count.family.samples[0]?.value;
   }
 
   beforeEach(() => {

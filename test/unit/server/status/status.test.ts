@@ -88,7 +88,7 @@ describe("the metric of alarms", () => {
     expect(alarms).to.have.length(8);
     for (const raised of [[], ...alarms.map((alarm) => [alarm, alarm])]) {
       const expected = alarms.map(({ kind }) => ({ labels: { kind }, value: kind === raised[0]?.kind ? 1 : 0 }));
-      expect(alarmFamily(() => raised).collect()).to.have.deep.members(expected);
+      expect(alarmFamily(raised).samples).to.have.deep.members(expected);
     }
   });
 });
