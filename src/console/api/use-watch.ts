@@ -11,30 +11,27 @@ import { useIsVisible } from "./use-poll.ts";
 
 const retryMs = 2_000;
 
-export interface WatchHandlers {
-  /** Called whenever a watch starts. Earlier changes are not delivered, so read the state again. */
-  readonly onStart?: (revision: number) => void;
-  readonly onChange: (change: Change) => void;
-}
-
 /** Watches nothing if `watched` is null. A change of `inputs` starts another watch. Returns whether one is open. */
-export function useWatch(watched: Watched | null, handlers: WatchHandlers, inputs: readonly unknown[]): boolean {
+export function useWatch(
+  watched: Watched | null,
+  onChange: (change: Change) => void,
+  inputs: readonly unknown[],
+): boolean {
   const { client } = useSession();
   const [isOpen, setOpen] = useState(false);
   const [round, setRound] = useState(0);
   const isVisible = useIsVisible();
-  const latest = useRef(handlers);
-  latest.current = handlers;
+  const latest = useRef(onChange);
+  latest.current = onChange;
   useEffect(() => {
     if (watched === null || !isVisible) return undefined;
     const controller = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const follow = async (): Promise<void> => {
       const watch = client.watch(watched, { signal: controller.signal });
-      const revision = await watch.started;
+      await watch.started;
       setOpen(true);
-      latest.current.onStart?.(revision);
-      for await (const change of watch) latest.current.onChange(change);
+      for await (const change of watch) latest.current(change);
     };
     follow().catch(() => {
       if (controller.signal.aborted) return;

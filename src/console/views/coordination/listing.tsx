@@ -5,12 +5,22 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { PageRequest, Reader, RowPage } from "../../../client/inspect/scan.ts";
+import {
+  loadNamed,
+  type Named,
+  nameRoots,
+  type PageRequest,
+  type Reader,
+  type Recipe,
+  type RowPage,
+} from "../../../client/inspect/scan.ts";
 import type { Holder } from "../../../client/support/holder.ts";
+import { kindPrefixOf } from "../../../client/tasks/options.ts";
 import { type Polled, useNow, usePoll, useSession } from "../../api/index.ts";
 import {
   Button,
   Card,
+  type Column,
   Empty,
   Field,
   Forbidden,
@@ -19,6 +29,7 @@ import {
   hrefOf,
   KeyText,
   Loaded,
+  Table,
 } from "../../ui/index.ts";
 
 export type Section = "locks" | "elections" | "singletons" | "schedules" | "queues" | "leases";
@@ -103,6 +114,34 @@ export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, ch
       {needs ? <Forbidden needs={needs} /> : <Loaded polled={paged}>{({ rows }) => children(rows, empty)}</Loaded>}
       {!previewOf && !isWhole && <Pager label={`Pages of ${noun}`} paged={paged} />}
     </Card>
+  );
+}
+
+interface NamedListProps<Row> extends ListProps {
+  readonly recipe: Recipe;
+  readonly title: string;
+  readonly load: (reader: Reader, named: Named) => Promise<Row | undefined>;
+  readonly columns: readonly Column<Row>[];
+  /** What to say if there is nothing at all. */
+  readonly children: ComponentChildren;
+}
+
+/** A table with one row for each name of a recipe. */
+export function NamedList<Row extends { readonly name: string }>(props: NamedListProps<Row>): VNode {
+  const { recipe, title, load, columns, isPreview, children } = props;
+  const { identity } = useSession();
+  const paged = usePaged<Row, Uint8Array>((reader, request) => loadNamed(reader, recipe, request, load), isPreview);
+  return (
+    <ListCard
+      title={title}
+      paged={paged}
+      filter="Name starts with"
+      previewOf={isPreview && `${recipe}s`}
+      needs={nameRoots(identity, recipe).length === 0 && `read permission for ${kindPrefixOf(recipe)} or a name in it`}
+      hint={children}
+    >
+      {(rows, empty) => <Table label={title} columns={columns} rows={rows} keyOf={({ name }) => name} empty={empty} />}
+    </ListCard>
   );
 }
 

@@ -6,8 +6,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { KeyHead } from "../../../client/api/item.ts";
-import { loadNamed, namedOf, nameRoots } from "../../../client/inspect/scan.ts";
-import { kindPrefixOf } from "../../../client/tasks/options.ts";
+import { namedOf } from "../../../client/inspect/scan.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
 import {
   Badge,
@@ -22,7 +21,7 @@ import {
   plural,
   Table,
 } from "../../ui/index.ts";
-import { HolderLink, ListCard, type ListProps, NameLink, Subject, useLoad, usePaged } from "./listing.tsx";
+import { HolderLink, type ListProps, NamedList, NameLink, Subject, useLoad } from "./listing.tsx";
 import { type Contenders, contendersMax, loadContenders, loadElection, namedMax, release } from "./model/contenders.ts";
 
 const kinds = {
@@ -36,13 +35,8 @@ export type Kind = "lock" | "election" | "singleton";
 const waitersInList = 3;
 
 export function ContendedList({ kind, isPreview }: ListProps & { readonly kind: Kind }): VNode {
-  const { identity } = useSession();
   const { title, holder, call, load } = kinds[kind];
   const section = `${kind}s` as const;
-  const paged = usePaged<Contenders, Uint8Array>(
-    (reader, request) => loadNamed(reader, kind, request, load),
-    isPreview,
-  );
   const value: Column<Contenders> = { header: "Value", cell: (row) => <KeyText value={row.value ?? ""} max={80} /> };
   const columns: Column<Contenders>[] = [
     { header: "Name", cell: ({ name }) => <NameLink section={section} name={name} /> },
@@ -56,22 +50,9 @@ export function ContendedList({ kind, isPreview }: ListProps & { readonly kind: 
     { header: "Fence", kind: "number", optional: true, cell: ({ line }) => line[0]?.createRevision },
   ];
   return (
-    <ListCard
-      title={`${title}s`}
-      paged={paged}
-      filter="Name starts with"
-      previewOf={isPreview && section}
-      needs={nameRoots(identity, kind).length === 0 && `read permission for ${kindPrefixOf(kind)} or a name in it`}
-      hint={
-        <>
-          One appears here while a program holds it: <code>{call}</code>
-        </>
-      }
-    >
-      {(rows, empty) => (
-        <Table label={`${title}s`} columns={columns} rows={rows} keyOf={({ name }) => name} empty={empty} />
-      )}
-    </ListCard>
+    <NamedList recipe={kind} title={`${title}s`} load={load} columns={columns} isPreview={isPreview}>
+      One appears here while a program holds it: <code>{call}</code>
+    </NamedList>
   );
 }
 

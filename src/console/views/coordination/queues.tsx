@@ -6,9 +6,8 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Count, loadQueue, type Queue } from "../../../client/inspect/queues.ts";
-import { loadNamed, type Named, namedOf, nameRoots } from "../../../client/inspect/scan.ts";
+import { type Named, namedOf } from "../../../client/inspect/scan.ts";
 import type { QueueCounts } from "../../../client/recipes/queue/orphans.ts";
-import { kindPrefixOf } from "../../../client/tasks/options.ts";
 import { type Polled, useAction, useSession } from "../../api/index.ts";
 import {
   Badge,
@@ -21,9 +20,8 @@ import {
   Loaded,
   Notice,
   Problem,
-  Table,
 } from "../../ui/index.ts";
-import { ListCard, type ListProps, NameLink, pageSize, Subject, sectionHref, useLoad, usePaged } from "./listing.tsx";
+import { type ListProps, NamedList, NameLink, pageSize, Subject, sectionHref, useLoad } from "./listing.tsx";
 import { ItemDialog, PauseButton, type ViewedItem } from "./queue-actions.tsx";
 import { DeadItems, DoneItems, RunningItems, useValueStarts, WaitingItems } from "./queue-items.tsx";
 import { Repeats } from "./queue-repeats.tsx";
@@ -65,28 +63,10 @@ function textOfWait({ oldestWaitMs }: Queue): string {
 }
 
 export function QueueList({ isPreview }: ListProps): VNode {
-  const { identity } = useSession();
-  const paged = usePaged<Queue, Uint8Array>(
-    (reader, request) => loadNamed(reader, "queue", request, loadQueue),
-    isPreview,
-  );
   return (
-    <ListCard
-      title="Queues"
-      paged={paged}
-      filter="Name starts with"
-      previewOf={isPreview && "queues"}
-      needs={
-        nameRoots(identity, "queue").length === 0 && `read permission for ${kindPrefixOf("queue")} or a name in it`
-      }
-      hint={
-        <>
-          One appears here while it has items, repeats or workers: <code>client.queue(name)</code>
-        </>
-      }
-    >
-      {(rows, empty) => <Table label="Queues" columns={columns} rows={rows} keyOf={({ name }) => name} empty={empty} />}
-    </ListCard>
+    <NamedList recipe="queue" title="Queues" load={loadQueue} columns={columns} isPreview={isPreview}>
+      One appears here while it has items, repeats or workers: <code>client.queue(name)</code>
+    </NamedList>
   );
 }
 

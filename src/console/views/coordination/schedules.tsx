@@ -5,12 +5,9 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { loadNamed, nameRoots } from "../../../client/inspect/scan.ts";
 import type { FailedRun } from "../../../client/recipes/schedule/record.ts";
-import { kindPrefixOf } from "../../../client/tasks/options.ts";
-import { useSession } from "../../api/index.ts";
-import { Badge, Button, type Column, Dialog, formatTime, KeyText, Table, visibleText } from "../../ui/index.ts";
-import { HolderLink, ListCard, type ListProps, Moment, usePaged } from "./listing.tsx";
+import { Badge, Button, type Column, Dialog, formatTime, KeyText, visibleText } from "../../ui/index.ts";
+import { HolderLink, type ListProps, Moment, NamedList } from "./listing.tsx";
 import { loadSchedule, type Schedule } from "./model/schedules.ts";
 import { TextBlock } from "./text-block.tsx";
 
@@ -34,31 +31,10 @@ const columns: readonly Column<Schedule>[] = [
 ];
 
 export function ScheduleList({ isPreview }: ListProps): VNode {
-  const { identity } = useSession();
-  const paged = usePaged<Schedule, Uint8Array>(
-    (reader, request) => loadNamed(reader, "schedule", request, loadSchedule),
-    isPreview,
-  );
   return (
-    <ListCard
-      title="Schedules"
-      paged={paged}
-      filter="Name starts with"
-      previewOf={isPreview && "schedules"}
-      needs={
-        nameRoots(identity, "schedule").length === 0 &&
-        `read permission for ${kindPrefixOf("schedule")} or a name in it`
-      }
-      hint={
-        <>
-          A program adds one with <code>client.schedule(name, cron, run)</code>
-        </>
-      }
-    >
-      {(rows, empty) => (
-        <Table label="Schedules" columns={columns} rows={rows} keyOf={({ name }) => name} empty={empty} />
-      )}
-    </ListCard>
+    <NamedList recipe="schedule" title="Schedules" load={loadSchedule} columns={columns} isPreview={isPreview}>
+      A program adds one with <code>client.schedule(name, cron, run)</code>
+    </NamedList>
   );
 }
 

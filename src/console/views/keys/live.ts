@@ -4,6 +4,7 @@
  */
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { Change } from "../../../client/api/change.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, type Polled, useConnection, usePoll, useSession, useWatch } from "../../api/index.ts";
 import type { ScanOptions } from "./model/browse.ts";
@@ -43,16 +44,11 @@ export function useLive({ prefix, key }: KeysRoute): Live {
     if (isOpenKey) counts.key++;
     publish();
   };
-  const isOpen = useWatch(
-    mode === "on" ? watched : null,
-    {
-      onChange(change) {
-        if (!log.add(change, Date.now())) setMode("flooded");
-        count(key !== undefined && isSame(key, change.key));
-      },
-    },
-    [subjectId, subject === prefix, mode],
-  );
+  const onChange = (change: Change): void => {
+    if (!log.add(change, Date.now())) setMode("flooded");
+    count(key !== undefined && isSame(key, change.key));
+  };
+  const isOpen = useWatch(mode === "on" ? watched : null, onChange, [subjectId, subject === prefix, mode]);
   useEffect(() => {
     const timer = mode === "flooded" ? setTimeout(() => setMode("on"), floodPauseMs) : undefined;
     return () => clearTimeout(timer);
