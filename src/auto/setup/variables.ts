@@ -15,8 +15,10 @@ import { isObject } from "../../client/call/response.ts";
 import { backupEveryMsMin } from "../../cluster/options/options.ts";
 import { intendedPath } from "../../cluster/options/user-path.ts";
 import {
+  type Parse,
   parseBytes,
   parseCount,
+  parsedIn,
   parseList,
   rejectVariable,
   switchIn,
@@ -38,7 +40,7 @@ const addressVariables = [
 /** Reads no variable whose option is given. Throws a StartError that names an invalid variable. */
 export async function withVariables(setup: AutoSetup, env: Variables): Promise<AutoSetup> {
   const found: { -readonly [Name in keyof AutoSetup]?: AutoSetup[Name] } = { peers: peersIn(env) };
-  if (setup.expect === undefined) found.expect = expectIn(env);
+  if (setup.expect === undefined) found.expect = parsedIn(env, "BALSA_EXPECT", parseExpect, "1, 3 or 5");
   if (setup.secret === undefined) found.secret = await secretIn(env);
   if (setup.grace === undefined) found.grace = graceIn(env);
   const data = setup.data === undefined ? pathIn(env, "BALSA_DATA") : undefined;
@@ -63,8 +65,13 @@ function backupsWith(given: AutoBackups | undefined, env: Variables): AutoBackup
   const directory = own.directory === undefined && own.store === undefined ? destinationIn(env) : own.directory;
   const restore = own.restore === undefined ? switchIn(env, "BALSA_BACKUP_RESTORE") : own.restore;
   if (given === undefined && directory === undefined && restore !== true && required !== true) return undefined;
-  const { everyMs = intervalIn(env), keep = keepIn(env), tokens = switchIn(env, "BALSA_BACKUP_TOKENS") } = own;
-  const { recentBytes = recentBytesIn(env) } = own;
+  const parseInterval = atLeast(backupEveryMsMin, parseDurationMs);
+  const {
+    everyMs = parsedIn(env, "BALSA_BACKUP_EVERY", parseInterval, "a time of at least 1s, as 6h"),
+    keep = parsedIn(env, "BALSA_BACKUP_KEEP", atLeast(1, parseCount), "a whole number from 1"),
+    tokens = switchIn(env, "BALSA_BACKUP_TOKENS"),
+    recentBytes = parsedIn(env, "BALSA_BACKUP_RECENT_BYTES", parseBytes, "a number of bytes, as 0, 500MiB or 2GiB"),
+  } = own;
   return { ...own, directory, everyMs, keep, recentBytes, tokens, restore };
 }
 
@@ -73,28 +80,11 @@ function destinationIn(env: Variables): string | undefined {
   return text === undefined ? undefined : intendedDestination(text, "BALSA_BACKUP_DIR");
 }
 
-function intervalIn(env: Variables): number | undefined {
-  const text = variableValue(env["BALSA_BACKUP_EVERY"], "string");
-  if (text === undefined) return undefined;
-  const everyMs = parseDurationMs(text) ?? 0;
-  return everyMs >= backupEveryMsMin
-    ? everyMs
-    : rejectVariable("BALSA_BACKUP_EVERY", text, "a time of at least 1s, as 6h");
-}
-
-function keepIn(env: Variables): number | undefined {
-  const text = variableValue(env["BALSA_BACKUP_KEEP"], "string");
-  if (text === undefined) return undefined;
-  const keep = parseCount(text) ?? 0;
-  return keep >= 1 ? keep : rejectVariable("BALSA_BACKUP_KEEP", text, "a whole number from 1");
-}
-
-function recentBytesIn(env: Variables): number | undefined {
-  const text = variableValue(env["BALSA_BACKUP_RECENT_BYTES"], "string");
-  if (text === undefined) return undefined;
-  return (
-    parseBytes(text) ?? rejectVariable("BALSA_BACKUP_RECENT_BYTES", text, "a number of bytes, as 0, 500MiB or 2GiB")
-  );
+function atLeast(min: number, parse: Parse<number>): Parse<number> {
+  return (text) => {
+    const value = parse(text);
+    return value !== undefined && value >= min ? value : undefined;
+  };
 }
 
 function peersIn(env: Variables): readonly string[] | undefined {
@@ -109,20 +99,12 @@ function peersIn(env: Variables): readonly string[] | undefined {
   }
 }
 
-function expectIn(env: Variables): AutoSetup["expect"] {
-  const text = variableValue(env["BALSA_EXPECT"], "string");
-  if (text === undefined) return undefined;
-  return (
-    ([1, 3, 5] as const).find((count) => count === parseCount(text)) ??
-    rejectVariable("BALSA_EXPECT", text, "1, 3 or 5")
-  );
+function parseExpect(text: string): AutoSetup["expect"] {
+  return ([1, 3, 5] as const).find((count) => count === parseCount(text));
 }
 
 function graceIn(env: Variables): number | undefined {
-  const text = variableValue(env["BALSA_GRACE_PERIOD"], "string");
-  if (text === undefined) return undefined;
-  const graceMs = parseDurationMs(text) ?? 0;
-  return graceMs > 0 ? graceMs : rejectVariable("BALSA_GRACE_PERIOD", text, "a time above 0, as 30s");
+  return parsedIn(env, "BALSA_GRACE_PERIOD", atLeast(1, parseDurationMs), "a time above 0, as 30s");
 }
 
 function addressIn(env: Variables, variable: string): string | undefined {

@@ -21,7 +21,7 @@ export function nearest(given: string, candidates: readonly string[]): string | 
 }
 
 /** Ignores case and all but letters, so that `logLevel` and `log_level` match `log-level`. */
-function lettersOf(name: string): string {
+export function lettersOf(name: string): string {
   return name.toLowerCase().replace(/[^a-z]/g, "");
 }
 

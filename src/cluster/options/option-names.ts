@@ -7,7 +7,7 @@
  */
 
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { nearest } from "../../base/errors/nearest.ts";
+import { lettersOf, nearest } from "../../base/errors/nearest.ts";
 import type { NodeOptions } from "./options.ts";
 
 /** The options whose misspelling is an error, each with the reason. */
@@ -83,7 +83,7 @@ const warned = new Set<string>();
 export function checkNames(caller: string, options: object, known: readonly string[]): void {
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue;
-    if (authLikeNames.has(normalizeName(name))) {
+    if (authLikeNames.has(lettersOf(name))) {
       throw new StartError(
         `${caller} does not take ${name}, which would protect nothing. Tokens are made in the cluster (balsa token ` +
           'create), and tokens: "required" asks clients for them',
@@ -102,12 +102,8 @@ export function checkNames(caller: string, options: object, known: readonly stri
 /** Returns the known option with this name or alias, or the closest match. */
 export function suggestOption(name: string, known: readonly string[]): string | undefined {
   if (known.includes(name)) return name;
-  const other = aliases[normalizeName(name)];
+  const other = aliases[lettersOf(name)];
   return other !== undefined && known.includes(other) ? other : nearest(name, known);
-}
-
-function normalizeName(name: string): string {
-  return name.toLowerCase().replace(/[^a-z]/g, "");
 }
 
 function riskWithout(name: string): string | undefined {

@@ -10,6 +10,9 @@ import { unquote } from "./user-path.ts";
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 
+/** Returns undefined for an invalid text. */
+export type Parse<T> = (text: string) => T | undefined;
+
 /** A variable without the quotes and the CR that an environment file may leave. Undefined if it is unset or empty. */
 export function variableValue(text: string | undefined, type: string): string | undefined {
   if (text === undefined) return undefined;
@@ -19,9 +22,13 @@ export function variableValue(text: string | undefined, type: string): string | 
 }
 
 /** Undefined if the variable is unset or empty. Throws a StartError if it is invalid. */
+export function parsedIn<T>(env: Variables, name: string, parse: Parse<T>, expected: string): T | undefined {
+  const text = variableValue(env[name], "string");
+  return text === undefined ? undefined : (parse(text) ?? rejectVariable(name, text, expected));
+}
+
 export function switchIn(env: Variables, variable: string): boolean | undefined {
-  const text = variableValue(env[variable], "string");
-  return text === undefined ? undefined : (parseBoolean(text) ?? rejectVariable(variable, text, "true or false"));
+  return parsedIn(env, variable, parseBoolean, "true or false");
 }
 
 export function rejectVariable(variable: string, text: string, expected: string): never {

@@ -3,6 +3,7 @@
  * `POST /queue/take`: a queue's worker acknowledges finished items, and takes due ones.
  */
 
+import type { Operation } from "../../../kv/command.ts";
 import { type FreeSlot, type Rate, runningLimitMax, type Take, takeSlotsMax } from "../../../kv/queue/take.ts";
 import type { Result } from "../../../kv/result.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
@@ -12,8 +13,8 @@ import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { revisionHeaders } from "../exchange/header.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
+import { writeBody } from "./key-writes.ts";
 import { sendRejection } from "./response.ts";
-import { parseWriteOptions, writeOptionsOf } from "./write-options.ts";
 
 const numberFields = ["now", "runningMax", "attemptsMax", "backoffMs"];
 const takeFields = ["queue", "worker", "lease", "slots", "fills", "acceptsSuspect", "rate", ...numberFields];
@@ -21,14 +22,10 @@ const queueBytesMax = 2048;
 const workerBytesMax = 64;
 
 export function takeItems(context: Context, call: ExchangeCall, { query }: Target): void {
-  call.request.kind = "write";
-  const parsed = parseWriteOptions(call, query);
-  context.receiveJson(call, (body) => {
-    const operation = { kind: "take", take: parseTake(body) } as const;
-    context.service.kv.write(call, operation, writeOptionsOf(call, parsed, body), (exchange, revision, result) =>
-      sendTakeResult(context, exchange, revision, result),
-    );
-  });
+  const operationOf = (body: Uint8Array): Operation => ({ kind: "take", take: parseTake(body) });
+  writeBody(context, call, query, operationOf, (exchange, revision, result) =>
+    sendTakeResult(context, exchange, revision, result),
+  );
 }
 
 function parseTake(body: Uint8Array): Take {
