@@ -5,9 +5,8 @@
  */
 
 import type { Clock } from "../../base/async/clock.ts";
-import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Condition } from "../../client/api/put.ts";
-import type { CallOptions } from "../../client/call/call.ts";
+import { type CallOptions, isNotApplied } from "../../client/call/call.ts";
 import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
 import { textOf } from "../../client/support/bytes.ts";
@@ -77,8 +76,7 @@ export class WindowCounters {
         if (!Number.isFinite(found.end) && Number.isFinite(windowMs))
           return await this.set(key, found.count + by, windowMs, condition);
       } catch (cause) {
-        if (cause instanceof BalsaError && cause.code === "PRECONDITION_FAILED" && cause.outcome === "not-applied")
-          continue;
+        if (isNotApplied(cause) && cause.code === "PRECONDITION_FAILED") continue;
         throw cause;
       }
       // The expiry applies only if the counter was deleted after the read.

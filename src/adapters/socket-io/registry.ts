@@ -3,6 +3,7 @@
  * A key for each running server. It tells a new server which others to wait for, or that it is alone.
  */
 
+import { keysIn } from "../../client/api/transaction.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import type { TaskRuntime } from "../../client/tasks/runtime.ts";
 import type { Task } from "../../client/tasks/task.ts";
@@ -54,7 +55,6 @@ export class Registry {
   async list(signal: AbortSignal): Promise<string[]> {
     const range = { prefix: this.#prefix, values: false, limit: serversMax };
     const { results } = await this.#runtime.txn({ then: [{ range }] }, { signal });
-    const items = results?.flatMap((result) => ("range" in result ? result.range.items : [])) ?? [];
-    return items.map(({ key }) => textOf(key).slice(this.#prefix.length));
+    return keysIn(results?.[0]).map(({ key }) => textOf(key).slice(this.#prefix.length));
   }
 }

@@ -8,7 +8,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import type { CallOptions, WriteOptions } from "../call/call.ts";
+import { type CallOptions, isNotApplied, type WriteOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
@@ -156,6 +156,6 @@ function rangeThrough(start: Uint8Array, last: Uint8Array): KeyRange {
  * `max-mod-revision` gets BAD_REQUEST from a node before 0.8, and ROUTE_NOT_FOUND below cluster version 14.
  */
 function mayBeTooLarge(cause: unknown): boolean {
-  if (!(cause instanceof BalsaError) || cause.outcome !== "not-applied") return false;
+  if (!isNotApplied(cause)) return false;
   return cause.code === "BAD_REQUEST" || cause.code === "VALUE_TOO_LARGE" || cause.code === "ROUTE_NOT_FOUND";
 }

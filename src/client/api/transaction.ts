@@ -122,6 +122,21 @@ export interface TransactionResult {
   readonly results: readonly OperationResult[] | null;
 }
 
+/** The item that a `get` has read. Undefined if the key is absent, and for a missing result. */
+export function itemIn(result: OperationResult | undefined): Item | undefined {
+  return result !== undefined && "get" in result ? (result.get ?? undefined) : undefined;
+}
+
+/** The keys that a `range` has read. Empty for a missing result. */
+export function keysIn(result: OperationResult | undefined): readonly (KeyHead | Item)[] {
+  return result !== undefined && "range" in result ? result.range.items : [];
+}
+
+/** Whether all compares of a nested transaction were true. False for a missing result. */
+export function hasSucceeded(result: OperationResult | undefined): boolean {
+  return result !== undefined && "txn" in result && result.txn.succeeded;
+}
+
 /** Replaces each duration in `expires` with the time at which it ends, counted from `nowMs`. */
 export function withExpiryTimes(transaction: TimedTransaction, nowMs: number): Transaction {
   const resolve = (operation: TimedOperation): Operation => {

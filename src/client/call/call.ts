@@ -3,7 +3,7 @@
  * The description of a call to the cluster, and the rules for retrying it.
  */
 
-import type { BalsaError } from "../../base/errors/balsa-error.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { Exchange } from "../transport/exchange.ts";
 import { clusterIdHeader, type KnownCluster } from "./known-cluster.ts";
@@ -94,8 +94,18 @@ const transientCodes: ReadonlySet<ErrorCode> = new Set([
 ] satisfies ErrorCode[]);
 
 /** Whether another node, or the same one a little later, may serve a request that failed with this error. */
-export function isTransient({ code }: BalsaError): boolean {
-  return transientCodes.has(code);
+export function isTransient(cause: unknown): boolean {
+  return cause instanceof BalsaError && transientCodes.has(cause.code);
+}
+
+/** Whether the failed request has certainly changed nothing. */
+export function isNotApplied(cause: unknown): cause is BalsaError {
+  return cause instanceof BalsaError && cause.outcome === "not-applied";
+}
+
+/** Whether the request was not applied, and an immediate retry would fail too. */
+export function isRejected(cause: unknown): cause is BalsaError {
+  return isNotApplied(cause) && !isTransient(cause);
 }
 
 /** Whether the same request may be sent again without a risk of applying it twice. */

@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../api/item.ts";
-import type { RangeOperation } from "../api/transaction.ts";
+import { keysIn, type RangeOperation } from "../api/transaction.ts";
 import { isObject, parseJson } from "../call/response.ts";
 import {
   deadOf,
@@ -295,7 +295,7 @@ async function readRanges(
   ranges: readonly RangeOperation[],
 ): Promise<(readonly KeyHead[])[]> {
   const { results } = await client.txn({ then: ranges.map((range) => ({ range })) }, { signal });
-  return (results ?? []).map((result) => ("range" in result ? result.range.items : []));
+  return (results ?? []).map(keysIn);
 }
 
 /** Omits keys that are not text, which no queue writes. */

@@ -4,6 +4,7 @@
  */
 
 import type { Item, KeyHead } from "../api/item.ts";
+import { itemIn } from "../api/transaction.ts";
 import type { KeyClient } from "../key-client.ts";
 import type { QueueControls } from "../recipes/queue/work-queue.ts";
 import { bytesOf, compareBytes, type KeyLike, textOf } from "../support/bytes.ts";
@@ -137,7 +138,7 @@ export async function loadEach<T, Row>(all: readonly T[], load: (one: T) => Prom
 /** Reads at one revision. A transaction also reaches keys such as `a/..`, which a browser would change in a URL. */
 export async function readKeys({ client, signal }: Reader, keys: readonly KeyLike[]): Promise<(Item | undefined)[]> {
   const { results } = await client.txn({ then: keys.map((key) => ({ get: { key } })) }, { signal });
-  return (results ?? []).map((result) => ("get" in result && result.get) || undefined);
+  return (results ?? []).map(itemIn);
 }
 
 /** Undefined for a prefix that no client would use. */

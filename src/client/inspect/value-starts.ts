@@ -3,6 +3,7 @@
  * Reads the start of the values of a queue's items. A node sends only whole values, of up to several MiB.
  */
 
+import { hasSucceeded } from "../api/transaction.ts";
 import { QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
 import { readGroups } from "../recipes/queue/listing/read-groups.ts";
 import { utf8Of } from "./key-bytes.ts";
@@ -70,9 +71,6 @@ export class ValueStarts {
     if (known.length === 0) return [];
     const then = known.map(([key, { modRevision }]) => ({ txn: { if: [writtenAt(key, modRevision)] } }));
     const { results } = await client.txn({ then }, { signal });
-    return known.filter((_, at) => {
-      const result = results?.[at];
-      return result !== undefined && "txn" in result && result.txn.succeeded;
-    });
+    return known.filter((_, at) => hasSucceeded(results?.[at]));
   }
 }

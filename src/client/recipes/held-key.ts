@@ -110,7 +110,7 @@ export class HeldKey {
       try {
         since = await read();
       } catch (cause) {
-        if (!(cause instanceof BalsaError && isTransient(cause))) throw cause;
+        if (!isTransient(cause)) throw cause;
         await sleep(retryPauseMs, signal, { clock: this.#link.clock, background: true });
       }
     }

@@ -7,7 +7,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { HeldLease } from "../api/held-lease.ts";
 import type { KeyHead } from "../api/item.ts";
 import { type PutOptions, putCall } from "../api/put.ts";
-import { transactionRequest, transactionResultOf } from "../api/transaction.ts";
+import { keysIn, transactionRequest, transactionResultOf } from "../api/transaction.ts";
 import type { Call, CallOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
@@ -75,10 +75,10 @@ async function putAndList(
   if (!succeeded) return undefined;
   const listed = results?.[1];
   // A list that is missing or cut may lack the holder.
-  const isComplete = listed !== undefined && "range" in listed && listed.range.items.length < listedKeysMax;
+  const isComplete = listed !== undefined && keysIn(listed).length < listedKeysMax;
   return {
     queueKey: { ...own, fence: revision, usesTransactions: true },
-    queue: isComplete && !mayBeOld ? listed.range.items : undefined,
+    queue: isComplete && !mayBeOld ? keysIn(listed) : undefined,
   };
 }
 

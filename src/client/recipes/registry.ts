@@ -5,6 +5,7 @@
 
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { isNotApplied } from "../call/call.ts";
 import { formatValue } from "../support/call-error.ts";
 import { encodeJson } from "../support/json-value.ts";
 import { checkTaskOptions, prefixOf } from "../tasks/options.ts";
@@ -68,7 +69,7 @@ async function stayListed(runtime: TaskRuntime, task: TaskContext, registration:
     for (;;) {
       try {
         await put(runtime, registration, lease, signal).catch((cause: unknown) => {
-          isInDoubt ||= !(cause instanceof BalsaError && cause.outcome === "not-applied");
+          isInDoubt ||= !isNotApplied(cause);
           throw cause;
         });
         registration.onListed();

@@ -7,6 +7,7 @@
 import { onAbort } from "../../base/async/abort.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { isNotApplied } from "../call/call.ts";
 import { formatValue, runCallSync } from "../support/call-error.ts";
 import { abortError } from "../tasks/abort-error.ts";
 import type { Mirror } from "../tasks/mirror.ts";
@@ -44,7 +45,7 @@ async function compete(
   try {
     const put = { key, value: runtime.link.holderTag, lease: lease.id };
     await runtime.txn({ then: [{ put }] }, { signal, cluster: lease.cluster }).catch((cause: unknown) => {
-      isInDoubt = !(cause instanceof BalsaError && cause.outcome === "not-applied");
+      isInDoubt = !isNotApplied(cause);
       if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
       throw cause;
     });

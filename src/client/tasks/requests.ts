@@ -103,7 +103,7 @@ export class TaskRequests {
         if (response.status >= 400) expectStatus(response, 200);
         return;
       } catch (cause) {
-        if (request.signal?.aborted === true || !(cause instanceof BalsaError && isTransient(cause))) return;
+        if (request.signal?.aborted === true || !isTransient(cause)) return;
       }
       await sleep(retryPauseMs, request.signal, { clock: link.clock, background: true });
     }

@@ -15,6 +15,7 @@ import {
   ruleKeyOf,
 } from "../../../base/recipe-keys.ts";
 import type { Item, KeyHead } from "../../../client/api/item.ts";
+import { keysIn } from "../../../client/api/transaction.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { parseJson } from "../../../client/call/response.ts";
 import { decodeRecord, floorOf, type Times } from "../../../client/recipes/schedule/record.ts";
@@ -93,8 +94,7 @@ export async function readExisting(
   const ranges = keys.map(({ key }) => ({ range: { prefix: key, limit: 1, values: needsValue(key) } }));
   const { results } = await client.txn({ then: ranges });
   return keys.map(({ key }, at) => {
-    const result = results?.[at];
-    const first = result !== undefined && "range" in result ? result.range.items[0] : undefined;
+    const [first] = keysIn(results?.[at]);
     return first !== undefined && Buffer.compare(first.key, key) === 0 ? first : undefined;
   });
 }

@@ -5,8 +5,8 @@
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { keyBytesMax } from "../../api/listing.ts";
-import type { Operation } from "../../api/transaction.ts";
-import { isTransient } from "../../call/call.ts";
+import { hasSucceeded, type Operation } from "../../api/transaction.ts";
+import { isNotApplied, isRejected } from "../../call/call.ts";
 import { isObject } from "../../call/response.ts";
 import { bytesOf } from "../../support/bytes.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
@@ -81,7 +81,8 @@ export class Adder {
       const outcomes = await Promise.allSettled(group.map((item) => this.#submit(item)));
       for (const [at, outcome] of outcomes.entries()) {
         if (outcome.status === "fulfilled") results.push({ id: group[at]?.id ?? "", added: outcome.value });
-        else if (results.length === 0 && outcomes.every(isNotApplied)) throw outcome.reason;
+        else if (results.length === 0 && outcomes.every((each) => "reason" in each && isNotApplied(each.reason)))
+          throw outcome.reason;
         else throw partlyAdded(outcome.reason, results.length);
       }
     }
@@ -153,8 +154,7 @@ export class Adder {
       for (const [at, { resolve }] of batch.entries()) resolve(added[at] === true);
     } catch (cause) {
       // One item that the node rejects must not fail the others.
-      const isRejected = cause instanceof BalsaError && cause.outcome === "not-applied" && !isTransient(cause);
-      if (isRejected && batch.length > 1) for (const each of batch) void this.#send([each]);
+      if (isRejected(cause) && batch.length > 1) for (const each of batch) void this.#send([each]);
       else for (const { reject } of batch) reject(cause);
     }
   }
@@ -175,9 +175,7 @@ export class Adder {
     const { results, revision } = await client.txn({ then });
     const present = new Set<NewItem>();
     for (const [at, item] of named.entries()) {
-      const result = results?.[at];
-      const isNew =
-        result !== undefined && "txn" in result ? result.txn.succeeded : await this.#wasAdded(item, revision);
+      const isNew = results === null ? await this.#wasAdded(item, revision) : hasSucceeded(results[at]);
       if (!isNew) present.add(item);
     }
     return items.map((item) => !present.has(item));
@@ -253,11 +251,6 @@ function* runsOf(items: readonly NewItem[], transactions: number): Generator<rea
     size += itemSize;
   }
   if (run.size > 0) yield [...run.values()];
-}
-
-function isNotApplied(outcome: PromiseSettledResult<unknown>): boolean {
-  const cause: unknown = outcome.status === "rejected" ? outcome.reason : undefined;
-  return cause instanceof BalsaError && cause.outcome === "not-applied";
 }
 
 function partlyAdded(cause: unknown, count: number): unknown {

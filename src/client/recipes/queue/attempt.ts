@@ -6,8 +6,14 @@
 import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
-import { type Compare, type Operation, type TimedOperation, withExpiryTimes } from "../../api/transaction.ts";
-import { isTransient } from "../../call/call.ts";
+import {
+  type Compare,
+  hasSucceeded,
+  type Operation,
+  type TimedOperation,
+  withExpiryTimes,
+} from "../../api/transaction.ts";
+import { isNotApplied, isRejected } from "../../call/call.ts";
 import { checkArguments } from "../../check/arguments.ts";
 import { checkTransaction } from "../../check/transaction.ts";
 import { badRequest, formatValue, runCall } from "../../support/call-error.ts";
@@ -227,7 +233,7 @@ export class Attempt {
       if (!succeeded && !(isRepeat && (await this.#wasCommitted()))) throw notHeld();
       this.#isAcknowledged = true;
     } catch (cause) {
-      if (cause instanceof BalsaError && cause.outcome === "not-applied") throw session.isLost ? notHeld() : cause;
+      if (isNotApplied(cause)) throw session.isLost ? notHeld() : cause;
       this.#undecided = { cause };
       throw cause;
     }
@@ -281,7 +287,7 @@ export class Attempt {
       const result = this.#result === undefined ? undefined : encodeJson(this.#result);
       await this.#end([...plain, ...this.#keep(result)], plain);
     } catch (cause) {
-      if (!(cause instanceof BalsaError) || cause.outcome !== "not-applied" || isTransient(cause)) throw cause;
+      if (!isRejected(cause)) throw cause;
       const message = `the result of ${formatValue(this.#taken.running.id)} is not kept: ${cause.message}`;
       this.#session.task.report(new BalsaError(cause.code, message));
       await this.#end([...plain, ...this.#keep()], plain);
@@ -349,8 +355,8 @@ export class Attempt {
   }
 
   async #hasDied({ succeeded, results }: Decision): Promise<boolean> {
-    const [change] = results ?? [];
-    if (succeeded && change !== undefined && "txn" in change) return !change.txn.succeeded;
+    // The first result tells whether the item was replaced.
+    if (succeeded && results !== null) return !hasSucceeded(results[0]);
     // An earlier request, or another worker, has ended the attempt.
     const key = this.#session.context.layout.dead + this.#taken.running.id;
     return (await this.#session.decide({ if: [exists(key)] })).succeeded;

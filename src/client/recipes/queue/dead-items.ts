@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item } from "../../api/item.ts";
-import type { Operation } from "../../api/transaction.ts";
+import { itemIn, type Operation } from "../../api/transaction.ts";
 import { textOf } from "../../support/bytes.ts";
 import { decodeJson } from "../../support/json-value.ts";
 import { hasCode } from "../../support/thrown.ts";
@@ -38,9 +38,8 @@ export async function* listDead<T>(context: QueueContext): AsyncGenerator<DeadIt
       if (createRevision > revision) continue;
       const id = textOf(key).slice(layout.dead.length);
       const { results } = await client.txn({ if: [exists(textOf(key))], then: [{ get: { key: layout.items + id } }] });
-      const [result] = results ?? [];
-      if (result !== undefined && "get" in result && result.get !== null)
-        yield { id, value: decodeJson<T>(result.get.value), error: errorOf(value) };
+      const item = itemIn(results?.[0]);
+      if (item !== undefined) yield { id, value: decodeJson<T>(item.value), error: errorOf(value) };
     }
   }
   for (const { running } of orphans) {

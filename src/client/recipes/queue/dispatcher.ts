@@ -7,6 +7,7 @@
 import { onAbort } from "../../../base/async/abort.ts";
 import type { ClockTimer } from "../../../base/async/clock.ts";
 import { sleep } from "../../../base/async/timer.ts";
+import { keysIn } from "../../api/transaction.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import type { SlotState, Slots } from "./attempt.ts";
 import { applyChanges } from "./changes.ts";
@@ -17,7 +18,7 @@ import { SlotCheck } from "./monitors/slot-check.ts";
 import type { SpaceWatch } from "./monitors/space-watch.ts";
 import type { WorkSettings } from "./options.ts";
 import { listRunning, recover, silenceError } from "./orphans.ts";
-import { keysIn, type Ticker } from "./repeats/ticker.ts";
+import type { Ticker } from "./repeats/ticker.ts";
 import type { Session } from "./session.ts";
 import { type FreeSlot, slotsMax, type Taken, type TakeRequest, type TakeResponse, takeByCommand } from "./take.ts";
 import { takeByTransaction } from "./take-by-transaction.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Item, KeyHead } from "../../api/item.ts";
-import type { Compare, Operation } from "../../api/transaction.ts";
+import { type Compare, itemIn, type Operation } from "../../api/transaction.ts";
 import { isObject, parseJson } from "../../call/response.ts";
 import { textOf } from "../../support/bytes.ts";
 import { decodeJson } from "../../support/json-value.ts";
@@ -74,8 +74,7 @@ export function find(context: QueueContext, id: string): Promise<Reading> {
 async function read(context: QueueContext, id: string): Promise<Reading> {
   const { client, layout } = context;
   const { results, revision } = await client.txn({ then: keysOf(layout, id).map((key) => ({ get: { key } })) });
-  const items = (results ?? []).map((each) => ("get" in each && each.get) || undefined);
-  return await readingOf(context, id, items, revision);
+  return await readingOf(context, id, (results ?? []).map(itemIn), revision);
 }
 
 /** Like `find`, at an earlier revision. A transaction cannot read there, so it costs a request for each key. */

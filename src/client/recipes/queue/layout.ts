@@ -6,6 +6,7 @@
 
 import { timeMsMax } from "../../../base/json/time.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
+import { type KeyRange } from "../../call/range.ts";
 import { isObject, parseJson } from "../../call/response.ts";
 
 /** The options of one item, which override those of the worker. Every record of the item has them, as `own`. */
@@ -184,6 +185,11 @@ export class QueueLayout {
     return key.endsWith(delayedSuffix) ? timeOf(key.slice(this.waiting.length)) : Number.NEGATIVE_INFINITY;
   }
 
+  /** The range with all items that are delayed beyond `time`. Their names start with a time, and ":" follows the digits. */
+  waitingAfter(time: number): KeyRange {
+    return { start: this.waiting + digitsOf(time + 1), end: `${this.waiting}:` };
+  }
+
   /** Records a failed attempt: the item waits for its backoff, or is dead. */
   fail(
     running: Running,
@@ -291,8 +297,11 @@ let sequence = 0;
 /** A name that sorts by `time`. It also serves as the id of an item that was given none. */
 export function uniqueName(time: number): string {
   sequence = (sequence + 1) % 36 ** 8;
-  const digits = String(Math.max(0, Math.floor(time))).padStart(timeDigits, "0");
-  return `${digits}-${sequence.toString(36).padStart(8, "0")}-${randomName()}`;
+  return `${digitsOf(time)}-${sequence.toString(36).padStart(8, "0")}-${randomName()}`;
+}
+
+function digitsOf(time: number): string {
+  return String(Math.max(0, Math.floor(time))).padStart(timeDigits, "0");
 }
 
 export function isLastAttempt({ attempt, attemptsMax }: Running): boolean {

@@ -6,7 +6,7 @@
 import type { Clock } from "../../../base/async/clock.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item } from "../../api/item.ts";
-import type { OperationResult } from "../../api/transaction.ts";
+import { hasSucceeded, type OperationResult } from "../../api/transaction.ts";
 import type { KeyClient } from "../../key-client.ts";
 import { textOf } from "../../support/bytes.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
@@ -139,8 +139,8 @@ export async function recover(
 
 /** False if another process was first, or if a change has replaced the item. */
 function hasRecordedFailure(recovery: OperationResult | undefined): boolean {
-  const change = recovery !== undefined && "txn" in recovery ? recovery.txn.results[1] : undefined;
-  return change !== undefined && "txn" in change && !change.txn.succeeded;
+  const replaced = recovery !== undefined && "txn" in recovery ? recovery.txn.results[1] : undefined;
+  return replaced !== undefined && !hasSucceeded(replaced);
 }
 
 /** The queue of a worker's key; undefined for any other key. */

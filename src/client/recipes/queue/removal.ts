@@ -8,6 +8,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../../api/item.ts";
 import { rangeAfter } from "../../api/listing.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
+import { isNotApplied } from "../../call/call.ts";
 import type { KeyRange } from "../../call/range.ts";
 import { textOf } from "../../support/bytes.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
@@ -183,10 +184,6 @@ async function tryRemove({ runtime }: QueueContext, batch: readonly Removal[]): 
     if (batch.length > 1 && isNotApplied(cause) && cause.code === "BAD_REQUEST") return false;
     throw cause;
   }
-}
-
-function isNotApplied(cause: unknown): cause is BalsaError {
-  return cause instanceof BalsaError && cause.outcome === "not-applied";
 }
 
 /** The keys below a prefix. Each page is read when it is needed, at the newest revision, so no compaction ends them. */

@@ -5,7 +5,7 @@
  */
 
 import type { Item } from "../../api/item.ts";
-import type { Compare, Operation, OperationResult } from "../../api/transaction.ts";
+import { type Compare, itemIn, keysIn, type Operation, type OperationResult } from "../../api/transaction.ts";
 import { textOf } from "../../support/bytes.ts";
 import { exists, isSuspect, type Running, runningOf, waitingOf, writtenAt } from "./layout.ts";
 import { type Session, unregistered } from "./session.ts";
@@ -37,14 +37,14 @@ export async function takeByTransaction(session: Session, request: TakeRequest):
       { range: { prefix: lowered, limit: listedKeys } },
     ],
   });
-  const [paused = [], gates = [], held = [], ...ranges] = (read.results ?? []).map(itemsIn);
+  const [paused, lastTake, held, ...ranges] = read.results ?? [];
   const none = { revision: read.revision, nextTime: never, items: [] };
-  if (paused.length > 0) return { ...none, end: "paused" };
+  if (itemIn(paused) !== undefined) return { ...none, end: "paused" };
   const isLimited = request.runningMax > 0;
-  if (isLimited && held.length >= request.runningMax) return { ...none, end: "limit" };
+  if (isLimited && keysIn(held).length >= request.runningMax) return { ...none, end: "limit" };
 
   let nextTime = never;
-  for (const item of ranges.flat()) {
+  for (const item of ranges.flatMap(itemsIn)) {
     const key = textOf(item.key);
     const waiting = waitingOf(item.value);
     const from = key.slice(layout.waiting.length);
@@ -55,7 +55,7 @@ export async function takeByTransaction(session: Session, request: TakeRequest):
     const attemptsMax = atLeast(1, own?.attemptsMax) ?? request.attemptsMax;
     const backoffMs = atLeast(0, own?.backoffMs) ?? request.backoffMs;
     const running = { id, attempt: attempts + 1, attemptsMax, backoffMs, from, priority, own };
-    const guard = isLimited ? writtenAt(gate, gates[0]?.modRevision ?? 0) : undefined;
+    const guard = isLimited ? writtenAt(gate, itemIn(lastTake)?.modRevision ?? 0) : undefined;
     const claimed = await claim(session, slot, running, guard);
     return { ...none, end: claimed.length === 0 ? "bound" : "full", items: claimed };
   }
@@ -88,7 +88,7 @@ async function acknowledge(
       const then = [key, session.heldKey(slot), itemKey].map((each) => ({ delete: { key: each } }));
       acknowledgements.push({ txn: { if: [writtenAt(key, finished)], then } });
     } else {
-      const [stored] = itemsIn((await session.txn({ then: [{ get: { key: itemKey } }] })).results?.[0]);
+      const stored = itemIn((await session.txn({ then: [{ get: { key: itemKey } }] })).results?.[0]);
       occupants.push({ slot, fence: item.modRevision, running, value: stored?.value });
     }
   }
@@ -122,11 +122,9 @@ async function claim(session: Session, slot: number, running: Running, gate: Com
     ],
   });
   const [stored] = results ?? [];
-  return stored === undefined ? [] : [{ slot, fence: revision, running, value: itemsIn(stored)[0]?.value }];
+  return stored === undefined ? [] : [{ slot, fence: revision, running, value: itemIn(stored)?.value }];
 }
 
 function itemsIn(result: OperationResult | undefined): readonly Item[] {
-  if (result === undefined) return [];
-  if ("get" in result) return result.get === null ? [] : [result.get];
-  return "range" in result ? result.range.items.filter((item) => "value" in item) : [];
+  return keysIn(result).filter((item) => "value" in item);
 }

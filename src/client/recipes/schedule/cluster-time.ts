@@ -7,7 +7,7 @@
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { shellWord } from "../../../base/errors/shell-word.ts";
 import type { Item } from "../../api/item.ts";
-import { transactionRequest, transactionResultOf } from "../../api/transaction.ts";
+import { itemIn, transactionRequest, transactionResultOf } from "../../api/transaction.ts";
 import type { Call } from "../../call/call.ts";
 import { expectJson } from "../../call/cluster-link.ts";
 import type { BufferedResponse } from "../../transport/exchange.ts";
@@ -31,7 +31,7 @@ export async function readWithTime(
   const clusterMs = Date.parse(response.headers.get("date") ?? "");
   if (Number.isNaN(clusterMs))
     throw new BalsaError("INTERNAL", "the response has no Date header, so the cluster's time is unknown");
-  return { items: (results ?? []).map((result) => ("get" in result && result.get) || undefined), clusterMs };
+  return { items: (results ?? []).map(itemIn), clusterMs };
 }
 
 export function isTooFarAhead(ms: number, clusterMs: number): boolean {

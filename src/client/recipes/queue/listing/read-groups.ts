@@ -5,6 +5,7 @@
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import type { Item } from "../../../api/item.ts";
+import { itemIn } from "../../../api/transaction.ts";
 import type { KeyClient } from "../../../key-client.ts";
 
 /** Keys that have to be read at one revision. */
@@ -31,7 +32,7 @@ export async function* readGroups<G extends Group>(
       size = Math.ceil(batch.length / 2);
       continue;
     }
-    const items = (response.results ?? []).map((result) => ("get" in result && result.get) || undefined);
+    const items = (response.results ?? []).map(itemIn);
     for (const group of batch) yield [group, items.splice(0, group.keys.length)];
     at += batch.length;
   }

@@ -138,9 +138,7 @@ function stateOfOrphan({ running }: Orphan): ListedState {
 }
 
 function rangeOf({ layout, clock }: QueueContext, state: ListedState): KeyRange {
-  if (state !== "delayed") return { prefix: layout[state] };
-  // The name of a delayed item starts with its time, whatever its priority. ":" follows the digits.
-  return { start: layout.waiting + String(Math.floor(clock.now()) + 1).padStart(15, "0"), end: `${layout.waiting}:` };
+  return state === "delayed" ? layout.waitingAfter(clock.now()) : { prefix: layout[state] };
 }
 
 /** A node cannot tell whether an item is delayed or still kept, so those keys are read. */

@@ -5,6 +5,7 @@
  */
 
 import type { ClockTimer } from "../../../../base/async/clock.ts";
+import { keysIn } from "../../../api/transaction.ts";
 import { textOf } from "../../../support/bytes.ts";
 import { exists } from "../layout.ts";
 import type { Ticker } from "../repeats/ticker.ts";
@@ -64,8 +65,8 @@ export class SlotCheck {
     const { results } = await session.txn({ if: [exists(session.key)], then }, session.lost);
     const [result, repeats] = results ?? [];
     this.#ticker.onProbe(repeats);
-    if (result === undefined || !("range" in result)) return;
-    const fences = new Map(result.range.items.map(({ key, modRevision }) => [textOf(key), modRevision]));
+    if (result === undefined) return;
+    const fences = new Map(keysIn(result).map(({ key, modRevision }) => [textOf(key), modRevision]));
     for (const attempt of attempts)
       if (this.#attempts.has(attempt))
         attempt.onChecked(fences.get(session.runningKey(attempt.slot)) === attempt.fence, sentAtMs);

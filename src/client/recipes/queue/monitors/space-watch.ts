@@ -5,7 +5,7 @@
 
 import { sleep } from "../../../../base/async/timer.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import { isTransient } from "../../../call/call.ts";
+import { isRejected } from "../../../call/call.ts";
 import type { TaskContext } from "../../../tasks/task.ts";
 import type { QueueContext } from "../orphans.ts";
 
@@ -92,7 +92,7 @@ export class SpaceWatch {
     } catch (cause) {
       if (signal.aborted || isFullDisk(cause)) return false;
       // The worker's next request meets a lasting error too, and reports it.
-      return cause instanceof BalsaError && cause.outcome === "not-applied" && !isTransient(cause);
+      return isRejected(cause);
     }
   }
 }

@@ -4,8 +4,8 @@
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import type { Operation, OperationResult } from "../../../api/transaction.ts";
-import { isTransient } from "../../../call/call.ts";
+import { hasSucceeded, itemIn, type Operation } from "../../../api/transaction.ts";
+import { isRejected } from "../../../call/call.ts";
 import { formatValue, withCallName } from "../../../support/call-error.ts";
 import type { TaskContext } from "../../../tasks/task.ts";
 import { readWithTime } from "../../schedule/cluster-time.ts";
@@ -81,8 +81,7 @@ async function applyOrSplit(context: BatchContext, heads: readonly Head[], clust
   try {
     return await apply(context, await complete(context, heads), clusterMs);
   } catch (cause) {
-    const isRejected = cause instanceof BalsaError && cause.outcome === "not-applied" && !isTransient(cause);
-    if (!isRejected || isFullDisk(cause)) throw cause;
+    if (!isRejected(cause) || isFullDisk(cause)) throw cause;
     for (const head of heads) {
       if (heads.length === 1) fail(context, head.entry, cause);
       else if (!(await applyOrSplit(context, [head], clusterMs))) return false;
@@ -106,11 +105,7 @@ async function complete({ runtime, layout, keys, task }: BatchContext, heads: re
   return heads.flatMap((head, at) => {
     const [unchanged, value, ...states] = results?.slice(4 * at, 4 * at + 4) ?? [];
     if (!hasSucceeded(unchanged)) return [];
-    return {
-      ...head,
-      value: (value && "get" in value && value.get) || undefined,
-      isBlocked: states.some(hasSucceeded),
-    };
+    return { ...head, value: itemIn(value), isBlocked: states.some(hasSucceeded) };
   });
 }
 
@@ -143,8 +138,4 @@ async function apply(context: BatchContext, repeats: readonly DueRepeat[], clust
 function fail(context: BatchContext, entry: Entry, cause: unknown): void {
   context.setAside(entry);
   context.task.report(withCallName(cause, "repeat", entry.id));
-}
-
-function hasSucceeded(result: OperationResult | undefined): boolean {
-  return result !== undefined && "txn" in result && result.txn.succeeded;
 }

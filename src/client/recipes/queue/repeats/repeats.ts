@@ -3,10 +3,9 @@
  * Stores, removes and lists the repeats of a queue. Workers add their items: see `ticker.ts`.
  */
 
-import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { keyBytesMax } from "../../../api/listing.ts";
 import type { Operation } from "../../../api/transaction.ts";
-import { isTransient } from "../../../call/call.ts";
+import { isRejected } from "../../../call/call.ts";
 import { isObject } from "../../../call/response.ts";
 import { checkOptions } from "../../../check/options.ts";
 import { durationMsOf } from "../../../check/value.ts";
@@ -127,8 +126,7 @@ export async function removeRepeat(context: QueueContext, id: string): Promise<b
       if ((await client.txn({ if: compares, then })).succeeded) return true;
     } catch (cause) {
       // A full disk or an old cluster rejects the expiry. The small record then stays.
-      const isRejected = cause instanceof BalsaError && cause.outcome === "not-applied";
-      if (!mayWrite || !isRejected || isTransient(cause)) throw cause;
+      if (!mayWrite || !isRejected(cause)) throw cause;
       mayWrite = false;
     }
   }

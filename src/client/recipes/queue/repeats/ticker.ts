@@ -8,7 +8,7 @@ import { sleep } from "../../../../base/async/timer.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import type { KeyHead } from "../../../api/item.ts";
 import { rangeAfter } from "../../../api/listing.ts";
-import type { Operation, OperationResult } from "../../../api/transaction.ts";
+import { keysIn, type Operation, type OperationResult } from "../../../api/transaction.ts";
 import type { KeyRange } from "../../../call/range.ts";
 import { textOf } from "../../../support/bytes.ts";
 import { hasCode } from "../../../support/thrown.ts";
@@ -199,8 +199,4 @@ export class Ticker {
 /** Changes when the repeat is stored again. */
 function nameOf({ id, modRevision }: Entry): string {
   return `${modRevision}/${id}`;
-}
-
-export function keysIn(result: OperationResult | undefined): readonly KeyHead[] {
-  return result !== undefined && "range" in result ? result.range.items : [];
 }
