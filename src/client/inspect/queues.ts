@@ -41,13 +41,13 @@ export interface Queue extends Named, Record<keyof QueueCounts | "done" | "worke
   readonly held: readonly RunningRow[];
   /** The items whose worker died in their last attempt. They have no dead key until another worker notices. */
   readonly abandoned: readonly DeadRow[];
-  /** What waits without a waiting key: the changes of running items, and items whose worker died with attempts left. */
+  /** What waits without a waiting key: pending values, and items whose worker died with attempts left. */
   readonly unqueued: readonly WaitingRow[];
 }
 
 export interface ItemRow {
   readonly id: string;
-  /** Whether it stands for the value that `replace` gave a running item. */
+  /** Whether it stands for a pending value, which `replace` gave a running item. */
   readonly isChange?: boolean | undefined;
   /** `ValueStarts` adds it, unless the item has left the queue by then. */
   readonly value?: ValueStart | undefined;
@@ -112,11 +112,11 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
   const isAlive = (key: string): boolean => alive.has(key) || isCut(workers);
   const items = recipeItems(running.slice(0, countMax));
   const found = findOrphans(layout, items, isAlive);
-  const changes = recipeItems(plans.slice(0, countMax)).map((record) => rowOfChange(layout, record));
-  // The recovery of an orphan that has a change leaves only the change.
-  const orphans = found.orphans.filter((orphan) => !changes.some(({ id }) => id === orphan.running.id));
+  const pending = recipeItems(plans.slice(0, countMax)).map((record) => rowOfPending(layout, record));
+  // The recovery of an orphan that has a pending value leaves only that value.
+  const orphans = found.orphans.filter((orphan) => !pending.some(({ id }) => id === orphan.running.id));
   const counts = countsOf(
-    { waiting: Math.min(waiting.length, countMax) + changes.length, dead: Math.min(dead.length, countMax) },
+    { waiting: Math.min(waiting.length, countMax) + pending.length, dead: Math.min(dead.length, countMax) },
     { held: found.held, orphans },
   );
   const unsettled = {
@@ -147,7 +147,7 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
     abandoned: orphans
       .filter((orphan) => isLastAttempt(orphan.running))
       .map((orphan) => ({ id: orphan.running.id, error: silenceError })),
-    unqueued: [...changes, ...orphans.filter((orphan) => !isLastAttempt(orphan.running)).map(rowOfOrphan)],
+    unqueued: [...pending, ...orphans.filter((orphan) => !isLastAttempt(orphan.running)).map(rowOfOrphan)],
   };
 }
 
@@ -163,7 +163,7 @@ function rowOfOrphan({ key, running: { id, attempt, priority } }: Orphan): Waiti
   return { key, id, attempts: attempt, priority: Number(priority ?? 0), error: silenceError, dueMs };
 }
 
-function rowOfChange(layout: QueueLayout, record: Item): WaitingRow {
+function rowOfPending(layout: QueueLayout, record: Item): WaitingRow {
   const key = textOf(record.key);
   const id = key.slice(layout.plans.length);
   const plan = planOf(record.value);

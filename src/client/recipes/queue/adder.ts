@@ -31,14 +31,14 @@ interface NewItem {
   readonly settings: AddSettings;
 }
 
-interface Pending {
+interface Addition {
   readonly item: NewItem;
   readonly resolve: (added: boolean) => void;
   readonly reject: (cause: unknown) => void;
 }
 
 /** The items with `replace` that wait for a write of their id, in the order of their calls. */
-type Replacements = Map<string, Pending[]>;
+type Replacements = Map<string, Addition[]>;
 
 /** By client, since an app may call `client.queue` for each item. */
 const replacementsOf = new WeakMap<object, Replacements>();
@@ -53,11 +53,11 @@ const batchesInFlightMax = 8;
 export class Adder {
   readonly #context: QueueContext;
   readonly #replacements: Replacements;
-  #pending: Pending[] = [];
+  #unsent: Addition[] = [];
 
   constructor(context: QueueContext) {
     this.#context = context;
-    this.#replacements = replacementsOf.get(context.runtime) ?? new Map<string, Pending[]>();
+    this.#replacements = replacementsOf.get(context.runtime) ?? new Map<string, Addition[]>();
     replacementsOf.set(context.runtime, this.#replacements);
   }
 
@@ -110,9 +110,9 @@ export class Adder {
   #submit(item: NewItem): Promise<boolean> {
     const written = new Promise<boolean>((resolve, reject) => {
       const onInsert = (added: boolean): void => resolve(added || this.#replace(item));
-      const pending = { item, resolve: item.settings.replacesDead ? onInsert : resolve, reject };
-      if (item.settings.replace) void this.#replaceInTurn(pending);
-      else if (this.#pending.push(pending) === 1) queueMicrotask(() => this.#flush());
+      const addition = { item, resolve: item.settings.replacesDead ? onInsert : resolve, reject };
+      if (item.settings.replace) void this.#replaceInTurn(addition);
+      else if (this.#unsent.push(addition) === 1) queueMicrotask(() => this.#flush());
     });
     if (item.settings.own === undefined) return written;
     // The call waits for the warning, since its process may end next.
@@ -120,10 +120,10 @@ export class Adder {
   }
 
   /** Concurrent calls for one id would fail each other's compares. So one is written, and then the last of the rest. */
-  async #replaceInTurn(pending: Pending): Promise<void> {
-    const key = this.#context.layout.items + pending.item.id;
-    if (this.#replacements.get(key)?.push(pending) !== undefined) return;
-    const waiting = [pending];
+  async #replaceInTurn(addition: Addition): Promise<void> {
+    const key = this.#context.layout.items + addition.item.id;
+    if (this.#replacements.get(key)?.push(addition) !== undefined) return;
+    const waiting = [addition];
     this.#replacements.set(key, waiting);
     while (waiting.length > 0) {
       const calls = waiting.splice(0);
@@ -138,17 +138,17 @@ export class Adder {
   }
 
   #flush(): void {
-    const pending = this.#pending;
-    this.#pending = [];
-    const items = pending.map(({ item }) => item);
+    const unsent = this.#unsent;
+    this.#unsent = [];
+    const items = unsent.map(({ item }) => item);
     let at = 0;
     for (const { length } of runsOf(items, 1)) {
-      void this.#send(pending.slice(at, at + length));
+      void this.#send(unsent.slice(at, at + length));
       at += length;
     }
   }
 
-  async #send(batch: readonly Pending[]): Promise<void> {
+  async #send(batch: readonly Addition[]): Promise<void> {
     try {
       const added = await this.#insert(batch.map(({ item }) => item));
       for (const [at, { resolve }] of batch.entries()) resolve(added[at] === true);
@@ -202,7 +202,7 @@ export class Adder {
         continue;
       }
       if (!settings.replace && (found.state === "waiting" || found.state === "running")) return false;
-      const then = found.state === "running" ? this.#putChange(item, found) : this.#putOver(item, found);
+      const then = found.state === "running" ? this.#putPending(item, found) : this.#putOver(item, found);
       if ((await client.txn({ if: unchanged(layout, id, found), then })).succeeded) return !settings.replace;
     }
   }
@@ -214,13 +214,13 @@ export class Adder {
   }
 
   /** The running item's keys stay as they are, so that a worker of any release can end its attempt. */
-  #putChange({ id, json, name, settings }: NewItem, { slot, change }: Settled & { state: "running" }): Operation[] {
+  #putPending({ id, json, name, settings }: NewItem, { slot, pending }: Settled & { state: "running" }): Operation[] {
     const { layout } = this.#context;
-    const { priority = (change?.plan ?? slot.running).priority, isDelayed, own } = settings;
+    const { priority = (pending?.plan ?? slot.running).priority, isDelayed, own } = settings;
     return [
       { put: { key: layout.next + id, value: json } },
       { put: { key: layout.plans + id, value: JSON.stringify({ name, isDelayed, priority, own } satisfies Plan) } },
-      ...(change === undefined ? [{ put: { key: layout.changed, value: "" } }] : []),
+      ...(pending === undefined ? [{ put: { key: layout.changed, value: "" } }] : []),
     ];
   }
 

@@ -316,7 +316,7 @@ export class Attempt {
     await this.#endUnfinished(layout.giveBack(this.#taken.running, clock.now()));
   }
 
-  /** Reports a final failure only once it is recorded, because a pending change keeps the item from being dead. */
+  /** Reports a final failure only once it is recorded, because a pending value keeps the item from being dead. */
   async #fail(cause: unknown): Promise<void> {
     const { layout, clock } = this.#session.context;
     const { running } = this.#taken;
@@ -365,8 +365,8 @@ export class Attempt {
   #endUnfinished(operations: readonly Operation[], smaller?: readonly Operation[]): Promise<Decision> {
     const { running, fence } = this.#taken;
     const { layout } = this.#session.context;
-    const unlessChanged = (each: readonly Operation[]) => [layout.unlessChanged(running.id, fence, each)];
-    return this.#end(unlessChanged(operations), smaller && unlessChanged(smaller));
+    const unlessReplaced = (each: readonly Operation[]) => [layout.unlessReplaced(running.id, fence, each)];
+    return this.#end(unlessReplaced(operations), smaller && unlessReplaced(smaller));
   }
 
   /** `smaller` replaces the operations on a nearly full disk. */

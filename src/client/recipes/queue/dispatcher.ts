@@ -10,7 +10,6 @@ import { sleep } from "../../../base/async/timer.ts";
 import { keysIn } from "../../api/transaction.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import type { SlotState, Slots } from "./attempt.ts";
-import { applyChanges } from "./changes.ts";
 import { isUnsupported } from "./count-keys.ts";
 import { isSuspect } from "./layout.ts";
 import { IdleWatch } from "./monitors/idle-watch.ts";
@@ -18,6 +17,7 @@ import { SlotCheck } from "./monitors/slot-check.ts";
 import type { SpaceWatch } from "./monitors/space-watch.ts";
 import type { WorkSettings } from "./options.ts";
 import { listRunning, recover, silenceError } from "./orphans.ts";
+import { applyPending } from "./pending-values.ts";
 import type { Ticker } from "./repeats/ticker.ts";
 import type { Session } from "./session.ts";
 import { type FreeSlot, slotsMax, type Taken, type TakeRequest, type TakeResponse, takeByCommand } from "./take.ts";
@@ -27,9 +27,9 @@ import { takeByTransaction } from "./take-by-transaction.ts";
 const emptySlotsMin = 16;
 /** A busy worker has no watch to report departed workers, replaced items and repeats, so it looks this often. */
 const recoveryPeriodMs = 10_000;
-/** No watch reports that another worker has finished an item. While an item has a change, workers look this often. */
-const changePeriodMs = 1_000;
-/** More changes than this are listed by further requests. */
+/** How often workers look while a value is pending. No watch reports that another worker has finished its item. */
+const pendingPeriodMs = 1_000;
+/** More pending values than this are listed by further requests. */
 const plansMax = 1_000;
 /** A cluster that lacks the command may be upgraded, so it is tried again after this long. */
 const fallbackMs = 10_000;
@@ -60,11 +60,11 @@ export class Dispatcher implements Slots {
   #fallbackUntil = Number.NEGATIVE_INFINITY;
   #recoveryDue = Number.NEGATIVE_INFINITY;
   #isRecovering = false;
-  /** The ids of the running items that had a change at the last recovery. */
-  #changed: ReadonlySet<string> = new Set();
+  /** The ids of the running items that had a pending value at the last recovery. */
+  #replaced: ReadonlySet<string> = new Set();
   /** The slots in which such an item has finished, until it is acknowledged. */
-  readonly #changedSlots = new Set<number>();
-  #changeTimer: ClockTimer | undefined;
+  readonly #replacedSlots = new Set<number>();
+  #pendingTimer: ClockTimer | undefined;
   #resume: (() => void) | undefined;
 
   constructor(session: Session, settings: WorkSettings, space: SpaceWatch, ticker: Ticker, perform: Perform) {
@@ -104,7 +104,7 @@ export class Dispatcher implements Slots {
       for (const unsubscribe of unsubscribers) unsubscribe();
       this.#watch.close();
       this.check.close();
-      this.#changeTimer?.cancel();
+      this.#pendingTimer?.cancel();
       this.space.onResume = undefined;
     }
   }
@@ -131,10 +131,10 @@ export class Dispatcher implements Slots {
     const state = await this.#perform(taken, this);
     if (state === "finished") {
       this.#unsettled.push({ slot, finished: fence });
-      if (this.#changed.has(running.id)) this.#changedSlots.add(slot);
+      if (this.#replaced.has(running.id)) this.#replacedSlots.add(slot);
     } else {
       this.#empty.push(slot);
-      if (this.#changed.has(running.id)) this.#recoverNow();
+      if (this.#replaced.has(running.id)) this.#recoverNow();
     }
     this.#busy -= 1;
     if (isSuspect(running.from)) {
@@ -165,7 +165,7 @@ export class Dispatcher implements Slots {
     this.#suspects += response.items.filter(({ running }) => isSuspect(running.from)).length;
     this.#lastTaken = response.items.length;
     if (session.task.signal.aborted) return;
-    for (const { slot } of slots) if (this.#changedSlots.delete(slot)) this.#recoveryDue = Number.NEGATIVE_INFINITY;
+    for (const { slot } of slots) if (this.#replacedSlots.delete(slot)) this.#recoveryDue = Number.NEGATIVE_INFINITY;
     this.#watch.onResponse(response);
     void this.#recoverIfDue();
   }
@@ -187,7 +187,7 @@ export class Dispatcher implements Slots {
     void this.#recoverIfDue();
   }
 
-  /** Records the failed attempts of departed workers and applies changes, beside the takes. Never rejects. */
+  /** Records the failed attempts of departed workers and applies pending values, beside the takes. Never rejects. */
   async #recoverIfDue(): Promise<void> {
     const { context, task, lost } = this.#session;
     const { clock } = context;
@@ -201,10 +201,10 @@ export class Dispatcher implements Slots {
           const subject = `item ${JSON.stringify(id)}, attempt ${attempt}, now dead`;
           task.report(new Error(silenceError), { subject, isDead: true, isRemote: true }, { id, attempt, dead: true });
         }
-        this.#changed = await this.#applyChanges();
-        this.#changeTimer?.cancel();
-        if (this.#changed.size > 0 && !task.signal.aborted && !lost.aborted)
-          this.#changeTimer = clock.setTimer(changePeriodMs, () => this.#recoverNow());
+        this.#replaced = await this.#applyPending();
+        this.#pendingTimer?.cancel();
+        if (this.#replaced.size > 0 && !task.signal.aborted && !lost.aborted)
+          this.#pendingTimer = clock.setTimer(pendingPeriodMs, () => this.#recoverNow());
       } catch (cause) {
         if (!task.signal.aborted && !lost.aborted) task.report(cause);
         this.#recoveryDue = Number.NEGATIVE_INFINITY;
@@ -214,13 +214,13 @@ export class Dispatcher implements Slots {
     this.#isRecovering = false;
   }
 
-  /** The request that looks for changes also looks for repeats. */
-  async #applyChanges(): Promise<ReadonlySet<string>> {
+  /** The request that looks for pending values also looks for repeats. */
+  async #applyPending(): Promise<ReadonlySet<string>> {
     const { context, task } = this.#session;
     const plans = { range: { prefix: context.layout.plans, limit: plansMax, values: false } };
     const { results } = await context.runtime.txn({ then: [plans, this.#ticker.probe] }, { signal: task.signal });
     this.#ticker.onProbe(results?.[1]);
     const page = keysIn(results?.[0]);
-    return await applyChanges(context, task.signal, page.length < plansMax ? page : undefined);
+    return await applyPending(context, task.signal, page.length < plansMax ? page : undefined);
   }
 }

@@ -37,7 +37,7 @@ export interface QueueItem<T> {
 export type Found = { readonly item: Item } & (
   | { readonly state: "waiting"; readonly key: string; readonly waiting: Waiting }
   | { readonly state: "dead" | "done"; readonly record: Item }
-  | { readonly state: "running"; readonly slot: Orphan; readonly change: Change | undefined }
+  | { readonly state: "running"; readonly slot: Orphan; readonly pending: PendingValue | undefined }
   | { readonly state: "orphan"; readonly slot: Orphan }
   /** Its other keys were deleted from outside. */
   | { readonly state: "stray" }
@@ -46,7 +46,7 @@ export type Found = { readonly item: Item } & (
 export type Settled = Exclude<Found, { state: "orphan" }>;
 
 /** A value that `replace` gave an item while the item was running. */
-interface Change {
+interface PendingValue {
   readonly plan: Plan;
   readonly value: Uint8Array;
 }
@@ -57,12 +57,12 @@ type Keys = Readonly<Record<"item" | "dead" | "done" | "kept" | "pointer" | "pla
 /** What decides the state that users see. */
 export interface View {
   readonly found: Found | undefined;
-  readonly change: Change | undefined;
+  readonly pending: PendingValue | undefined;
 }
 
 export interface Reading extends View {
   readonly revision: number;
-  /** The `modRevision` of the change's plan; 0 without a plan. */
+  /** The `modRevision` of the pending value's key below `plan/`; 0 without that key. */
   readonly plannedAt: number;
 }
 
@@ -98,13 +98,13 @@ async function readingOf(
   return {
     revision,
     found: await locate(context, id, keys, revision),
-    change: changeOf(keys),
+    pending: pendingValueOf(keys),
     plannedAt: plan?.modRevision ?? 0,
   };
 }
 
-/** Releases 0.3 and 0.4 know no changes. An item that they add later is newer, and makes the change obsolete. */
-function changeOf({ item, plan: record, next }: Keys): Change | undefined {
+/** Releases 0.3 and 0.4 know no pending values. An item that they add later is newer, and makes one obsolete. */
+function pendingValueOf({ item, plan: record, next }: Keys): PendingValue | undefined {
   if (record === undefined || next === undefined || (item?.modRevision ?? 0) > record.modRevision) return undefined;
   const plan = planOf(record.value);
   return plan && { plan, value: next.value };
@@ -135,7 +135,7 @@ async function locate(context: QueueContext, id: string, keys: Keys, revision: n
     if (running?.id !== id) continue;
     const isHeld = (await client.getItem(layout.workerOf(key), { revision })) !== undefined;
     const slot = { key, modRevision, running };
-    return isHeld ? { state: "running", item, slot, change: changeOf(keys) } : { state: "orphan", item, slot };
+    return isHeld ? { state: "running", item, slot, pending: pendingValueOf(keys) } : { state: "orphan", item, slot };
   }
   // Release 0.3 writes no pointers.
   for await (const candidate of client.list({ prefix: layout.waiting }, { revision })) {
@@ -145,18 +145,18 @@ async function locate(context: QueueContext, id: string, keys: Keys, revision: n
   return { state: "stray", item };
 }
 
-/** Like `find`, but first records the attempt of a worker that is gone, and applies a change whose attempt has ended. */
+/** Like `find`, but first recovers an orphan, and applies a pending value whose attempt has ended. */
 export async function findSettled(context: QueueContext, id: string): Promise<Settled | undefined> {
   const { client, layout } = context;
   for (;;) {
-    const { found, change, plannedAt } = await find(context, id);
+    const { found, pending, plannedAt } = await find(context, id);
     if (found?.state === "orphan") await recover(context, [found.slot]);
-    else if (plannedAt === 0 || (change !== undefined && found?.state === "running")) return found;
+    else if (plannedAt === 0 || (pending !== undefined && found?.state === "running")) return found;
     else {
       const put =
-        change === undefined ? [] : [...clear(layout, id, found), ...layout.put(id, change.value, change.plan)];
+        pending === undefined ? [] : [...clear(layout, id, found), ...layout.put(id, pending.value, pending.plan)];
       const compares = [writtenAt(layout.plans + id, plannedAt), ...unchanged(layout, id, found)];
-      await client.txn({ if: compares, then: [...layout.dropChange(id), ...put] });
+      await client.txn({ if: compares, then: [...layout.dropPending(id), ...put] });
     }
   }
 }
@@ -185,9 +185,9 @@ export function clear(layout: QueueLayout, id: string, found: Found | undefined)
   return [{ delete: { key: layout.dead + id } }, ...layout.forget(id), ...dequeue];
 }
 
-/** The state that users see. An orphan has the state that its recovery gives it, and a change waits. */
-export function stateOf({ found, change }: View): QueueItem<unknown>["state"] | undefined {
-  if (change !== undefined && found?.state !== "running") return "waiting";
+/** The state that users see. An orphan has the state that its recovery gives it, and a pending value waits. */
+export function stateOf({ found, pending }: View): QueueItem<unknown>["state"] | undefined {
+  if (pending !== undefined && found?.state !== "running") return "waiting";
   if (found?.state === "orphan") return isLastAttempt(found.slot.running) ? "dead" : "waiting";
   return found?.state === "stray" ? undefined : found?.state;
 }
@@ -196,9 +196,9 @@ export async function getItem<T>(context: QueueContext, id: string): Promise<Que
   return itemOf<T>(await find(context, id));
 }
 
-export function itemOf<T>({ found, change }: View): QueueItem<T> | undefined {
-  if (change !== undefined && found?.state !== "running")
-    return { state: "waiting", value: decodeJson<T>(change.value), attempts: 0 };
+export function itemOf<T>({ found, pending }: View): QueueItem<T> | undefined {
+  if (pending !== undefined && found?.state !== "running")
+    return { state: "waiting", value: decodeJson<T>(pending.value), attempts: 0 };
   if (found === undefined || found.state === "stray") return undefined;
   const value = decodeJson<T>(found.item.value);
   switch (found.state) {

@@ -69,7 +69,7 @@ export interface Position {
   readonly lane?: number;
 }
 
-/** The value of a pending change's key: where the item goes when its running attempt has ended. */
+/** The position and options of a new item. A pending value stores them until the running attempt has ended. */
 export interface Plan extends Position {
   readonly own?: OwnOptions | undefined;
   readonly priority?: number | undefined;
@@ -115,10 +115,10 @@ export class QueueLayout {
   /** The prefix of the done items' results, by id. They expire, as do their values below `kept`. */
   readonly done: string;
   readonly kept: string;
-  /** The prefix of the changes that wait for a running item, by id. Their values are below `next`. */
+  /** The prefix of each pending value's `Plan`, by id. The values themselves are below `next`. */
   readonly plans: string;
   readonly next: string;
-  /** The key that is written with a new plan, so that idle workers notice the plan. */
+  /** The key that is written with a new pending value, so that idle workers notice it. */
   readonly changed: string;
   /** The prefix of the markers that `cancel` leaves for an attempt, by `<worker>/<slot>`. */
   readonly cancelled: string;
@@ -221,14 +221,14 @@ export class QueueLayout {
     return this.enqueue({ id, attempts: attempt - 1, priority, own }, position);
   }
 
-  /** Ends an unsuccessful attempt with `operations`. If a change has come since the take at `fence`, drops the item. */
-  unlessChanged(id: string, fence: number, operations: readonly Operation[]): Operation {
-    const isChanged: Compare = { key: this.plans + id, target: "modRevision", op: ">", operand: fence };
-    return { txn: { if: [isChanged], then: [{ delete: { key: this.items + id } }], else: operations } };
+  /** Ends an unsuccessful attempt with `operations`. Drops the item instead if a pending value is newer than `fence`. */
+  unlessReplaced(id: string, fence: number, operations: readonly Operation[]): Operation {
+    const isReplaced: Compare = { key: this.plans + id, target: "modRevision", op: ">", operand: fence };
+    return { txn: { if: [isReplaced], then: [{ delete: { key: this.items + id } }], else: operations } };
   }
 
-  /** Deletes the pending change of an item. */
-  dropChange(id: string): Operation[] {
+  /** Deletes the pending value of an item. */
+  dropPending(id: string): Operation[] {
     return [this.plans + id, this.next + id, this.changed].map((key) => ({ delete: { key } }));
   }
 

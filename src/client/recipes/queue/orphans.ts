@@ -122,7 +122,7 @@ export async function recover(
         if: [writtenAt(key, modRevision), isAbsent(layout.workerOf(key))],
         then: [
           { delete: { key } },
-          layout.unlessChanged(
+          layout.unlessReplaced(
             running.id,
             modRevision,
             layout.fail(running, { error: silenceError }, clock.now(), "crash"),
@@ -137,7 +137,7 @@ export async function recover(
   return dead;
 }
 
-/** False if another process was first, or if a change has replaced the item. */
+/** False if another process was first, or if a pending value has replaced the item. */
 function hasRecordedFailure(recovery: OperationResult | undefined): boolean {
   const replaced = recovery !== undefined && "txn" in recovery ? recovery.txn.results[1] : undefined;
   return replaced !== undefined && !hasSucceeded(replaced);
@@ -164,7 +164,7 @@ export async function giveBackItems(context: QueueContext, workerKey: string): P
       then: [
         { delete: { key } },
         { delete: { key: layout.held + layout.slotOf(textOf(key)) } },
-        layout.unlessChanged(running.id, modRevision, layout.giveBack(running, clock.now())),
+        layout.unlessReplaced(running.id, modRevision, layout.giveBack(running, clock.now())),
       ],
     });
   }

@@ -12,10 +12,10 @@ import { isNotApplied } from "../../call/call.ts";
 import type { KeyRange } from "../../call/range.ts";
 import { textOf } from "../../support/bytes.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
-import { listChanges } from "./changes.ts";
 import { clear, find, type Reading, stateOf, unchanged } from "./find.ts";
 import { cancelledTtlMs, isAbsent, type QueueLayout, waitingOf, writtenAt } from "./layout.ts";
 import { listRunning, type QueueContext } from "./orphans.ts";
+import { listPending } from "./pending-values.ts";
 
 export type ClearedState = "waiting" | "dead" | "done";
 
@@ -61,7 +61,7 @@ async function removeBy(
  */
 function deletionsOf(layout: QueueLayout, id: string, { found, plannedAt }: Reading): Operation[] {
   const keys = [layout.items + id, layout.pointers + id];
-  const operations = [...clear(layout, id, found), ...(plannedAt === 0 ? [] : layout.dropChange(id))];
+  const operations = [...clear(layout, id, found), ...(plannedAt === 0 ? [] : layout.dropPending(id))];
   if (found?.state === "running" || found?.state === "orphan") {
     const slot = layout.slotOf(found.slot.key);
     keys.push(found.slot.key, layout.held + slot);
@@ -77,7 +77,7 @@ export async function clearItems(context: QueueContext, state: ClearedState): Pr
   let count = 0;
   try {
     const { revision, orphans } = await listRunning(context);
-    const ids = new Set([...(await listChanges(context, {})).keys(), ...orphans.map(({ running }) => running.id)]);
+    const ids = new Set([...(await listPending(context, {})).keys(), ...orphans.map(({ running }) => running.id)]);
     for (const id of ids) if (await clearUnsettled(context, id, state, revision)) count += 1;
     for await (const removals of removalsOf(context, state, revision))
       await removeAll(context, removals, (removed) => (count += removed));
@@ -88,14 +88,14 @@ export async function clearItems(context: QueueContext, state: ClearedState): Pr
   }
 }
 
-/** For an orphan or an item with a change, whose keys do not show its state. The change of a running item waits. */
+/** Clears an orphan or a replaced item, whose keys do not show its state. A pending value counts as waiting. */
 function clearUnsettled(context: QueueContext, id: string, state: ClearedState, revision: number): Promise<boolean> {
   const { layout } = context;
   return removeBy(context, id, (reading) => {
-    const { found, change, plannedAt } = reading;
+    const { found, pending, plannedAt } = reading;
     if (Math.max(plannedAt, found?.item.modRevision ?? 0) > revision) return undefined;
     if (stateOf(reading) === state) return deletionsOf(layout, id, reading);
-    return state === "waiting" && change !== undefined ? layout.dropChange(id) : undefined;
+    return state === "waiting" && pending !== undefined ? layout.dropPending(id) : undefined;
   });
 }
 

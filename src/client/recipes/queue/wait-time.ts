@@ -36,7 +36,7 @@ export async function oldestWaitMs(context: QueueContext): Promise<number> {
   return Math.max(0, Math.floor(clock.now() - dueTime));
 }
 
-/** Orphans, and the changes whose attempt has ended, wait without a waiting key until a worker runs. */
+/** Orphans, and the pending values whose attempt has ended, wait without a waiting key until a worker runs. */
 interface Unsettled {
   readonly orphans: readonly Orphan[];
   readonly plans: readonly Item[];
@@ -47,12 +47,12 @@ interface Unsettled {
 /** The earliest time from which a waiting item is due; Infinity if none waits. */
 export async function oldestDueTime(layout: QueueLayout, unsettled: Unsettled, readFirst: ReadFirst): Promise<number> {
   const { orphans, plans, held } = unsettled;
-  const changes = new Map(plans.map(({ key, value }) => [textOf(key).slice(layout.plans.length), planOf(value)?.name]));
+  const pending = new Map(plans.map(({ key, value }) => [textOf(key).slice(layout.plans.length), planOf(value)?.name]));
   const names = orphans.flatMap(({ running }) =>
-    isLastAttempt(running) || changes.has(running.id) ? [] : running.from,
+    isLastAttempt(running) || pending.has(running.id) ? [] : running.from,
   );
-  for (const { value } of held) changes.delete(runningOf(value)?.id ?? "");
-  names.push(...changes.values());
+  for (const { value } of held) pending.delete(runningOf(value)?.id ?? "");
+  names.push(...pending.values());
   const end = endOfFolder(layout.waiting);
   for (let key = await readFirst({ start: layout.waiting, end }); key !== undefined; ) {
     const name = textOf(key).slice(layout.waiting.length);

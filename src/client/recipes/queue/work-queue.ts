@@ -11,7 +11,6 @@ import { warnOnce } from "../../support/warn.ts";
 import { prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import { Adder } from "./adder.ts";
-import { withoutChange } from "./changes.ts";
 import { countKeys } from "./count-keys.ts";
 import { listDead, retryItem } from "./dead-items.ts";
 import { getItem, type QueueItem } from "./find.ts";
@@ -21,6 +20,7 @@ import { countItems, listItems } from "./listing/states.ts";
 import { listSettingsOf } from "./options/list-options.ts";
 import { type AddOptions, checkId, isNameAndData, workSettingsOf } from "./options.ts";
 import { countsOf, despiteCompaction, listRunning, type QueueContext, type QueueCounts } from "./orphans.ts";
+import { withoutPending } from "./pending-values.ts";
 import type { FullQueue, Queue, WorkQueue } from "./queue-types.ts";
 import { cancelItem, clearItems, removeItem } from "./removal.ts";
 import { listRepeats, removeRepeat, setRepeat } from "./repeats/repeats.ts";
@@ -141,15 +141,15 @@ function checkWorkArguments(given: readonly unknown[]): void {
   checkArguments(given, 2, usage);
 }
 
-/** A pending change counts as a waiting item. */
+/** A pending value counts as a waiting item. */
 async function counts(context: QueueContext): Promise<QueueCounts> {
   const { layout } = context;
   const { revision, held, orphans } = await listRunning(context);
   const count = async (prefix: string): Promise<number> => (await countKeys(context, prefix, { revision })).count;
-  const [waiting, dead, changes] = await Promise.all([count(layout.waiting), count(layout.dead), count(layout.plans)]);
+  const [waiting, dead, pending] = await Promise.all([count(layout.waiting), count(layout.dead), count(layout.plans)]);
   return countsOf(
-    { waiting: waiting + changes, dead },
-    { held, orphans: await withoutChange(context, orphans, revision) },
+    { waiting: waiting + pending, dead },
+    { held, orphans: await withoutPending(context, orphans, revision) },
   );
 }
 

@@ -25,7 +25,7 @@ export interface Waiter {
   since: number | undefined;
   /** The records by which the item became done or dead, oldest first. */
   readonly ends: { readonly state: "done" | "dead"; readonly record: Item }[];
-  /** The waiting key, running key or plan that the item had at `placedAt`. */
+  /** The key that showed the item's state at `placedAt`: its waiting key, its running key, or that of a pending value. */
   key: string;
   placedAt: number;
   /** The last revision at which the item may have left its key. */
@@ -122,9 +122,9 @@ export class ItemWatch {
     return ends.length > 0 || Math.max(leftAt, orphanedAt, this.#since ?? 0) > placedAt;
   }
 
-  #keyOf(id: string, { found, change }: Reading): string {
-    if (found?.state === "running" || (found?.state === "orphan" && change === undefined)) return found.slot.key;
-    return found?.state === "waiting" && change === undefined ? found.key : this.#context.layout.plans + id;
+  #keyOf(id: string, { found, pending }: Reading): string {
+    if (found?.state === "running" || (found?.state === "orphan" && pending === undefined)) return found.slot.key;
+    return found?.state === "waiting" && pending === undefined ? found.key : this.#context.layout.plans + id;
   }
 
   #place(waiter: Waiter, key: string, revision: number): void {

@@ -1,7 +1,7 @@
 /**
  * @module
  * Lists and counts the items of one state, as `get` sees them. Most have a key that shows their state. The exceptions
- * are few: orphans, and items with a change whose attempt has ended.
+ * are few: orphans, and items with a pending value whose attempt has ended.
  */
 
 import type { Item, KeyHead } from "../../../api/item.ts";
@@ -9,12 +9,12 @@ import { rangeAfter } from "../../../api/listing.ts";
 import type { KeyRange, Order } from "../../../call/range.ts";
 import { bytesOf, compareBytes, textOf } from "../../../support/bytes.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
-import { listChanges } from "../changes.ts";
 import { countKeys } from "../count-keys.ts";
 import { type Found, find, isKept, itemOf, type QueueItem, readAt, stateOf, type View } from "../find.ts";
 import { finishedAtOf, isLastAttempt, runningOf, timeOf, waitingOf } from "../layout.ts";
 import type { ListSettings } from "../options/list-options.ts";
 import { despiteCompaction, listRunning, type Orphan, type QueueContext, type RunningItems } from "../orphans.ts";
+import { listPending } from "../pending-values.ts";
 import { readGroups } from "./read-groups.ts";
 
 /** `delayed` selects the waiting items that are not due. */
@@ -69,23 +69,25 @@ export async function* listItems<T>(
 /** Sorts each exception into the page that covers its id. */
 async function* descendingPages(context: QueueContext, state: ListedState): AsyncGenerator<Row[]> {
   const descending = (a: Row, b: Row): number => compareBytes(bytesOf(b.id), bytesOf(a.id));
-  let pending = await exceptionRows(context, state);
-  const exceptions = new Set(pending.map(({ id }) => id));
+  let remaining = await exceptionRows(context, state);
+  const exceptions = new Set(remaining.map(({ id }) => id));
   for await (const { rows, last } of readPages(context, state, "desc")) {
     const lowest = last && rows.at(-1);
     const isLater = (row: Row): boolean => lowest !== undefined && descending(row, lowest) > 0;
-    yield [...rows.filter(({ id }) => !exceptions.has(id)), ...pending.filter((row) => !isLater(row))].sort(descending);
-    pending = pending.filter(isLater);
+    yield [...rows.filter(({ id }) => !exceptions.has(id)), ...remaining.filter((row) => !isLater(row))].sort(
+      descending,
+    );
+    remaining = remaining.filter(isLater);
   }
 }
 
 async function exceptionRows(context: QueueContext, state: ListedState): Promise<Row[]> {
   if (state === "running" || state === "done") return [];
-  const { orphans, changed } = await despiteCompaction(() => findExceptions(context));
+  const { orphans, replaced } = await despiteCompaction(() => findExceptions(context));
   const slots = orphans.filter((orphan) => stateOfOrphan(orphan) === state);
   if (state === "dead") return slots.map((slot) => deadOrphanRow(context, slot));
-  const changeRows = changed.map((id) => ({ id, keys: [], locate: () => undefined }));
-  return [...slots.map((slot) => runningRow(context, slot)), ...changeRows];
+  const pendingRows = replaced.map((id) => ({ id, keys: [], locate: () => undefined }));
+  return [...slots.map((slot) => runningRow(context, slot)), ...pendingRows];
 }
 
 /** Each page is read at the newest revision, so no compaction ends the listing. */
@@ -102,14 +104,14 @@ export function countItems(context: QueueContext, state: ListedState): Promise<n
   checkState(state);
   return despiteCompaction(async () => {
     if (state === "running") return (await listRunning(context)).held;
-    const { revision, orphans, changed } = await findExceptions(context);
+    const { revision, orphans, replaced } = await findExceptions(context);
     let count = await countStateKeys(context, state, revision);
     count += orphans.filter((orphan) => stateOfOrphan(orphan) === state).length;
-    for (const id of changed) {
+    for (const id of replaced) {
       const reading = await readAt(context, id, revision);
       const { found } = reading;
       if (isIn(context, state, reading)) count += 1;
-      if (found?.state !== "orphan" && isIn(context, state, { found, change: undefined })) count -= 1;
+      if (found?.state !== "orphan" && isIn(context, state, { found, pending: undefined })) count -= 1;
     }
     return count;
   });
@@ -121,16 +123,20 @@ function checkState(state: unknown): void {
   throw badRequest(`the state is ${formatValue(state)}, and has to be ${choices}`);
 }
 
-/** The orphans without a change, and the ids of the changes whose item is not running. */
-async function findExceptions(context: QueueContext): Promise<Omit<RunningItems, "held"> & { changed: string[] }> {
+/** The orphans without a pending value, and the ids of the pending values whose item is not running. */
+async function findExceptions(context: QueueContext): Promise<Omit<RunningItems, "held"> & { replaced: string[] }> {
   const { client, layout } = context;
   const { revision, orphans } = await listRunning(context);
-  const changes = await listChanges(context, { revision });
-  if (changes.size === 0) return { revision, orphans, changed: [] };
+  const pending = await listPending(context, { revision });
+  if (pending.size === 0) return { revision, orphans, replaced: [] };
   const orphaned = new Set(orphans.map(({ key }) => key));
   for await (const { key, value } of client.list({ prefix: layout.running }, { revision }))
-    if (!orphaned.has(textOf(key))) changes.delete(runningOf(value)?.id ?? "");
-  return { revision, orphans: orphans.filter(({ running }) => !changes.has(running.id)), changed: [...changes.keys()] };
+    if (!orphaned.has(textOf(key))) pending.delete(runningOf(value)?.id ?? "");
+  return {
+    revision,
+    orphans: orphans.filter(({ running }) => !pending.has(running.id)),
+    replaced: [...pending.keys()],
+  };
 }
 
 function stateOfOrphan({ running }: Orphan): ListedState {
@@ -183,7 +189,9 @@ function runningRow({ layout }: QueueContext, slot: Orphan): Row {
   const { id } = slot.running;
   const locate: Row["locate"] = (item, [record, worker]) => {
     if (record?.modRevision !== slot.modRevision) return undefined;
-    return worker === undefined ? { state: "orphan", item, slot } : { state: "running", item, slot, change: undefined };
+    return worker === undefined
+      ? { state: "orphan", item, slot }
+      : { state: "running", item, slot, pending: undefined };
   };
   return { id, keys: [layout.items + id, slot.key, layout.workerOf(slot.key)], locate };
 }
@@ -221,7 +229,7 @@ async function* readRows<T>(
   for await (const [{ id, locate }, [plan, value, ...others]] of readGroups(context, groups)) {
     const found = value && locate(value, others);
     const view =
-      plan === undefined || found?.state === "running" ? { found, change: undefined } : await find(context, id);
+      plan === undefined || found?.state === "running" ? { found, pending: undefined } : await find(context, id);
     const item = isIn(context, state, view) ? itemOf<T>(view) : undefined;
     if (item === undefined) continue;
     const time = dueTimeOf(context, view);
@@ -231,8 +239,10 @@ async function* readRows<T>(
   }
 }
 
-function endOf({ found, change }: View): Date | undefined {
-  return change === undefined && found && "record" in found ? finishedAtOf(found.state, found.record.value) : undefined;
+function endOf({ found, pending }: View): Date | undefined {
+  return pending === undefined && found && "record" in found
+    ? finishedAtOf(found.state, found.record.value)
+    : undefined;
 }
 
 function isIn(context: QueueContext, state: ListedState, view: View): boolean {
@@ -240,8 +250,8 @@ function isIn(context: QueueContext, state: ListedState, view: View): boolean {
 }
 
 /** Negative infinity unless the item waits with a delay. */
-function dueTimeOf({ layout }: QueueContext, { found, change }: View): number {
-  if (change !== undefined && found?.state !== "running")
-    return change.plan.isDelayed === true ? timeOf(change.plan.name) : Number.NEGATIVE_INFINITY;
+function dueTimeOf({ layout }: QueueContext, { found, pending }: View): number {
+  if (pending !== undefined && found?.state !== "running")
+    return pending.plan.isDelayed === true ? timeOf(pending.plan.name) : Number.NEGATIVE_INFINITY;
   return found?.state === "waiting" ? layout.dueTimeOf(found.key) : Number.NEGATIVE_INFINITY;
 }
