@@ -49,11 +49,14 @@ export interface StoreDiskDependencies {
   readonly log: Supervisor["log"];
 }
 
-/** While space is short, this many bytes of dropped rows are worth a LevelDB compaction. */
+/** The bytes of dropped rows that start a LevelDB compaction while space is short. */
 const shortBytesMin = 1024 * 1024;
-/** A write is stored as a current row and in the history, so this is growth by half. */
+/**
+ * The share of changed bytes that starts a compaction on a small disk. It equals growth by half, since a write is stored
+ * as a current row and in the history.
+ */
 const tightChangedShare = 1;
-/** The reserve counts overwritten rows four times, so while space is short, few of them are worth a compaction. */
+/** The share of changed bytes that starts a compaction while space is short. The reserve counts them four times. */
 const shortChangedShare = 1 / 16;
 
 /** An open generation, with its row cache, redo file and collector. */

@@ -31,7 +31,7 @@ export function describeChoice(config: BackupsConfig, history: History, clusters
   return `Each may have writes that the other lacks, and the backups of both stay. ${choices.join(". ")}`;
 }
 
-/** It follows the instance's address. */
+/** Why the founding waits. The caller puts the instance's address before this text. */
 export function conflictObstacle(config: BackupsConfig, history: History, clusters: readonly ClusterHistory[]): string {
   const found = `finds backups of two clusters named "${config.name}" in ${config.location}, and does not guess`;
   return `${found}. ${describeChoice(config, history, clusters)}`;
@@ -79,7 +79,7 @@ export function thinningNotice({ location, recentBytes }: BackupsConfig, limit: 
   return `not all backups of recent states stay in ${location}, because ${cause}`;
 }
 
-/** It follows the instance's address. */
+/** Why the founding waits. The caller puts the instance's address before this text. */
 export function olderBackupObstacle({ location }: BackupsConfig, file: string): string {
   return (
     `found only backups that name no cluster in ${location}, such as ${file}, and restores none of them by ` +

@@ -22,24 +22,24 @@ import type { TaskContext } from "../../tasks/task.ts";
 import { Inbox } from "./inbox.ts";
 import type { RelayFeed } from "./relay-feed.ts";
 
-/** Beyond this backlog, the receiver leaves the watch, and later reads on from the cluster's history. */
+/** The largest backlog. Beyond it, the receiver leaves the watch, and later reads on from the cluster's history. */
 const backlogBytesMax = 4 * 2 ** 20;
 const overheadBytes = 256;
-/** A node keeps a revision for a minute after a read of it, if it shortens the history for a newcomer. */
+/** How often the position is read without a watch. A node that shortens its history then spares it for a minute. */
 const renewalMs = 20_000;
 
 export interface ReceiverListener {
   /** If true, the loss of relayed messages is a gap only on a channel that is known to have had some. */
   readonly isDurable: boolean;
-  /** A returned promise is awaited before the next call. */
+  /** Receives a message. A returned promise is awaited before the next call. */
   onMessage(value: unknown): unknown;
-  /** Messages may be lost. Those that the history still has may follow. */
+  /** Called when messages may be lost. Those that the history still has may follow. */
   onGap(): unknown;
 }
 
 interface Position {
   readonly cluster: KnownCluster;
-  /** All puts up to here have entered the backlog. */
+  /** The revision up to which all puts have entered the backlog. */
   revision: number;
 }
 
@@ -49,7 +49,7 @@ export class Receiver {
   readonly #listener: ReceiverListener;
   readonly #inbox: Inbox;
   #position: Position;
-  /** Cleared by the first attempt, which leaves the feed when its task stops. */
+  /** Leaves the relay feed. The first attempt takes this function, and calls it when its task stops. */
   #leaveFeed: (() => void) | undefined;
 
   /** Resolves with a receiver of all messages from now on. Call `run` next. */
@@ -154,7 +154,7 @@ export class Receiver {
         else wake();
       },
       onConnection: (isConnected) => (hasWatch = isConnected),
-      // A poll would show only the last put.
+      // There is no `poll`, since it would show only the last put.
       onShortage: (error) => task.report(error),
       onEnd: leave,
     });
@@ -164,7 +164,7 @@ export class Receiver {
     });
     this.#inbox.onArrival = () => wake();
     this.#inbox.onShortage = (error) => {
-      // A watch that is missing too reports that itself. An older cluster relays nothing.
+      // Reports a missing relay, unless the watch reports its own shortage, or the cluster is too old to relay.
       if (hasWatch && this.#inbox.isInUse && error.code !== "ROUTE_NOT_FOUND") task.report(error);
     };
     while (backlog.length > 0 || end === undefined) {
@@ -182,7 +182,7 @@ export class Receiver {
     throw end.cause as unknown;
   }
 
-  /** All puts up to `revision` are delivered. What arrives meanwhile waits, so that a flood holds up no put. */
+  /** Delivers the relayed messages that are ready at `revision`. Later arrivals wait, so that a flood delays no put. */
   async #deliverRelayed(task: TaskContext, revision: number): Promise<void> {
     for (let left = this.#inbox.length; left > 0 && this.#inbox.isReady(revision); left--) {
       const values = this.#inbox.take();
@@ -191,18 +191,18 @@ export class Receiver {
     }
   }
 
-  /** Without a watch, only reads at the position show the cluster that it is still needed. Never rejects. */
+  /** Reads at the position periodically, so that the cluster keeps its history without a watch. Never rejects. */
   async #keepHistory(signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime.link;
     for (;;) {
       await sleep(renewalMs, signal, { clock, background: true });
       if (signal.aborted) return;
-      // A failure that matters recurs when the receiver catches up.
+      // Failures are ignored: one that matters recurs when the receiver catches up.
       await this.#isReadable(this.#position, signal).catch(() => undefined);
     }
   }
 
-  /** Never rejects. */
+  /** Passes each message of a batch to the listener. Never rejects. */
   async #deliver(task: TaskContext, batch: Uint8Array | string): Promise<void> {
     try {
       const values = decodeJson<unknown>(batch);
@@ -225,7 +225,7 @@ export class Receiver {
     }
   }
 
-  /** The wait counts as work, since the listener may block after an `await` that takes no event-loop iteration. */
+  /** Awaits a listener, and counts the wait as work: it may block after an `await` within one event-loop iteration. */
   async #awaitListener(task: TaskContext, result: unknown): Promise<void> {
     const startedMs = this.#runtime.link.clock.monotonic();
     const hang = task.reportHang("the listener has blocked later messages");
@@ -237,7 +237,7 @@ export class Receiver {
     }
   }
 
-  /** A shared watch also ends when the position of another subscriber is compacted. */
+  /** Whether the history still has the position. A shared watch cannot tell: it also ends for other subscribers. */
   async #isReadable(position: Position, signal: AbortSignal): Promise<boolean> {
     try {
       await readPosition(this.#runtime, this.#key, signal, position);

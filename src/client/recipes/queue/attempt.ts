@@ -323,7 +323,7 @@ export class Attempt {
     const kind = isPermanent(cause) ? "permanent" : undefined;
     const lacksSpace = hasCode(cause, "STORAGE_FULL");
     if (running.attemptsMax === 1) {
-      // An item must not run twice, so each further one would die too.
+      // With `attempts: 1`, every item that needs space would become dead, so pause until there is space.
       if (lacksSpace || this.#spaceTimeout !== undefined) void this.#slots.space.pauseWithoutLimit();
     } else if (lacksSpace) {
       void this.#slots.space.pause();

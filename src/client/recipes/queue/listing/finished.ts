@@ -24,7 +24,7 @@ export interface FinishedOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Undefined if no record remains. */
+/** How an item has ended. Undefined if no record remains. */
 type Outcome = Omit<QueueItem<unknown>, "value"> | undefined;
 
 const known = namesOf<FinishedOptions>({ waitMs: true, signal: true });
@@ -81,7 +81,7 @@ async function waitFor(context: QueueContext, id: string, waitMs: number, given?
   }
 }
 
-/** Outlasts an outage. */
+/** Reads and watches the item until it ends. Retries during an outage. */
 async function follow(context: QueueContext, watch: ItemWatch, waiter: Waiter, signal: AbortSignal): Promise<Outcome> {
   for (;;) {
     try {
@@ -105,7 +105,7 @@ async function follow(context: QueueContext, watch: ItemWatch, waiter: Waiter, s
 async function reportedOutcome({ client, layout }: QueueContext, waiter: Waiter): Promise<Outcome> {
   for (let [end] = waiter.ends; end !== undefined; [end] = waiter.ends) {
     const revision = end.record.modRevision;
-    // With a change, the item waits again. Without the history, only a read can tell.
+    // The end is not final if a value was pending. If that revision is compacted, the caller reads the item again.
     const isFinal =
       revision > (waiter.since ?? revision) &&
       (await client.getItem(layout.plans + waiter.id, { revision }).then(

@@ -21,7 +21,7 @@ import { readGroups } from "./read-groups.ts";
 
 export interface Waiter {
   readonly id: string;
-  /** The revision of its first read. */
+  /** The revision of the waiter's first read. */
   since: number | undefined;
   /** The records by which the item became done or dead, oldest first. */
   readonly ends: { readonly state: "done" | "dead"; readonly record: Item }[];
@@ -33,7 +33,7 @@ export interface Waiter {
   wake: () => void;
 }
 
-/** Leaves most of the client's requests to the program. */
+/** The most reads in flight. This leaves most of the client's requests to the program. */
 const readsMax = 16;
 
 const watches = new WeakMap<TaskRuntime, Map<string, ItemWatch>>();
@@ -48,18 +48,18 @@ export class ItemWatch {
   readonly #reads = new Set<Map<string, number>>();
   /** The revision after which all changes arrive; undefined without subscriptions. */
   #since: number | undefined;
-  /** End the subscriptions, or the pause after their failure. */
+  /** The functions that end the subscriptions, or the pause after their failure. */
   #cancels: (() => void)[] = [];
   /** The last revision at which a worker has gone. */
   #workerGoneAt = 0;
-  /** Rises when revisions may have started again, as after a restore. */
+  /** Counts the ends of the subscriptions. An earlier read is void, since revisions may have started again. */
   #epoch = 0;
 
   private constructor(context: QueueContext) {
     this.#context = context;
   }
 
-  /** It lasts until its last waiter is deleted. */
+  /** The client's watch of this queue. It lasts until its last waiter is deleted. */
   static of(context: QueueContext): ItemWatch {
     const byQueue = watches.get(context.runtime) ?? new Map<string, ItemWatch>();
     const watch = byQueue.get(context.layout.prefix) ?? new ItemWatch(context);
@@ -193,7 +193,7 @@ export class ItemWatch {
           leave(waiter, Number.POSITIVE_INFINITY);
   }
 
-  /** All waiters read again, and the first of them subscribes. */
+  /** Restarts after a subscription has ended: all waiters read again, and the first of them subscribes. */
   #onEnd(cause: unknown): void {
     const { runtime, clock } = this.#context;
     this.#cancel();

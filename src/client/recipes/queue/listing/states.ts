@@ -17,7 +17,7 @@ import { despiteCompaction, listRunning, type Orphan, type QueueContext, type Ru
 import { listPending } from "../pending-values.ts";
 import { readGroups } from "./read-groups.ts";
 
-/** `delayed` selects the waiting items that are not due. */
+/** A state to list or count. `delayed` selects the waiting items that are not due. */
 export type ListedState = "waiting" | "delayed" | "running" | "dead" | "done";
 
 export interface ListedItem<T> extends QueueItem<T> {
@@ -90,7 +90,7 @@ async function exceptionRows(context: QueueContext, state: ListedState): Promise
   return [...slots.map((slot) => runningRow(context, slot)), ...pendingRows];
 }
 
-/** Each page is read at the newest revision, so no compaction ends the listing. */
+/** Reads each page at the newest revision, so no compaction ends the listing. */
 async function* readPages(context: QueueContext, state: ListedState, order: Order): AsyncGenerator<Page> {
   const whole = rangeOf(context, state);
   for (let range: KeyRange | undefined = whole; range !== undefined; ) {
@@ -147,7 +147,7 @@ function rangeOf({ layout, clock }: QueueContext, state: ListedState): KeyRange 
   return state === "delayed" ? layout.waitingAfter(clock.now()) : { prefix: layout[state] };
 }
 
-/** A node cannot tell whether an item is delayed or still kept, so those keys are read. */
+/** Counts a state's keys. It lists delayed and done ones, since a node cannot tell whether they are due or still kept. */
 async function countStateKeys(context: QueueContext, state: ListedState, revision: number): Promise<number> {
   const { client, clock, layout } = context;
   if (state !== "delayed" && state !== "done") return (await countKeys(context, layout[state], { revision })).count;
@@ -196,7 +196,7 @@ function runningRow({ layout }: QueueContext, slot: Orphan): Row {
   return { id, keys: [layout.items + id, slot.key, layout.workerOf(slot.key)], locate };
 }
 
-/** A worker may record the death before the row is read. */
+/** The row of an orphan's last attempt. It includes the dead key, since a worker may record the death before the read. */
 function deadOrphanRow(context: QueueContext, slot: Orphan): Row {
   const { id, keys, locate } = runningRow(context, slot);
   const locateEither: Row["locate"] = (item, [running, worker, record]) =>
@@ -211,6 +211,7 @@ function endedRow({ layout, clock }: QueueContext, state: "dead" | "done", id: s
       keys: [layout.items + id, layout.dead + id],
       locate: (item, [record]) => record && { state, item, record },
     };
+  // A newer item of this id hides the done one. Release 0.3 adds an item without deleting that record.
   const locate: Row["locate"] = (item, [record, successor]) =>
     record !== undefined && successor === undefined && isKept(record, clock.now())
       ? { state, item, record }
@@ -249,7 +250,7 @@ function isIn(context: QueueContext, state: ListedState, view: View): boolean {
   return state === "delayed" ? dueTimeOf(context, view) > context.clock.now() : stateOf(view) === state;
 }
 
-/** Negative infinity unless the item waits with a delay. */
+/** When the item becomes due. Negative infinity unless it waits with a delay. */
 function dueTimeOf({ layout }: QueueContext, { found, pending }: View): number {
   if (pending !== undefined && found?.state !== "running")
     return pending.plan.isDelayed === true ? timeOf(pending.plan.name) : Number.NEGATIVE_INFINITY;

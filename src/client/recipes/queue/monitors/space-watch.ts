@@ -10,7 +10,7 @@ import type { TaskContext } from "../../../tasks/task.ts";
 import type { QueueContext } from "../orphans.ts";
 
 const probePeriodMs = 1_000;
-/** Then the worker goes on, since its other items may need no space, and free some. */
+/** The longest pause on a full disk. Other items may need no space, and may free some. */
 const pauseMsMax = 60_000;
 
 /** It belongs to the worker and not to a session, so that a lost lease ends no pause. */

@@ -25,14 +25,14 @@ export interface BatchContext extends QueueContext {
 
 type Head = Pick<DueRepeat, "entry" | "rule" | "progress">;
 
-/** A step is up to nine operations, and a transaction has 128 at most. */
-const batchRepeatsMax = 14;
-/** Half of the requests that the tasks of a client share. */
-const batchesInFlightMax = 4;
-/** A larger value is sent alone. */
+/** Repeats per transaction. A step is up to nine operations, and a transaction has 128 at most. */
+export const batchRepeatsMax = 14;
+/** Concurrent batches: half of the requests that the tasks of a client share. */
+export const batchesInFlightMax = 4;
+/** The bytes of values per transaction. A larger value is sent alone. */
 const batchBytesMax = 256 * 1024;
 
-/** Returns false if another process has changed one of the repeats first. Throws in an outage and on a full disk. */
+/** Applies due repeats. Returns false if another process has changed one first. Throws in an outage and on a full disk. */
 export async function applyEntries(context: BatchContext, entries: readonly Entry[]): Promise<boolean> {
   const rest = [...entries];
   // The first batch goes alone, and decides which of several workers goes on.
@@ -76,7 +76,7 @@ function* groupsOf(heads: readonly Head[]): Generator<readonly Head[]> {
   if (group.length > 0) yield group;
 }
 
-/** One repeat that the node rejects must not fail the others. */
+/** Applies the repeats together, and after a rejection one by one, so that a faulty repeat does not fail the others. */
 async function applyOrSplit(context: BatchContext, heads: readonly Head[], clusterMs: number): Promise<boolean> {
   try {
     return await apply(context, await complete(context, heads), clusterMs);
@@ -124,7 +124,7 @@ async function apply(context: BatchContext, repeats: readonly DueRepeat[], clust
   const then = steps.map(({ transaction }) => ({ txn: transaction }));
   const { results } = await runtime.txn({ then }, { signal: task.signal });
   for (const [at, { id, blocker }] of steps.entries()) {
-    // If the results were lost, a doubled report is better than none.
+    // A blocker is also reported if the results were lost, since a doubled report is better than none.
     if (blocker === undefined || (results !== null && !hasSucceeded(results[at]))) continue;
     const what = `the item ${formatValue(blocker)} has blocked later ticks for ${blockedMinutes} minutes`;
     const remedy = `the queue's cancel(${JSON.stringify(blocker)}) ends the block`;

@@ -20,7 +20,7 @@ import type { OwnOptions } from "../layout.ts";
 export interface Rule {
   readonly cron: string;
   readonly timezone: string;
-  /** Default: no limit. */
+  /** The age up to which a missed tick still adds its item. Default: no limit. */
   readonly catchUpMs?: number | undefined;
   readonly priority?: number | undefined;
   readonly own?: OwnOptions | undefined;
@@ -37,7 +37,7 @@ export interface Progress {
   readonly added?: number | undefined;
   /** The time of the repeat's index entry: usually the next tick. `never` if there is none. */
   readonly due: number;
-  /** When that item is reported, if it has caused a tick to be dropped. `never` once it has been reported. */
+  /** When to report the last added item, if it has blocked a tick. `never` once it has been reported. */
   readonly reportAt?: number | undefined;
 }
 
@@ -75,7 +75,7 @@ export function itemIdOf(id: string, tick: number): string {
   return `repeat:${id}:${new Date(tick).toISOString()}`;
 }
 
-/** Undefined for a value that no queue wrote. */
+/** Parses a rule. Undefined for a value that no queue wrote. */
 export function ruleOf(value: Uint8Array): Rule | undefined {
   const fields = parseJson(value);
   if (!isObject(fields)) return undefined;
@@ -84,7 +84,7 @@ export function ruleOf(value: Uint8Array): Rule | undefined {
   return isRule ? { ...fields, cron, timezone, bytes } : undefined;
 }
 
-/** Undefined for a value that no queue wrote. */
+/** Parses a repeat's progress. Undefined for a value that no queue wrote. */
 export function progressOf(value: Uint8Array): Progress | undefined {
   const fields = parseJson(value);
   if (!isObject(fields)) return undefined;

@@ -103,7 +103,7 @@ export async function setRepeat(
   if (rule.own !== undefined) await warnIfOwnOptionsAreIgnored(context);
 }
 
-/** Returns whether there was a repeat. Its items stay. It works on any full disk. */
+/** Removes a repeat, and returns whether there was one. Its items stay. It works on any full disk. */
 export async function removeRepeat(context: QueueContext, id: string): Promise<boolean> {
   const { client, layout } = context;
   const keys = new RepeatKeys(layout.prefix);
@@ -125,14 +125,14 @@ export async function removeRepeat(context: QueueContext, id: string): Promise<b
     try {
       if ((await client.txn({ if: compares, then })).succeeded) return true;
     } catch (cause) {
-      // A full disk or an old cluster rejects the expiry. The small record then stays.
+      // Tries again without the expiry, which a full disk or an old cluster rejects. The small record then stays.
       if (!mayWrite || !isRejected(cause)) throw cause;
       mayWrite = false;
     }
   }
 }
 
-/** In the order of their ids. The loop may remove or replace them. */
+/** Lists the repeats in the order of their ids. The loop may remove or replace them. */
 export async function* listRepeats<T>(context: QueueContext): AsyncGenerator<Repeat<T>, void, void> {
   const { clock, layout } = context;
   const keys = new RepeatKeys(layout.prefix);
@@ -161,7 +161,7 @@ function read({ runtime }: QueueContext, keys: readonly string[]): Promise<Timed
   return readWithTime(keys, (request) => runtime.link.sendRead(request));
 }
 
-/** The longest key is that of an item. Its prefix is ASCII. */
+/** Checks that the id fits into the longest key, which is that of an item. That key's prefix is ASCII. */
 function checkRepeatId({ layout }: QueueContext, id: string): void {
   const { length } = bytesOf(checkId(id));
   const bytesMax = keyBytesMax - (layout.items + itemIdOf("", 0)).length;

@@ -36,17 +36,17 @@ export interface StepTimes {
 }
 
 export interface Step {
-  /** Applies only while the repeat is as it was read, so a tick adds one item at most. */
+  /** The step's writes. They apply only while the repeat is as it was read, so a tick adds one item at most. */
   readonly transaction: Transaction;
   /** The item to report for blocking its repeat, if the transaction applies. */
   readonly blocker?: string | undefined;
 }
 
 export const blockedMinutes = 15;
-/** A tick of a running worker is not missed within this time: a busy one finds a first repeat after ten seconds. */
+/** How late a running worker may handle a tick, whatever `catchUp` is. A busy one finds a first repeat after 10 s. */
 const onTimeMs = 15_000;
 
-/** Throws `BAD_REQUEST` if the repeat cannot be evaluated. */
+/** The next step of a due repeat. Throws `BAD_REQUEST` if the repeat cannot be evaluated. */
 export function stepOf(layout: QueueLayout, repeat: DueRepeat, { now, clusterMs, startedAt }: StepTimes): Step {
   const keys = new RepeatKeys(layout.prefix);
   const { id, time, modRevision } = repeat.entry;
@@ -78,7 +78,7 @@ export function stepOf(layout: QueueLayout, repeat: DueRepeat, { now, clusterMs,
     else if (now - tick <= ageMsMax) {
       const itemId = itemIdOf(id, tick);
       const plan = { name: uniqueName(now), priority: rule.priority, own: rule.own };
-      // A restore may have brought the item without the progress.
+      // An existing item stays, since a restore may have brought it without the progress.
       then.push({ txn: { if: [isAbsent(layout.items + itemId)], then: layout.put(itemId, repeat.value.value, plan) } });
       progress = { ...progress, added: tick };
     }
@@ -104,7 +104,7 @@ export function saveProgress(
   ];
 }
 
-/** Also accepts an expression whose last tick has passed. */
+/** The ticks of a stored expression, even if the last one has passed. */
 export function ticksOf({ cron, timezone }: Expression): Ticks {
   return new Ticks(cron, timezone, 0);
 }

@@ -18,20 +18,20 @@ import { countKeys } from "../count-keys.ts";
 import { isFullDisk, type SpaceWatch } from "../monitors/space-watch.ts";
 import { despiteCompaction, type QueueContext } from "../orphans.ts";
 import { pagesOf } from "../removal.ts";
-import { applyEntries, type BatchContext } from "./batch.ts";
+import { applyEntries, type BatchContext, batchesInFlightMax, batchRepeatsMax } from "./batch.ts";
 import { never, RepeatKeys } from "./records.ts";
 import type { Entry } from "./step.ts";
 
-/** A first batch, and four rounds of four. */
-const pageSize = 238;
-/** After a conflict, a worker leaves the due repeats to the other one for this long. */
+/** Index entries per read: the first batch, which goes alone, and four full rounds of batches. */
+const pageSize = batchRepeatsMax * (1 + 4 * batchesInFlightMax);
+/** The pause after a conflict. It leaves the due repeats to the other worker. */
 const yieldMs = 500;
-/** A repeat that has failed is tried and reported this often. */
+/** How often a failed repeat is tried and reported. */
 const failurePeriodMs = 60_000;
 /** How often the index is checked for missing entries. */
 const auditPeriodMs = 3_600_000;
 const repairsMax = 128;
-/** How soon a jump of the wall clock is noticed. That sends no request. */
+/** The longest sleep, so that a jump of the wall clock is noticed. Waking up sends no request. */
 const sleepMsMax = 30_000;
 
 export class Ticker {
@@ -41,9 +41,9 @@ export class Ticker {
   readonly #space: SpaceWatch;
   /** The entries of the repeats that have failed, until `#retryAt`. See `nameOf`. */
   readonly #failed = new Set<string>();
-  /** Monotonic, as is `#auditAt`. */
+  /** The monotonic time at which the failed repeats are tried again. */
   #retryAt = never;
-  /** `never` while the queue is not known to have repeats. */
+  /** The monotonic time of the next audit; `never` while the queue is not known to have repeats. */
   #auditAt = never;
   /** The wall time of the next index entry. */
   #wakeAt = never;
@@ -66,7 +66,7 @@ export class Ticker {
     if (keysIn(result).length > 0) this.onRepeat();
   }
 
-  /** The queue has a repeat. */
+  /** Starts the ticker. Call it when the queue is found to have a repeat. */
   onRepeat(): void {
     if (this.#auditAt !== never) return;
     this.#auditAt = 0;
@@ -74,7 +74,7 @@ export class Ticker {
     this.#running ??= this.#run();
   }
 
-  /** Call it after the task has stopped. */
+  /** Resolves when the ticker's loop has ended. Call it after the task has stopped. */
   async ended(): Promise<void> {
     await this.#running;
   }
@@ -121,7 +121,7 @@ export class Ticker {
       const last = page[pageSize - 1];
       if (last !== undefined) range = rangeAfter(last.key, range, "asc");
       else {
-        // The watch reports the entries that this pass has written.
+        // Wakes at the next entry that was read. The watch reports those that this pass has written.
         const next = keysIn(results?.[1]);
         if (next.length > 0) this.#wakeBy(this.#entriesOf(next)[0]?.time ?? now + failurePeriodMs);
         return true;
@@ -129,7 +129,7 @@ export class Ticker {
     }
   }
 
-  /** Leaves out keys that no queue wrote. */
+  /** Parses index keys, and leaves out those that no queue wrote. */
   #entriesOf(heads: readonly Pick<KeyHead, "key" | "modRevision">[]): Entry[] {
     const { keys } = this.#context;
     return heads.flatMap(({ key, modRevision }) => {
@@ -167,7 +167,7 @@ export class Ticker {
       const remainingMs = Math.min(this.#wakeAt - clock.now(), choreAt - clock.monotonic());
       if (remainingMs <= 0) return;
       const until = new Promise<void>((resolve) => (this.#resume = resolve));
-      // A manual clock never jumps.
+      // A manual clock needs no limit, since it never jumps.
       const ms = clock.isManual === true ? remainingMs : Math.min(remainingMs, sleepMsMax);
       await sleep(ms, task.signal, { clock, until });
     }
@@ -196,7 +196,7 @@ export class Ticker {
   }
 }
 
-/** Changes when the repeat is stored again. */
+/** Identifies a failed entry. The name changes when the repeat is stored again. */
 function nameOf({ id, modRevision }: Entry): string {
   return `${modRevision}/${id}`;
 }
