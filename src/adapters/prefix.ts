@@ -6,7 +6,7 @@
 import { checkOptions } from "../client/check/options.ts";
 import { checkBytes } from "../client/check/value.ts";
 import { bytesOf } from "../client/support/bytes.ts";
-import { badRequest, formatValue, withCallName } from "../client/support/call-error.ts";
+import { badRequest, formatValue, runCallSync } from "../client/support/call-error.ts";
 
 export interface AdapterOptions {
   /** The adapter keeps all its keys below this prefix: 1 to 1024 bytes. */
@@ -33,7 +33,7 @@ export function prefixOf(
   },
 ): string {
   const { clientName = "the first argument" } = defaults;
-  try {
+  return runCallSync(defaults.adapter, undefined, () => {
     if (typeof client !== "object" || client === null || !("txn" in client))
       throw badRequest(`${clientName} has to be a Balsa client, such as the \`client\` of \`await auto(…)\``);
     const critical = ["prefix", ...(defaults.critical ?? [])];
@@ -41,9 +41,7 @@ export function prefixOf(
     const { prefix = defaults.prefix } = options ?? {};
     checkPrefix("prefix", prefix);
     return prefix;
-  } catch (cause) {
-    throw withCallName(cause, defaults.adapter);
-  }
+  });
 }
 
 /** `what` names the option in the error. */

@@ -12,7 +12,7 @@ import { type CallOptions, isNotApplied, type WriteOptions } from "../call/call.
 import { type ClusterLink, expectJson } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
-import { isBefore } from "../check/range.ts";
+import { compareBytes } from "../support/bytes.ts";
 import { arrayIn, headOf, type KeyHead, numberIn } from "./item.ts";
 import type { DeleteResult } from "./key-values.ts";
 import { rangeAfter } from "./listing.ts";
@@ -72,7 +72,7 @@ export class PagedDeletion {
       // A conflict means that a key is gone or too new, so the same page can conflict only once for each key.
       if (!(await this.#deletePage(listed, startRevision))) continue;
       const reached = listed.at(-1);
-      if (reached === undefined || !isBefore(reached.key, last.key)) return;
+      if (reached === undefined || compareBytes(reached.key, last.key) >= 0) return;
       remaining = rangeAfter(reached.key, range, "asc");
       if (++this.#pagesSinceShrinking === shrunkPagesMax) this.#pageKeys = pageKeysMax;
     }

@@ -4,7 +4,7 @@
  */
 
 import { nearest } from "../../base/errors/nearest.ts";
-import { bytesOf, type KeyLike } from "../support/bytes.ts";
+import { bytesOf, compareBytes, type KeyLike } from "../support/bytes.ts";
 import { badRequest, formatValue, isPlain } from "../support/call-error.ts";
 import { warnOnce } from "../support/warn.ts";
 import { checkBytes, checkKey } from "./value.ts";
@@ -33,7 +33,7 @@ export function checkRange(what: string, range: unknown, { deletes, extraFields 
   }
   if (given.length > 1 && given[0] === "prefix") throw badRequest("the range has prefix beside start or end");
   const { start, end } = fields as Readonly<Record<string, KeyLike | undefined>>;
-  if (start !== undefined && end !== undefined && isBefore(bytesOf(end), bytesOf(start)))
+  if (start !== undefined && end !== undefined && compareBytes(bytesOf(end), bytesOf(start)) < 0)
     throw badRequest("the end of the range lies before its start");
 }
 
@@ -75,12 +75,6 @@ function checkUnknown(
     if (deletes || isMisspeltBound(name)) throw badRequest(message);
     warnOnce(message);
   }
-}
-
-/** Compares by bytes, as the store orders keys. */
-export function isBefore(one: Uint8Array, other: Uint8Array): boolean {
-  const differs = one.findIndex((byte, at) => byte !== other[at]);
-  return differs < 0 ? one.length < other.length : (one[differs] ?? 0) < (other[differs] ?? -1);
 }
 
 function isMisspeltBound(name: string): boolean {

@@ -9,7 +9,6 @@ import { keysIn, type RangeOperation } from "../api/transaction.ts";
 import { isObject, parseJson } from "../call/response.ts";
 import {
   deadOf,
-  errorOf,
   finishedAtOf,
   isLastAttempt,
   planOf,
@@ -178,7 +177,7 @@ export async function loadDead(reader: Reader, { prefix }: Named, request: PageR
   const { rows, next } = await readPage(reader, dead, request);
   const rowOf = ({ key, value }: Item): DeadRow => ({
     id: textOf(key).slice(dead.length),
-    error: errorOf(value),
+    error: deadOf(value).error,
     finishedAt: finishedAtOf("dead", value),
   });
   return { rows: rows.map(rowOf), next };

@@ -4,8 +4,8 @@
  */
 
 import type { Item } from "../api/item.ts";
-import { type Progress, progressOf, RepeatKeys, type Rule, ruleOf } from "../recipes/queue/repeats/records.ts";
-import { ticksOf } from "../recipes/queue/repeats/step.ts";
+import { progressOf, RepeatKeys, ruleOf } from "../recipes/queue/repeats/records.ts";
+import { nextTickOf } from "../recipes/queue/repeats/step.ts";
 import { floorOf } from "../recipes/schedule/record.ts";
 import { textOf } from "../support/bytes.ts";
 import { noBytes } from "./key-bytes.ts";
@@ -54,7 +54,11 @@ export async function loadRepeats(
       const item = size <= smallBytesMax ? values.get(id) : await loadRepeatValue(reader, named, id);
       value = item && { bytes: item.value.subarray(0, bytesMax), size: item.value.length, modRevision };
     }
-    const times = { lastMs: progress?.last, nextMs: rule && progress && nextTickOf(rule, progress) };
+    // The tick is computed, since `progress.due` may be the time of a report.
+    const times = {
+      lastMs: progress?.last,
+      nextMs: rule && progress && nextTickOf(rule, floorOf(progress))?.getTime(),
+    };
     return { id, cron: rule?.cron, timezone: rule?.timezone, priority: Number(rule?.priority ?? 0), ...times, value };
   });
   return { rows, next: page.next };
@@ -63,16 +67,6 @@ export async function loadRepeats(
 /** Undefined if the repeat no longer exists. */
 export async function loadRepeatValue(reader: Reader, { prefix }: Named, id: string): Promise<Item | undefined> {
   return (await readKeys(reader, [new RepeatKeys(prefix).values + id]))[0];
-}
-
-/** `progress.due` may be the time of a report instead. */
-function nextTickOf(rule: Rule, progress: Progress): number | undefined {
-  try {
-    const tick = ticksOf(rule).after(floorOf(progress));
-    return Number.isFinite(tick) ? tick : undefined;
-  } catch {
-    return undefined; // Workers report the cause.
-  }
 }
 
 async function readById(reader: Reader, prefix: string, rows: readonly ItemRow[]) {

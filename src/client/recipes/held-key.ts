@@ -76,7 +76,7 @@ export class HeldKey {
     } catch (cause) {
       if (cluster.replaced.aborted || (cause instanceof BalsaError && cause.code === "COMPACTED")) {
         loss = new BalsaError("LEASE_NOT_FOUND", messageOf(cause));
-      } else if (cause instanceof BalsaError && isTransient(cause)) {
+      } else if (isTransient(cause)) {
         // An outage is waited out only once.
         this.queueKey.lease.release().catch(() => undefined);
         return undefined;

@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { utf8Of } from "../inspect/key-bytes.ts";
 import { base64Of, bytesOfBase64 } from "./base64.ts";
 import { warnOnce } from "./warn.ts";
 
@@ -53,14 +54,15 @@ export function cachePath(group: string, key: KeyLike): string {
 export function queryPair(name: string, value: KeyLike): string {
   if (typeof value === "string" && /^[\w~./-]*$/.test(value)) return `${name}=${encodeURIComponent(value)}`;
   const bytes = bytesOf(value);
-  if (isUtf8(bytes)) return `${name}=${escaped(bytes, /[A-Za-z0-9_~.-]/)}`;
+  if (utf8Of(bytes) !== undefined) return `${name}=${escaped(bytes, /[A-Za-z0-9_~.-]/)}`;
   return `${name}Base64=${encodeURIComponent(base64Of(bytes))}`;
 }
 
 /** `{name: text}`, or `{nameBase64: base64}` where the bytes are not UTF-8. */
 export function jsonField(name: string, value: KeyLike): Record<string, string> {
   const bytes = bytesOf(value);
-  return isUtf8(bytes) ? { [name]: textOf(bytes) } : { [`${name}Base64`]: base64Of(bytes) };
+  const text = utf8Of(bytes);
+  return text !== undefined ? { [name]: text } : { [`${name}Base64`]: base64Of(bytes) };
 }
 
 /**
@@ -96,15 +98,6 @@ export function requiredBytesIn(fields: Readonly<Record<string, unknown>>, name:
   const bytes = bytesIn(fields, name);
   if (bytes !== undefined) return bytes;
   throw new BalsaError("INTERNAL", `the response has no ${name}`);
-}
-
-function isUtf8(bytes: Uint8Array): boolean {
-  try {
-    textOf(bytes);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 function escaped(bytes: Uint8Array, plain: RegExp): string {

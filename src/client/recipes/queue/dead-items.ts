@@ -11,7 +11,7 @@ import { decodeJson } from "../../support/json-value.ts";
 import { hasCode } from "../../support/thrown.ts";
 import type { TaskContext } from "../../tasks/task.ts";
 import { getItem } from "./find.ts";
-import { type Dead, deadOf, errorOf, exists, isLastAttempt, shortReasonOf, uniqueName, writtenAt } from "./layout.ts";
+import { type Dead, deadOf, exists, isLastAttempt, shortReasonOf, uniqueName, writtenAt } from "./layout.ts";
 import { listRunning, type QueueContext, recover, silenceError } from "./orphans.ts";
 import { pagesOf, removalOfEnded, removeAll } from "./removal.ts";
 
@@ -39,7 +39,7 @@ export async function* listDead<T>(context: QueueContext): AsyncGenerator<DeadIt
       const id = textOf(key).slice(layout.dead.length);
       const { results } = await client.txn({ if: [exists(textOf(key))], then: [{ get: { key: layout.items + id } }] });
       const item = itemIn(results?.[0]);
-      if (item !== undefined) yield { id, value: decodeJson<T>(item.value), error: errorOf(value) };
+      if (item !== undefined) yield { id, value: decodeJson<T>(item.value), error: deadOf(value).error };
     }
   }
   for (const { running } of orphans) {

@@ -185,7 +185,7 @@ export class QueueLayout {
     return key.endsWith(delayedSuffix) ? timeOf(key.slice(this.waiting.length)) : Number.NEGATIVE_INFINITY;
   }
 
-  /** The range with all items that are delayed beyond `time`. Their names start with a time, and ":" follows the digits. */
+  /** The range with all items that are delayed beyond `time`. Their names start with digits, which ":" follows. */
   waitingAfter(time: number): KeyRange {
     return { start: this.waiting + digitsOf(time + 1), end: `${this.waiting}:` };
   }
@@ -354,10 +354,6 @@ export function planOf(value: Uint8Array): Plan | undefined {
 export function deadOf(value: Uint8Array): Dead {
   const fields = parseJson(value);
   return isObject(fields) ? { ...fields, error: String(fields["error"]) } : { error: "" };
-}
-
-export function errorOf(value: Uint8Array): string {
-  return deadOf(value).error;
 }
 
 /** The value of a done item's key. `result` is JSON. The time goes first, so that it can be read without the result. */

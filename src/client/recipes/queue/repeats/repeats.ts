@@ -25,7 +25,7 @@ import { checkId } from "../options.ts";
 import type { QueueContext } from "../orphans.ts";
 import { pagesOf } from "../removal.ts";
 import { itemIdOf, progressOf, RepeatKeys, type Rule, ruleOf } from "./records.ts";
-import { saveProgress, ticksOf } from "./step.ts";
+import { nextTickOf, saveProgress } from "./step.ts";
 
 export interface RepeatOptions extends RetryOptions {
   /** The time zone of the expression, as `"Europe/Berlin"` or `"+05:30"`. Default `"UTC"`. */
@@ -145,15 +145,6 @@ export async function* listRepeats<T>(context: QueueContext): AsyncGenerator<Rep
       const next = nextTickOf(rule, Math.max(clock.now(), (record && progressOf(record.value)?.last) ?? 0));
       yield { id, cron: rule.cron, timezone: rule.timezone, value: decodeJson<T>(value.value), next };
     }
-  }
-}
-
-function nextTickOf(rule: Rule, afterMs: number): Date | undefined {
-  try {
-    const tick = ticksOf(rule).after(afterMs);
-    return Number.isFinite(tick) ? new Date(tick) : undefined;
-  } catch {
-    return undefined; // Workers report the cause.
   }
 }
 

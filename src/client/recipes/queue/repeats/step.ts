@@ -104,7 +104,17 @@ export function saveProgress(
   ];
 }
 
+/** The first tick after a time. Undefined if there is none, or if the expression cannot be evaluated. */
+export function nextTickOf(expression: Expression, afterMs: number): Date | undefined {
+  try {
+    const tick = ticksOf(expression).after(afterMs);
+    return Number.isFinite(tick) ? new Date(tick) : undefined;
+  } catch {
+    return undefined; // Workers report the cause.
+  }
+}
+
 /** The ticks of a stored expression, even if the last one has passed. */
-export function ticksOf({ cron, timezone }: Expression): Ticks {
+function ticksOf({ cron, timezone }: Expression): Ticks {
   return new Ticks(cron, timezone, 0);
 }
