@@ -1,6 +1,6 @@
 /**
  * @module
- * A cluster in memory for the tests of the work queue. It records the clients' requests, and can lose responses.
+ * A cluster in memory for the tests of the work queue. It records requests, and can lose or hold responses.
  */
 
 import { afterEach, beforeEach } from "mocha";
@@ -31,6 +31,8 @@ export interface QueueStage {
   losesResponse: (request: string) => boolean;
   /** Called before a request is sent. True loses the request, and the client cannot know that. */
   losesRequest: (request: string) => boolean;
+  /** Holds the next response to a request that starts like this, until the returned function is called. */
+  holdNextResponse(start: string): () => void;
   /** Sets the free space of the node's disk. */
   setFreeSpace(freeSpace: FreeSpace): void;
   /** True makes the node lack the routes that came with cluster version 10. */
@@ -48,7 +50,13 @@ export interface QueueStage {
 /** Returns a stage that is reset before each test of the current `describe`. */
 export function queueStage(): QueueStage {
   const send = Reflect.get(MemoryTransport.prototype, "request");
+  let held: { readonly start: string; readonly released: Promise<void> } | undefined;
   const stage = {
+    holdNextResponse: (start) => {
+      let release = (): void => undefined;
+      held = { start, released: new Promise((resolve) => (release = resolve)) };
+      return release;
+    },
     work: (run, options = {}, client = stage.cluster.client) =>
       client.queue("q").work(run, { onError: (cause) => stage.errors.push(cause), ...options }),
     hold: (options, client) => {
@@ -80,6 +88,7 @@ export function queueStage(): QueueStage {
     stage.losesResponse = () => false;
     stage.losesRequest = () => false;
     stage.proxyResponse = undefined;
+    held = undefined;
     MemoryTransport.prototype.request = async function (request) {
       const text = `${request.method} ${request.path} ${new TextDecoder().decode(request.body?.subarray(0, 4_096))}`;
       stage.requests.push(text);
@@ -92,6 +101,11 @@ export function queueStage(): QueueStage {
       const isUnknown = isNewRoute && stage.isOldCluster;
       const response = await send.call(this, isUnknown ? { ...request, path: "/unknown" } : request);
       if (stage.losesResponse(text)) throw new TransportError("the test lost the response", true);
+      if (held !== undefined && text.startsWith(held.start)) {
+        const { released } = held;
+        held = undefined;
+        await released;
+      }
       return response;
     };
   });

@@ -6,9 +6,14 @@
 import { getEventListeners } from "node:events";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { BalsaError } from "../../../../../src/base/errors/balsa-error.ts";
+import { codeOf } from "../../../../../src/base/errors/caught.ts";
 import type { FinishedOptions } from "../../../../../src/client/index.ts";
+import { internalsOf } from "../../../../../src/client/internals.ts";
+import { QueueLayout } from "../../../../../src/client/recipes/queue/layout.ts";
+import { finished } from "../../../../../src/client/recipes/queue/listing/finished.ts";
+import { memoryCluster } from "../../../../../src/testing/index.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
-import { failureOf } from "../../../../support/until.ts";
 import { warningsDuring } from "../../../../support/warnings.ts";
 
 const isWatch = (request: string): boolean => /^\w+ \/watch/.test(request);
@@ -173,12 +178,53 @@ describe("waiting for an item of a work queue", () => {
   it("misses no item that ends during the first read", async () => {
     await queue().add(0, { id: "later", delay: "1h" });
     await wait("later");
-    stage.work(() => undefined, { concurrency: 3 });
-    const codes = Array.from(
-      { length: 100 },
-      async (_, at) => await failureOf(queue().finished(await queue().add(at))),
-    );
-    for (const error of await Promise.all(codes)) expect(error).to.include({ code: "KEY_NOT_FOUND" });
+    await queue().add(1, { id: "a" });
+    const release = stage.holdNextResponse("POST /txn");
+    const outcome = await wait("a");
+    await queue().remove("a");
+    await stage.settle();
+    expect(outcome).to.deep.equal({});
+    release();
+    await stage.settle();
+    expect(outcome.error).to.include({ code: "KEY_NOT_FOUND" });
+  });
+
+  it("ignores the revision of a read that a new cluster has overtaken", async () => {
+    const successor = await memoryCluster();
+    try {
+      for (let writes = 0; writes < 10; writes++) await stage.cluster.client.put("other", "");
+      for (const { client } of [stage.cluster, successor]) await client.queue("q").add(1, { id: "a" });
+      const { runtime, link } = internalsOf(stage.cluster.client);
+      const layout = new QueueLayout("balsa/queue/q/");
+      const context = { client: stage.cluster.client, runtime, clock: link.clock, layout };
+      let endWatch = (): void => undefined;
+      runtime.subscribe = (target, since, listener) => {
+        if (context.client === successor.client)
+          return internalsOf(successor.client).runtime.subscribe(target, since, listener);
+        endWatch = () => listener.onEnd(new BalsaError("COMPACTED", "the cluster was replaced"));
+        return () => undefined;
+      };
+      const errors: unknown[] = [];
+      const start = async (): Promise<void> => {
+        finished(context, "a").catch((error: unknown) => errors.push(error));
+        await stage.settle();
+      };
+      await start();
+      const release = stage.holdNextResponse("GET /key/");
+      await start();
+
+      context.client = successor.client;
+      endWatch();
+      release();
+      await stage.settle();
+      await successor.advance(0);
+      expect(errors).to.deep.equal([]);
+      await successor.client.queue("q").remove("a");
+      await successor.advance(0);
+      expect(errors.map(codeOf)).to.deep.equal(["KEY_NOT_FOUND", "KEY_NOT_FOUND"]);
+    } finally {
+      await successor.close();
+    }
   });
 
   it("polls in batches and warns when it gets no watch", async () => {

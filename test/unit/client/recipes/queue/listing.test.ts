@@ -123,6 +123,29 @@ describe("the listings of a work queue", () => {
     });
   }
 
+  it("have an orphan only once if a worker records it during the loop", async () => {
+    await queue().add(1, { id: "a" });
+    await crash({ attempts: 1 });
+    const seen: string[] = [];
+    for await (const { id } of queue().list("dead")) {
+      seen.push(id);
+      stage.hold();
+      await stage.settle();
+      expect(await stage.cluster.client.get("balsa/queue/q/dead/a")).not.to.equal(undefined);
+    }
+    expect(seen).to.deep.equal(["a"]);
+  });
+
+  it("do not have an item as done once release 0.3 has added its id again", async () => {
+    await fillEachState();
+    await stage.cluster.client.putAll({
+      "balsa/queue/q/item/done": "2",
+      "balsa/queue/q/index/waiting/001893456000000-a": JSON.stringify({ id: "done", attempts: 0 }),
+    });
+    expect(await queue().get("done")).to.include({ state: "waiting", value: 2 });
+    expect(await list("done")).to.deep.equal([]);
+  });
+
   it("have a replaced item as running, and after a crash as waiting with its new value", async () => {
     await queue().add("draft", { id: "a" });
     await crash({ attempts: 1 }, async () => {
@@ -135,7 +158,7 @@ describe("the listings of a work queue", () => {
     ]);
   });
 
-  it("do not have an item as done while its change waits", async () => {
+  it("do not have an item as done while it has a pending value", async () => {
     await queue().add("draft", { id: "a" });
     const { runs, task } = stage.hold({ keep: "1h", drain: "1m" });
     await stage.settle();
