@@ -3,9 +3,8 @@
  * The first layer of the client: reads, writes and watches of keys.
  */
 
-import { BalsaError } from "../base/errors/balsa-error.ts";
 import type { Change } from "./api/change.ts";
-import { expiresOf, headOf, type Item, itemOf, type KeyHead, numberIn } from "./api/item.ts";
+import { counterIn, expiresOf, headOf, type Item, itemOf, type KeyHead, numberIn } from "./api/item.ts";
 import { type DeleteResult, getItem, type KeyValue, type PutResult, undefinedIfMissing } from "./api/key-values.ts";
 import { Leases } from "./api/leases.ts";
 import { Listings, type Page } from "./api/listing.ts";
@@ -181,9 +180,7 @@ export class KeyClient {
       if (!Number.isSafeInteger(by)) throw badRequest(`by is ${formatValue(by)}, and has to be a safe integer`);
       checkPutOptions(options);
       const call = incrementCall(key, by, withExpiryTime(options, this.#link.clock.now()));
-      const { value } = expectJson(await this.#link.write(call, options));
-      if (typeof value === "number") return value;
-      throw new BalsaError("INTERNAL", "the response's value is not a number");
+      return counterIn(expectJson(await this.#link.write(call, options)));
     });
   }
 

@@ -3,9 +3,9 @@
  * Adds the hits of this process to the counters in the cluster, each at most once.
  */
 
-import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { numberIn } from "../../client/api/item.ts";
+import { counterIn } from "../../client/api/item.ts";
 import { incrementCall } from "../../client/api/put.ts";
+import { isNotApplied } from "../../client/call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../../client/call/cluster-link.ts";
 import { internalsOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
@@ -72,12 +72,12 @@ export class CountWriter {
     count.expected = count.shared + by;
     try {
       const response = await this.#link.write(incrementCall(prefix + count.name, by, { expires }), this.#options);
-      const shared = numberIn(expectJson(response), "value");
+      const shared = counterIn(expectJson(response));
       count.observe(shared, storeRevisionOf(response));
       if (shared < 0 && by < 0) counts.addUnsent(count, Math.min(-shared, -by));
     } catch (cause) {
       // The client has retried under one request id. Another write could count the hits twice.
-      if (cause instanceof BalsaError && cause.outcome === "not-applied") counts.addUnsent(count, by);
+      if (isNotApplied(cause)) counts.addUnsent(count, by);
       throw cause;
     } finally {
       count.expected = undefined;

@@ -3,6 +3,7 @@ import express from "express";
 import { rateLimit } from "express-rate-limit";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type RateLimitStore, rateLimitStore } from "../../../src/adapters/express-rate-limit.ts";
+import { CountWriter } from "../../../src/adapters/rate-limit/count-writer.ts";
 import { countsMax, LocalCounts } from "../../../src/adapters/rate-limit/local-counts.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { internalsOf } from "../../../src/client/internals.ts";
@@ -98,6 +99,20 @@ describe("rateLimitStore with syncEvery", () => {
     await cluster.advance("100ms");
     await one.resetAll();
     expect(await totals()).to.deep.equal([0, 0, undefined]);
+  });
+
+  it("undoes a decrement that arrives after the reset of its counter", async () => {
+    const counts = new LocalCounts({ prefix: "hits/", end: 0, expires: new Date("2131-01-01") });
+    const writer = new CountWriter(cluster.client);
+    counts.add("a", 1);
+    await writer.write(counts, 1);
+    await cluster.client.delete("hits/a");
+    counts.add("a", -1);
+    for (const expected of ["-1", "0"]) {
+      await writer.write(counts, 1);
+      expect(await cluster.client.getText("hits/a")).to.equal(expected);
+    }
+    expect(counts.hasPending).to.equal(false);
   });
 
   it("bounds the writes of an interval, and sends a hot key first", async () => {
