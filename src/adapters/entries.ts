@@ -6,6 +6,7 @@
 
 import type { KeyValue } from "../client/api/key-values.ts";
 import type { Condition } from "../client/api/put.ts";
+import { itemIn } from "../client/api/transaction.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { textOf } from "../client/support/bytes.ts";
@@ -89,7 +90,7 @@ export class Entries<Value> {
   async #read(key: string, formerKeys: readonly string[]): Promise<Stored | undefined> {
     if (formerKeys.length === 0) return await this.#client.get(key);
     const { results } = await this.#client.txn({ then: [key, ...formerKeys].map((each) => ({ get: { key: each } })) });
-    return results?.flatMap((result) => ("get" in result && result.get) || [])[0];
+    return results?.flatMap((result) => itemIn(result) ?? [])[0];
   }
 
   #keyOf(name: string): string {

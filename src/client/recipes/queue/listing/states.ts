@@ -74,9 +74,8 @@ async function* descendingPages(context: QueueContext, state: ListedState): Asyn
   for await (const { rows, last } of readPages(context, state, "desc")) {
     const lowest = last && rows.at(-1);
     const isLater = (row: Row): boolean => lowest !== undefined && descending(row, lowest) > 0;
-    yield [...rows.filter(({ id }) => !exceptions.has(id)), ...remaining.filter((row) => !isLater(row))].sort(
-      descending,
-    );
+    const recorded = rows.filter(({ id }) => !exceptions.has(id));
+    yield [...recorded, ...remaining.filter((row) => !isLater(row))].sort(descending);
     remaining = remaining.filter(isLater);
   }
 }
@@ -132,11 +131,8 @@ async function findExceptions(context: QueueContext): Promise<Omit<RunningItems,
   const orphaned = new Set(orphans.map(({ key }) => key));
   for await (const { key, value } of client.list({ prefix: layout.running }, { revision }))
     if (!orphaned.has(textOf(key))) pending.delete(runningOf(value)?.id ?? "");
-  return {
-    revision,
-    orphans: orphans.filter(({ running }) => !pending.has(running.id)),
-    replaced: [...pending.keys()],
-  };
+  const unreplaced = orphans.filter(({ running }) => !pending.has(running.id));
+  return { revision, orphans: unreplaced, replaced: [...pending.keys()] };
 }
 
 function stateOfOrphan({ running }: Orphan): ListedState {
@@ -241,9 +237,8 @@ async function* readRows<T>(
 }
 
 function endOf({ found, pending }: View): Date | undefined {
-  return pending === undefined && found && "record" in found
-    ? finishedAtOf(found.state, found.record.value)
-    : undefined;
+  if (pending !== undefined || found === undefined || !("record" in found)) return undefined;
+  return finishedAtOf(found.state, found.record.value);
 }
 
 function isIn(context: QueueContext, state: ListedState, view: View): boolean {
