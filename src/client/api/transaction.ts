@@ -32,6 +32,7 @@ export type Compare =
       readonly operand: number;
     };
 
+/** A put whose `expires` is a `Date`. `txn` takes a `TimedPutOperation`. */
 export interface PutOperation {
   readonly key: KeyLike;
   readonly value: KeyLike;
@@ -59,6 +60,7 @@ export type RangeOperation = KeyRange & {
   readonly values?: boolean | undefined;
 };
 
+/** An operation without a duration as `expires`. `txn` takes a `TimedOperation`. */
 export type Operation =
   | { readonly put: PutOperation }
   | { readonly get: { readonly key: KeyLike } }
@@ -69,6 +71,8 @@ export type Operation =
 /**
  * Applied atomically in one revision; later operations see the effects of earlier ones. At most 128 operations and 128
  * compares, counting both branches and nested transactions. No execution path may change a key twice.
+ *
+ * `txn` takes a `TimedTransaction`, which also allows a duration as `expires`.
  */
 export interface Transaction {
   /** The compares, which must all be true. An empty list is true. */
