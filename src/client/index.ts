@@ -48,7 +48,14 @@ export {
 } from "./balsa-client.ts";
 export type { CallOptions, WriteOptions } from "./call/call.ts";
 export type { KeyRange, Order, ReadLevel, ReadOptions } from "./call/range.ts";
-export type { ElectionOptions, ListOptions, PageOptions, QueueOptions, WatchOptions } from "./check/call-options.ts";
+export type {
+  ElectionOptions,
+  ListOptions,
+  LockOptions,
+  PageOptions,
+  QueueOptions,
+  WatchOptions,
+} from "./check/call-options.ts";
 export type { TlsOptions } from "./check/client-options.ts";
 export type { Channel, ChannelOptions, SubscribeOptions } from "./recipes/channel/channel.ts";
 export type { Leader, Leadership } from "./recipes/election.ts";

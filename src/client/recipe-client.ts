@@ -5,7 +5,7 @@
 
 import type { ClusterLink } from "./call/cluster-link.ts";
 import { checkArguments } from "./check/arguments.ts";
-import type { ElectionOptions, QueueOptions } from "./check/call-options.ts";
+import type { ElectionOptions, LockOptions } from "./check/call-options.ts";
 import { setInternalsOf } from "./internals.ts";
 import { KeyClient } from "./key-client.ts";
 import { type Channel, type ChannelContext, type ChannelOptions, channel } from "./recipes/channel/channel.ts";
@@ -129,7 +129,7 @@ export class RecipeClient extends KeyClient {
    * @example
    * await client.lock("nightly-report", ({ lost }) => sendMailUntil(lost));
    */
-  lock<Run extends LockedRun>(name: string, run: Run & QueueOptions): Promise<Awaited<ReturnType<Run>>>;
+  lock<Run extends LockedRun>(name: string, run: Run & LockOptions): Promise<Awaited<ReturnType<Run>>>;
   /**
    * Like `lock(name, run)`, with options.
    *
@@ -138,7 +138,7 @@ export class RecipeClient extends KeyClient {
    */
   lock<Run extends LockedRun>(
     name: string,
-    options: QueueOptions | undefined,
+    options: LockOptions | undefined,
     run: Run,
   ): Promise<Awaited<ReturnType<Run>>>;
   /**
@@ -147,10 +147,10 @@ export class RecipeClient extends KeyClient {
    * @example
    * await using lock = await client.lock("nightly-report", { waitMs: 5_000 });
    */
-  lock<_Run extends LockedRun>(name: string, options?: QueueOptions): Promise<Lock>;
+  lock<_Run extends LockedRun>(name: string, options?: LockOptions): Promise<Lock>;
   // An override or double of the last signature alone has to compile. So all have the same type parameter, which
-  // TypeScript ignores when it compares overloads, and the second parameter always fits `QueueOptions`.
-  async lock(name: string, options: QueueOptions | LockedRun = {}, run?: LockedRun): Promise<unknown> {
+  // TypeScript ignores when it compares overloads, and the second parameter always fits `LockOptions`.
+  async lock(name: string, options: LockOptions | LockedRun = {}, run?: LockedRun): Promise<unknown> {
     const hasBoth = typeof options !== "function" && typeof run === "function";
     checkArguments(arguments, hasBoth ? 3 : 2, "lock(name, options), lock(name, run) or lock(name, options, run)");
     if (typeof options === "function") return await runLocked(this.#queues, name, {}, options);

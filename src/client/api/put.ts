@@ -14,6 +14,7 @@ import { bytesOf, type KeyLike, keyPath } from "../support/bytes.ts";
  */
 export type Condition = "absent" | "present" | { readonly modRevision: number };
 
+/** Options whose `expires` is a `Date`. `put` takes `TimedPutOptions`. */
 export interface PutOptions extends WriteOptions {
   readonly condition?: Condition | undefined;
   /**

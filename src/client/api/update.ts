@@ -16,7 +16,10 @@ import type { Item } from "./item.ts";
 import { getItem } from "./key-values.ts";
 import { type Condition, type Expiry, lifetimePairs, type PutOptions, putCall } from "./put.ts";
 
-/** With `ttl`, `lease` or `expires`, the key gets that in place of the expiry that it has. */
+/**
+ * With `ttl`, `lease` or `expires`, the key gets that in place of the expiry that it has. `update` takes
+ * `TimedUpdateOptions`.
+ */
 export type UpdateOptions = Omit<PutOptions, "idempotencyKey">;
 
 /** `UpdateOptions` whose `expires` may be a duration. */

@@ -65,7 +65,8 @@ export interface WatchOptions {
 
 export type TransactionOptions = WriteOptions & Pick<ReadOptions, "level" | "maxAgeMs" | "minRevision">;
 
-export interface QueueOptions {
+/** The options of `lock`, whose callers wait in a queue. */
+export interface LockOptions {
   /** How long a dead holder blocks the queue, as `"30s"`: 1 s to a year. Default 10 s. Excludes `ttlMs`. */
   readonly ttl?: string | undefined;
   /** Like `ttl`, in milliseconds. */
@@ -81,7 +82,10 @@ export interface QueueOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-export interface ElectionOptions extends QueueOptions {
+/** The former name of `LockOptions`. It does not configure `client.queue`. */
+export type QueueOptions = LockOptions;
+
+export interface ElectionOptions extends LockOptions {
   /** The value that `leaderOf` returns while this candidate leads, such as its address. Default empty. */
   readonly value?: KeyLike | undefined;
 }
@@ -106,7 +110,7 @@ const transaction = namesOf<TransactionOptions>({
   ...{ signal: true, timeoutMs: true, idempotencyKey: true },
   ...{ level: true, maxAgeMs: true, minRevision: true },
 });
-const queue = namesOf<QueueOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true, timeoutMs: true });
+const queue = namesOf<LockOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true, timeoutMs: true });
 
 const revisionHint = "use condition: { modRevision }";
 const absentHint = 'use condition: "absent"';

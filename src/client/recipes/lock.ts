@@ -6,7 +6,7 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Compare } from "../api/transaction.ts";
 import { warnOfCallback } from "../check/arguments.ts";
-import { checkQueueOptions, type QueueOptions } from "../check/call-options.ts";
+import { checkQueueOptions, type LockOptions } from "../check/call-options.ts";
 import { ttlMsOfOptions } from "../check/value.ts";
 import { badRequest, runCall, withCallName, withoutCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
@@ -73,14 +73,14 @@ export class Lock implements AsyncDisposable {
 }
 
 /** Resolves when the lock is held. Waiters acquire it in order of arrival. */
-export async function lock(context: QueueContext, name: string, options: QueueOptions): Promise<Lock> {
+export async function lock(context: QueueContext, name: string, options: LockOptions): Promise<Lock> {
   const held = await acquire(context, name, options);
   // Only this form can serve as a cool-down. The lock of `runLocked` ends with its run.
   if (ttlMsOfOptions(options) !== undefined) context.link.onLockWithTtl?.(held.queueKey.lease);
   return new Lock(name, held);
 }
 
-function acquire(context: QueueContext, name: string, options: QueueOptions): Promise<HeldKey> {
+function acquire(context: QueueContext, name: string, options: LockOptions): Promise<HeldKey> {
   return runCall("lock", name, async () => {
     const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
@@ -94,7 +94,7 @@ export type LockedRun = (lock: Lock) => unknown;
 export async function runLocked(
   context: QueueContext,
   name: string,
-  options: QueueOptions,
+  options: LockOptions,
   run: LockedRun,
 ): Promise<unknown> {
   if (run.length > 1) {

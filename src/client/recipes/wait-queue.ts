@@ -19,7 +19,7 @@ import type { CallOptions } from "../call/call.ts";
 import { timeoutMsMax } from "../call/caller.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import type { KeyRange } from "../call/range.ts";
-import type { PageOptions, QueueOptions } from "../check/call-options.ts";
+import type { LockOptions, PageOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, ttlMsOfOptions } from "../check/value.ts";
 import { type KeyLike, keyPath, textOf } from "../support/bytes.ts";
 import { OptionError } from "../support/call-error.ts";
@@ -68,7 +68,7 @@ export function queuePrefixOf(kind: "lock" | "election", name: string): string {
 export async function waitInQueue(
   context: QueueContext,
   { prefix, suffix = "", value }: Entry,
-  options: QueueOptions,
+  options: LockOptions,
 ): Promise<HeldKey> {
   const { client, link, deletions } = context;
   const { clock } = link;
@@ -114,7 +114,7 @@ interface Times {
   readonly timeoutMs?: number;
 }
 
-function timesOf({ waitMs, timeoutMs }: QueueOptions, nowMs: number): Times {
+function timesOf({ waitMs, timeoutMs }: LockOptions, nowMs: number): Times {
   // A `timeoutMs` that leaves no time for a request acts like a `waitMs` of 0.
   if (typeof timeoutMs !== "number" || timeoutMs < 1)
     return { deadlineMs: nowMs + (waitMs ?? timeoutMs ?? Number.POSITIVE_INFINITY) };

@@ -28,6 +28,7 @@ import { type Rate, rateOf } from "./options/rate.ts";
 export type { Backoff, RetryOptions } from "./options/own-options.ts";
 export type { Rate };
 
+/** A subset of an item's options. `add` and `addMany` take `ItemOptions`. */
 export interface AddOptions {
   /** Adding an id that is waiting, running or dead changes nothing. Default: a random id. */
   readonly id?: string | undefined;
@@ -53,6 +54,7 @@ export interface FailedAttempt {
   readonly dead: boolean;
 }
 
+/** A subset of a worker's options. `work` takes `RatedWorkOptions`. */
 export interface WorkOptions extends TaskOptions {
   /** How many items this worker runs at a time: 1 to 1000. Default 1. */
   readonly concurrency?: number | undefined;

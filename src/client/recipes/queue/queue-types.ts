@@ -16,7 +16,11 @@ import type { QueueCounts } from "./orphans.ts";
 import type { ClearedState } from "./removal.ts";
 import type { Repeat, RepeatOptions } from "./repeats/repeats.ts";
 
-/** Items run at least once: by priority, and then oldest first. */
+/**
+ * A subset of a queue's methods. `client.queue` returns a `FullQueue`.
+ *
+ * Items run at least once: by priority, and then oldest first.
+ */
 export interface WorkQueue<T> {
   /**
    * Adds a JSON value, and returns its id.

@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
-import type { QueueOptions } from "../../../../src/client/check/call-options.ts";
+import type { LockOptions } from "../../../../src/client/check/call-options.ts";
 import { type BalsaClient, textOf } from "../../../../src/client/index.ts";
 import type { Lock } from "../../../../src/client/recipes/lock.ts";
 import { type SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
@@ -47,7 +47,7 @@ function count(request: RegExp): number {
 }
 
 /** Starts a waiter, and returns once it waits. A failure becomes the result. */
-async function enqueue(options: QueueOptions = {}): Promise<{ readonly result: Promise<Lock> }> {
+async function enqueue(options: LockOptions = {}): Promise<{ readonly result: Promise<Lock> }> {
   const result = client.lock("a", options).catch((cause: Lock) => cause);
   await world.clock.settle();
   return { result };
@@ -353,7 +353,7 @@ describe("a lock with a function", () => {
   });
 
   it("leaves overrides and doubles of the form without a function valid", async () => {
-    const typed = (name: string, options?: QueueOptions): Promise<Lock> => client.lock(name, options);
+    const typed = (name: string, options?: LockOptions): Promise<Lock> => client.lock(name, options);
     const doubles: Pick<BalsaClient, "lock">[] = [
       { lock: typed },
       { lock: (name, options) => client.lock(name, { waitMs: options?.waitMs ?? 0 }) },
@@ -372,7 +372,7 @@ for (const call of ["lock", "elect"] as const) {
     useNode();
 
     /** Starts a waiter behind a holder. */
-    async function wait(options: QueueOptions, waiter = client): Promise<{ result: unknown }> {
+    async function wait(options: LockOptions, waiter = client): Promise<{ result: unknown }> {
       await operator[call]("a");
       const state: { result: unknown } = { result: "waiting" };
       void waiter[call]("a", options)
