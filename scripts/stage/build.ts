@@ -4,7 +4,9 @@
  */
 
 import { existsSync, readFileSync, symlinkSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { runInGroup } from "./child.ts";
 
 export interface Build {
@@ -32,6 +34,11 @@ export async function buildOf(against: string, { root, directory }: BuildPaths):
   return { name: `the build in ${against}`, binary };
 }
 
+/** Imports an entry point, such as `balsa/client`, from the package in `directory`. */
+export async function importFrom<Module>(directory: string, entry: string): Promise<Module> {
+  return (await import(pathToFileURL(createRequire(join(directory, "package.json")).resolve(entry)).href)) as Module;
+}
+
 /** The full commit hash; undefined if the revision does not exist. */
 async function commitOf(root: string, revision: string): Promise<string | undefined> {
   const args = ["-C", root, "rev-parse", "--quiet", "--verify", "--end-of-options", `${revision}^{commit}`];
@@ -45,7 +52,9 @@ async function buildRevision(commit: string, { root, directory }: BuildPaths): P
   await runInGroup("git", ["-C", directory, "checkout", "--quiet", "--detach", commit]);
   if (haveSamePackages(root, directory)) symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
   else await runInGroup("npm", ["ci", "--no-audit", "--no-fund"], directory);
-  await runInGroup("npm", ["run", "build"], directory);
+  // `prepack` builds only the product, without the tests. Release 0.1 lacks it.
+  const script = manifestIn(directory).scripts?.prepack === undefined ? "build" : "prepack";
+  await runInGroup("npm", ["run", script], directory);
   const name = await runInGroup("git", ["-C", directory, "log", "-1", "--format=%h %s"]);
   return { name: name.trim(), binary: binaryIn(directory) };
 }
@@ -57,10 +66,17 @@ function haveSamePackages(root: string, directory: string): boolean {
   );
 }
 
+interface Manifest {
+  readonly bin?: { readonly balsa?: string };
+  readonly scripts?: { readonly prepack?: string };
+}
+
+function manifestIn(directory: string): Manifest {
+  return JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Manifest;
+}
+
 function binaryIn(directory: string): string {
-  const { bin } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as {
-    readonly bin?: { readonly balsa?: string };
-  };
+  const { bin } = manifestIn(directory);
   if (bin?.balsa === undefined) throw new Error(`the package in ${directory} has no command \`balsa\``);
   return join(directory, bin.balsa);
 }

@@ -8,6 +8,7 @@ import { expect } from "chai";
 import type { Command } from "commander";
 import { describe, it } from "mocha";
 import { experiments } from "../../scripts/prove/main.ts";
+import { releases } from "../../scripts/release/releases.ts";
 import { defaultTextOf, flagOf, type Setting, variableOf } from "../../src/cli/command/args/setting.ts";
 import { clientSettings, clusterSettings, serveSettings } from "../../src/cli/command/args/settings.ts";
 import { knownVariables } from "../../src/cli/command/args/variables.ts";
@@ -129,13 +130,9 @@ describe("versions in the docs", () => {
 
   it("are commit hashes only in the table of versions", () => {
     const hashes = texts.flatMap(({ page, text }) =>
-      (text.match(/`(?=\d*[a-f])[0-9a-f]{7}`/g) ?? []).map((hash) => `${page} ${hash}`),
+      (text.match(/`(?=\d*[a-f])[0-9a-f]{7}`|(?<=^\| [\d.]+ \| )`\d{7}`/gm) ?? []).map((hash) => `${page} ${hash}`),
     );
-    expect(hashes).to.deep.equal(
-      ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af", "07e531d", "f341821"].map(
-        (hash) => `docs/reference/formats.md \`${hash}\``,
-      ),
-    );
+    expect(hashes).to.deep.equal(releases.map(({ commit }) => `docs/reference/formats.md \`${commit}\``));
   });
 });
 

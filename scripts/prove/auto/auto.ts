@@ -10,6 +10,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
+import { releaseOf } from "../../release/releases.ts";
 import { buildOf } from "../../stage/build.ts";
 import { s3ServerProblem, startS3Server } from "../../stage/s3-server.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
@@ -19,7 +20,7 @@ import { type Behaviour, Deployment, type Destination, type Instance } from "./d
 import { OutsideClient } from "./outside-client.ts";
 import { restoreRepeatedly, restores } from "./restores.ts";
 
-const release = "33f8503";
+const release = releaseOf("0.3.0").commit;
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const standbysMax = 5;
 const roundsDefault = 10;

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
+import { isAtLeast, type Release, releases } from "../../release/releases.ts";
 import { type Build, buildOf } from "../../stage/build.ts";
 import { Load, longestGap } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
@@ -15,53 +16,56 @@ import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../
 import { formatCount } from "../../stage/table.ts";
 import { type Check, check, type Experiment, same, withinMs } from "../experiment.ts";
 import { queueUpgradeChecks } from "../features/queue-upgrade.ts";
+import { type OldBuild, storeWith } from "../features/stored-upgrade.ts";
 import { lossChecks } from "./load-checks.ts";
 
-interface Release {
-  readonly commit: string;
-  /** The highest that it supports. */
-  readonly clusterVersion: number;
-  readonly hasQueues?: boolean;
-}
-
-/** Every release whose nodes can share a cluster with this build (docs/reference/formats.md). */
-const releases: readonly Release[] = [
-  { commit: "2e3d62e", clusterVersion: 1 },
-  { commit: "dbe1cd9", clusterVersion: 4 },
-  { commit: "33f8503", clusterVersion: 8, hasQueues: true },
-  { commit: "d024c77", clusterVersion: 10, hasQueues: true },
-  { commit: "37187af", clusterVersion: 11, hasQueues: true },
-  { commit: "07e531d", clusterVersion: 11, hasQueues: true },
-  { commit: "f341821", clusterVersion: 13, hasQueues: true },
-];
 const writers = 16;
 const gapMsMax = 5_000;
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 
+const steps =
+  "the old build stores a key, a session and a schedule, and saves a backup, as far as it can. Three nodes run under " +
+  `load of ${writers} connections; one after the other is stopped and started as today's build, and before and after ` +
+  "each of these steps every node leads once; then the old build is started on an upgraded directory. Today's build " +
+  "reads what was stored, also from the backup. Last, old and new workers share a queue while another cluster is " +
+  "upgraded, if the release has queues. Workers of 0.6 also run beside an item's own options, listings, repeats and a rate.";
+
 export const upgrade: Experiment = {
   name: "upgrade",
   claim: "A cluster of an earlier release is upgraded node by node under load, and nothing acknowledged is lost.",
-  does:
-    `For each of ${releases.map(({ commit }) => commit).join(", ")}: three nodes under load of ${writers} connections; one after the other is stopped and started as ` +
-    "today's build, and before and after each of these steps every node leads once; then the old build is started on an " +
-    "upgraded directory. Last, old and new workers share a queue while another cluster of each release with queues is upgraded. " +
-    "Workers of 0.6 also run beside an item's own options, listings, repeats and a rate.",
+  does: `For each of ${releases.map(({ version }) => version).join(", ")}: ${steps}`,
   async run(stage: Stage) {
     const checks: Check[] = [];
-    for (const release of releases) {
-      const directory = join(stage.directory, release.commit);
-      const old = await buildOf(release.commit, { root, directory });
-      const ofRelease = [...(await upgradeFrom(release, old, stage))];
-      if (release.hasQueues === true) ofRelease.push(...(await queueUpgradeChecks(stage, old, directory)));
-      checks.push(...ofRelease.map((check) => ({ ...check, what: `from ${release.commit}: ${check.what}` })));
-    }
+    for (const release of releases) checks.push(...(await checksOf(release, stage)));
     return checks;
   },
+  parts: releases.map((release) => ({
+    name: `upgrade:${release.version}`,
+    claim: `A cluster of ${release.version} is upgraded, and nothing acknowledged is lost.`,
+    does: `For ${release.version}: ${steps}`,
+    run: (stage: Stage) => checksOf(release, stage),
+  })),
 };
 
-async function upgradeFrom(release: Release, old: Build, stage: Stage): Promise<readonly Check[]> {
+/** An error becomes a failed check, so that the results of the other releases are still reported. */
+async function checksOf(release: Release, stage: Stage): Promise<readonly Check[]> {
+  const checks: Check[] = [];
+  const directory = join(stage.directory, release.commit);
+  try {
+    stage.log(`building ${release.version}`);
+    const old = { ...(await buildOf(release.commit, { root, directory })), release, directory };
+    checks.push(...(await upgradeFrom(old, stage)));
+    if (isAtLeast(release, "0.3.0")) checks.push(...(await queueUpgradeChecks(stage, old, directory)));
+  } catch (cause) {
+    checks.push(check("the upgrade runs to its end", "yes", messageOf(cause), false));
+  }
+  return checks.map((each) => ({ ...each, what: `from ${release.version}: ${each.what}` }));
+}
+
+async function upgradeFrom(old: OldBuild, stage: Stage): Promise<readonly Check[]> {
   const nodes = await stage.createNodes(3);
   await startAll(nodes, old.binary);
+  const readStored = await storeWith(old, stage, nodes);
   const load = new Load(nodes, { writers, prefix: "upgrade" });
   try {
     const startedAt = now();
@@ -82,10 +86,11 @@ async function upgradeFrom(release: Release, old: Build, stage: Stage): Promise<
         led.map(() => nodes.length).join(", "),
         led.join(", "),
       ),
-      checkDowngrade(release, downgraded),
+      checkDowngrade(old.release, downgraded),
       check("acknowledged writes", "> 0", formatCount(report.writer.length), report.writer.length > 0),
       withinMs("longest time without one", gapMsMax, gap.ms),
       ...(await lossChecks(nodes, report)),
+      ...(await readStored()),
     ];
   } finally {
     await load.terminate();

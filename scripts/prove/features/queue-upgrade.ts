@@ -4,13 +4,10 @@
  * before and after the nodes are replaced.
  */
 
-import { createRequire } from "node:module";
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { BalsaClient, type Job, type ManagedQueue, type Task, type WorkQueue } from "../../../src/client/index.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import type { Build } from "../../stage/build.ts";
+import { type Build, importFrom } from "../../stage/build.ts";
 import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { type Check, check, noneOf, same } from "../experiment.ts";
 import { additionChecks } from "./queue-additions.ts";
@@ -32,8 +29,7 @@ const ignore = (): void => undefined;
 
 /** `directory` has the package of `old`. */
 export async function queueUpgradeChecks(stage: Stage, old: Build, directory: string): Promise<readonly Check[]> {
-  const url = pathToFileURL(createRequire(join(directory, "package.json")).resolve("balsa/client")).href;
-  const { BalsaClient: OldClient } = (await import(url)) as { readonly BalsaClient: typeof BalsaClient };
+  const { BalsaClient: OldClient } = await importFrom<{ BalsaClient: typeof BalsaClient }>(directory, "balsa/client");
   const nodes = await startAll(await stage.createNodes(3), old.binary);
   await leaderOf(nodes);
   const endpoints = nodes.map((node) => node.url);

@@ -9,29 +9,33 @@ import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { releases } from "../../../scripts/release/releases.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const folder = resolve(root, "..", "shared", "released");
-const releases = ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af", "07e531d", "f341821"];
+const commits = releases.map(({ commit }) => commit);
+/** The folder is maintained outside this repository, so it may lack the newest release. */
+const present = commits.filter((commit) => existsSync(join(folder, commit)));
 
 const checks = [
-  ...releases.map((release) => ({
-    what: `data of ${release} opens whole`,
+  ...commits.map((commit) => ({
+    what: `data of ${commit} opens whole`,
+    needs: join(folder, commit),
     script: "open.mjs",
-    args: [join(folder, release)],
+    args: [join(folder, commit)],
   })),
-  { what: "programs compile and run", script: "program.mjs", args: releases },
+  { what: "programs compile and run", needs: folder, script: "program.mjs", args: present },
   // The first release has no list of names.
-  { what: "names still exist", script: "surface.mjs", args: releases.slice(1) },
+  { what: "names still exist", needs: folder, script: "surface.mjs", args: present.slice(1) },
 ];
 
 describe("earlier releases", function () {
   this.timeout(600_000);
 
-  for (const { what, script, args } of checks) {
+  for (const { what, needs, script, args } of checks) {
     it(`their ${what}`, async function () {
-      if (!existsSync(folder)) {
-        process.stdout.write(`skipped: ${folder} is not there\n`);
+      if (!existsSync(needs)) {
+        process.stdout.write(`skipped: ${needs} is not there\n`);
         this.skip();
       }
       const failure = await new Promise<string | null>((done) => {
