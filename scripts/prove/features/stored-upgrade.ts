@@ -61,7 +61,11 @@ async function readRestored(readers: readonly Reader[], stage: Stage, backup: st
   if (node === undefined) throw new RangeError("there is no node");
   await run(process.execPath, [binaryPath(), "snapshot", "restore", backup, "--id", node.id, "--data", node.data]);
   await node.start();
-  return await readAll(readers, [node], "in its backup").finally(() => node.stop());
+  try {
+    return await readAll(readers, [node], "in its backup");
+  } finally {
+    await node.stop();
+  }
 }
 
 async function readAll(readers: readonly Reader[], nodes: readonly StagedNode[], where: string): Promise<Check[]> {
