@@ -109,7 +109,7 @@ export interface ManagedQueue<T> extends WorkQueue<T> {
 /** A subset of a queue's methods. `client.queue` returns a `FullQueue`. */
 export interface Queue<T> extends ManagedQueue<T> {
   /**
-   * Removes an item in any state, with its pending change, and returns whether there was one. A running attempt is not
+   * Removes an item in any state, with its pending value, and returns whether there was one. A running attempt is not
    * retried, its `done` commits nothing, and its signal fires within ten seconds.
    *
    * @example
