@@ -8,23 +8,3 @@
 export const smallRevisionBytesMax: number = 256 * 1024;
 /** For all watches of a node together, and so for one revision. */
 export const largeRevisionBytesMax: number = 256 * 1024 * 1024;
-
-export class LargeRevisions {
-  readonly bytesMax: number;
-  #bytes = 0;
-
-  constructor(bytesMax: number = largeRevisionBytesMax) {
-    this.bytesMax = bytesMax;
-  }
-
-  /** Returns false if the bytes do not fit. */
-  reserve(bytes: number): boolean {
-    if (this.#bytes + bytes > this.bytesMax) return false;
-    this.#bytes += bytes;
-    return true;
-  }
-
-  release(bytes: number): void {
-    this.#bytes -= bytes;
-  }
-}

@@ -4,6 +4,7 @@
  * directly, because etcd's Go client assembles one response at a time.
  */
 
+import type { ByteBudget } from "../../base/async/byte-budget.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
 import type { KeyRecord } from "../../kv/rows/record.ts";
 import type { KeyChange } from "../../kv/state-view.ts";
@@ -11,7 +12,7 @@ import type { ChangeEvent, WatchSink } from "../../server/service/watch/sink.ts"
 import { EtcdError } from "../errors.ts";
 import { enums } from "../schema/table.ts";
 import type { Decoded, Encodable } from "../schema/types.ts";
-import { type LargeRevisions, smallRevisionBytesMax } from "./large-revisions.ts";
+import { smallRevisionBytesMax } from "./large-revisions.ts";
 import type { WatchOutput } from "./output.ts";
 
 export interface SinkOptions {
@@ -19,7 +20,7 @@ export interface SinkOptions {
   /** The store's revision when the watch was accepted. */
   readonly revision: number;
   readonly request: Pick<Decoded<"WatchCreateRequest">, "filters" | "prevKv" | "fragment">;
-  readonly largeRevisions: LargeRevisions;
+  readonly largeRevisions: ByteBudget;
   /** The service has ended the watch. */
   readonly onEnded: () => void;
   /** The watch cannot continue, and must be canceled with this reason. */

@@ -4,6 +4,7 @@
  * responses to requests by their order. Those that queue up meanwhile share the next read barrier.
  */
 
+import { ByteBudget } from "../../base/async/byte-budget.ts";
 import { rangeOfKey } from "../../kv/permission.ts";
 import { afterRevision, compareBytes } from "../../kv/rows/keys.ts";
 import type { Call } from "../../server/service/auth/access.ts";
@@ -14,7 +15,7 @@ import type { EtcdContext } from "../context.ts";
 import { type EtcdError, etcdError } from "../errors.ts";
 import type { Handlers, RequestOf } from "../methods.ts";
 import type { Decoded } from "../schema/types.ts";
-import { LargeRevisions } from "./large-revisions.ts";
+import { largeRevisionBytesMax } from "./large-revisions.ts";
 import { WatchOutput, type WatchRpc } from "./output.ts";
 import { noWatchId, type OpenWatch, WatchProgress } from "./progress.ts";
 import { ResponseSink } from "./sink.ts";
@@ -38,7 +39,7 @@ export class WatchStream {
   readonly #context: EtcdContext;
   readonly #rpc: WatchRpc;
   readonly #output: WatchOutput;
-  readonly #largeRevisions: LargeRevisions;
+  readonly #largeRevisions: ByteBudget;
   readonly #watches = new Map<bigint, OpenWatch>();
   /** Watches that a compaction has canceled, oldest first. As in etcd, each keeps its id until its client cancels it. */
   readonly #compacted = new Set<bigint>();
@@ -51,7 +52,7 @@ export class WatchStream {
   #isStarting = false;
   #isDraining = false;
 
-  constructor(context: EtcdContext, rpc: WatchRpc, largeRevisions: LargeRevisions) {
+  constructor(context: EtcdContext, rpc: WatchRpc, largeRevisions: ByteBudget) {
     this.#context = context;
     this.#rpc = rpc;
     this.#output = new WatchOutput(context, rpc);
@@ -241,12 +242,12 @@ function reasonOf({ status, message }: EtcdError): string {
 
 // The Watch service.
 
-const largeRevisionsByNode = new WeakMap<Service, LargeRevisions>();
+const largeRevisionsByNode = new WeakMap<Service, ByteBudget>();
 
 export const watchHandlers: Handlers = {
   /** The end of the client's requests does not end its watches. */
   Watch(context, { request: rpc }) {
-    const largeRevisions = largeRevisionsByNode.get(context.service) ?? new LargeRevisions();
+    const largeRevisions = largeRevisionsByNode.get(context.service) ?? new ByteBudget(largeRevisionBytesMax);
     largeRevisionsByNode.set(context.service, largeRevisions);
     const stream = new WatchStream(context, rpc, largeRevisions);
     rpc.onMessage = (request) => stream.onMessage(request);

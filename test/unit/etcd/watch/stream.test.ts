@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
+import { ByteBudget } from "../../../../src/base/async/byte-budget.ts";
 import { systemServerClock } from "../../../../src/base/async/server-clock.ts";
-import { LargeRevisions } from "../../../../src/etcd/watch/large-revisions.ts";
 import { watchesPerStreamMax } from "../../../../src/etcd/watch/stream.ts";
 import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
 import type { ServiceOptions } from "../../../../src/server/service/options.ts";
@@ -200,7 +200,7 @@ describe("a Watch stream of etcd's API", () => {
 
   it("limits the memory of large revisions, and frees it when they are sent or their watch ends", async () => {
     start();
-    const largeRevisions = new LargeRevisions(1_000_000);
+    const largeRevisions = new ByteBudget(1_000_000);
     const open = (): TestStream => new TestStream(node, { largeRevisions }).create("k", { end: "l", startRevision: 1 });
     putAll(12, 50_000);
     largeRevisions.reserve(500_000);

@@ -3,11 +3,12 @@
  * A Watch stream without a socket, whose client can stop reading.
  */
 
+import { ByteBudget } from "../../../../src/base/async/byte-budget.ts";
 import type { EtcdContext } from "../../../../src/etcd/context.ts";
 import { EtcdError, fromServiceError } from "../../../../src/etcd/errors.ts";
 import type { RequestOf } from "../../../../src/etcd/methods.ts";
 import type { Decoded } from "../../../../src/etcd/schema/types.ts";
-import { LargeRevisions } from "../../../../src/etcd/watch/large-revisions.ts";
+import { largeRevisionBytesMax } from "../../../../src/etcd/watch/large-revisions.ts";
 import type { WatchResponse, WatchRpc } from "../../../../src/etcd/watch/output.ts";
 import { eventBytes } from "../../../../src/etcd/watch/sink.ts";
 import { WatchStream } from "../../../../src/etcd/watch/stream.ts";
@@ -34,7 +35,7 @@ export class TestStream {
   #isPaused = false;
   #isReading = false;
 
-  constructor(node: TestNode, options: { readonly token?: string; readonly largeRevisions?: LargeRevisions } = {}) {
+  constructor(node: TestNode, options: { readonly token?: string; readonly largeRevisions?: ByteBudget } = {}) {
     this.#node = node;
     this.#token = options.token;
     const context = {
@@ -43,7 +44,7 @@ export class TestStream {
       header: (revision: number) => ({ revision }),
     } as Partial<EtcdContext> as EtcdContext;
     const rpc = this as Partial<WatchRpc> as WatchRpc;
-    this.#stream = new WatchStream(context, rpc, options.largeRevisions ?? new LargeRevisions());
+    this.#stream = new WatchStream(context, rpc, options.largeRevisions ?? new ByteBudget(largeRevisionBytesMax));
   }
 
   create(key: string, { end = "", ...options }: CreateOptions = {}): this {
