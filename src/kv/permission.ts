@@ -70,13 +70,13 @@ export interface LeaseUse {
  * The leases whose keys also need write permission, because revoking a lease deletes them and renewing it preserves
  * them.
  */
-export function leasesUsed(operation: Operation): readonly LeaseUse[] {
+export function leasesUsed(operation: Operation | TransactionOperation): readonly LeaseUse[] {
   switch (operation.kind) {
     case "put":
     case "increment":
       return operation.leaseId === 0 ? [] : [operation];
     case "txn":
-      return leasesIn(operation.transaction);
+      return [...operation.transaction.success, ...operation.transaction.failure].flatMap(leasesUsed);
     case "rangeTxn":
       return operationsIn(operation.transaction).flatMap((each) =>
         each.kind === "put" && each.leaseId !== null && each.leaseId !== 0
@@ -89,6 +89,8 @@ export function leasesUsed(operation: Operation): readonly LeaseUse[] {
       return operation.leaseIds.map((leaseId) => ({ leaseId }));
     case "leaseRevoke":
       return [operation];
+    case "get":
+    case "range":
     case "delete":
     case "putAll":
     case "deleteRange":
@@ -103,25 +105,7 @@ export function leasesUsed(operation: Operation): readonly LeaseUse[] {
   }
 }
 
-function leasesIn({ success, failure }: Transaction): readonly LeaseUse[] {
-  return [...success, ...failure].flatMap(leasesOfPart);
-}
-
-function leasesOfPart(operation: TransactionOperation): readonly LeaseUse[] {
-  switch (operation.kind) {
-    case "put":
-      return operation.leaseId === 0 ? [] : [operation];
-    case "txn":
-      return leasesIn(operation.transaction);
-    case "get":
-    case "range":
-    case "delete":
-    case "deleteRange":
-      return [];
-  }
-}
-
-function mayOperate(operation: Operation, permissions: Permissions): boolean {
+function mayOperate(operation: Operation | TransactionOperation, permissions: Permissions): boolean {
   const { write } = permissions;
   switch (operation.kind) {
     case "put":
@@ -134,6 +118,10 @@ function mayOperate(operation: Operation, permissions: Permissions): boolean {
       return operation.pairs.every(({ key }) => isCovered(write, key));
     case "deleteRange":
       return covers(write, operation.range);
+    case "get":
+      return isCovered(permissions.read, operation.key);
+    case "range":
+      return covers(permissions.read, operation.range) || isConditionRead(operation, permissions);
     case "txn":
       return mayTransact(operation.transaction, permissions);
     case "rangeTxn":
@@ -160,28 +148,12 @@ function mayOperate(operation: Operation, permissions: Permissions): boolean {
 function mayTransact({ compares, success, failure }: Transaction, permissions: Permissions): boolean {
   return (
     compares.every((compare) => mayCompare(compare, permissions)) &&
-    [...success, ...failure].every((operation) => mayRunPart(operation, permissions))
+    [...success, ...failure].every((operation) => mayOperate(operation, permissions))
   );
 }
 
 function mayCompare({ key, target }: Compare, { read, write }: Permissions): boolean {
   return isCovered(read, key) || (target !== "value" && isCovered(write, key));
-}
-
-function mayRunPart(operation: TransactionOperation, permissions: Permissions): boolean {
-  switch (operation.kind) {
-    case "put":
-    case "delete":
-      return isCovered(permissions.write, operation.key);
-    case "deleteRange":
-      return covers(permissions.write, operation.range);
-    case "get":
-      return isCovered(permissions.read, operation.key);
-    case "range":
-      return covers(permissions.read, operation.range) || isConditionRead(operation, permissions);
-    case "txn":
-      return mayTransact(operation.transaction, permissions);
-  }
 }
 
 /** A read of one key without its value needs only write permission. `If-Match` with several tags uses it. */

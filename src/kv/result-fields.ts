@@ -7,6 +7,7 @@ import { isBytes } from "./rows/bytes.ts";
 import { type LeaseId, leaseIdFromWire, leaseIdToWire } from "./rows/lease-id.ts";
 import type { KeyItem } from "./rows/record.ts";
 
+/** Saved results and backups store this form. */
 export function itemToWire({
   key,
   value,

@@ -17,19 +17,10 @@ export type NumberTarget = (typeof numberTargets)[number];
  * A condition on a key. A missing key has version and revisions 0, and no value: every compare of its value fails,
  * including "!=". Values are ordered by bytes.
  */
-export type Compare =
-  | {
-      readonly key: Uint8Array;
-      readonly target: "value";
-      readonly operator: CompareOperator;
-      readonly operand: Uint8Array;
-    }
-  | {
-      readonly key: Uint8Array;
-      readonly target: NumberTarget;
-      readonly operator: CompareOperator;
-      readonly operand: number;
-    };
+export type Compare = { readonly key: Uint8Array; readonly operator: CompareOperator } & (
+  | { readonly target: "value"; readonly operand: Uint8Array }
+  | { readonly target: NumberTarget; readonly operand: number }
+);
 
 /** The limit of a range whose request names none. */
 export const rangeLimitDefault = 1000;

@@ -18,9 +18,10 @@ import {
   compareBytes,
   idempotencyQueueKey,
   idempotencyRecordKey,
-  readUint64,
-  viewOf,
-  writeUint64,
+  putUint32,
+  putUint64,
+  uint32At,
+  uint64At,
 } from "../rows/keys.ts";
 import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { StagedRows } from "../rows/staged-rows.ts";
@@ -93,12 +94,12 @@ export class IdempotencyTable implements ResultStore<Idempotency> {
     const rowKey = idempotencyRecordKey(key);
     const row = this.#rows.get(rowKey);
     if (row === undefined) return undefined;
-    const view = this.#verified(rowKey, row, headerBytes);
+    this.#verify(rowKey, row, headerBytes);
     if (row[4] !== formatVersion) throw new RecordFormatError(`an idempotency record of format ${row[4] ?? 0}`);
     if (compareBytes(row.subarray(5, 5 + requestHashBytes), requestHash) !== 0) return "mismatch";
     const wire = this.#codec.decode(row.subarray(headerBytes));
     if (!Array.isArray(wire)) throw new RecordFormatError("an idempotency record without a result");
-    return { result: resultFromWire(wire), revision: readUint64(view, 13 + requestHashBytes) };
+    return { result: resultFromWire(wire), revision: uint64At(row, 13 + requestHashBytes) };
   }
 
   /** Expires old records. The last record admitted may exceed the limit. */
@@ -113,8 +114,8 @@ export class IdempotencyTable implements ResultStore<Idempotency> {
       const queueKey = idempotencyQueueKey(this.#from);
       const queued = this.#rows.get(queueKey);
       if (queued === undefined) throw new RecordFormatError(`idempotency record ${this.#from} is not in the queue`);
-      const view = this.#verified(queueKey, queued, queueHeaderBytes);
-      if (readUint64(view, 4) > time - this.#limits.sessionAgeMin) return;
+      this.#verify(queueKey, queued, queueHeaderBytes);
+      if (uint64At(queued, 4) > time - this.#limits.sessionAgeMin) return;
       const rowKey = idempotencyRecordKey(queued.subarray(queueHeaderBytes));
       const row = this.#rows.get(rowKey);
       if (row === undefined) throw new RecordFormatError(`idempotency record ${this.#from} is not there`);
@@ -134,29 +135,25 @@ export class IdempotencyTable implements ResultStore<Idempotency> {
     const bytes = encodeSavedResult(result, this.#codec, this.#limits.sessionResultBytesMax);
     const rowKey = idempotencyRecordKey(key);
     const row = new Uint8Array(headerBytes + bytes.length);
-    const view = viewOf(row);
     row[4] = formatVersion;
     row.set(requestHash, 5);
-    writeUint64(view, 5 + requestHashBytes, number);
-    writeUint64(view, 13 + requestHashBytes, revision);
+    putUint64(row, 5 + requestHashBytes, number);
+    putUint64(row, 13 + requestHashBytes, revision);
     row.set(bytes, headerBytes);
-    view.setUint32(0, this.#crc32(row.subarray(4), this.#crc32(rowKey)));
+    putUint32(row, 0, this.#crc32(row.subarray(4), this.#crc32(rowKey)));
     const queueKey = idempotencyQueueKey(number);
     const queued = new Uint8Array(queueHeaderBytes + key.length);
-    const queueView = viewOf(queued);
-    writeUint64(queueView, 4, time);
+    putUint64(queued, 4, time);
     queued.set(key, queueHeaderBytes);
-    queueView.setUint32(0, this.#crc32(queued.subarray(4), this.#crc32(queueKey)));
+    putUint32(queued, 0, this.#crc32(queued.subarray(4), this.#crc32(queueKey)));
     this.#rows.set(rowKey, row);
     this.#rows.set(queueKey, queued);
     this.#bytes += bytesOf(rowKey, row) + bytesOf(queueKey, queued);
   }
 
-  #verified(rowKey: Uint8Array, row: Uint8Array, bytesMin: number): DataView {
-    const view = viewOf(row);
-    if (row.length < bytesMin || view.getUint32(0) !== this.#crc32(row.subarray(4), this.#crc32(rowKey)))
+  #verify(rowKey: Uint8Array, row: Uint8Array, bytesMin: number): void {
+    if (row.length < bytesMin || uint32At(row, 0) !== this.#crc32(row.subarray(4), this.#crc32(rowKey)))
       throw new RecordFormatError("the checksum of an idempotency record is wrong");
-    return view;
   }
 }
 

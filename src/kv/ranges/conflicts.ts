@@ -5,6 +5,7 @@
  */
 
 import { compareBytes, type KeyRange } from "../rows/keys.ts";
+import { countBefore } from "../rows/sorted.ts";
 import type { RangeOperation, RangeTransaction } from "./transaction.ts";
 
 /**
@@ -71,12 +72,5 @@ function conflict({ puts, deletions }: Writes): boolean {
 }
 
 function countBelow(sorted: readonly Put[], key: Uint8Array): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareBytes(sorted[middle]?.key ?? key, key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countBefore(sorted, (put) => compareBytes(put.key, key) < 0);
 }

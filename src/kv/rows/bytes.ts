@@ -39,3 +39,26 @@ export function copyOf(bytes: Uint8Array): Uint8Array {
   copy.set(bytes);
   return copy;
 }
+
+/** Writes each item after its length in 2 bytes, big-endian. The first `headerBytes` of the result stay zero. */
+export function joinWithLengths(items: readonly Uint8Array[], headerBytes = 0): Uint8Array {
+  const joined = new Uint8Array(items.reduce((sum, item) => sum + 2 + item.length, headerBytes));
+  let at = headerBytes;
+  for (const item of items) {
+    joined.set([item.length >>> 8, item.length], at);
+    joined.set(item, at + 2);
+    at += 2 + item.length;
+  }
+  return joined;
+}
+
+/** The inverse of `joinWithLengths`. The items are views. */
+export function splitByLengths(joined: Uint8Array, headerBytes = 0): Uint8Array[] {
+  const items: Uint8Array[] = [];
+  for (let at = headerBytes; at < joined.length; ) {
+    const end = at + 2 + (((joined[at] ?? 0) << 8) | (joined[at + 1] ?? 0));
+    items.push(joined.subarray(at + 2, end));
+    at = end;
+  }
+  return items;
+}

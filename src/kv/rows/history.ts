@@ -17,7 +17,7 @@
 
 import { allocate } from "./bytes.ts";
 import { checksumOfRow, joinChecksums } from "./gaps.ts";
-import { encodeIndexRow, indexKey, isIndexed, RecordFinder } from "./history-index.ts";
+import { encodeIndexRow, indexKey, isIndexed, type RecordFinder } from "./history-index.ts";
 import {
   type ChangePosition,
   historyKey,
@@ -37,7 +37,7 @@ import {
   RecordFormatError,
   recordHeaderBytes,
 } from "./record.ts";
-import type { Gap, Row, RowReader } from "./row.ts";
+import type { Gap, Row } from "./row.ts";
 
 /** One key's change, as encoded rows. `before` is null if the key had no row. */
 export interface Change {
@@ -65,12 +65,6 @@ export interface ChunkSummary {
   readonly bytes: number;
   /** The keys of the index rows that point into the chunk. */
   readonly indexKeys: readonly Uint8Array[];
-}
-
-export interface Chunk {
-  /** Cluster time of the batch that wrote it, in milliseconds. */
-  readonly time: number;
-  readonly changes: readonly DecodedChange[];
 }
 
 /** A chunk is closed once it counts this many bytes; one change may exceed it. */
@@ -149,23 +143,6 @@ export function encodeChunk(
   }
   putUint32(value, 0, summedBytes === offset ? checksum : crc32(value.subarray(summedBytes), checksum));
   return { key: rowKey, value, bytes, indexRows };
-}
-
-/**
- * Verifies the chunk, and every record of its changes. `rows` is the state, for the records that the chunk omits. Throws
- * `RecordFormatError`.
- */
-export function decodeChunk(
-  rowKey: Uint8Array,
-  row: Uint8Array,
-  crc32: Crc32,
-  rows: RowReader = { get: () => undefined },
-): Chunk {
-  verifyChunk(rowKey, row, crc32);
-  const records = new RecordFinder(rows);
-  const changes: DecodedChange[] = [];
-  for (const change of changesOfChunk(rowKey, row)) changes.push(decodeChange(change, records, crc32));
-  return { time: uint64At(row, 13), changes };
 }
 
 /** Throws `RecordFormatError` unless the chunk's checksum and format version are valid. */

@@ -71,8 +71,12 @@ export function afterRevision(revision: number): ChangePosition {
 }
 
 export function currentKey(key: Uint8Array): Uint8Array {
+  return prefixedKey(rowPrefixes.current, key);
+}
+
+function prefixedKey(prefix: number, key: Uint8Array): Uint8Array {
   const row = allocate(1 + key.length);
-  row[0] = rowPrefixes.current;
+  row[0] = prefix;
   row.set(key, 1);
   return row;
 }
@@ -127,10 +131,7 @@ export function numberOfKey(row: Uint8Array): number {
 }
 
 export function idempotencyRecordKey(idempotencyKey: Uint8Array): Uint8Array {
-  const row = allocate(1 + idempotencyKey.length);
-  row[0] = rowPrefixes.idempotency;
-  row.set(idempotencyKey, 1);
-  return row;
+  return prefixedKey(rowPrefixes.idempotency, idempotencyKey);
 }
 
 export function writeSessionQueueKey(number: number): Uint8Array {
@@ -138,17 +139,14 @@ export function writeSessionQueueKey(number: number): Uint8Array {
 }
 
 export function writeSessionKey(sessionId: Uint8Array): Uint8Array {
-  const row = allocate(1 + sessionId.length);
-  row[0] = rowPrefixes.writeSession;
-  row.set(sessionId, 1);
-  return row;
+  return prefixedKey(rowPrefixes.writeSession, sessionId);
 }
 
 export function writeOutcomeKey(sessionId: Uint8Array, number: number): Uint8Array {
   const row = allocate(9 + sessionId.length);
   row[0] = rowPrefixes.writeOutcome;
   row.set(sessionId, 1);
-  writeUint64(viewOf(row), 1 + sessionId.length, number);
+  putUint64(row, 1 + sessionId.length, number);
   return row;
 }
 
@@ -306,17 +304,6 @@ export function leaseIdAt(bytes: Uint8Array, offset: number): LeaseId {
 
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
-/** Like `putUint64`, for rows that are large or already have a view. */
-export function writeUint64(view: DataView, offset: number, value: number): void {
-  view.setUint32(offset, Math.floor(value / 2 ** 32));
-  view.setUint32(offset + 4, value >>> 0);
-}
-
-export function readUint64(view: DataView, offset: number): number {
-  const value = view.getUint32(offset) * 2 ** 32 + view.getUint32(offset + 4);
-  return Number.isSafeInteger(value) ? value : Number.NaN;
 }
 
 /** Keys in [from, to), in order of bytes. An empty `from` is below every key, `to` null above every key. */

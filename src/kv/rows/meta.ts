@@ -99,24 +99,9 @@ export function decodeMeta(row: Uint8Array, crc32: Crc32): StateMeta {
     throw new RecordFormatError("the checksum of the row that says where the state stands is wrong");
   if (row[4] !== formatVersion || row.length !== rowBytes)
     throw new RecordFormatError(`a state of format ${row[4] ?? 0}, this version knows ${formatVersion}`);
-  const numbers = fields.map((_, position) => uint64At(row, 5 + position * 8));
-  const at = (position: number): number => numbers[position] ?? Number.NaN;
-  return {
-    appliedIndex: at(0),
-    appliedTerm: at(1),
-    time: at(2),
-    revision: at(3),
-    stateHash: at(4),
-    batch: at(5),
-    historyBytes: at(6),
-    historyFrom: at(7),
-    compactedRevision: at(8),
-    termStartTime: at(9),
-    leases: at(10),
-    idempotencyFrom: at(11),
-    idempotencyEnd: at(12),
-    idempotencyBytes: at(13),
-  };
+  const meta = { ...emptyMeta };
+  for (const [position, field] of fields.entries()) meta[field] = uint64At(row, 5 + position * 8);
+  return meta;
 }
 
 /** Encodes a batch row: the batch's applied index, and a checksum that covers its number. */

@@ -8,6 +8,7 @@
  * the name.
  */
 
+import { joinWithLengths, splitByLengths } from "./bytes.ts";
 import { putUint32, putUint64, uint32At, uint64At } from "./keys.ts";
 import { type Crc32, RecordFormatError } from "./record.ts";
 
@@ -39,27 +40,14 @@ export function decodeMetadataItem(rowKey: Uint8Array, row: Uint8Array, crc32: C
 }
 
 export function encodeNames(rowKey: Uint8Array, { names, bytes }: MetadataNames, crc32: Crc32): Uint8Array {
-  const row = new Uint8Array(names.reduce((sum, name) => sum + 2 + name.length, headerBytes));
+  const row = joinWithLengths(names, headerBytes);
   putUint64(row, 5, bytes);
-  let at = headerBytes;
-  for (const name of names) {
-    row[at] = name.length >>> 8;
-    row[at + 1] = name.length;
-    row.set(name, at + 2);
-    at += 2 + name.length;
-  }
   return withChecksum(rowKey, row, crc32);
 }
 
 export function decodeNames(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): MetadataNames {
   verify(rowKey, row, crc32);
-  const names: Uint8Array[] = [];
-  for (let at = headerBytes; at < row.length; ) {
-    const end = at + 2 + (((row[at] ?? 0) << 8) | (row[at + 1] ?? 0));
-    names.push(row.subarray(at + 2, end));
-    at = end;
-  }
-  return { names, bytes: uint64At(row, 5) };
+  return { names: splitByLengths(row, headerBytes), bytes: uint64At(row, 5) };
 }
 
 function withChecksum(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {

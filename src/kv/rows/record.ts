@@ -35,15 +35,10 @@ export interface KeyRecord {
 }
 
 /** A key and its record in a listing. */
-export interface KeyItem {
+export interface KeyItem extends Omit<KeyRecord, "value"> {
   readonly key: Uint8Array;
   /** Null if values were not requested. */
   readonly value: Uint8Array | null;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  readonly leaseId: LeaseId;
-  readonly expiresAt?: number | undefined;
 }
 
 /** The record of an existing key. `hash` is its checksum, which the state hash sums. */

@@ -11,7 +11,7 @@
  */
 
 import { requestHashBytes, sessionIdBytes, sessionNumbersMax } from "../limits.ts";
-import { readUint64, viewOf, writeUint64 } from "./keys.ts";
+import { putUint32, putUint64, uint32At, uint64At, viewOf } from "./keys.ts";
 import { type Crc32, RecordFormatError } from "./record.ts";
 
 /** A session's state. Numbers below `awaited` are rejected, and none from `next` on was executed. */
@@ -55,11 +55,11 @@ export function sessionBytesOf({ missing }: WriteSession): number {
 export function encodeWriteSession(rowKey: Uint8Array, session: WriteSession, crc32: Crc32): Uint8Array {
   const { awaited, next, missing, outcomeBytes, time } = session;
   const row = new Uint8Array(sessionHeaderBytes + 2 * missing.size);
+  putUint64(row, headerBytes, awaited);
+  putUint64(row, headerBytes + 8, next);
+  putUint64(row, headerBytes + 16, outcomeBytes);
+  putUint64(row, headerBytes + 24, time);
   const view = viewOf(row);
-  writeUint64(view, headerBytes, awaited);
-  writeUint64(view, headerBytes + 8, next);
-  writeUint64(view, headerBytes + 16, outcomeBytes);
-  writeUint64(view, headerBytes + 24, time);
   let at = sessionHeaderBytes;
   for (const number of missing) {
     view.setUint16(at, number - awaited);
@@ -69,34 +69,34 @@ export function encodeWriteSession(rowKey: Uint8Array, session: WriteSession, cr
 }
 
 export function decodeWriteSession(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): WriteSession {
-  const view = verified(rowKey, row, { bytesMin: sessionHeaderBytes, crc32 });
-  const awaited = readUint64(view, headerBytes);
-  const next = readUint64(view, headerBytes + 8);
+  verify(rowKey, row, sessionHeaderBytes, crc32);
+  const awaited = uint64At(row, headerBytes);
+  const next = uint64At(row, headerBytes + 8);
   if (!(awaited <= next && next <= awaited + sessionNumbersMax))
     throw new RecordFormatError(`a write session whose window is from ${awaited} to ${next}`);
+  const view = viewOf(row);
   const missing = new Set<number>();
   for (let at = sessionHeaderBytes; at < row.length; at += 2) missing.add(awaited + view.getUint16(at));
   return {
     awaited,
     next,
     missing,
-    outcomeBytes: readUint64(view, headerBytes + 16),
-    time: readUint64(view, headerBytes + 24),
+    outcomeBytes: uint64At(row, headerBytes + 16),
+    time: uint64At(row, headerBytes + 24),
   };
 }
 
 export function encodeCounters(rowKey: Uint8Array, counters: WriteSessionCounters, crc32: Crc32): Uint8Array {
   const row = new Uint8Array(headerBytes + 24);
-  const view = viewOf(row);
-  writeUint64(view, headerBytes, counters.queueFrom);
-  writeUint64(view, headerBytes + 8, counters.queueEnd);
-  writeUint64(view, headerBytes + 16, counters.bytes);
+  putUint64(row, headerBytes, counters.queueFrom);
+  putUint64(row, headerBytes + 8, counters.queueEnd);
+  putUint64(row, headerBytes + 16, counters.bytes);
   return withChecksum(rowKey, row, crc32);
 }
 
 export function decodeCounters(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): WriteSessionCounters {
-  const view = verified(rowKey, row, { bytesMin: headerBytes + 24, crc32 });
-  const [queueFrom, queueEnd, bytes] = [0, 8, 16].map((at) => readUint64(view, headerBytes + at));
+  verify(rowKey, row, headerBytes + 24, crc32);
+  const [queueFrom, queueEnd, bytes] = [0, 8, 16].map((at) => uint64At(row, headerBytes + at));
   return { queueFrom: queueFrom ?? 0, queueEnd: queueEnd ?? 0, bytes: bytes ?? 0 };
 }
 
@@ -107,16 +107,16 @@ export function encodeOutcome(
 ): Uint8Array {
   const row = new Uint8Array(outcomeHeaderBytes + result.length);
   row.set(requestHash, headerBytes);
-  writeUint64(viewOf(row), headerBytes + requestHashBytes, revision);
+  putUint64(row, headerBytes + requestHashBytes, revision);
   row.set(result, outcomeHeaderBytes);
   return withChecksum(rowKey, row, crc32);
 }
 
 export function decodeOutcome(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): OutcomeRow {
-  const view = verified(rowKey, row, { bytesMin: outcomeHeaderBytes, crc32 });
+  verify(rowKey, row, outcomeHeaderBytes, crc32);
   return {
     requestHash: row.subarray(headerBytes, headerBytes + requestHashBytes),
-    revision: readUint64(view, headerBytes + requestHashBytes),
+    revision: uint64At(row, headerBytes + requestHashBytes),
     result: row.subarray(outcomeHeaderBytes),
   };
 }
@@ -129,25 +129,19 @@ export function encodeQueued(rowKey: Uint8Array, sessionId: Uint8Array, crc32: C
 
 /** The session's id. */
 export function decodeQueued(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
-  verified(rowKey, row, { bytesMin: headerBytes + sessionIdBytes, crc32 });
+  verify(rowKey, row, headerBytes + sessionIdBytes, crc32);
   return row.subarray(headerBytes);
 }
 
 function withChecksum(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
   row[4] = formatVersion;
-  viewOf(row).setUint32(0, crc32(row.subarray(4), crc32(rowKey)));
+  putUint32(row, 0, crc32(row.subarray(4), crc32(rowKey)));
   return row;
 }
 
 /** Throws `RecordFormatError` when the row does not verify. */
-function verified(
-  rowKey: Uint8Array,
-  row: Uint8Array,
-  { bytesMin, crc32 }: { readonly bytesMin: number; readonly crc32: Crc32 },
-): DataView {
-  const view = viewOf(row);
-  if (row.length < bytesMin || view.getUint32(0) !== crc32(row.subarray(4), crc32(rowKey)))
+function verify(rowKey: Uint8Array, row: Uint8Array, bytesMin: number, crc32: Crc32): void {
+  if (row.length < bytesMin || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a write session's row is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a write session of format ${row[4] ?? 0}`);
-  return view;
 }

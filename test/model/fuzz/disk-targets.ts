@@ -5,7 +5,7 @@
 
 import { crc32 } from "node:zlib";
 import { decodeLease, encodeLease } from "../../../src/kv/machine/lease.ts";
-import { decodeChunk, encodeChunk } from "../../../src/kv/rows/history.ts";
+import { encodeChunk } from "../../../src/kv/rows/history.ts";
 import { leaseKey } from "../../../src/kv/rows/keys.ts";
 import { decodeBatchRow, decodeMeta, emptyMeta, encodeBatchRow, encodeMeta } from "../../../src/kv/rows/meta.ts";
 import { decodeRecord, encodeDeleted, encodeValue } from "../../../src/kv/rows/record.ts";
@@ -22,6 +22,7 @@ import {
 } from "../../../src/storage/log/segments/segment.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { decodeSlot, encodeSlot } from "../../../src/storage/log/watermark/mark.ts";
+import { decodeChunk } from "../../support/kv/decoded-chunk.ts";
 import { append, commands, snapshotAt, texts } from "../../unit/storage/log/fixtures.ts";
 import { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
 import { identity } from "../../unit/storage/log/watermark/fixtures.ts";

@@ -16,7 +16,6 @@ import {
   type StateHashCheckpoint,
 } from "../../../src/kv/machine/machine.ts";
 import type { Trim } from "../../../src/kv/machine/trim.ts";
-import { type Chunk, decodeChunk } from "../../../src/kv/rows/history.ts";
 import { compareBytes, keyName, keyOfCurrent, rowPrefixes } from "../../../src/kv/rows/keys.ts";
 import { KnownSpans, type SpanLimits } from "../../../src/kv/rows/known-spans.ts";
 import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
@@ -24,6 +23,7 @@ import { ReadAhead } from "../../../src/kv/rows/read-ahead.ts";
 import { type CurrentRecord, decodeRecord } from "../../../src/kv/rows/record.ts";
 import type { Row, RowChange, RowReader, Scan } from "../../../src/kv/rows/row.ts";
 import type { Steps } from "../../../src/kv/rows/steps.ts";
+import { type Chunk, decodeChunk } from "../../support/kv/decoded-chunk.ts";
 import { latin1Of } from "./model.ts";
 
 export const origin = 7;

@@ -8,7 +8,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { type KeyRange, readUint64, viewOf, writeUint64 } from "../../../kv/rows/keys.ts";
+import { type KeyRange, putUint64, uint64At } from "../../../kv/rows/keys.ts";
 import type { Order } from "../../../kv/rows/row.ts";
 import { badRequest } from "../../parse/fields.ts";
 
@@ -38,7 +38,7 @@ export function encodeCursor({ range, order, values, revision, digest }: Listing
   bytes[0] = version;
   bytes[1] =
     (order === "desc" ? flag.descending : 0) | (values ? 0 : flag.withoutValues) | (to === null ? flag.unbounded : 0);
-  writeUint64(viewOf(bytes), 2, revision);
+  putUint64(bytes, 2, revision);
   bytes.set(digest, 10);
   bytes.writeUInt16BE(from.length, 10 + digestBytes);
   bytes.set(from, fromAt);
@@ -65,7 +65,7 @@ export function decodeCursor(text: string): ListingRemainder {
     range: { from: content.subarray(fromAt, toAt), to: (flags & flag.unbounded) === 0 ? content.subarray(toAt) : null },
     order: (flags & flag.descending) === 0 ? "asc" : "desc",
     values: (flags & flag.withoutValues) === 0,
-    revision: readUint64(viewOf(bytes), 2),
+    revision: uint64At(bytes, 2),
     digest: content.subarray(10, 10 + digestBytes),
   };
 }

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { chunkFormats, decodeChunk, encodeChunk, summarizeChunk } from "../../../../src/kv/rows/history.ts";
+import { chunkFormats, encodeChunk, summarizeChunk } from "../../../../src/kv/rows/history.ts";
 import {
   batchKey,
   compareBytes,
@@ -19,6 +19,7 @@ import {
   exchangeHash,
 } from "../../../../src/kv/rows/meta.ts";
 import { decodeRecord, encodeDeleted, encodeValue, RecordFormatError } from "../../../../src/kv/rows/record.ts";
+import { decodeChunk } from "../../../support/kv/decoded-chunk.ts";
 import { bytes } from "../support.ts";
 
 const key = bytes("key");

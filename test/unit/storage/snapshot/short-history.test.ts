@@ -3,7 +3,7 @@ import { crc32 } from "node:zlib";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { MachineEntry } from "../../../../src/kv/machine/machine.ts";
-import { decodeChunk, indexedHistoryClusterVersion, summarizeChunk } from "../../../../src/kv/rows/history.ts";
+import { indexedHistoryClusterVersion, summarizeChunk } from "../../../../src/kv/rows/history.ts";
 import { rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
 import { isDeletedRow, modRevisionOfRow } from "../../../../src/kv/rows/record.ts";
@@ -17,6 +17,7 @@ import type { StateStorage } from "../../../../src/storage/state/state-storage.t
 import { localValueCells } from "../../../../src/storage/state/values/pins.ts";
 import { ValueStorage } from "../../../../src/storage/state/values/value-storage.ts";
 import { verifyState } from "../../../../src/storage/state/verify/verify.ts";
+import { decodeChunk } from "../../../support/kv/decoded-chunk.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { apply, cleansUp, cleanUp, del, metadataOf, put, temporaryDirectory } from "../state/support.ts";
 
