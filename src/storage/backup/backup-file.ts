@@ -7,6 +7,7 @@ import { isNodeId } from "../../base/address/node-id.ts";
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
+import { parseJsonFields } from "../../base/json/parse.ts";
 import { expiresAtMax, metadataNameBytesMax } from "../../kv/limits.ts";
 import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
@@ -194,16 +195,7 @@ async function takeLine(source: Source): Promise<string> {
 }
 
 function headerOf(line: string): BackupHeader | undefined {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(line);
-  } catch {
-    return undefined;
-  }
-  if (typeof parsed !== "object" || parsed === null) return undefined;
-  const { clusterId, revision, time, appliedIndex, caFingerprint, keepsTtls } = parsed as Readonly<
-    Record<string, unknown>
-  >;
+  const { clusterId, revision, time, appliedIndex, caFingerprint, keepsTtls } = parseJsonFields(line);
   const isHeader =
     typeof clusterId === "string" &&
     typeof time === "string" &&

@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { encode } from "../../base/cbor/codec.ts";
 import { isKeyTtl } from "../../kv/machine/lease-time.ts";
 import type { PlainMetadataItem } from "../../kv/metadata.ts";
+import { itemToWire } from "../../kv/result-fields.ts";
 import { metadataSpaceCodes } from "../../kv/rows/keys.ts";
 import { type LeaseId, leaseIdToWire } from "../../kv/rows/lease-id.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
@@ -142,13 +143,7 @@ export class BackupEncoder {
 
   keys(keys: readonly BackupKey[]): Buffer {
     this.#keys += keys.length;
-    return this.#block(
-      blockKinds.keys,
-      keys.map(({ key, value, createRevision, modRevision, version, leaseId, expiresAt }) => {
-        const item = [key, value, createRevision, modRevision, version, leaseIdToWire(leaseId)];
-        return expiresAt === undefined ? item : [...item, expiresAt];
-      }),
-    );
+    return this.#block(blockKinds.keys, keys.map(itemToWire));
   }
 
   leases(leases: readonly BackupLease[]): Buffer {

@@ -5,6 +5,7 @@
  */
 
 import { readFile } from "node:fs/promises";
+import { parseJsonFields } from "../../base/json/parse.ts";
 import type { BootPeerRecords } from "../../raft/options.ts";
 import type {
   CommittedTerm,
@@ -55,7 +56,7 @@ export class PeerRecordFile implements PeerRecordStorage {
       if (errorCode(cause) === "ENOENT") return null;
       throw cause;
     }
-    const { checksum: storedChecksum, ...contents } = objectOf(text);
+    const { checksum: storedChecksum, ...contents } = parseJsonFields(text);
     if (storedChecksum !== checksumOf(contents) || contents["incarnation"] !== this.#incarnation) return null;
     if (contents["formatVersion"] !== formatVersion) return null;
     // The checksum matches, so this class wrote the file.
@@ -96,13 +97,4 @@ function fromStored(stored: StoredRecords): PeerRecords {
   const { start, startsBefore = [], floor, isSetBack, committedChange = null, committedTerms = [], witnessed } = stored;
   const peers = witnessed.map(({ reach, ...peer }) => ({ ...peer, durablePosition: reach }));
   return { start, startsBefore, voteFloor: floor, isRolledBack: isSetBack, committedChange, committedTerms, peers };
-}
-
-function objectOf(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null ? { ...value } : {};
-  } catch {
-    return {};
-  }
 }

@@ -8,7 +8,7 @@
  */
 
 import { constants, type Stats } from "node:fs";
-import { access, cp, mkdir, open, readFile, realpath, rename, rm, stat } from "node:fs/promises";
+import { access, cp, type FileHandle, mkdir, open, readFile, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
@@ -17,6 +17,16 @@ import { isError } from "../../base/errors/caught.ts";
 /** Only the owner has access to what Balsa creates. The umask is left alone: it belongs to the embedding program. */
 export const privateFileMode = 0o600;
 export const privateDirectoryMode = 0o700;
+
+/** Opens the file for the duration of `use`. A new file gets `privateFileMode`. */
+export async function withFile<T>(path: string, flags: string, use: (file: FileHandle) => Promise<T>): Promise<T> {
+  const file = await open(path, flags, privateFileMode);
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}
 
 /** The file's text; null if there is no such file. */
 export async function readTextIfPresent(path: string): Promise<string | null> {
@@ -40,15 +50,12 @@ export async function writeFileDurably(path: string, bytes: Uint8Array): Promise
 
 /** Writes and syncs the file, but not its directory entry: follow with `renameDurably` or `syncDirectory`. */
 export async function writeSyncedFile(path: string, bytes: Uint8Array): Promise<void> {
-  await orStorageError(`cannot write ${path}`, async () => {
-    const file = await open(path, "w", privateFileMode);
-    try {
+  await orStorageError(`cannot write ${path}`, () =>
+    withFile(path, "w", async (file) => {
       await file.writeFile(bytes);
       await file.sync();
-    } finally {
-      await file.close();
-    }
-  });
+    }),
+  );
 }
 
 /** Renames within one file system, and syncs both directories. Durable when it resolves. */
@@ -104,7 +111,8 @@ export async function removeDurably(path: string): Promise<void> {
  * where the sync fails with EPERM.
  */
 export async function syncDirectory(path: string): Promise<void> {
-  if (process.platform !== "win32") await syncPath(path);
+  if (process.platform === "win32") return;
+  await orStorageError(`cannot sync ${path}`, () => withFile(path, "r", (directory) => directory.sync()));
 }
 
 /** The errors for a directory that this process may not read, or whose file system does not sync directories. */
@@ -137,17 +145,6 @@ export async function isAccessible(path: string): Promise<boolean> {
 export function errorCode(error: unknown): string {
   if (isError(error) && "code" in error && typeof error.code === "string") return error.code;
   return String(error);
-}
-
-async function syncPath(path: string): Promise<void> {
-  await orStorageError(`cannot sync ${path}`, async () => {
-    const handle = await open(path, "r");
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-  });
 }
 
 const busyCodes: readonly string[] = ["EPERM", "EACCES", "EBUSY"];

@@ -7,17 +7,17 @@
  */
 
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
-import { type FileHandle, open, readdir } from "node:fs/promises";
+import { type FileHandle, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import {
   errorCode,
   makeDirectoryDurably,
-  privateFileMode,
   removeDurably,
   renameDurably,
   syncDirectory,
+  withFile,
 } from "../disk/files.ts";
 import type { LogFiles } from "./log-files.ts";
 
@@ -68,13 +68,10 @@ export class DiskLogFiles implements LogFiles {
   async create(name: string, bytes: number, isSparse: boolean): Promise<void> {
     const path = join(this.location, name);
     try {
-      const file = await open(path, "w", privateFileMode);
-      try {
+      await withFile(path, "w", async (file) => {
         await (isSparse ? file.truncate(bytes) : writeZeros(file, bytes));
         await file.datasync();
-      } finally {
-        await file.close();
-      }
+      });
     } catch (cause) {
       throw failure(path, "made", cause);
     }

@@ -8,7 +8,7 @@
  */
 
 import { DamageError } from "../../base/errors/balsa-error.ts";
-import type { EntryId, HardState } from "../../raft/types.ts";
+import type { HardState } from "../../raft/types.ts";
 import type { PackedEntry } from "../format/entries.ts";
 import type { LogContents, LogHead, LogOperation, LogRange, LogStorage } from "./log-storage.ts";
 import { findLoss, type Mark } from "./watermark/mark.ts";
@@ -43,7 +43,7 @@ export class DurableLog {
   async write(operations: readonly LogOperation[]): Promise<LogHead> {
     const before = this.#watermark.mark;
     const lastUnchanged = this.#storage.lastUnchanged(operations);
-    if (isLower(lastUnchanged, before.last) || operations.some(({ kind }) => kind === "reset")) {
+    if (lastUnchanged.index < before.last.index || operations.some(({ kind }) => kind === "reset")) {
       this.#watermark.write({ last: lastUnchanged, hardState: before.hardState });
       await this.#watermark.sync();
     }
@@ -87,10 +87,6 @@ export class DurableLog {
 
 function isNew({ last, hardState, snapshot }: LogContents): boolean {
   return last.index === 0 && hardState.currentTerm === 0 && hardState.votedFor === null && snapshot === null;
-}
-
-function isLower(one: EntryId, other: EntryId): boolean {
-  return one.index < other.index;
 }
 
 function isSame(one: HardState, other: HardState): boolean {

@@ -4,6 +4,7 @@
  */
 
 import { assert } from "../../base/errors/assert.ts";
+import { countBefore } from "../../kv/rows/sorted.ts";
 import type { LogIndex } from "../../raft/types.ts";
 
 /** A byte offset into the concatenation of all live segments, without the unused space at their ends. */
@@ -87,13 +88,6 @@ export class RecordAddresses {
 
   /** The position of the last record that starts at or below `index`; -1 if there is none. */
   #positionOf(index: LogIndex): number {
-    let from = 0;
-    let to = this.#firstIndexes.length;
-    while (from < to) {
-      const middle = (from + to) >>> 1;
-      if ((this.#firstIndexes[middle] ?? 0) <= index) from = middle + 1;
-      else to = middle;
-    }
-    return from - 1;
+    return countBefore(this.#firstIndexes, (first) => first <= index) - 1;
   }
 }

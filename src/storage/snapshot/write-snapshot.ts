@@ -4,10 +4,10 @@
  */
 
 import { createHash } from "node:crypto";
-import { type FileHandle, open } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { isAhead } from "../../kv/machine/history-ahead.ts";
-import { errorCode, privateFileMode } from "../disk/files.ts";
+import { errorCode, withFile } from "../disk/files.ts";
 import type { StateSnapshot } from "../state/state-storage.ts";
 import {
   blockBytesTarget,
@@ -47,17 +47,14 @@ export async function writeSnapshot(
   isStopped: () => boolean,
 ): Promise<number> {
   try {
-    const file = await open(path, "w", privateFileMode);
-    try {
+    return await withFile(path, "w", async (file) => {
       const writer = new SnapshotWriter(file);
       await writer.writeHead(header);
       await writeBlocks(writer, header, rows, jobs, isStopped);
       const bytes = await writer.writeTrailer();
       await file.sync();
       return bytes;
-    } finally {
-      await file.close();
-    }
+    });
   } catch (cause) {
     if (cause instanceof StorageError || cause instanceof SnapshotStoppedError) throw cause;
     throw new StorageError(`cannot write the snapshot ${path}: ${errorCode(cause)}`, { cause });

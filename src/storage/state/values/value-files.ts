@@ -8,11 +8,11 @@
  */
 
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
-import { open, readdir, rm, stat } from "node:fs/promises";
+import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { DamageError, StorageError } from "../../../base/errors/balsa-error.ts";
-import { errorCode, orStorageError, privateFileMode, syncDirectory } from "../../disk/files.ts";
+import { errorCode, orStorageError, privateFileMode, syncDirectory, withFile } from "../../disk/files.ts";
 import { advanceEpoch, type ValueCells } from "./pins.ts";
 import type { Place } from "./stub.ts";
 
@@ -174,16 +174,8 @@ export class ValueFiles {
     const hasNewName = this.#hasNewName;
     this.#unsynced.clear();
     this.#hasNewName = false;
-    for (const path of paths) {
-      await orStorageError(`cannot sync ${path}`, async () => {
-        const handle = await open(path, "r+");
-        try {
-          await handle.datasync();
-        } finally {
-          await handle.close();
-        }
-      });
-    }
+    for (const path of paths)
+      await orStorageError(`cannot sync ${path}`, () => withFile(path, "r+", (file) => file.datasync()));
     if (hasNewName) await syncDirectory(this.directory);
   }
 }
