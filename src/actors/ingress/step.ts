@@ -118,12 +118,7 @@ export class Ingress {
     this.#inspections = new Inspections(context, configurations);
     const view = new LeaderView(context, this.#inspections);
     this.#membership = new Membership(context, configurations, view);
-    this.#transfers = new Transfers(context, {
-      reads: this.#reads,
-      configurations,
-      inspections: this.#inspections,
-      view,
-    });
+    this.#transfers = new Transfers(context, this.#reads, configurations, this.#inspections, view);
   }
 
   /** The node's status as of the last step. */

@@ -45,12 +45,12 @@ export async function runLog<Config>(
   log: DurableLog,
   peerRecordStorage: PeerRecordStorage,
 ): Promise<RunningActor> {
-  const runner = new LogRunner(context, log, peerRecordStorage, context.channel<RaftToLog, LogToRaft>("raft"));
+  const runner = new LogRunner(context, log, peerRecordStorage);
   await runner.start();
   return { stop: () => runner.stop() };
 }
 
-type LogContext = Pick<ActorContext<unknown>, "counters" | "fail" | "supervisor">;
+type LogContext = Pick<ActorContext<unknown>, "channel" | "counters" | "fail" | "supervisor">;
 
 class LogRunner {
   readonly #context: LogContext;
@@ -66,16 +66,11 @@ class LogRunner {
   #ended = false;
   #failure: { readonly cause: unknown } | null = null;
 
-  constructor(
-    context: LogContext,
-    log: DurableLog,
-    peerRecordStorage: PeerRecordStorage,
-    channel: Channel<RaftToLog, LogToRaft>,
-  ) {
+  constructor(context: LogContext, log: DurableLog, peerRecordStorage: PeerRecordStorage) {
     this.#context = context;
     this.#log = log;
     this.#peerRecordStorage = peerRecordStorage;
-    this.#channel = channel;
+    this.#channel = context.channel("raft");
     this.#mailbox = new Mailbox((inputs) => this.#step(inputs), { inputsPerStepMax });
   }
 

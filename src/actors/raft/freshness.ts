@@ -10,18 +10,14 @@
 
 import type { LogIndex } from "../../raft/types.ts";
 
-interface ReadRequest {
-  readonly requestedAtMs: number;
-}
-
 interface Confirmed {
   readonly requestedAtMs: number;
   readonly readIndex: LogIndex;
 }
 
 export interface Freshness {
-  /** Read index requests in flight, by read id: those of ingress and this actor's own. */
-  readonly pending: Map<number, ReadRequest>;
+  /** When each read index request in flight was made, by read id: those of ingress and this actor's own. */
+  readonly pending: Map<number, number>;
   /** Ascending in both fields. */
   confirmed: Confirmed[];
   lastRequestMs: number;
@@ -34,7 +30,7 @@ export function createFreshness(): Freshness {
 }
 
 export function onReadRequested(freshness: Freshness, readId: number, nowMs: number): void {
-  freshness.pending.set(readId, { requestedAtMs: nowMs });
+  freshness.pending.set(readId, nowMs);
   freshness.lastRequestMs = nowMs;
 }
 
@@ -42,14 +38,14 @@ export function onReadGranted(
   freshness: Freshness,
   grant: { readonly readId: number; readonly readIndex: LogIndex },
 ): void {
-  const request = freshness.pending.get(grant.readId);
+  const requestedAtMs = freshness.pending.get(grant.readId);
   freshness.pending.delete(grant.readId);
   if (
-    request === undefined ||
-    request.requestedAtMs <= (freshness.confirmed.at(-1)?.requestedAtMs ?? freshness.freshAtMs)
+    requestedAtMs === undefined ||
+    requestedAtMs <= (freshness.confirmed.at(-1)?.requestedAtMs ?? freshness.freshAtMs)
   )
     return;
-  freshness.confirmed.push({ requestedAtMs: request.requestedAtMs, readIndex: grant.readIndex });
+  freshness.confirmed.push({ requestedAtMs, readIndex: grant.readIndex });
 }
 
 export function onReadRejected(freshness: Freshness, readId: number): void {

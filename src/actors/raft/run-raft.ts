@@ -7,6 +7,7 @@ import { parseAddress, parseDialledAddress } from "../../base/address/address.ts
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
+import type { TlsPort } from "../../base/tls/mode.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
 import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import { isRoutine } from "../../raft/replication/routine.ts";
@@ -60,7 +61,7 @@ const roundTripIntervalMs = 1_000;
 /** When the leader stops relying on this node. Shorter than the limits of `/livez`, because nothing is killed for it. */
 const stallLimits: HangLimits = { blockedSeconds: 3, waitingSeconds: 5 };
 
-export class RaftRunner {
+export class RaftRunner implements RunningActor {
   readonly #context: ActorContext<RaftConfig>;
   readonly #now: () => number;
   readonly #state: RaftActorState;
@@ -179,7 +180,8 @@ export class RaftRunner {
   }
 
   /** Replaces the peer port's credentials, unless other nodes would reject the certificate. */
-  setCredentials(credentials: Credentials): void {
+  setCredentials(port: TlsPort, credentials: Credentials): void {
+    if (port !== "peer") return;
     const { config, supervisor } = this.#context;
     const fault = ownCertificateFault(config.identity.nodeId, credentials.cert, credentials.admitsAnyNode);
     if (fault !== undefined) supervisor.log("error", `the former certificate stays: ${fault}`);
@@ -348,17 +350,7 @@ export async function startRaft(context: ActorContext<RaftConfig>): Promise<Runn
   if (fault !== undefined) throw new StartError(fault);
   const runner = new RaftRunner(context, monotonicMs);
   await runner.start();
-  return {
-    stop: () => runner.stop(),
-    prepareExit: () => runner.prepareExit(),
-    setCuts: (cuts) => runner.setCuts(cuts),
-    setAddresses: (advertised) => runner.setAddresses(advertised),
-    setCredentials: (port, credentials) => {
-      if (port === "peer") runner.setCredentials(credentials);
-    },
-    setInstance: (report) => runner.setInstance(report),
-    expectPeers: (peers) => runner.expectPeers(peers),
-  };
+  return runner;
 }
 
 function isTick({ kind }: RaftActorInput): boolean {

@@ -3,6 +3,7 @@
  * What an actor receives when its thread starts.
  */
 
+import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
 import type { Channel } from "./channel.ts";
@@ -41,9 +42,7 @@ export interface PeerAddress {
   readonly raftAddr: string;
 }
 
-export interface LogFields {
-  readonly [name: string]: string | number | boolean | null;
-}
+export type { LogFields };
 
 export interface ActorContext<Config> {
   readonly name: ActorName;
@@ -75,7 +74,7 @@ export interface Supervisor {
   recover?(order: RecoveryOrder): void;
   /** Tells the instance of `auto` that this node or a peer may have changed. */
   wake?(): void;
-  log(level: "debug" | "info" | "warn" | "error", message: string, fields?: LogFields): void;
+  log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
 /** The main thread's interface to a started actor. */

@@ -84,40 +84,19 @@ function logStall(supervisor: Supervisor, name: ActorName, lateMs: number): void
 
 function controlOf(started: Promise<RunningActor>): ThreadControl {
   return {
-    async stop() {
-      const actor = await started;
-      await actor.stop();
-    },
+    stop: async () => (await started).stop(),
     exit: () => process.exit(1),
     stall(milliseconds) {
       // Blocks only after this call has returned its response. Then nothing runs on this thread until the time has
       // passed.
       setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds));
     },
-    async prepareExit() {
-      const actor = await started;
-      await actor.prepareExit?.();
-    },
-    async setCuts(cuts) {
-      const actor = await started;
-      actor.setCuts?.(cuts);
-    },
-    async setAddresses(advertised) {
-      const actor = await started;
-      actor.setAddresses?.(advertised);
-    },
-    async setCredentials(port, credentials) {
-      const actor = await started;
-      actor.setCredentials?.(port, credentials);
-    },
-    async setInstance(report) {
-      const actor = await started;
-      actor.setInstance?.(report);
-    },
-    async expectPeers(places) {
-      const actor = await started;
-      actor.expectPeers?.(places);
-    },
+    prepareExit: async () => (await started).prepareExit?.(),
+    setCuts: async (cuts) => (await started).setCuts?.(cuts),
+    setAddresses: async (advertised) => (await started).setAddresses?.(advertised),
+    setCredentials: async (port, credentials) => (await started).setCredentials?.(port, credentials),
+    setInstance: async (report) => (await started).setInstance?.(report),
+    expectPeers: async (peers) => (await started).expectPeers?.(peers),
   };
 }
 

@@ -5,6 +5,7 @@
 
 import { isMainThread, type MessagePort, type Worker, workerData } from "node:worker_threads";
 import { codeOf, isError } from "../../base/errors/caught.ts";
+import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
 import type { BufferGrowth } from "./buffer-collection.ts";
@@ -13,7 +14,6 @@ import type {
   AdvertisedAddresses,
   InstanceReport,
   LinkCuts,
-  LogFields,
   PeerAddress,
   RecoveryOrder,
 } from "./context.ts";
@@ -63,7 +63,7 @@ export interface SupervisorControl {
   listening(port: number, listener?: "etcd"): void;
   recover(order: RecoveryOrder): void;
   wake(): void;
-  log(level: "debug" | "info" | "warn" | "error", message: string, fields: LogFields): void;
+  log(level: LogLevel, message: string, fields: LogFields): void;
 }
 
 /** An error as plain data, which can cross threads. */

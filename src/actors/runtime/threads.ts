@@ -8,6 +8,7 @@ import { MessageChannel, type MessagePort, type ResourceLimits, Worker } from "n
 import { expose, type Remote, wrap } from "comlink";
 import { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
+import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
 import type { BufferGrowth } from "./buffer-collection.ts";
@@ -20,7 +21,6 @@ import {
   type InstanceReport,
   type LinkCuts,
   type ListenerName,
-  type LogFields,
   type PeerAddress,
   type RecoveryOrder,
 } from "./context.ts";
@@ -44,7 +44,7 @@ export interface ThreadHandlers {
   listening(listener: ListenerName, port: number): void;
   recover?(order: RecoveryOrder): void;
   wake?(): void;
-  log(level: "debug" | "info" | "warn" | "error", actor: ActorName, message: string, fields: LogFields): void;
+  log(level: LogLevel, actor: ActorName, message: string, fields: LogFields): void;
 }
 
 export interface ThreadsOptions {

@@ -92,27 +92,27 @@ export type StoreTask =
 
 export interface StoreEffects {
   /** LevelDB has written the pending batch. Published first. */
-  readonly pendingWritten: boolean;
+  pendingWritten: boolean;
   /** The rows of `write`, if they already count as applied. Saved, and published as pending, before `applied`. */
-  readonly pending: RedoBatch<RowChanges> | null;
+  pending: RedoBatch<RowChanges> | null;
   /** The newly readable state. Published in the shared counters before any message is sent. */
-  readonly applied: StateMeta | null;
+  applied: StateMeta | null;
   /** Published with `applied`; null if unchanged. */
-  readonly writeSessions: Readonly<WriteSessionCounters> | null;
+  writeSessions: Readonly<WriteSessionCounters> | null;
   /** The last entry that may have changed cluster metadata. Published before `applied`; null if unchanged. */
-  readonly metadataIndex: LogIndex | null;
-  readonly toRaft: readonly StoreToRaft[];
-  readonly toIngress: readonly StoreToIngress[];
+  metadataIndex: LogIndex | null;
+  toRaft: StoreToRaft[];
+  toIngress: StoreToIngress[];
   /** Sent only if, after `applied` is published, the shared counters show that ingress waits for the state. */
-  readonly progress: BatchApplied | null;
+  progress: BatchApplied | null;
   /** One atomic batch, which completes with `written`. Never two at a time. */
-  readonly write: AppliedBatch | null;
+  write: AppliedBatch | null;
   /**
    * Whether a large batch made progress but is unfinished. Published, so that a busy store is not mistaken for a hung
    * one.
    */
-  readonly working: boolean;
-  readonly tasks: readonly StoreTask[];
+  working: boolean;
+  tasks: StoreTask[];
   /** Lines for the node's log. */
-  readonly warnings: readonly string[];
+  warnings: string[];
 }

@@ -14,17 +14,14 @@ import { QueueHeads } from "../../kv/queue/heads.ts";
 import { KnownSpans } from "../../kv/rows/known-spans.ts";
 import type { StateMeta } from "../../kv/rows/meta.ts";
 import { ReadAhead } from "../../kv/rows/read-ahead.ts";
-import type { RowChanges } from "../../kv/rows/row.ts";
 import type { Steps } from "../../kv/rows/steps.ts";
-import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
 import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { LogIndex, SnapshotMetadata, Term } from "../../raft/types.ts";
 import { encodeCommand } from "../../storage/format/command.ts";
 import type { HistoryTail } from "../../storage/snapshot/short-history.ts";
-import type { RedoBatch } from "../../storage/state/redo-file.ts";
-import type { LeastSpare, StoreToRaft } from "../protocol/raft-store.ts";
-import type { BatchApplied, MetadataChanged, StoreToIngress } from "../protocol/store-ingress.ts";
-import type { Generation, StoreEffects, StoreTask } from "./input.ts";
+import type { LeastSpare } from "../protocol/raft-store.ts";
+import type { MetadataChanged } from "../protocol/store-ingress.ts";
+import type { Generation, StoreEffects } from "./input.ts";
 import type { LeaseRead, LeaseSearch } from "./lease-search.ts";
 
 export interface StoreOptions {
@@ -175,22 +172,7 @@ export interface StoreState {
   snapshotIndex: LogIndex;
   installation: Installation | null;
   /** The effects of the current step. */
-  outbox: Outbox;
-}
-
-export interface Outbox {
-  pendingWritten: boolean;
-  pending: RedoBatch<RowChanges> | null;
-  applied: StateMeta | null;
-  writeSessions: Readonly<WriteSessionCounters> | null;
-  metadataIndex: LogIndex | null;
-  toRaft: StoreToRaft[];
-  toIngress: StoreToIngress[];
-  progress: BatchApplied | null;
-  write: AppliedBatch | null;
-  working: boolean;
-  tasks: StoreTask[];
-  warnings: string[];
+  outbox: StoreEffects;
 }
 
 /** Creates the store's state from what is on disk. The first step sends the initial messages. */
@@ -252,7 +234,7 @@ export function collectEffects(state: StoreState): StoreEffects {
   return effects;
 }
 
-function emptyOutbox(): Outbox {
+function emptyOutbox(): StoreEffects {
   return {
     pendingWritten: false,
     pending: null,

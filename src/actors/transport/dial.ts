@@ -43,7 +43,7 @@ export type DialOutcome =
     }
   | { readonly kind: "failed"; readonly reason: string };
 
-type DialContext = Pick<LinkContext, "limits" | "localNode" | "expectedIncarnation" | "counters" | "tls">;
+type DialContext = Pick<LinkContext, "limits" | "localNode" | "expectedIncarnation" | "tls">;
 
 /** One attempt to connect and complete the handshake. */
 interface Attempt {
@@ -90,8 +90,7 @@ function finalOutcome(outcome: DialOutcome | NotTls, { from, to }: Handshake): D
 
 async function dialOnce(protocol: LinkProtocol, attempt: Attempt, context: DialContext): Promise<DialOutcome | NotTls> {
   const { address, handshake, signal } = attempt;
-  const { limits, counters, tls } = context;
-  counters.dials += 1;
+  const { limits, tls } = context;
   const startTls = protocol === "tls" ? (socket: Socket): TLSSocket => tls.startTls(socket) : null;
   const opened = await openConnection(address, startTls, limits, signal);
   if (opened.kind !== "open") return opened;

@@ -142,8 +142,7 @@ export class IncomingLink {
 
   #onClosed(reason: string): void {
     if (this.#isClosedLocally || this.#context.isCut(this.from)) return;
-    const { counters, log } = this.#context;
-    counters.disconnects += 1;
+    const { log } = this.#context;
     const where = this.#reader.isBetweenFrames ? "" : ", in the middle of a frame";
     const message = `the connection from peer ${this.from} ended${where}: ${reason}`;
     log.write("info", `ended from ${this.from}`, message, { peer: this.from });

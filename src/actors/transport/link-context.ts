@@ -12,14 +12,8 @@ import type { PeerMessage } from "./wire/message-parser.ts";
 
 /** Counted since the start, for metrics. */
 export interface LinkCounters {
-  dials: number;
-  dialsFailed: number;
   accepted: number;
-  /** Handshakes that this node rejected, and its own that peers rejected. */
-  handshakesRejected: number;
-  disconnects: number;
   protocolErrors: number;
-  framesSent: number;
   /** Not sent: no connection, or the queue was full. */
   framesDropped: number;
   messagesReceived: number;
@@ -57,15 +51,5 @@ export interface LinkContext {
 }
 
 export function createLinkCounters(): LinkCounters {
-  return {
-    dials: 0,
-    dialsFailed: 0,
-    accepted: 0,
-    handshakesRejected: 0,
-    disconnects: 0,
-    protocolErrors: 0,
-    framesSent: 0,
-    framesDropped: 0,
-    messagesReceived: 0,
-  };
+  return { accepted: 0, protocolErrors: 0, framesDropped: 0, messagesReceived: 0 };
 }

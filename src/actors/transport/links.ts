@@ -25,11 +25,6 @@ import { defaultLinkLimits, type LinkLimits } from "./wire/limits.ts";
 import type { PeerMessage } from "./wire/message-parser.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
-interface SnapshotInFlight {
-  readonly peer: NodeId;
-  readonly abort: AbortController;
-}
-
 /** The address that a peer advertises, and the configured address that it overrides. */
 interface AddressOverride {
   readonly address: Address;
@@ -52,7 +47,7 @@ export class Links {
   /** The newest connection of each peer; an older one is closed. */
   readonly #incoming = new Map<NodeId, IncomingLink>();
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
-  readonly #senders = new Map<NodeId, SnapshotInFlight>();
+  readonly #senders = new Map<NodeId, AbortController>();
   #peers: ReadonlyMap<NodeId, Address> = new Map();
   /** The peers that are expected while the configuration is unknown. */
   readonly #expected = new Map<NodeId, Address>();
@@ -175,13 +170,13 @@ export class Links {
    * previous one.
    */
   async sendSnapshot(peer: NodeId, message: Message, readPart: ReadSnapshotPart): Promise<boolean> {
-    this.#senders.get(peer)?.abort.abort();
+    this.#senders.get(peer)?.abort();
     const address = this.#outgoing.get(peer)?.address;
     if (this.#closed || address === undefined || this.#isCut(peer)) return false;
-    const inFlight: SnapshotInFlight = { peer, abort: new AbortController() };
+    const inFlight = new AbortController();
     this.#senders.set(peer, inFlight);
     try {
-      return await sendSnapshot(peer, address, message, readPart, this.#context, inFlight.abort.signal);
+      return await sendSnapshot(peer, address, message, readPart, this.#context, inFlight.signal);
     } finally {
       if (this.#senders.get(peer) === inFlight) this.#senders.delete(peer);
     }
@@ -223,7 +218,7 @@ export class Links {
     const before = new Set([...this.#cuts.to, ...this.#cuts.from]);
     this.#cuts = { to: new Set(cuts.to), from: new Set(cuts.from) };
     this.#listener.dropHeld();
-    for (const { peer, abort } of this.#senders.values()) if (this.#isCut(peer)) abort.abort();
+    for (const [peer, sender] of this.#senders) if (this.#isCut(peer)) sender.abort();
     for (const receiver of this.#receivers.values()) if (this.#isCut(receiver.from)) receiver.close();
     for (const peer of before) if (!this.#isCut(peer)) this.#outgoing.get(peer)?.retryNow();
   }
@@ -232,7 +227,7 @@ export class Links {
   async close(): Promise<void> {
     this.#closed = true;
     clearInterval(this.#ticker);
-    for (const { abort } of this.#senders.values()) abort.abort();
+    for (const sender of this.#senders.values()) sender.abort();
     for (const link of this.#outgoing.values()) link.close();
     this.#outgoing.clear();
     for (const link of this.#incoming.values()) link.close();

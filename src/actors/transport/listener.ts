@@ -8,9 +8,9 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type Address, formatAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
+import type { LogLevel } from "../../base/logger.ts";
 import { onFirstByte } from "../../base/tls/secure-server.ts";
 import type { LinkContext } from "./link-context.ts";
-import type { LogLevel } from "./throttled-log.ts";
 import { FrameReader } from "./wire/frame.ts";
 import {
   encodeHandshakeResponse,
@@ -213,9 +213,8 @@ export class Listener {
 
   /** Handles a rejection that arrives instead of a handshake: the dialer does not accept this node's certificate. */
   #onPeerRejection(connection: UnidentifiedConnection, { code, detail }: HandshakeRejection): void {
-    const { counters, log } = this.#context;
+    const { log } = this.#context;
     const { address, secure } = connection;
-    counters.handshakesRejected += 1;
     // Text from an unauthenticated client is not logged.
     const why = secure?.authorized === true ? `: ${detail}` : "";
     const message = `a node at ${address} has dialled this one and rejects it (${code})${why}`;
@@ -229,10 +228,9 @@ export class Listener {
     rejection: HandshakeRejection,
     level: LogLevel = "warn",
   ): void {
-    const { counters, log } = this.#context;
+    const { log } = this.#context;
     const { address, socket } = connection;
     const { code, detail } = rejection;
-    counters.handshakesRejected += 1;
     const subject = handshake === undefined ? "a connection" : `peer ${handshake.from}`;
     const peer = handshake?.from ?? null;
     const message = `${subject} from ${address} is rejected (${code}): ${detail}`;

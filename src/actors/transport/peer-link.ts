@@ -6,11 +6,11 @@
 
 import type { Socket } from "node:net";
 import { type Address, formatAddress } from "../../base/address/address.ts";
+import type { LogLevel } from "../../base/logger.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { type DialOutcome, dial } from "./dial.ts";
 import type { LinkContext } from "./link-context.ts";
 import { tlsSuffixOf } from "./peer-tls.ts";
-import type { LogLevel } from "./throttled-log.ts";
 import { encodeFrame } from "./wire/frame.ts";
 
 /** Timers may fire a little early by the clock. Without this, a ping would then wait for a whole tick more. */
@@ -109,7 +109,6 @@ export class PeerLink {
       this.#context.counters.framesDropped += 1;
       return false;
     }
-    this.#context.counters.framesSent += 1;
     if (state.kind === "established") {
       state.socket.write(frame);
     } else {
@@ -209,16 +208,14 @@ export class PeerLink {
   }
 
   #logDialFailure(outcome: Exclude<DialOutcome, { kind: "accepted" }>): void {
-    const { log, counters } = this.#context;
+    const { log } = this.#context;
     const address = formatAddress(this.#address);
     if (outcome.kind === "failed") {
-      counters.dialsFailed += 1;
       const message = `no connection to peer ${this.#peer} at ${address}: ${outcome.reason}`;
       log.write("info", `dial ${this.#peer}`, message, { peer: this.#peer, address });
       return;
     }
     const { code, detail } = outcome.rejection;
-    counters.handshakesRejected += 1;
     const message = `peer ${this.#peer} at ${address} and this node reject each other (${code}): ${detail}`;
     log.write("warn", `rejected ${this.#peer} ${code}`, message, { peer: this.#peer, address, code });
   }
@@ -282,7 +279,6 @@ export class PeerLink {
     if (this.#state.kind !== "established" || this.#state.socket !== socket) return;
     this.#backOff();
     if (this.#context.isCut(this.#peer)) return;
-    this.#context.counters.disconnects += 1;
     const message = `the connection to peer ${this.#peer} ended: ${reason}`;
     this.#logLost("info", "ended", message);
     this.#context.disconnected(this.#peer);

@@ -3,13 +3,9 @@
  * Rate-limits repeated log lines, so that a peer that is down for an hour is not logged every second.
  */
 
-export type LogLevel = "debug" | "info" | "warn" | "error";
+import type { LogFields, LogLevel } from "../../base/logger.ts";
 
-export interface LinkLogFields {
-  readonly [name: string]: string | number | boolean | null;
-}
-
-export type WriteLogLine = (level: LogLevel, message: string, fields: LinkLogFields) => void;
+export type WriteLogLine = (level: LogLevel, message: string, fields: LogFields) => void;
 
 /** Bounds the number of tracked topics, which unidentified connections can create. */
 const topicsMax = 256;
@@ -29,7 +25,7 @@ export class ThrottledLog {
    * Writes the line, unless one with the same topic (peer and reason) was written within the interval. Returns whether
    * it did.
    */
-  write(level: LogLevel, topic: string, message: string, fields: LinkLogFields): boolean {
+  write(level: LogLevel, topic: string, message: string, fields: LogFields): boolean {
     const nowMs = performance.now();
     const loggedAtMs = this.#loggedAtMs.get(topic);
     if (loggedAtMs !== undefined && nowMs - loggedAtMs < this.#intervalMs) return false;

@@ -51,13 +51,6 @@ interface PendingTransfer extends Wait {
   isCaughtUp: boolean;
 }
 
-interface TransferDependencies {
-  readonly reads: ConfirmedReads;
-  readonly configurations: ConfigurationBarriers;
-  readonly inspections: Inspections;
-  readonly view: LeaderView;
-}
-
 export class Transfers implements Holder {
   readonly #context: IngressContext;
   readonly #reads: ConfirmedReads;
@@ -66,7 +59,13 @@ export class Transfers implements Holder {
   readonly #view: LeaderView;
   readonly #pending = new Set<PendingTransfer>();
 
-  constructor(context: IngressContext, { reads, configurations, inspections, view }: TransferDependencies) {
+  constructor(
+    context: IngressContext,
+    reads: ConfirmedReads,
+    configurations: ConfigurationBarriers,
+    inspections: Inspections,
+    view: LeaderView,
+  ) {
     this.#context = context;
     this.#reads = reads;
     this.#configurations = configurations;

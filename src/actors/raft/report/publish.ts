@@ -17,12 +17,8 @@ export function publishCounters(
   if (core === null) return;
   const { log } = core;
   if (counters.get("term") !== core.currentTerm) counters.add("termsSeen", 1);
-  if (core.role !== "leader" || counters.get("role") === roleNumbers.leader)
-    counters.set("role", roleNumbers[core.role]);
-  else {
-    counters.add("elections", 1);
-    counters.set("role", roleNumbers.leader);
-  }
+  if (core.role === "leader" && counters.get("role") !== roleNumbers.leader) counters.add("elections", 1);
+  counters.set("role", roleNumbers[core.role]);
   if (core.role === "leader" && counters.get("firstLedTerm") === 0) {
     const { term, index } = entryBeforeLastTerm(log);
     counters.set("inheritedTerm", term);

@@ -49,39 +49,30 @@ export interface VersionedHandshake extends Handshake {
   readonly version: HandshakeVersion;
 }
 
-export type RejectionCode =
+export type RejectionCode = (typeof rejectionCodes)[number];
+
+const rejectionCodes = [
   /** Not a handshake, or one of another protocol version. */
-  | "wrongProtocol"
-  | "wrongCluster"
+  "wrongProtocol",
+  "wrongCluster",
   /** The dialer wants another node. */
-  | "wrongNode"
+  "wrongNode",
   /** The dialer uses this node's own id. */
-  | "ownId"
+  "ownId",
   /** The configuration lists another data directory under this id. */
-  | "wrongIncarnation"
+  "wrongIncarnation",
   /** The dialer's vote hold differs from this node's, so no leader lease could rely on both. */
-  | "otherLease"
+  "otherLease",
   /** The dialer is not a member, or no longer one. */
-  | "notMember"
+  "notMember",
   /**
    * The certificate does not belong to the claimed node. Sent only over TLS, because older releases do not know this
    * code.
    */
-  | "wrongCertificate"
-  /** This node has reached its connection limit. */
-  | "tooManyConnections";
-
-const rejectionCodes = [
-  "wrongProtocol",
-  "wrongCluster",
-  "wrongNode",
-  "ownId",
-  "wrongIncarnation",
-  "otherLease",
-  "notMember",
   "wrongCertificate",
+  /** This node has reached its connection limit. */
   "tooManyConnections",
-] as const satisfies readonly RejectionCode[];
+] as const;
 
 export interface HandshakeRejection {
   readonly code: RejectionCode;
