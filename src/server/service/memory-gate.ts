@@ -43,7 +43,7 @@ export interface GatedWrite {
  * 160 MiB, and up to four copies of what a command holds.
  */
 export function commandMemoryMaxOf(memoryScale = 1): number | undefined {
-  const bytes = ((2048 * memoryScale - 160) * mebibyte) / 4;
+  const bytes = (Math.max(0, 2048 * memoryScale - 160) * mebibyte) / 4;
   return bytes < machineLimits.rangeResultBytesMax ? bytes : undefined;
 }
 
