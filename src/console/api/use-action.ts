@@ -11,7 +11,6 @@ export interface Action {
   readonly error: unknown;
   /** Does nothing while an earlier run is busy. */
   readonly run: (work: () => Promise<unknown>) => void;
-  readonly clear: () => void;
 }
 
 export function useAction(): Action {
@@ -30,5 +29,5 @@ export function useAction(): Action {
     isRunning.current = false;
   };
   const { isBusy, error } = state;
-  return { isBusy, error, run: (work) => void run(work), clear: () => setState({ isBusy }) };
+  return { isBusy, error, run: (work) => void run(work) };
 }

@@ -6,7 +6,7 @@
 import type { ComponentChildren, FunctionComponent, VNode } from "preact";
 import { useEffect, useErrorBoundary } from "preact/hooks";
 import { type Identity, useSession } from "../api/index.ts";
-import { Button, Empty, Problem, useRoute } from "../ui/index.ts";
+import { Button, Empty, Problem, Tabs, useRoute } from "../ui/index.ts";
 import { AdminView } from "../views/admin/index.tsx";
 import { ChartRecorder, ClusterView } from "../views/cluster/index.tsx";
 import { CoordinationView } from "../views/coordination/index.tsx";
@@ -41,19 +41,11 @@ export function Views({ account }: { readonly account: ComponentChildren }): VNo
     document.title = `${current?.title ?? "Not found"} · Balsa`;
     scrollTo(0, 0);
   }, [current]);
-  const navigation = (
-    <nav class="tabs" aria-label="Views">
-      {views
-        .filter((view) => view.path !== "playground" || hasPlayground)
-        .map((view) => (
-          <a key={view.path} href={`#/${view.path}`} aria-current={view === current ? "page" : undefined}>
-            {view.title}
-          </a>
-        ))}
-    </nav>
-  );
+  const tabs = views
+    .filter((view) => view.path !== "playground" || hasPlayground)
+    .map((view) => ({ href: `#/${view.path}`, text: view.title, isCurrent: view === current }));
   return (
-    <Frame navigation={navigation} account={account}>
+    <Frame navigation={<Tabs label="Views" tabs={tabs} />} account={account}>
       {identity.observe && path !== "cluster" && <ChartRecorder />}
       {current === undefined ? (
         <Empty title="There is no such page">
