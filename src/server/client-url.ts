@@ -7,6 +7,7 @@
 import { type Outcome, type ReadinessCheck, Ticket } from "../actors/ingress/request.ts";
 import type { MetadataChange } from "../kv/metadata.ts";
 import type { Backend } from "./service/backend.ts";
+import { CallbackTicket } from "./service/dispatcher.ts";
 
 const attemptMs = 5_000;
 /** The pause after an attempt that reached no leader, and after any other. */
@@ -16,19 +17,6 @@ const repeatMs = 1_000;
 const unsettledMsMax = 10_000;
 
 type Node = Pick<Backend, "counter" | "metadata" | "members" | "node" | "submit" | "warn">;
-
-class CallbackTicket extends Ticket {
-  readonly #callback: (outcome: Outcome) => void;
-
-  constructor(callback: (outcome: Outcome) => void) {
-    super();
-    this.#callback = callback;
-  }
-
-  override onOutcome(outcome: Outcome): void {
-    this.#callback(outcome);
-  }
-}
 
 export class ClientUrlPublisher {
   /** Resolves once the store is beyond revision 0, or is not expected to get there soon. */

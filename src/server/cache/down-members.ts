@@ -47,17 +47,14 @@ export class UnreachableMembers {
   }
 
   add(id: string, reason: "ended" | "silent"): void {
-    const entry = this.#unreachable.get(id);
-    if (entry === undefined)
-      this.#unreachable.set(id, {
-        invalidations: reason === "ended" ? null : new PendingInvalidations(),
-        isProbing: false,
-      });
-    else if (reason === "ended") entry.invalidations = null;
+    const isNew = !this.#unreachable.has(id);
+    const entry = this.#unreachable.get(id) ?? { invalidations: null, isProbing: false };
+    this.#unreachable.set(id, entry);
+    if (reason === "ended") entry.invalidations = null;
     else entry.invalidations ??= new PendingInvalidations();
     this.#timer ??= setInterval(() => this.#probeAll(), probeIntervalMs).unref();
     // A process that was killed during a response looks silent until the next call, so probe at once.
-    if (entry === undefined && reason === "silent") this.#probeAll();
+    if (isNew && reason === "silent") this.#probeAll();
   }
 
   /** Queues an invalidation. Returns false if the member needs none queued. */
@@ -95,13 +92,9 @@ export class UnreachableMembers {
   }
 
   /** Sends the pending invalidations. Resolves with whether all were acknowledged. */
-  async #sendInvalidations(member: CacheMember, entry: UnreachableMember): Promise<boolean> {
-    const { invalidations } = entry;
-    for (
-      let request = invalidations?.next;
-      invalidations !== null && request !== undefined;
-      request = invalidations.next
-    ) {
+  async #sendInvalidations(member: CacheMember, { invalidations }: UnreachableMember): Promise<boolean> {
+    if (invalidations === null) return true;
+    for (let request = invalidations.next; request !== undefined; request = invalidations.next) {
       if (!(await this.#options.invalidate(member, invalidations.withToken(request)))) return false;
       invalidations.acknowledge(request);
     }

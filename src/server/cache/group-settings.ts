@@ -82,7 +82,7 @@ function settingsOf(value: object): GroupSettings {
   const ttl = parseDurationField(fields, "ttl", durationMsMax);
   const staleWhileRevalidate = parseDurationField(fields, "staleWhileRevalidate", durationMsMax);
   const timeout = parseDurationField(fields, "timeout", timeoutMsMax);
-  const followCacheControl = isOn(fields, "followCacheControl");
+  const followCacheControl = fields.flag("followCacheControl");
   if (staleWhileRevalidate !== undefined && ttl === undefined && !followCacheControl)
     throw badRequest("staleWhileRevalidate of the group needs a ttl: without one, no value ever expires");
   return {
@@ -91,15 +91,9 @@ function settingsOf(value: object): GroupSettings {
     ...(staleWhileRevalidate === undefined ? {} : { staleWhileRevalidate }),
     ...(timeout === undefined ? {} : { timeout }),
     ...(followCacheControl ? { followCacheControl } : {}),
-    ...(isOn(fields, "passContentType") ? { passContentType: true } : {}),
+    ...(fields.flag("passContentType") ? { passContentType: true } : {}),
     source,
   };
-}
-
-function isOn(fields: Fields, name: string): boolean {
-  const value = fields.get(name) ?? false;
-  if (typeof value === "boolean") return value;
-  throw badRequest(`${name} of the group takes true or false`);
 }
 
 function parseDurationField(fields: Fields, name: string, msMax: number): string | undefined {

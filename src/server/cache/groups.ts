@@ -12,7 +12,7 @@ import { durationMs, type GroupSettings, groupDefaults, groupObject, readGroup }
 import { OriginSource } from "./origin-source.ts";
 import { OwnedGroup } from "./owned-group.ts";
 import type { Peers } from "./peers.ts";
-import { type LoadFromProgram, ProgramSource } from "./program-loads.ts";
+import { type LoadFromProgram, programSource } from "./program-loads.ts";
 import { StoreGroup } from "./store-group.ts";
 
 export interface GroupDependencies {
@@ -128,7 +128,7 @@ export class CacheGroups {
     const { peers, loadFromProgram } = this.#dependencies;
     const counters = emptyCounters();
     const ttlMs = bounds.ttlMs ?? Number.POSITIVE_INFINITY;
-    const source = new ProgramSource(name, bounds.timeoutMs, loadFromProgram);
+    const source = programSource(name, bounds.timeoutMs, loadFromProgram);
     const group = new OwnedGroup({ name, index: 0, ...bounds, ttlMs }, source, peers, counters);
     // Uses the option names that the program uses.
     const { staleMs: staleWhileRevalidateMs, ...others } = bounds;

@@ -6,11 +6,10 @@
 import { isUtf8 } from "node:buffer";
 import type { LoadResult, LoadValue } from "../../actors/protocol/main-ingress.ts";
 import { withTimeout } from "../../base/cache/loads.ts";
-import type { Loaded } from "../../base/cache/read-through.ts";
 import { unreachable } from "../../base/errors/assert.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { keyBytes } from "./key.ts";
-import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
+import { loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
 interface PendingLoad {
   resolve(value: Uint8Array | null): void;
@@ -63,26 +62,18 @@ export class ProgramLoads {
 /** Null when there is no such key. Rejects when the function threw, and with TIMEOUT when it is late. */
 export type LoadFromProgram = (group: string, key: string, timeoutMs: number) => Promise<Uint8Array | null>;
 
-export class ProgramSource implements Source {
-  readonly #group: string;
-  readonly #timeoutMs: number;
-  readonly #load: LoadFromProgram;
-
-  constructor(group: string, timeoutMs: number, load: LoadFromProgram) {
-    this.#group = group;
-    this.#timeoutMs = timeoutMs;
-    this.#load = load;
-  }
-
-  /** The function takes a string, so a key that is not UTF-8 counts as missing. */
-  async load(key: string): Promise<Loaded<Content>> {
-    const bytes = Buffer.from(keyBytes(key));
-    if (!isUtf8(bytes)) return loadedOf(null);
-    try {
-      return loadedOf(await this.#load(this.#group, bytes.toString(), this.#timeoutMs));
-    } catch (error) {
-      if (error instanceof BalsaError) throw sourceTooSlow(this.#timeoutMs);
-      throw sourceFailed("the function of this group failed; the program's log says why");
-    }
-  }
+/** The function takes a string, so a key that is not UTF-8 counts as missing. */
+export function programSource(group: string, timeoutMs: number, loadFromProgram: LoadFromProgram): Source {
+  return {
+    async load(key) {
+      const bytes = Buffer.from(keyBytes(key));
+      if (!isUtf8(bytes)) return loadedOf(null);
+      try {
+        return loadedOf(await loadFromProgram(group, bytes.toString(), timeoutMs));
+      } catch (error) {
+        if (error instanceof BalsaError) throw sourceTooSlow(timeoutMs);
+        throw sourceFailed("the function of this group failed; the program's log says why");
+      }
+    },
+  };
 }

@@ -76,6 +76,18 @@ export class Fields {
     throw badRequest(`${name} of ${this.what} is not a whole number from 0 to ${Number.MAX_SAFE_INTEGER}`);
   }
 
+  flag(name: string, fallback = false): boolean {
+    const value = this.#values.get(name) ?? fallback;
+    if (typeof value === "boolean") return value;
+    throw badRequest(`${name} of ${this.what} takes true or false`);
+  }
+
+  requiredNumber(name: string): number {
+    const value = this.wholeNumber(name);
+    if (value === undefined) throw badRequest(`${this.what} has no ${name}`);
+    return value;
+  }
+
   list(name: string): readonly unknown[] {
     const value = this.#values.get(name);
     if (value === undefined) return [];

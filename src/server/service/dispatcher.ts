@@ -60,6 +60,20 @@ class CallTicket extends Ticket {
   }
 }
 
+/** The ticket of a request that the node itself makes. */
+export class CallbackTicket extends Ticket {
+  readonly #callback: (outcome: Outcome) => void;
+
+  constructor(callback: (outcome: Outcome) => void) {
+    super();
+    this.#callback = callback;
+  }
+
+  override onOutcome(outcome: Outcome): void {
+    this.#callback(outcome);
+  }
+}
+
 export const linearizableRead: IngressRequest = { kind: "read", stale: false, minRevision: 0, redirect: false };
 
 export class Dispatcher {

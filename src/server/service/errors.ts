@@ -39,7 +39,7 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "alreadyCompacted":
       return ["COMPACTED", compactedDetail(result.compactedRevision)];
     case "wrongRevision":
-      return ["BAD_REQUEST", wrongRevisionDetail(result)];
+      return ["BAD_REQUEST", `a store can be compacted from revision 1 to its current revision, ${result.revision}`];
     case "keyNotFound":
       return ["BAD_REQUEST", "a put can keep the value or the lease only of a key that exists"];
     case "keyChangedTwice":
@@ -98,17 +98,11 @@ const sessionExpiredDetail =
   "the session is not known, or awaits no write of this number: this request was not executed, an earlier one may have been";
 
 function mismatchDetail(isInSession: boolean): string {
-  return isInSession
-    ? "this number of the session was sent with another request"
-    : "this Idempotency-Key was sent with another request";
+  return `this ${isInSession ? "number of the session" : "Idempotency-Key"} was sent with another request`;
 }
 
 function conditionDetail(modRevision: number): string {
   return modRevision === 0 ? "the key does not exist" : `the key is at revision ${modRevision}`;
-}
-
-function wrongRevisionDetail({ revision }: Extract<Result, { kind: "wrongRevision" }>): string {
-  return `a store can be compacted from revision 1 to its current revision, ${revision}`;
 }
 
 function leaseFullDetail({ leaseId }: Extract<Result, { kind: "leaseFull" }>): string {

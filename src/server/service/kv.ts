@@ -238,16 +238,13 @@ export class KvService {
     const { call, options } = pending;
     const { request } = call;
     const accessRequest = { kind: "read", range: rangeOfKey(options.key) } as const;
-    this.#reads.submit(
-      call,
-      { level: options.level, revision: options.revision, accessRequest },
-      async (view, ageMs) => {
-        const revision = readableRevision(view, options.revision);
-        this.#needed.keep(revision, reconnectMs);
-        const record = await view.getAt(options.key, revision, () => request.isOpen);
-        if (request.isOpen) pending.onGet(request, options, { revision, record }, ageMs);
-      },
-    );
+    const { level, revision: wanted } = options;
+    this.#reads.submit(call, { level, revision: wanted, accessRequest }, async (view, ageMs) => {
+      const revision = readableRevision(view, wanted);
+      this.#needed.keep(revision, reconnectMs);
+      const record = await view.getAt(options.key, revision, () => request.isOpen);
+      if (request.isOpen) pending.onGet(request, options, { revision, record }, ageMs);
+    });
   }
 
   /** Only the leader can tell a future revision from one that this node has not applied yet. */

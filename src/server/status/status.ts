@@ -48,15 +48,7 @@ export function describeStatus(
 ): NodeStatus & Readonly<Record<string, unknown>> {
   const { advertised, tls, uptimeMs, instance } = details;
   const { role, term, leaderId, configuration } = node.leadership;
-  const leader =
-    leaderId === null
-      ? null
-      : {
-          id: leaderId,
-          httpAddr: Object.hasOwn(configuration.members, leaderId)
-            ? (configuration.members[leaderId]?.httpAddr ?? "")
-            : "",
-        };
+  const leader = leaderId === null ? null : { id: leaderId, httpAddr: configuration.members[leaderId]?.httpAddr ?? "" };
   return {
     id: config.identity.nodeId,
     clusterId: config.identity.clusterId,

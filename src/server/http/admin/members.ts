@@ -135,7 +135,9 @@ export function parseJoin(body: Uint8Array): JoiningMember {
   const incarnation = parseIncarnation(fields);
   const joinsAs = fields.get("role") ?? "voter";
   if (joinsAs !== "voter" && joinsAs !== "learner") throw badRequest("role takes voter or learner");
-  const nodeId = memberId(fields, "id");
+  const nodeId = fields.get("id");
+  if (!isNodeId(nodeId))
+    throw badRequest("id takes a member's id: 1 to 64 letters, digits, dots, underscores and hyphens");
   const httpAddr = address(fields, "httpAddr");
   const raftAddr = address(fields, "raftAddr");
   if (httpAddr === raftAddr) throw badRequest("httpAddr and raftAddr are the same address");
@@ -162,14 +164,6 @@ function parseMemberId(body: Uint8Array, field: "id" | "to"): string {
   const id = parseFields(body, [field]).get(field);
   if (id === undefined) throw badRequest(`the field ${field} is missing`);
   if (!isNodeId(id)) throw new BalsaError("MEMBER_NOT_FOUND", `no member can be called ${quoteName(id)}`);
-  return id;
-}
-
-function memberId(fields: ReadonlyMap<string, string>, field: string): string {
-  const id = fields.get(field);
-  if (!isNodeId(id)) {
-    throw badRequest(`${field} takes a member's id: 1 to 64 letters, digits, dots, underscores and hyphens`);
-  }
   return id;
 }
 

@@ -6,8 +6,8 @@
  */
 
 import type { IncomingHttpHeaders } from "node:http";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { parsePlainDurationMs } from "../../../base/json/duration.ts";
+import { badRequest } from "../../parse/fields.ts";
 
 const timeoutMsMax = 60_000;
 
@@ -17,7 +17,7 @@ export function parseTimeoutMs(headers: IncomingHttpHeaders, defaultMs: number):
   if (text === undefined) return defaultMs;
   const timeoutMs = typeof text === "string" ? parsePlainDurationMs(text) : undefined;
   if (timeoutMs === undefined || timeoutMs === 0 || timeoutMs > timeoutMsMax) {
-    throw new BalsaError("BAD_REQUEST", "Balsa-Timeout takes a duration such as 500ms or 5s, at most 60s");
+    throw badRequest("Balsa-Timeout takes a duration such as 500ms or 5s, at most 60s");
   }
   return timeoutMs;
 }
@@ -28,7 +28,7 @@ export function parseMinRevision(headers: IncomingHttpHeaders): number {
   if (text === undefined) return 0;
   const revision = typeof text === "string" && /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(revision)) {
-    throw new BalsaError("BAD_REQUEST", "Balsa-Min-Revision takes one revision, a whole number");
+    throw badRequest("Balsa-Min-Revision takes one revision, a whole number");
   }
   return revision;
 }
@@ -40,7 +40,7 @@ export const conditionHeaders: readonly string[] = ["if-match", "if-none-match"]
 export function rejectHeaders(headers: IncomingHttpHeaders, names: readonly string[]): void {
   for (const name of names) {
     if (headers[name] === undefined) continue;
-    throw new BalsaError("BAD_REQUEST", `the header field ${name} is not supported on this request`);
+    throw badRequest(`the header field ${name} is not supported on this request`);
   }
 }
 

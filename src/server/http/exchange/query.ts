@@ -4,8 +4,8 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { parsePlainDurationMs } from "../../../base/json/duration.ts";
+import { badRequest, quoteName } from "../../parse/fields.ts";
 import { percentDecode } from "../../parse/percent.ts";
 import type { ReadLevel } from "../../service/reads.ts";
 
@@ -20,22 +20,18 @@ export function parseQuery(text: string, allowed: readonly string[]): QueryParam
   for (const pair of text.split("&")) {
     const equals = pair.indexOf("=");
     const name = decodeText(equals < 0 ? pair : pair.slice(0, equals));
-    if (!allowed.includes(name)) throw unknownParameter(name);
-    if (parameters.has(name)) throw new BalsaError("BAD_REQUEST", `the query parameter ${name} is given twice`);
+    if (!allowed.includes(name)) throw badRequest(`the query parameter ${quoteName(name)} is unknown here`);
+    if (parameters.has(name)) throw badRequest(`the query parameter ${name} is given twice`);
     parameters.set(name, equals < 0 ? "" : decodeText(pair.slice(equals + 1), name.endsWith("Base64")));
   }
   return parameters;
-}
-
-function unknownParameter(name: string): BalsaError {
-  return new BalsaError("BAD_REQUEST", `the query parameter ${JSON.stringify(name.slice(0, 64))} is unknown here`);
 }
 
 /** Decodes form encoding, where `+` is a space. In base64, which has no spaces, `+` is literal. */
 function decodeText(text: string, isBase64 = false): string {
   const bytes = percentDecode(isBase64 ? text : text.replaceAll("+", " "));
   if (bytes !== undefined && isUtf8(bytes)) return bytes.toString();
-  throw new BalsaError("BAD_REQUEST", "the query is not percent-encoded UTF-8; other bytes are given as …Base64");
+  throw badRequest("the query is not percent-encoded UTF-8; other bytes are given as …Base64");
 }
 
 /** Parses a boolean parameter: `?name`, `?name=true` or `?name=false`. */
@@ -43,7 +39,7 @@ export function parseFlag(parameters: QueryParameters, name: string): boolean {
   const value = parameters.get(name);
   if (value === undefined || value === "false") return false;
   if (value === "" || value === "true") return true;
-  throw new BalsaError("BAD_REQUEST", `the query parameter ${name} takes true, false or no value`);
+  throw badRequest(`the query parameter ${name} takes true, false or no value`);
 }
 
 export interface ReadQuery extends ReadLevel {
@@ -88,10 +84,10 @@ function parseReadQuery(text: string): ReadQuery {
 /** `?level=`, `?max-age=` and `?redirect`. */
 export function parseLevel(parameters: QueryParameters): ReadLevel {
   const level = levels.get(parameters.get("level") ?? "linearizable");
-  if (level === undefined) throw new BalsaError("BAD_REQUEST", `level takes ${[...levels.keys()].join(", ")}`);
+  if (level === undefined) throw badRequest(`level takes ${[...levels.keys()].join(", ")}`);
   const stale = level === "stale";
   const redirect = parseFlag(parameters, "redirect");
-  if (redirect && stale) throw new BalsaError("BAD_REQUEST", "a stale read is served by the node that receives it");
+  if (redirect && stale) throw badRequest("a stale read is served by the node that receives it");
   return { stale, byLease: level === "lease", maxAgeMs: parseMaxAge(parameters.get("max-age"), stale), redirect };
 }
 
@@ -110,13 +106,13 @@ export function parseWholeNumber(
   if (text === undefined) return undefined;
   const number = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(number)) return number;
-  throw new BalsaError("BAD_REQUEST", `${name} takes ${what}`);
+  throw badRequest(`${name} takes ${what}`);
 }
 
 function parseMaxAge(text: string | undefined, stale: boolean): number {
   if (text === undefined) return Number.POSITIVE_INFINITY;
-  if (!stale) throw new BalsaError("BAD_REQUEST", "max-age belongs to level=stale");
+  if (!stale) throw badRequest("max-age belongs to level=stale");
   const maxAgeMs = parsePlainDurationMs(text);
-  if (maxAgeMs === undefined) throw new BalsaError("BAD_REQUEST", "max-age takes a duration such as 500ms or 5s");
+  if (maxAgeMs === undefined) throw badRequest("max-age takes a duration such as 500ms or 5s");
   return maxAgeMs;
 }

@@ -36,24 +36,26 @@ export class SlowRequests {
 
   /** Call only for a request that took at least `thresholdMs`. */
   onResponded(exchange: TimedRequest, status: number, nowMs: number): void {
-    if (!this.#admit(nowMs)) return;
-    const { method, target, client } = partsOf(exchange);
-    const fields = { method, target, client, status, ...stagesOf(exchange, nowMs) };
-    this.#log(`${method} ${target} was answered ${status} after ${fields.totalMs} ms`, fields);
+    this.#report(exchange, `was answered ${status}`, nowMs, { status });
   }
 
   /** Logs a request whose client disconnected before the response, if it had waited at least `thresholdMs`. */
   onAbandoned(exchange: TimedRequest, nowMs: number): void {
-    const waitedMs = nowMs - exchange.startedAtMs;
-    if (waitedMs < this.thresholdMs || !this.#admit(nowMs)) return;
-    const { method, target, client } = partsOf(exchange);
-    const fields = { method, target, client, ...stagesOf(exchange, nowMs) };
-    this.#log(`${method} ${target} was abandoned by its client after ${fields.totalMs} ms`, fields);
+    if (nowMs - exchange.startedAtMs >= this.thresholdMs) this.#report(exchange, "was abandoned by its client", nowMs);
   }
 
   /** Called about once a second. Logs the number of suppressed lines, even if no other slow request follows. */
   sweep(nowMs: number): void {
     if (nowMs - this.#windowFromMs >= windowMs) this.#closeWindow();
+  }
+
+  #report(exchange: TimedRequest, outcome: string, nowMs: number, details?: SlowRequestFields): void {
+    if (!this.#admit(nowMs)) return;
+    const { method = "", url = "", socket } = exchange.request;
+    const logged = loggedTarget(url);
+    const target = logged.length > targetMax ? `${logged.slice(0, targetMax)}…` : logged;
+    const fields = { method, target, client: socket.remoteAddress ?? "", ...details, ...stagesOf(exchange, nowMs) };
+    this.#log(`${method} ${target} ${outcome} after ${fields.totalMs} ms`, fields);
   }
 
   #admit(nowMs: number): boolean {
@@ -75,17 +77,6 @@ export class SlowRequests {
     this.#suppressed = 0;
     if (leftOut > 0) this.#log(`${leftOut} more requests took over ${this.thresholdMs} ms`, { leftOut });
   }
-}
-
-function partsOf({ request }: TimedRequest): {
-  readonly method: string;
-  readonly target: string;
-  readonly client: string;
-} {
-  const { method = "", url = "", socket } = request;
-  const logged = loggedTarget(url);
-  const target = logged.length > targetMax ? `${logged.slice(0, targetMax)}…` : logged;
-  return { method, target, client: socket.remoteAddress ?? "" };
 }
 
 /** Stage durations in whole milliseconds. Stages that the request did not reach are omitted; the last one ends now. */

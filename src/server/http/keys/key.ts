@@ -4,7 +4,6 @@
  * nothing is normalised, and `..` and `%2F` have no special meaning. A range is a prefix, or a start and an end.
  */
 
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
 import { rangeOfPrefix } from "../../../kv/transaction.ts";
 import { badRequest, checkedKey, type Fields } from "../../parse/fields.ts";
@@ -17,11 +16,10 @@ import { percentDecode } from "../../parse/percent.ts";
  */
 export function parseKeyPath(path: string, keyBytesMax: number, prefix = "/key/"): Uint8Array {
   const key = percentDecode(path.slice(prefix.length));
-  if (key === undefined)
-    throw new BalsaError("BAD_REQUEST", "a % in the key is not followed by two hexadecimal digits");
-  if (key.length === 0) throw new BalsaError("BAD_REQUEST", "the key is empty");
+  if (key === undefined) throw badRequest("a % in the key is not followed by two hexadecimal digits");
+  if (key.length === 0) throw badRequest("the key is empty");
   if (key.length > keyBytesMax) {
-    throw new BalsaError("BAD_REQUEST", `the key has ${key.length} bytes, at most ${keyBytesMax} are allowed`);
+    throw badRequest(`the key has ${key.length} bytes, at most ${keyBytesMax} are allowed`);
   }
   return key;
 }

@@ -31,7 +31,7 @@ export function watchRanges(context: Context, call: ExchangeCall, target: Target
   const exchange = call.request;
   exchange.kind = "watch";
   rejectHeaders(exchange.request.headers, conditionHeaders);
-  const options = parseWatchOptions(exchange.request.headers, target.query);
+  const options = parseOptions(exchange.request.headers, parseQuery(target.query, optionParameters));
   context.receiveJson(call, (body) => {
     const ranges = parseWatchRanges(body, context.options.keyBytesMax);
     // The body would otherwise count towards the budget of all bodies until the stream ends.
@@ -85,11 +85,6 @@ const eventIdPattern = /^(\d{1,16})(?:\.(\d{1,10}))?$/;
 export function parseWatch(headers: IncomingHttpHeaders, queryText: string, keyBytesMax: number): WatchQuery {
   const parameters = parseQuery(queryText, watchParameters);
   return { ranges: [parseWatchedKeys(Fields.ofQuery(parameters), keyBytesMax)], ...parseOptions(headers, parameters) };
-}
-
-/** The query of a watch that has its ranges in the body. Throws BAD_REQUEST. */
-function parseWatchOptions(headers: IncomingHttpHeaders, queryText: string): Omit<WatchQuery, "ranges"> {
-  return parseOptions(headers, parseQuery(queryText, optionParameters));
 }
 
 /** Throws BAD_REQUEST. */

@@ -5,9 +5,9 @@
  */
 
 import { createHash } from "node:crypto";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Idempotency, SessionPosition } from "../../../kv/command.ts";
 import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumbersMax } from "../../../kv/limits.ts";
+import { badRequest } from "../../parse/fields.ts";
 import type { HttpRequest } from "../exchange/message.ts";
 
 const visible = /^[\x21-\x7e]+$/;
@@ -25,15 +25,13 @@ export function parseRequestId(request: HttpRequest): RequestId | undefined {
   const key = parseIdempotencyKey(request);
   const session = request.headers["balsa-session"];
   if (session === undefined) return key === undefined ? undefined : { key };
-  if (key !== undefined)
-    throw new BalsaError("BAD_REQUEST", "a write has an Idempotency-Key or a Balsa-Session, not both");
+  if (key !== undefined) throw badRequest("a write has an Idempotency-Key or a Balsa-Session, not both");
   const [, id = "", number = "", awaited = ""] = sessionPattern.exec(String(session)) ?? [];
   const position = { number: Number(number), awaited: Number(awaited) };
   const isValid = id !== "" && position.number <= sessionNumberMax && position.awaited <= position.number;
-  if (!isValid) throw new BalsaError("BAD_REQUEST", sessionDetail);
+  if (!isValid) throw badRequest(sessionDetail);
   if (position.number - position.awaited < sessionNumbersMax) return { key: id, position };
-  throw new BalsaError(
-    "BAD_REQUEST",
+  throw badRequest(
     `a session's number is less than ${sessionNumbersMax} above the lowest awaited one: open another session`,
   );
 }
@@ -44,7 +42,7 @@ export function parseRequestId(request: HttpRequest): RequestId | undefined {
  */
 export function parseSessionOpenId(request: HttpRequest): RequestId | undefined {
   if (request.headers["balsa-session"] !== "new")
-    throw new BalsaError("BAD_REQUEST", "a session begins with the header Balsa-Session: new");
+    throw badRequest("a session begins with the header Balsa-Session: new");
   const key = parseIdempotencyKey(request);
   return key === undefined ? undefined : { key };
 }
@@ -59,10 +57,7 @@ function parseIdempotencyKey(request: HttpRequest): string | undefined {
   if (key === undefined) return undefined;
   // node:http joins a repeated header with a comma and a space, and a space is not a visible character.
   if (typeof key === "string" && visible.test(key) && key.length <= idempotencyKeyBytesMax) return key;
-  throw new BalsaError(
-    "BAD_REQUEST",
-    `Idempotency-Key takes 1 to ${idempotencyKeyBytesMax} visible ASCII characters, once`,
-  );
+  throw badRequest(`Idempotency-Key takes 1 to ${idempotencyKeyBytesMax} visible ASCII characters, once`);
 }
 
 /** `queryText` is what follows the `?` of the target. */
@@ -98,6 +93,6 @@ function requestHashOf({ method, url = "", headers }: HttpRequest, queryText: st
 export function rejectRequestId({ headers }: HttpRequest): void {
   for (const name of ["Idempotency-Key", "Balsa-Session"]) {
     if (headers[name.toLowerCase()] === undefined) continue;
-    throw new BalsaError("BAD_REQUEST", `${name} has no use here: this request may be sent again as it is`);
+    throw badRequest(`${name} has no use here: this request may be sent again as it is`);
   }
 }

@@ -5,12 +5,11 @@
  */
 
 import type { IncomingHttpHeaders } from "node:http";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Condition, Operation } from "../../../kv/command.ts";
 import { parseCount } from "../../../kv/count.ts";
 import { comparesMax } from "../../../kv/limits.ts";
+import { rangeOfKey } from "../../../kv/permission.ts";
 import type { Result } from "../../../kv/result.ts";
-import { successorOf } from "../../../kv/rows/keys.ts";
 import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import type { Compare, TransactionOperation } from "../../../kv/transaction.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
@@ -86,13 +85,8 @@ export function deleteKey({ service, options }: Context, call: ExchangeCall, { p
 }
 
 export function putKeys(context: Context, call: ExchangeCall, { query }: Target): void {
-  writeBody(
-    context,
-    call,
-    query,
-    (body) => ({ kind: "putAll", pairs: parsePairs(body, context.options) }),
-    sendKeyResult,
-  );
+  const operationOf = (body: Uint8Array): Operation => ({ kind: "putAll", pairs: parsePairs(body, context.options) });
+  writeBody(context, call, query, operationOf, sendKeyResult);
 }
 
 export function compactHistory(context: Context, call: ExchangeCall, { query }: Target): void {
@@ -107,12 +101,8 @@ export function deleteRange({ service, options }: Context, call: ExchangeCall, {
   const range = parseKeyRange(fields, options.keyBytesMax);
   const modRevisionMax = parseRevision(parameters, "max-mod-revision");
   const operation: Operation = { kind: "deleteRange", range, ...(modRevisionMax !== undefined && { modRevisionMax }) };
-  service.kv.write(
-    call,
-    operation,
-    writeOptionsOf(call, parseWriteOptions(call, query, parameters)),
-    sendDeleteRangeResult,
-  );
+  const parsed = parseWriteOptions(call, query, parameters);
+  service.kv.write(call, operation, writeOptionsOf(call, parsed), sendDeleteRangeResult);
 }
 
 /** Handles a write whose operation is in its JSON body. */
@@ -131,8 +121,7 @@ export function writeBody(
 }
 
 function parseCompaction(body: Uint8Array): Operation {
-  const revision = Fields.of(parseJsonObject(body), "the body", ["revision"]).wholeNumber("revision");
-  if (revision === undefined) throw badRequest("the body has no revision");
+  const revision = Fields.of(parseJsonObject(body), "the body", ["revision"]).requiredNumber("revision");
   return { kind: "compact", revision };
 }
 
@@ -184,9 +173,9 @@ export function parseWriteCondition(headers: IncomingHttpHeaders, method: "PUT" 
   const ifNoneMatch = headers["if-none-match"];
   if (ifMatch === undefined && ifNoneMatch === undefined) return noCondition;
   if (ifNoneMatch === undefined) return parseIfMatch(ifMatch ?? "");
-  if (ifMatch !== undefined) throw new BalsaError("BAD_REQUEST", "If-Match and If-None-Match exclude each other");
-  if (method === "DELETE") throw new BalsaError("BAD_REQUEST", "If-None-Match is not supported on DELETE");
-  if (!isAnyTag(ifNoneMatch)) throw new BalsaError("BAD_REQUEST", "on a write If-None-Match takes only *");
+  if (ifMatch !== undefined) throw badRequest("If-Match and If-None-Match exclude each other");
+  if (method === "DELETE") throw badRequest("If-None-Match is not supported on DELETE");
+  if (!isAnyTag(ifNoneMatch)) throw badRequest("on a write If-None-Match takes only *");
   return { kind: "absent" };
 }
 
@@ -201,7 +190,7 @@ function parseIfMatch(text: string): WriteCondition {
   if (revision === undefined) return neverHolds;
   if (revisions.length === 1) return { kind: "modRevision", revision };
   if (revisions.length <= comparesMax) return { kind: "modRevisions", revisions };
-  throw new BalsaError("BAD_REQUEST", `If-Match names more than ${comparesMax} revisions`);
+  throw badRequest(`If-Match names more than ${comparesMax} revisions`);
 }
 
 type KeyChange = Extract<TransactionOperation, { kind: "put" | "delete" }>;
@@ -210,13 +199,12 @@ type KeyChange = Extract<TransactionOperation, { kind: "put" | "delete" }>;
 function whenAtOneOf(revisions: readonly number[], change: KeyChange): Operation {
   const { key } = change;
   const compares = revisions.map((operand): Compare => ({ key, target: "modRevision", operator: "!=", operand }));
-  const present = { from: key, to: successorOf(key) };
   // A transaction can only AND its compares. The key is at one of the revisions if not all of them differ.
   return {
     kind: "txn",
     transaction: {
       compares,
-      success: [{ kind: "range", range: present, order: "asc", limit: 1, values: false }],
+      success: [{ kind: "range", range: rangeOfKey(key), order: "asc", limit: 1, values: false }],
       failure: [change],
     },
   };

@@ -17,13 +17,8 @@ import { parseWriteOptions, unsupportedWriteHeaders, writeOptionsOf, writeParame
 
 export function openWriteSession(context: Context, call: ExchangeCall, { query }: Target): void {
   call.request.kind = "write";
-  const options = parseWriteOptions(
-    call,
-    query,
-    parseQuery(query, writeParameters),
-    unsupportedWriteHeaders,
-    parseSessionOpenId,
-  );
+  const parameters = parseQuery(query, writeParameters);
+  const options = parseWriteOptions(call, query, parameters, unsupportedWriteHeaders, parseSessionOpenId);
   context.receiveJson(call, (body) => {
     parseEmptyBody(body);
     const operation = { kind: "sessionOpen", sessionId: randomSessionId() } as const;

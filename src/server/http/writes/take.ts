@@ -36,12 +36,12 @@ function parseTake(body: Uint8Array): Take {
     queue: segmentIn(fields, "queue", queueBytesMax),
     worker: segmentIn(fields, "worker", workerBytesMax),
     leaseId: parseLeaseId(fields.text("lease") ?? ""),
-    now: numberIn(fields, "now"),
+    now: fields.requiredNumber("now"),
     fills: flagIn(fields, "fills"),
     acceptsSuspect: flagIn(fields, "acceptsSuspect"),
     runningMax,
-    attemptsMax: numberIn(fields, "attemptsMax"),
-    backoffMs: numberIn(fields, "backoffMs"),
+    attemptsMax: fields.requiredNumber("attemptsMax"),
+    backoffMs: fields.requiredNumber("backoffMs"),
     slots: slotsIn(fields.list("slots")),
   };
   return fields.has("rate") ? { ...take, rate: parseRate(fields.get("rate")) } : take;
@@ -49,7 +49,7 @@ function parseTake(body: Uint8Array): Take {
 
 function parseRate(value: unknown): Rate {
   const fields = Fields.of(value, "rate", ["max", "perMs"]);
-  const rate = { max: numberIn(fields, "max"), perMs: numberIn(fields, "perMs") };
+  const rate = { max: fields.requiredNumber("max"), perMs: fields.requiredNumber("perMs") };
   if (rate.max === 0 || rate.perMs === 0) throw badRequest("max and perMs of rate take a number from 1");
   return rate;
 }
@@ -58,7 +58,7 @@ function slotsIn(list: readonly unknown[]): readonly FreeSlot[] {
   if (list.length > takeSlotsMax) throw badRequest(`the body has more than ${takeSlotsMax} slots`);
   const slots = list.map((each, at) => {
     const fields = Fields.of(each, `slots[${at}]`, ["slot", "finished"]);
-    return { slot: numberIn(fields, "slot"), finished: fields.wholeNumber("finished") ?? 0 };
+    return { slot: fields.requiredNumber("slot"), finished: fields.wholeNumber("finished") ?? 0 };
   });
   if (new Set(slots.map(({ slot }) => slot)).size < slots.length) throw badRequest("the body has a slot twice");
   return slots;
@@ -68,12 +68,6 @@ function segmentIn(fields: Fields, name: string, bytesMax: number): Uint8Array {
   const text = fields.text(name) ?? "";
   if (text.length <= bytesMax && /^[!-.0-~]+$/.test(text)) return Buffer.from(text);
   throw badRequest(`${name} takes 1 to ${bytesMax} visible ASCII characters other than /`);
-}
-
-function numberIn(fields: Fields, name: string): number {
-  const value = fields.wholeNumber(name);
-  if (value === undefined) throw badRequest(`${fields.what} has no ${name}`);
-  return value;
 }
 
 /** Default true. */

@@ -79,9 +79,7 @@ class TransactionParser {
       return { key, target, operator, operand: fields.value("operand", this.#limits.valueBytesMax) };
     }
     if (fields.has("operandBase64")) throw badRequest(`operand of ${what} is a number, since its target is ${target}`);
-    const operand = fields.wholeNumber("operand");
-    if (operand === undefined) throw badRequest(`${what} has no operand`);
-    return { key, target, operator, operand };
+    return { key, target, operator, operand: fields.requiredNumber("operand") };
   }
 
   #operation(value: unknown, what: string, depth: number): TransactionOperation {
@@ -125,8 +123,7 @@ class TransactionParser {
     const limit = requested ?? rangeLimitDefault;
     if (limit < 1 || limit > rangeLimitMax)
       throw badRequest(`limit of ${what} takes a number from 1 to ${rangeLimitMax}`);
-    const values = fields.get("values") ?? true;
-    if (typeof values !== "boolean") throw badRequest(`values of ${what} takes true or false`);
+    const values = fields.flag("values", true);
     const order = fields.oneOf("order", orders) ?? "asc";
     const range = parseKeyRange(fields, this.#limits.keyBytesMax);
     return { kind: "range", range, order, limit, hasDefaultLimit: requested === undefined, values };

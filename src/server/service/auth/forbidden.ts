@@ -42,8 +42,12 @@ function missingFor(accessRequest: AccessRequest, permissions: Permissions): str
   }
 }
 
-function missingForOperation(operation: Operation, permissions: Permissions): string {
+function missingForOperation(operation: Operation | TransactionOperation, permissions: Permissions): string {
   switch (operation.kind) {
+    case "get":
+      return on("read", rangeOfKey(operation.key));
+    case "range":
+      return on("read", operation.range);
     case "put":
     case "delete":
       return on("write", rangeOfKey(operation.key));
@@ -85,21 +89,7 @@ function missingIn({ compares, success, failure }: Transaction, permissions: Per
   if (compare !== undefined) return on(compare.target === "value" ? "read" : "read or write", rangeOfKey(compare.key));
   const denied = [...success, ...failure].find((each) => isDenied({ success: [each] }));
   if (denied === undefined) return "a permission for this transaction";
-  return denied.kind === "txn" ? missingIn(denied.transaction, permissions) : neededBy(denied);
-}
-
-function neededBy(operation: Exclude<TransactionOperation, { kind: "txn" }>): string {
-  switch (operation.kind) {
-    case "put":
-    case "delete":
-      return on("write", rangeOfKey(operation.key));
-    case "deleteRange":
-      return on("write", operation.range);
-    case "get":
-      return on("read", rangeOfKey(operation.key));
-    case "range":
-      return on("read", operation.range);
-  }
+  return missingForOperation(denied, permissions);
 }
 
 function missingInRanges({ compares, success, failure }: RangeTransaction, permissions: Permissions): string {

@@ -130,6 +130,6 @@ function isSameRange(one: KeyRange, other: KeyRange): boolean {
 }
 
 /** Null is above every key. */
-function compareEnds(one: Uint8Array | null, other: Uint8Array | null): number {
+export function compareEnds(one: Uint8Array | null, other: Uint8Array | null): number {
   return one === null || other === null ? Number(one === null) - Number(other === null) : compareBytes(one, other);
 }

@@ -5,17 +5,16 @@
 
 import { randomInt, randomUUID } from "node:crypto";
 import type { MemberList } from "../../../actors/ingress/members/list.ts";
-import { type Outcome, Ticket } from "../../../actors/ingress/request.ts";
 import type { Relayed } from "../../../actors/protocol/ingress-raft.ts";
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { AccessRequest } from "../../../kv/permission.ts";
-import { successorOf } from "../../../kv/rows/keys.ts";
+import { rangeOfKey } from "../../../kv/permission.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import type { Configuration } from "../../../raft/types.ts";
 import { relayClusterVersion } from "../../../storage/format/cluster-version.ts";
 import type { Call } from "../auth/access.ts";
-import { type Dispatcher, linearizableRead } from "../dispatcher.ts";
+import { CallbackTicket, type Dispatcher, linearizableRead } from "../dispatcher.ts";
 import { isOlder } from "../freshness.ts";
 import type { StreamSlots } from "../watch/stream-slots.ts";
 import { type Batch, decodeRelayFrame, encodeRelayFrame, type RelayFrame } from "./frame.ts";
@@ -68,7 +67,8 @@ export class Relay {
   /** Needs the permission to read all keys. Works at any cluster version, so that an upgrade causes no gap. */
   subscribe(call: Call, request: SubscribeRequest, onSubscribed: OnSubscribed): void {
     const keys = [request, ...request.replaces].flatMap((each) => each.keys);
-    this.#admit(call, keys.map(readOf), false, () => {
+    const reads = keys.map((key): AccessRequest => ({ kind: "read", range: rangeOfKey(Buffer.from(key)) }));
+    this.#admit(call, reads, false, () => {
       this.#streams.checkCapacity(keys, request.replaces);
       onSubscribed((sink) => {
         const id = randomUUID();
@@ -153,7 +153,13 @@ export class Relay {
   #queryLeader(): void {
     const { backend, options, stopping } = this.#dispatcher;
     if (stopping) return;
-    backend.submit(new MembersTicket(this.#peers), { kind: "members" }, options.clock.monotonic() + stateAgeMsMax);
+    const ticket = new CallbackTicket((outcome) => {
+      if (outcome.kind !== "done") return;
+      const { members } = outcome.body as MemberList;
+      // Without a response from the leader, any member may reach it.
+      for (const { id, healthy, matchIndex } of members) if (healthy || matchIndex === null) this.#peers.markActive(id);
+    });
+    backend.submit(ticket, { kind: "members" }, options.clock.monotonic() + stateAgeMsMax);
   }
 
   #awaitVersion({ request }: Call, retry: () => void): void {
@@ -194,25 +200,4 @@ export class Relay {
       frames.map(({ peer, frame }) => ({ kind: "relayed", peer, bytes: encodeRelayFrame(frame) })),
     );
   }
-}
-
-class MembersTicket extends Ticket {
-  readonly #peers: RelayPeers;
-
-  constructor(peers: RelayPeers) {
-    super();
-    this.#peers = peers;
-  }
-
-  override onOutcome(outcome: Outcome): void {
-    if (outcome.kind !== "done") return;
-    const { members } = outcome.body as MemberList;
-    // Without a response from the leader, any member may reach it.
-    for (const { id, healthy, matchIndex } of members) if (healthy || matchIndex === null) this.#peers.markActive(id);
-  }
-}
-
-function readOf(text: string): AccessRequest {
-  const key = Buffer.from(text);
-  return { kind: "read", range: { from: key, to: successorOf(key) } };
 }

@@ -6,6 +6,7 @@
 
 import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
 import { isInRange } from "../../../kv/transaction.ts";
+import { compareEnds } from "../ranges/counts.ts";
 
 interface Node<Value> {
   readonly range: KeyRange;
@@ -30,10 +31,9 @@ export class RangeTree<Value> {
       found.values.add(value);
       return;
     }
-    const { from, to } = range;
     const values = new Set([value]);
-    const node: Node<Value> = { range, values, priority: Math.random(), left: null, right: null, maxEnd: to };
-    const [below, above] = split(this.#root, { from, to });
+    const node: Node<Value> = { range, values, priority: Math.random(), left: null, right: null, maxEnd: range.to };
+    const [below, above] = split(this.#root, range);
     this.#root = merge(merge(below, node), above);
   }
 
@@ -116,20 +116,13 @@ function without<Value>(node: Subtree<Value>, range: KeyRange): Subtree<Value> {
 
 function updateMaxEnd<Value>(node: Node<Value>): Node<Value> {
   let maxEnd = node.range.to;
-  for (const child of [node.left, node.right]) if (child !== null) maxEnd = greaterEnd(maxEnd, child.maxEnd);
+  for (const child of [node.left, node.right])
+    if (child !== null && compareEnds(child.maxEnd, maxEnd) > 0) maxEnd = child.maxEnd;
   node.maxEnd = maxEnd;
   return node;
 }
 
-function greaterEnd(one: Uint8Array | null, other: Uint8Array | null): Uint8Array | null {
-  if (one === null || other === null) return null;
-  return compareBytes(one, other) >= 0 ? one : other;
-}
-
 /** Orders by start, then by end. */
 function compareRanges(one: KeyRange, other: KeyRange): number {
-  const order = compareBytes(one.from, other.from);
-  if (order !== 0) return order;
-  if (one.to === null || other.to === null) return one.to === other.to ? 0 : one.to === null ? 1 : -1;
-  return compareBytes(one.to, other.to);
+  return compareBytes(one.from, other.from) || compareEnds(one.to, other.to);
 }
