@@ -156,7 +156,7 @@ describe("http: a cache group over an origin", () => {
     const held = origin.hold();
     const deferrable = node.text("g/a");
     expect(problemOf(await node.get("g/a", { "balsa-timeout": "20ms" })).code).to.equal("TIMEOUT");
-    held[0]?.end("late");
+    (await until("a load", () => held[0])).end("late");
     expect(await deferrable).to.equal("late");
   });
 
