@@ -178,7 +178,7 @@ function removedBytesOf({ key, value, leaseId, expiresAt }: KeyItem): number {
 
 /** How many stored items the operation can hold. 0 if the state machine's own limits keep them small. */
 function heldItemsMaxOf(operation: AnyOperation): number {
-  const isWide = "range" in operation && !isSingleKey(operation.range);
+  const isWide = hasRange(operation) && !isSingleKey(operation.range);
   if (operation.kind === "range") {
     if (!("returns" in operation) || operation.returns === "count" || operation.revision > 0) return 0;
     return isWide ? 2 * operation.limit || Infinity : 1;
@@ -187,8 +187,13 @@ function heldItemsMaxOf(operation: AnyOperation): number {
   return "previous" in operation && operation.previous ? 1 : 0;
 }
 
+function hasRange(operation: AnyOperation): operation is Extract<AnyOperation, { range: KeyRange }> {
+  const { kind } = operation;
+  return kind === "range" || kind === "deleteRange" || (kind === "delete" && "previous" in operation);
+}
+
 function rangeOf(operation: AnyOperation): KeyRange | undefined {
-  if ("range" in operation) return operation.range;
+  if (hasRange(operation)) return operation.range;
   return "key" in operation ? rangeOfKey(operation.key) : undefined;
 }
 
