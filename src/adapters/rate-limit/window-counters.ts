@@ -85,7 +85,7 @@ export class WindowCounters {
       const mayBeNewWindow = count < found.count + by || found.end <= this.#clock.now();
       // The write has counted, so a failure of this read must not fail the call.
       const latest = mayBeNewWindow ? await this.#read(key).catch(() => undefined) : undefined;
-      return { count, end: (latest ?? found).end };
+      return { count, end: (latest && latest.count >= count ? latest : found).end }; // A lower count lacks this write.
     }
   }
 

@@ -102,6 +102,17 @@ function testConcurrency(): void {
     expect(await slow.consume("a")).to.include({ consumedPoints: 1, msBeforeNext: 10_000 });
   });
 
+  it("report the ended window if a write counts in it, but its response is late", async () => {
+    await limiterOf().consume("a", 2);
+    const slow = intercepted(async (send) => {
+      const count = await send();
+      await cluster.advance("10s");
+      await limiterOf().consume("a");
+      return count;
+    });
+    expect(await failureOf(slow.consume("a"))).to.include({ consumedPoints: 3, msBeforeNext: 0 });
+  });
+
   it("report the next window if a late write counts in it", async () => {
     await limiterOf().consume("a");
     const slow = intercepted(async (send) => {
