@@ -11,7 +11,7 @@ interface Mail {
   readonly addedAt?: number;
 }
 
-const cluster = await memoryCluster({ now: new Date("2030-01-01T00:00:00Z") });
+const cluster = await memoryCluster({ now: new Date("2030-01-01T04:58:00Z") });
 const { client } = cluster;
 const calls: string[] = [];
 
@@ -48,11 +48,11 @@ await mails.add({ to: "bob" }, { id: "bob", replace: true });
 await cluster.advance("1s");
 await worker.stop();
 
-// A new worker, with another concurrency. The long `ttl` only saves renewals.
-const next = mails.work((mail) => send(mail), { concurrency: 8, keep: "1d", ttl: "1h" });
-await cluster.advance("5h");
+// A new worker, with another concurrency.
+const next = mails.work((mail) => send(mail), { concurrency: 8, keep: "1d" });
+await cluster.advance("1m");
 await next.stop();
-assert.deepEqual(calls, ["00:00:00 ada", "00:00:02 ada", "00:00:06 ada", "00:01:40 bob", "05:00:00 all"]);
+assert.deepEqual(calls, ["04:58:00 ada", "04:58:02 ada", "04:58:06 ada", "04:59:40 bob", "05:00:00 all"]);
 
 // A status page.
 await mails.addMany([{ value: { to: "ann" } }, { value: { to: "joe" }, delay: `${1500}ms` }]);
@@ -104,7 +104,7 @@ const importer = imports.work(
   { timeout: "365d", ttl: "1h" },
 );
 await imports.add("users.csv", { id: "users" });
-await cluster.advance("2h");
+await cluster.advance("16m");
 assert.equal(await client.getJson("progress/users"), 40);
 assert.deepEqual(await imports.counts(), { waiting: 0, running: 1, dead: 0 });
 await importer.stop();
