@@ -16,13 +16,13 @@ const itemValueOf = (name, data) => ({ name, data });
 export async function move(old, redis, client) {
   const queue = client.queue(old.name);
   const isBull = typeof old.process === "function";
-  const context = { old, redis, queue, isBull };
-  const states = ["active", "waiting", ...(isBull ? ["paused"] : ["prioritized", "waiting-children"]), "delayed"];
+  const states = ["active", "paused", "waiting", ...(isBull ? [] : ["prioritized", "waiting-children"]), "delayed"];
   const jobs = (await old.getJobs(states, 0, -1, true)).filter(Boolean);
   const schedules = (await (old.getJobSchedulers?.() ?? old.getRepeatableJobs())).filter(Boolean);
   if (jobs.length > 0 && !(await redis.exists(old.toKey(jobs[0].id))))
     throw new Error(`redis must be a client of the database that holds the queue ${old.name}, without a keyPrefix`);
 
+  const context = { old, redis, queue, isBull, ids: new Set(jobs.map((job) => job.id)) };
   const report = { jobs: 0, repeats: [], failed: await old.getFailedCount() };
   const left = [];
   const leave = (id) => (cause) => {
@@ -69,9 +69,13 @@ async function moveSchedule(context, schedule, tick, stored) {
     throw new Unmovable("a repeat has no every, limit, startDate or endDate; replace the schedule by hand");
   const { data = {}, opts = {} } = schedule.template ?? tick ?? {};
   const value = itemValueOf((tick ?? schedule).name, data);
-  const cron = rule.pattern ?? rule.cron;
+  const cron = (rule.pattern ?? rule.cron)?.trim().replace(/\s+/g, " "); // As Balsa stores it.
+  // "0 0 */1 * 1" means Mondays in Bull, but every day in Balsa.
+  if ([-3, -1].every((day) => /\w/.test(cron?.split(" ").at(day) ?? "")))
+    throw new Unmovable("Balsa may combine a day of the month and a weekday differently; replace the schedule by hand");
   const timezone = rule.utc ? "UTC" : (rule.tz ?? Intl.DateTimeFormat().resolvedOptions().timeZone);
-  if (stored && !isSameJson(stored.value, value)) throw new Unmovable("Balsa has another repeat with this id");
+  if (stored && !isSameJson([stored.cron, stored.timezone, stored.value], [cron, timezone, value]))
+    throw new Unmovable("Balsa has another repeat with this id");
 
   if (tick) await checkMovable(context, tick);
   await queue.repeat(schedule.key, cron, value, { ...optionsOf(context, opts), timezone });
@@ -109,11 +113,12 @@ async function copyJob(context, job) {
 }
 
 /** Jobs can share a deduplication id, but only one item gets it. Redis keeps that choice for a repeated call. */
-async function itemIdOf({ old, redis, queue }, job) {
+async function itemIdOf({ old, redis, queue, ids }, job) {
   const shared = job.deduplicationId ?? job.debounceId;
   if (!shared) return job.id;
   const holder = await queue.get(shared);
-  await redis.hsetnx(old.toKey(job.id), "balsaId", holder && holder.state !== "done" ? job.id : shared);
+  const isTaken = ids.has(shared) || (holder && holder.state !== "done");
+  await redis.hsetnx(old.toKey(job.id), "balsaId", isTaken ? job.id : shared);
   return await redis.hget(old.toKey(job.id), "balsaId");
 }
 

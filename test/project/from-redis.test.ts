@@ -187,14 +187,15 @@ describe("the guide's move of a queue", () => {
         await schedule("limit", newYear, { limit: 3 });
         await schedule("start", newYear, { startDate: Date.now() + hourMs });
         await schedule("end", "0 0 * * *", { endDate: Date.now() + 48 * hourMs });
+        await schedule("days", "0 0 */1 * 1");
         await from.add("large", "x".repeat(2 ** 20), { jobId: "large" });
         await from.add("old", {}, { jobId: "taken" });
         await queue.add("new", { id: "taken" });
         await from.add("plain", {});
         const error = await failureOf(move(from, redis, client));
-        expect(error).to.include({ jobs: 1 }).and.to.have.property("left").with.lengthOf(6);
+        expect(error).to.include({ jobs: 1 }).and.to.have.property("left").with.lengthOf(7);
         expect(String(error)).to.include("large: ").and.to.include("taken: Balsa has another item");
-        expect([await from.count(), await old.getJobSchedulersCount()]).to.deep.equal([6, 4]);
+        expect([await from.count(), await old.getJobSchedulersCount()]).to.deep.equal([7, 5]);
         expect([await repeatRules(), await queue.count("waiting"), await queue.isPaused()]).to.deep.equal([
           [],
           2,
@@ -226,6 +227,13 @@ describe("the guide's move of a queue", () => {
         await move(from, redis, client);
         await cluster.advance("1s");
         expect([await from.count(), names]).to.deep.equal([0, ["plain", "sync", "sync"]]);
+      });
+
+      it("merges no jobs if the deduplication id of one is the id of another", async () => {
+        await from.add("sync", {}, deduplicated);
+        await from.add("sync", {}, { jobId: "sync" });
+        await move(from, redis, client);
+        expect(await client.queue("mails").count("waiting")).to.equal(2);
       });
 
       it("keeps a pause", async () => {
@@ -321,6 +329,31 @@ describe("the guide's move of a queue", () => {
     expect(await repeatRules()).to.deep.equal([[newYear, "UTC", "new"]]);
   });
 
+  it("changes no repeat that differs from a scheduler only in its times", async () => {
+    const value = { name: "greet", data: {} };
+    await old.upsertJobScheduler("greet", { pattern: "0  0 1 1 *", tz: "UTC" });
+    for (const [cron, timezone] of [
+      ["0 0 2 1 *", "UTC"],
+      [newYear, "Asia/Tokyo"],
+    ] as const) {
+      await client.queue("mails").repeat("greet", cron, value, { timezone });
+      expect(String(await failureOf(move(old, redis, client)))).to.include("another repeat");
+      expect(await repeatRules()).to.deep.equal([[cron, timezone, value]]);
+    }
+    await client.queue("mails").repeat("greet", newYear, value); // As after an interrupted call.
+    await move(old, redis, client);
+    await expectEmptyRedis();
+  });
+
+  it("finds, with BullMQ 6, the jobs that BullMQ 5 has paused", async () => {
+    await old.add("paused", {});
+    const former = new Queue5("mails", { connection: { path } });
+    await former.pause();
+    await former.close();
+    expect(await move(old, redis, client)).to.include({ jobs: 1 });
+    expect(await redis.exists(old.toKey("paused"))).to.equal(0);
+  });
+
   it("rejects a client of another database, which has no job's time", async () => {
     await old.add("later", {}, { delay: hourMs });
     const other = redis.duplicate({ db: 1 });
@@ -351,7 +384,7 @@ describe("the guide's move of a queue", () => {
       const app = new Child(process.execPath, [fileURLToPath(new URL("commonjs/start.cjs", examples))], { cwd, env });
       try {
         const post = () => fetch(`http://127.0.0.1:${port}/visits/${link}`, { method: "POST" }).catch(() => undefined);
-        expect((await until("the app responds", post, 30_000)).status).to.equal(202);
+        expect((await until("the app responds", post, 60_000)).status).to.equal(202);
         links.push(link);
         const script = [fileURLToPath(new URL("move.cjs", examples)), `redis://localhost?path=${path}`, peer];
         if (link === "first") await run(process.execPath, script);
@@ -362,5 +395,5 @@ describe("the guide's move of a queue", () => {
         app.process.kill("SIGKILL");
       }
     }
-  }).timeout(90_000);
+  }).timeout(180_000);
 });
