@@ -7,10 +7,17 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { ListedMember, Member, MemberAddresses, NewMember } from "../../../client/api/members.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { withoutCall } from "../../../client/support/call-error.ts";
-import { withProgress } from "../../../cluster/launch/progress.ts";
 import { checkAddress, type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, promptOf } from "../io/confirm.ts";
-import { listingOutputOf, openClient, outputOf, printNotice, runAndClose, textFlag } from "../io/open-client.ts";
+import {
+  listingOutputOf,
+  openClient,
+  outputOf,
+  printNotice,
+  runAndClose,
+  textFlag,
+  withProgressText,
+} from "../io/open-client.ts";
 import { printDone, printMember, printMembers } from "../io/print.ts";
 import { orError } from "../status/survey.ts";
 
@@ -28,12 +35,8 @@ const waitingFor: Readonly<Record<MemberCommandName, (id: string) => string>> = 
 
 /** Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage. */
 export async function runMemberCommand(name: MemberCommandName, id: string, flags: Flags): Promise<number> {
-  return await withProgress(
-    () => waitingFor[name](id),
-    async () =>
-      await runAndClose(flags, await openClient(flags), name !== "list", (client) =>
-        changeMembers(client, name, id, flags),
-      ),
+  return await withProgressText(waitingFor[name](id), async () =>
+    runAndClose(flags, await openClient(flags), name !== "list", (client) => changeMembers(client, name, id, flags)),
   );
 }
 

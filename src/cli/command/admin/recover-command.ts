@@ -18,7 +18,6 @@ import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import { Cancellation, TransportError } from "../../../client/transport/transport.ts";
 import { readLocalEndpoint } from "../../../cluster/host/local-access.ts";
 import { detailOf } from "../../../cluster/join/http-exchange.ts";
-import { withProgress } from "../../../cluster/launch/progress.ts";
 import { recover, type Survivor } from "../../../cluster/offline/recover.ts";
 import { readSettings } from "../args/config-file.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
@@ -26,7 +25,7 @@ import { secretOf } from "../args/secret-flags.ts";
 import { clientSettings, restoreSettings } from "../args/settings.ts";
 import { printFields, updateReadProgress } from "../backup/backup-print.ts";
 import { confirmLoss } from "../io/confirm.ts";
-import { listFlag, openClient, outputOf, printNotice, textFlag } from "../io/open-client.ts";
+import { listFlag, openClient, outputOf, printNotice, textFlag, withProgressText } from "../io/open-client.ts";
 import { isSameAddress } from "../status/survey.ts";
 import { awaitFounding, forgettingNotice, originNotice } from "./recover-founding.ts";
 
@@ -40,17 +39,14 @@ export async function runRecover(flags: Flags): Promise<number> {
   if (flags["dead"] !== undefined) throw new UsageError("--dead needs --endpoints");
   const settings = readSettings(restoreSettings, flags);
   const data = settings.requiredText("data");
-  const progress = { text: `reading ${data}` };
   try {
-    const recovered = await withProgress(
-      () => progress.text,
-      () =>
-        recover({
-          data,
-          nodeId: settings.text("id"),
-          shouldProceed: (survivor) => confirmRecovery(survivor, flags),
-          onRead: (file) => updateReadProgress(progress, data, file),
-        }),
+    const recovered = await withProgressText(`reading ${data}`, (progress) =>
+      recover({
+        data,
+        nodeId: settings.text("id"),
+        shouldProceed: (survivor) => confirmRecovery(survivor, flags),
+        onRead: (file) => updateReadProgress(progress, data, file),
+      }),
     );
     if (recovered === null) return 1;
     const { nodeId, newClusterId, newRevision, keys, leases } = recovered;
@@ -155,9 +151,8 @@ async function replace({ send, before, path }: Target, flags: Flags): Promise<nu
   await send("POST", path);
   const oldId = before.stage.kind === "settled" ? before.stage.clusterId : undefined;
   const isReplaced = ({ stage }: InstanceStatus): boolean => stage.kind === "settled" && stage.replaces === oldId;
-  const { node, recoveryNotes = [] } = await withProgress(
-    () => `recovering ${before.httpAddr}`,
-    () => awaitOutcome(send, before, isReplaced, (status) => status.node?.hasLeader === true),
+  const { node, recoveryNotes = [] } = await withProgressText(`recovering ${before.httpAddr}`, () =>
+    awaitOutcome(send, before, isReplaced, (status) => status.node?.hasLeader === true),
   );
   for (const note of recoveryNotes) printNotice(note);
   printFields(outputOf(flags), { clusterId: node?.clusterId ?? "" });

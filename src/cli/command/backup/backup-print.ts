@@ -5,9 +5,9 @@
 
 import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { isError } from "../../../base/errors/caught.ts";
-import { BackupFormatError, type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
+import { BackupFormatError, readBackup, type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
 import { type BackupInput, nameOfBackup } from "../../../storage/backup/source.ts";
-import { type Progress, printNotice } from "../io/open-client.ts";
+import { type Progress, printNotice, withProgressText } from "../io/open-client.ts";
 import { type OutputFormat, printResult } from "../io/print.ts";
 import { StdoutFailure } from "../io/stdout.ts";
 
@@ -19,6 +19,13 @@ export function updateReadProgress(
 ): void {
   const share = bytes === undefined ? sizeOf(offset) : `${Math.floor((100 * offset) / bytes)} % of ${sizeOf(bytes)}`;
   progress.text = `verifying ${nameOfBackup(input)}: ${share}`;
+}
+
+/** Reads the whole backup, and shows how far it has come. */
+export function verifyWithProgress(input: BackupInput, name: string): Promise<VerifiedBackup> {
+  return withProgressText(`reading ${name}`, (progress) =>
+    readBackup(input, (_, file) => updateReadProgress(progress, input, file)),
+  );
 }
 
 type Fields = Readonly<Record<string, string | number>>;

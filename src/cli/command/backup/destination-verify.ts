@@ -6,12 +6,11 @@
 import { rankBackups } from "../../../auto/decide/backup-name.ts";
 import type { History } from "../../../auto/history/history.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
-import { withProgress } from "../../../cluster/launch/progress.ts";
-import { BackupFormatError, readBackup } from "../../../storage/backup/backup-file.ts";
+import { BackupFormatError } from "../../../storage/backup/backup-file.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, printNotice } from "../io/open-client.ts";
 import { printRows } from "../io/print.ts";
-import { fileErrorMessage, updateReadProgress } from "./backup-print.ts";
+import { fileErrorMessage, verifyWithProgress } from "./backup-print.ts";
 import { backupInputOf } from "./backup-stream.ts";
 import { reportOf } from "./destination-report.ts";
 import { conflictError, historyOf, pathOf, type SeriesLocation } from "./series.ts";
@@ -54,12 +53,8 @@ function restoredFiles(series: SeriesLocation, history: History): string[] {
 
 async function verify(series: SeriesLocation, file: string): Promise<Verification> {
   const input = backupInputOf(pathOf(series, file));
-  const progress = { text: `reading ${file}` };
   try {
-    const { revision, keys, bytes } = await withProgress(
-      () => progress.text,
-      () => readBackup(input, (_, read) => updateReadProgress(progress, input, read)),
-    );
+    const { revision, keys, bytes } = await verifyWithProgress(input, file);
     return { file, is: "sound", revision, keys, bytes };
   } catch (cause) {
     const problem = fileErrorMessage(cause);

@@ -67,29 +67,26 @@ export class ReplaceWriter {
   async write(comparison: Comparison): Promise<void> {
     const { ageMs, signal } = this.#options;
     this.#renewed = await renewedLeases(this.#client, comparison.ttls.present, ageMs(), signal);
-    await this.#load(comparison, this.#loader, (compared) => {
-      const { kind } = compared;
-      const isDue = kind === "create" || kind === "update" || (kind === "delete" && !this.#fullDisk.hasDeletedExtra);
-      return isDue ? this.#changeOf(compared) : undefined;
-    });
+    await this.#load(comparison, this.#loader, (kind) =>
+      kind === "delete" ? !this.#fullDisk.hasDeletedExtra : kind === "create" || kind === "update",
+    );
   }
 
   async #deleteExtra(comparison: Comparison): Promise<void> {
-    await this.#load(comparison, this.#deleter, (one) => (one.kind === "delete" ? this.#changeOf(one) : undefined));
+    await this.#load(comparison, this.#deleter, (kind) => kind === "delete");
   }
 
   async #load(
     comparison: Comparison,
     loader: KeyLoader<KeyChange>,
-    select: (compared: ComparedKey) => KeyChange | undefined,
+    isDue: (kind: ComparedKey["kind"]) => boolean,
   ): Promise<void> {
     for await (const compared of comparison.keys()) {
       this.#options.signal.throwIfAborted();
       this.#replaced.throwIfAborted();
-      const change = select(compared);
-      if (change === undefined) continue;
-      if (this.#renewed.has(compared.leaseId)) this.#leave(change.key);
-      else await loader.add(change);
+      if (!isDue(compared.kind)) continue;
+      if (this.#renewed.has(compared.leaseId)) this.#leave(compared.key);
+      else await loader.add(this.#changeOf(compared));
     }
     await loader.flush();
     this.#replaced.throwIfAborted();
@@ -108,7 +105,9 @@ export class ReplaceWriter {
 
   /** Drops the changes of keys that others have changed since the plan, and the deletions that are already made. */
   async #stillToWrite(changes: readonly KeyChange[]): Promise<readonly KeyChange[]> {
-    const revisions = await this.#modRevisionsOf(changes);
+    const existing = await readExisting(this.#client, changes);
+    this.#replaced.throwIfAborted();
+    const revisions = existing.map((head) => head?.modRevision ?? 0);
     const remaining: KeyChange[] = [];
     for (const [at, change] of changes.entries()) {
       const isAbsent = revisions[at] === 0;
@@ -116,13 +115,6 @@ export class ReplaceWriter {
       else if (!isAbsent || change.value !== null) this.#leave(change.key);
     }
     return remaining;
-  }
-
-  /** 0 for a key that is absent. */
-  async #modRevisionsOf(changes: readonly KeyChange[]): Promise<number[]> {
-    const existing = await readExisting(this.#client, changes);
-    this.#replaced.throwIfAborted();
-    return existing.map((head) => head?.modRevision ?? 0);
   }
 
   #leave(key: Uint8Array): void {

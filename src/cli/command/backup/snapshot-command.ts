@@ -8,8 +8,7 @@ import { tmpdir } from "node:os";
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { shellWord } from "../../../base/errors/shell-word.ts";
 import type { BackupTarget } from "../../../cluster/backup/save-backup.ts";
-import { withProgress } from "../../../cluster/launch/progress.ts";
-import { readBackup, type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
+import { type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
 import { openModeWarning } from "../../../storage/disk/files.ts";
 import { readSettings } from "../args/config-file.ts";
 import { isStream } from "../args/file-name.ts";
@@ -24,6 +23,7 @@ import {
   textFlag,
   untilInterrupted,
   withClient,
+  withProgressText,
 } from "../io/open-client.ts";
 import {
   backupSummaryOf,
@@ -32,6 +32,7 @@ import {
   reportingFileErrors,
   sizeOf,
   updateReadProgress,
+  verifyWithProgress,
 } from "./backup-print.ts";
 import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup, writableDirectory } from "./backup-stream.ts";
 import { replaceFrom, replaceRequestOf } from "./replace-command.ts";
@@ -72,7 +73,6 @@ async function save(path: string, target: BackupTarget, flags: Flags): Promise<n
     });
   }
   const { saveOfflineBackup } = await import("../../../cluster/backup/offline-backup.ts");
-  const progress = { text: `reading ${data}` };
   const signal = untilInterrupted();
   const write: WriteBackup = async (onBytes) => {
     const temporaryDirectory = writableDirectory(tmpdir());
@@ -80,9 +80,8 @@ async function save(path: string, target: BackupTarget, flags: Flags): Promise<n
     if (saved.loss !== null) printNotice(`the backup may lack writes that this node acknowledged: ${saved.loss}`);
     return saved;
   };
-  return await withProgress(
-    () => progress.text,
-    () => saveAndPrint({ path, target, signal }, flags, progress, write),
+  return await withProgressText(`reading ${data}`, (progress) =>
+    saveAndPrint({ path, target, signal }, flags, progress, write),
   );
 }
 
@@ -118,17 +117,13 @@ async function saveAndPrint(
 }
 
 async function inspect(path: string, flags: Flags): Promise<number> {
-  const progress = { text: `reading ${path}` };
-  const input = backupInputOf(path);
-  const read = (): Promise<VerifiedBackup> => readBackup(input, (_, file) => updateReadProgress(progress, input, file));
-  printFields(listingOutputOf(flags), backupSummaryOf(await withProgress(() => progress.text, read)));
+  printFields(listingOutputOf(flags), backupSummaryOf(await verifyWithProgress(backupInputOf(path), path)));
   return 0;
 }
 
 async function restore(path: string, flags: Flags): Promise<number> {
   const into = textFlag(flags, "into");
   const prefix = textFlag(flags, "prefix");
-  const progress = { text: `reading ${path}` };
   checkReplaceFlags(flags);
   if (into !== undefined) {
     if (flags["data"] !== undefined || flags["id"] !== undefined)
@@ -150,18 +145,16 @@ async function restore(path: string, flags: Flags): Promise<number> {
   if (!isNodeId(nodeId))
     throw new UsageError(`--id: ${JSON.stringify(nodeId)} is not 1 to 64 letters, digits, dots, dashes or underscores`);
   const { restoreCluster } = await import("../../../cluster/offline/restore.ts");
-  const restored = await withProgress(
-    () => progress.text,
-    () =>
-      withRereadableBackup(path, (backup) =>
-        restoreCluster({
-          ...{ backup, data, nodeId, withTokens: flags["withTokens"] === true },
-          onRead: (file) => updateReadProgress(progress, backup, file),
-          onVerified: () => {
-            progress.text = `${path} is verified; writing ${data}`;
-          },
-        }),
-      ),
+  const restored = await withProgressText(`reading ${path}`, (progress) =>
+    withRereadableBackup(path, (backup) =>
+      restoreCluster({
+        ...{ backup, data, nodeId, withTokens: flags["withTokens"] === true },
+        onRead: (file) => updateReadProgress(progress, backup, file),
+        onVerified: () => {
+          progress.text = `${path} is verified; writing ${data}`;
+        },
+      }),
+    ),
   );
   const { newClusterId, newRevision, keys, leases } = restored;
   printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });

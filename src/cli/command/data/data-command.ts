@@ -9,7 +9,7 @@ import { decodeJsonText } from "../../../base/json/text.ts";
 import type { Condition } from "../../../client/api/put.ts";
 import { type BalsaClient, type DeleteResult } from "../../../client/balsa-client.ts";
 import type { KeyRange, ReadOptions } from "../../../client/call/range.ts";
-import { claimStdin, isStdin } from "../args/file-name.ts";
+import { isStdin } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnPattern, adviceOnValue } from "../io/advice.ts";
 import { confirmAtPrompt, confirmDelete, deletesEverything } from "../io/confirm.ts";
@@ -86,7 +86,6 @@ async function put(
   flags: Flags,
   progress: Progress,
 ): Promise<number> {
-  if (argument === undefined) claimStdin("the value");
   const value = argument ?? (await readStdin("the value", progress));
   if (argument === undefined && value.length === 0) {
     printNotice(`no value was given, and stdin is empty: ${JSON.stringify(key)} gets an empty value`);
@@ -158,7 +157,6 @@ async function txn(
   progress: Progress,
 ): Promise<number> {
   const fromStdin = argument === undefined || isStdin(argument);
-  if (fromStdin) claimStdin("the transaction");
   const json = transactionText(fromStdin ? await readStdin("the transaction", progress) : argument);
   const question = "This transaction may delete the whole store. Go on?";
   if (deletesEverything(JSON.parse(json)) && !(await confirmAtPrompt(question, flags))) return 1;

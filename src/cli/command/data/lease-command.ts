@@ -12,7 +12,7 @@ import { isTransient } from "../../../client/call/call.ts";
 import { withoutCall } from "../../../client/support/call-error.ts";
 import { unitAdvice } from "../args/option.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { confirmAtPrompt, needsConfirmation, promptOf } from "../io/confirm.ts";
+import { confirmAtPrompt, promptOf, unconfirmedKeysMax } from "../io/confirm.ts";
 import {
   listingOutputOf,
   outputOf,
@@ -65,10 +65,8 @@ export async function runLeaseCommand(name: LeaseCommandName, argument: string, 
 async function confirmRevoke(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
   if (promptOf(flags) === undefined) return true;
   const { keys } = await client.leases.get(id);
-  return (
-    !needsConfirmation(keys) ||
-    (await confirmAtPrompt(`This deletes the ${keys.length} keys of lease ${id}. Go on?`, flags))
-  );
+  if (keys.length <= unconfirmedKeysMax) return true;
+  return await confirmAtPrompt(`This deletes the ${keys.length} keys of lease ${id}. Go on?`, flags);
 }
 
 /**

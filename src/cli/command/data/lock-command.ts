@@ -10,9 +10,8 @@ import { messageOf } from "../../../base/errors/caught.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { isTransient } from "../../../client/call/call.ts";
 import type { Lock } from "../../../client/recipes/lock.ts";
-import { withProgress } from "../../../cluster/launch/progress.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { clientVariables, numberFlag, outputOf, withLongRunningClient } from "../io/open-client.ts";
+import { clientVariables, numberFlag, outputOf, withLongRunningClient, withProgressText } from "../io/open-client.ts";
 import { printJson } from "../io/print.ts";
 import { reportOutages } from "../io/reachability.ts";
 import { writeOut } from "../io/stdout.ts";
@@ -32,9 +31,8 @@ export async function runLockCommand(name: string, command: readonly string[], f
   if (ttlMs !== undefined && ttlMs < ttlMsMin) throw new UsageError(`--ttl: ${ttlMs} ms is too short; 1s is the least`);
   const foreground = new Foreground();
   return await withLongRunningClient(flags, async (client) => {
-    const lock = await withProgress(
-      () => `waiting for the lock ${JSON.stringify(name)}`,
-      () => acquire(client, name, flags, foreground.interrupted),
+    const lock = await withProgressText(`waiting for the lock ${JSON.stringify(name)}`, () =>
+      acquire(client, name, flags, foreground.interrupted),
     );
     if (lock === undefined) return foreground.interruptedCode;
     try {

@@ -12,7 +12,7 @@ import type { Flags } from "../args/resolve.ts";
 import { printNotice } from "./open-client.ts";
 
 /** Deleting more keys than this needs confirmation, because the prefix may be a typo. */
-const unconfirmedKeysMax = 100;
+export const unconfirmedKeysMax = 100;
 /** One page. Counting further would take as long as the deletion. */
 const countedKeysMax = 1_000;
 
@@ -68,11 +68,6 @@ export async function confirmDelete(client: BalsaClient, prefix: string, flags: 
 export async function confirmAtPrompt(question: string, flags: Flags): Promise<boolean> {
   const terminal = promptOf(flags);
   return terminal === undefined || reportIfDeclined(await confirm(terminal, question));
-}
-
-/** Whether deleting these keys needs confirmation. */
-export function needsConfirmation(keys: readonly unknown[]): boolean {
-  return keys.length > unconfirmedKeysMax;
 }
 
 /** Reports a declined question on stderr, and returns `confirmed`. */

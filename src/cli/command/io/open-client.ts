@@ -15,7 +15,7 @@ import { type LocalEndpoint, makeLocalClient } from "../../../cluster/host/local
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import { readSettings } from "../args/config-file.ts";
-import { isStream } from "../args/file-name.ts";
+import { claimStdin, isStream } from "../args/file-name.ts";
 import { type Flags, flagAttribute, UsageError } from "../args/resolve.ts";
 import { rejectBesideSecret, secretOf } from "../args/secret-flags.ts";
 import { variableOf } from "../args/setting.ts";
@@ -39,16 +39,23 @@ export async function withClient(
 ): Promise<number> {
   const client = await openClient(flags, 2, localEndpoint);
   const waiting = `waiting for a response from ${client.endpoints.map(({ host }) => host).join(", ")}`;
-  const progress = { text: waiting };
-  return await withProgress(
-    () => progress.text,
-    () => runAndClose(flags, client, writes, () => work(client, progress)),
+  return await withProgressText(waiting, (progress) =>
+    runAndClose(flags, client, writes, () => work(client, progress)),
   );
 }
 
 /** The text that a terminal shows during a slow command. Empty text shows nothing. */
 export interface Progress {
   text: string;
+}
+
+/** Shows `text` while `work` runs. `work` may replace the text. */
+export function withProgressText<Result>(text: string, work: (progress: Progress) => Promise<Result>): Promise<Result> {
+  const progress = { text };
+  return withProgress(
+    () => progress.text,
+    () => work(progress),
+  );
 }
 
 /** For commands that run until interrupted. Each call tries the endpoints until its timeout. */
@@ -195,6 +202,7 @@ export function untilInterrupted(): AbortSignal {
 
 /** Reads stdin to its end. Hides the progress text meanwhile, because the user may be typing. */
 export async function readStdin(what: string, progress: Progress): Promise<Uint8Array> {
+  claimStdin(what);
   const { text } = progress;
   progress.text = "";
   if (process.stdin.isTTY) process.stderr.write(`balsa: reading ${what} from stdin until its end (Ctrl-D)\n`);

@@ -20,7 +20,7 @@ function lines(...parts: readonly Uint8Array[]): Uint8Array {
 
 const newLine = Buffer.from("\n");
 
-function writeLine(line: string): Promise<boolean> {
+export function writeLine(line: string): Promise<boolean> {
   return writeStdout(safeText(process.stdout, `${line}\n`));
 }
 

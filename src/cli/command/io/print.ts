@@ -7,6 +7,7 @@ import { isUtf8 } from "node:buffer";
 import type { ListedMember, Member } from "../../../client/api/members.ts";
 import type { KeyValue } from "../../../client/balsa-client.ts";
 import type { JsonObject } from "../../../client/call/response.ts";
+import { isObject } from "../../../client/call/response.ts";
 import { base64Of } from "../../../client/support/base64.ts";
 import { jsonField, textOf } from "../../../client/support/bytes.ts";
 import { baseOf } from "../../../client/transport/endpoints.ts";
@@ -96,10 +97,7 @@ export function printDone(output: OutputFormat, subject: Readonly<Record<string,
 }
 
 function cellOf(column: (typeof statusColumns)[number], value: unknown): string {
-  if (column === "leader") {
-    const named = typeof value === "object" && value !== null && "id" in value;
-    return named && typeof value.id === "string" ? value.id : "-";
-  }
+  if (column === "leader") return isObject(value) && typeof value["id"] === "string" ? value["id"] : "-";
   return typeof value === "string" || typeof value === "number" ? String(value) : "-";
 }
 

@@ -16,8 +16,8 @@ import { loadRepeats } from "../../../client/inspect/repeats.ts";
 import { loadNamed, type Named, type PageRequest, type Reader, type RowPage } from "../../../client/inspect/scan.ts";
 import { ValueStarts } from "../../../client/inspect/value-starts.ts";
 import type { Flags } from "../args/resolve.ts";
-import { listingOutputOf, numberFlag, printNotice, textFlag } from "../io/open-client.ts";
-import { itemFormat, type ListedItem, queueFormat, RowPrinter, repeatFormat, shownBytesMax } from "./queue-print.ts";
+import { listingOutputOf, numberFlag, textFlag } from "../io/open-client.ts";
+import { itemFormat, type ListedItem, printPages, queueFormat, repeatFormat, shownBytesMax } from "./queue-print.ts";
 
 const pageSize = 100;
 const states = ["dead", "running", "waiting", "done"] as const;
@@ -25,43 +25,36 @@ const states = ["dead", "running", "waiting", "done"] as const;
 type Pages<Row> = AsyncIterable<readonly Row[]>;
 
 export async function listQueues(reader: Reader, flags: Flags): Promise<number> {
-  const printer = new RowPrinter(listingOutputOf(flags), queueFormat);
   const notices: string[] = [];
   const pages = pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadNamed(reader, "queue", request, loadQueue));
-  for await (const rows of upToLimit(pages, flags, "queues", notices)) if (!(await printer.print(rows))) return 0;
-  printer.end();
-  for (const notice of notices) printNotice(notice);
+  await printPages(flags, queueFormat, upToLimit(pages, flags, "queues", notices), notices);
   return 0;
 }
 
 export async function listItems(reader: Reader, named: Named, flags: Flags): Promise<number> {
-  const output = listingOutputOf(flags);
-  const printer = new RowPrinter(output, itemFormat);
   const notices: string[] = [];
   const queue = await loadQueue(reader, named);
-  const bytesMax = output === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
-  for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
-    if (state === "running" && queue.running.isCut) notices.push(`only the first ${countMax} running items were read`);
-    const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "");
-    for await (const rows of upToLimit(pages, flags, `${state} items`, notices)) {
-      const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
-      if (!(await printer.print(await values.addTo(reader, rows)))) return 0;
+  const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
+  async function* pagesOfStates(): Pages<ListedItem> {
+    for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
+      if (state === "running" && queue.running.isCut)
+        notices.push(`only the first ${countMax} running items were read`);
+      const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "");
+      for await (const rows of upToLimit(pages, flags, `${state} items`, notices)) {
+        const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
+        yield await values.addTo(reader, rows);
+      }
     }
   }
-  printer.end();
-  for (const notice of notices) printNotice(notice);
+  await printPages(flags, itemFormat, pagesOfStates(), notices);
   return 0;
 }
 
 export async function listRepeats(reader: Reader, named: Named, flags: Flags): Promise<number> {
-  const output = listingOutputOf(flags);
-  const printer = new RowPrinter(output, repeatFormat);
   const notices: string[] = [];
-  const bytesMax = output === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
+  const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
   const pages = pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadRepeats(reader, named, request, bytesMax));
-  for await (const rows of upToLimit(pages, flags, "repeats", notices)) if (!(await printer.print(rows))) return 0;
-  printer.end();
-  for (const notice of notices) printNotice(notice);
+  await printPages(flags, repeatFormat, upToLimit(pages, flags, "repeats", notices), notices);
   return 0;
 }
 

@@ -12,11 +12,10 @@ import type { QueueItem } from "../../../client/recipes/queue/work-queue.ts";
 import { base64Of } from "../../../client/support/base64.ts";
 import { textOf } from "../../../client/support/bytes.ts";
 import type { Flags } from "../args/resolve.ts";
-import { listingOutputOf } from "../io/open-client.ts";
-import { type OutputFormat, print, printJson } from "../io/print.ts";
-import { writeStdout } from "../io/stdout.ts";
+import { listingOutputOf, printNotice } from "../io/open-client.ts";
+import { print, printJson } from "../io/print.ts";
+import { writeLine } from "../io/print-items.ts";
 import { escapeControls, printRecord, printTable } from "../io/table.ts";
-import { safeText } from "../io/terminal.ts";
 
 export interface ListedItem extends ItemRow {
   readonly state: QueueItem<unknown>["state"];
@@ -67,34 +66,23 @@ export const repeatFormat: RowFormat<RepeatRow> = {
   }),
 };
 
-/** `simple` and `json` print one line per row at once. A table waits for all rows. */
-export class RowPrinter<Row> {
-  readonly #output: OutputFormat;
-  readonly #format: RowFormat<Row>;
-  readonly #cells: (readonly string[])[] = [];
-
-  constructor(output: OutputFormat, format: RowFormat<Row>) {
-    this.#output = output;
-    this.#format = format;
+/** Prints each page as it arrives, but a table only at the end. Then prints `notices`, unless stdout was closed. */
+export async function printPages<Row>(
+  flags: Flags,
+  format: RowFormat<Row>,
+  pages: AsyncIterable<readonly Row[]>,
+  notices: readonly string[],
+): Promise<void> {
+  const output = listingOutputOf(flags);
+  const lineOf = (row: Row): string =>
+    output === "json" ? JSON.stringify(format.jsonOf(row)) : escapeControls(format.lineOf(row));
+  const cells: (readonly string[])[] = [];
+  for await (const rows of pages) {
+    if (output === "table") cells.push(...rows.map(format.cellsOf));
+    else for (const row of rows) if (!(await writeLine(lineOf(row)))) return;
   }
-
-  /** Returns false once stdout is closed or has failed. */
-  async print(rows: readonly Row[]): Promise<boolean> {
-    const { cellsOf, lineOf, jsonOf } = this.#format;
-    if (this.#output === "table") {
-      this.#cells.push(...rows.map(cellsOf));
-      return true;
-    }
-    for (const row of rows) {
-      const line = this.#output === "json" ? JSON.stringify(jsonOf(row)) : escapeControls(lineOf(row));
-      if (!(await writeStdout(safeText(process.stdout, `${line}\n`)))) return false;
-    }
-    return true;
-  }
-
-  end(): void {
-    if (this.#output === "table") printTable(this.#format.head, this.#cells);
-  }
+  if (output === "table") printTable(format.head, cells);
+  for (const notice of notices) printNotice(notice);
 }
 
 export function printQueue(flags: Flags, queue: Queue): void {

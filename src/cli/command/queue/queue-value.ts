@@ -5,7 +5,7 @@
 
 import { parseJsonText } from "../../../base/json/parse.ts";
 import { decodeJsonText } from "../../../base/json/text.ts";
-import { claimStdin, isStdin } from "../args/file-name.ts";
+import { isStdin } from "../args/file-name.ts";
 import { UsageError } from "../args/resolve.ts";
 import { type Progress, readStdin } from "../io/open-client.ts";
 import { escapeLine } from "../io/terminal.ts";
@@ -28,7 +28,6 @@ function isKept(number: string): boolean {
 }
 
 async function textOfStdin(progress: Progress): Promise<string> {
-  claimStdin("the value");
   const decoded = decodeJsonText(await readStdin("the value", progress));
   if (decoded.kind === "text") return decoded.text;
   throw new UsageError(`the value on stdin is not UTF-8: ${decoded.why}`);
