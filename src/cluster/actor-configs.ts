@@ -22,7 +22,7 @@ import type { NodeCalls } from "./join/node-calls.ts";
 import { defaults, nodeLimits, raftOptions, stateAgeMsMax } from "./options/defaults.ts";
 import type { NodeOptions } from "./options/options.ts";
 import { programCachesOf } from "./options/program-caches.ts";
-import { consoleDirectory, packageVersion, threadEntry } from "./package-files.ts";
+import { consoleDirectory, packageVersion, type ThreadName, threadEntry } from "./package-files.ts";
 
 export interface NodeConfig {
   readonly options: NodeOptions;
@@ -47,20 +47,15 @@ export interface NodeConfig {
 export function actorSpecsOf(config: NodeConfig): ThreadsOptions["actors"] {
   // Only the second entry has the code of etcd's API.
   const ingress = config.addresses.etcdListen === undefined ? "ingress" : "ingress-etcd";
-  const { containerBytes } = config;
+  const threadOf = (actor: keyof ThreadsOptions["actors"], entry: ThreadName = actor) => ({
+    entry: threadEntry(entry),
+    limits: resourceLimitsOf(actor, config.containerBytes),
+  });
   return {
-    log: { entry: threadEntry("log"), config: logConfig(config), limits: resourceLimitsOf("log", containerBytes) },
-    store: {
-      entry: threadEntry("store"),
-      config: storeConfig(config),
-      limits: resourceLimitsOf("store", containerBytes),
-    },
-    raft: { entry: threadEntry("raft"), config: raftConfig(config), limits: resourceLimitsOf("raft", containerBytes) },
-    ingress: {
-      entry: threadEntry(ingress),
-      config: ingressConfig(config),
-      limits: resourceLimitsOf("ingress", containerBytes),
-    },
+    log: { ...threadOf("log"), config: logConfig(config) },
+    store: { ...threadOf("store"), config: storeConfig(config) },
+    raft: { ...threadOf("raft"), config: raftConfig(config) },
+    ingress: { ...threadOf("ingress", ingress), config: ingressConfig(config) },
   };
 }
 

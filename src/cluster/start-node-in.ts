@@ -180,23 +180,9 @@ async function startActors(
   // Each port for clients may fill up, so a second one takes a node's share of the descriptors.
   const ports = addresses.etcdListen === undefined ? 1 : 2;
   const connections = chooseBounds(environment.nodesInProcess * ports, loggerOf(options.log));
-  const { hasProgram, nodeTokenFile } = environment;
+  const containerBytes = readContainerBytes();
   const node = new RunningNode(
-    {
-      options,
-      addresses,
-      directory,
-      identity,
-      begin,
-      connections,
-      containerBytes: readContainerBytes(),
-      nodesInProcess: environment.nodesInProcess,
-      credentials,
-      calls,
-      hasProgram,
-      nodeTokenFile,
-      managed,
-    },
+    { ...environment, options, addresses, directory, identity, begin, connections, containerBytes, credentials, calls },
     { isTemporary: temporary, localToken: environment.localToken ?? newLocalToken() },
   );
   await node.start(environment.cuts, signal, managed);

@@ -54,7 +54,7 @@ export class Backups {
 
   constructor(dependencies: BackupsDependencies) {
     const { name, isAlone, plan, log } = dependencies;
-    const { destination, everyMs, hasInterval, keep, recentBytes, restore, required } = plan;
+    const { destination, tokens: _tokens, ...policy } = plan;
     this.#dependencies = dependencies;
     this.#store = watchedStore(openDestination(destination), {
       warn: log.warn,
@@ -64,19 +64,7 @@ export class Backups {
     const location = locationOf(this.#store);
     const commandTarget = typeof destination === "string" || location.startsWith("s3://") ? location : null;
     const series = seriesOf(name, isAlone);
-    this.config = {
-      name,
-      isAlone,
-      series,
-      location,
-      commandTarget,
-      everyMs,
-      hasInterval,
-      keep,
-      recentBytes,
-      restore,
-      required,
-    };
+    this.config = { ...policy, name, isAlone, series, location, commandTarget };
   }
 
   async start(): Promise<void> {

@@ -12,6 +12,8 @@ export interface StopTime {
   readonly stopAtMs: number | null;
 }
 
+type StopPlan = StopTime & { readonly restore: boolean };
+
 /** The first request starts the grace period. A process that has outlived that period gets a new one. */
 export function withStopRequest(time: StopTime, wallMs: number): StopTime {
   const { graceMs = Number.POSITIVE_INFINITY, stopAtMs } = time;
@@ -26,7 +28,7 @@ export function msUntilKill(time: StopTime, wallMs: number): number | null {
 }
 
 /** The limit of a wait that comes before the final backup. It leaves half of the remaining grace period. */
-export function waitMsMax(usualMs: number, time: StopTime & { readonly restore: boolean }, wallMs: number): number {
+export function waitMsMax(usualMs: number, time: StopPlan, wallMs: number): number {
   const remainingMs = time.restore ? msUntilKill(time, wallMs) : null;
   return remainingMs === null ? usualMs : Math.min(usualMs, Math.floor(remainingMs / 2));
 }
@@ -35,7 +37,7 @@ export function waitMsMax(usualMs: number, time: StopTime & { readonly restore: 
 const drainMsBeforeBackup = 2_000;
 
 /** The limit of a wait for the app's own work. The app's shutdown, the hand-over and the final backup all follow it. */
-export function drainMsMax(usualMs: number, time: StopTime & { readonly restore: boolean }, wallMs: number): number {
+export function drainMsMax(usualMs: number, time: StopPlan, wallMs: number): number {
   const remainingMs = msUntilKill(time, wallMs);
   if (remainingMs !== null) return Math.min(usualMs, Math.floor(remainingMs / 4));
   return time.restore ? Math.min(usualMs, drainMsBeforeBackup) : usualMs;
@@ -53,11 +55,7 @@ export interface LeaveLimits {
   readonly hasGrace?: boolean;
 }
 
-export function leaveLimitsOf(
-  usualMs: number,
-  time: StopTime & { readonly restore: boolean },
-  wallMs: number,
-): LeaveLimits {
+export function leaveLimitsOf(usualMs: number, time: StopPlan, wallMs: number): LeaveLimits {
   const remainingMs = msUntilKill(time, wallMs) ?? 0;
   const usualMsMax = waitMsMax(usualMs, time, wallMs);
   const extendedMsMax = Math.max(usualMsMax, waitMsMax(remainingMs - stopMs, time, wallMs));

@@ -25,14 +25,8 @@ import type { FinalFile, FinalTask, Restored, RestoreTask } from "./thread.ts";
 const copyAttemptsMax = 20;
 
 /** Every voter of the founding derives the same snapshot from the same file and time. */
-export async function writeRestoredNode({
-  root,
-  file,
-  founding,
-  nodeId,
-  startMs,
-  secret,
-}: RestoreTask): Promise<Restored> {
+export async function writeRestoredNode(task: RestoreTask): Promise<Restored> {
+  const { root, file, founding, nodeId, startMs, secret } = task;
   const { clusterId, expect, dropAfterMs } = founding;
   const scanned = await scanBackup(file, true, () => undefined, startMs);
   const voters = founding.voters.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));

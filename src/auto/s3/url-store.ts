@@ -16,10 +16,7 @@ const sdkName = "@aws-sdk/client-s3";
 /** The store holds no connection between its requests, so it needs no closing. */
 export function urlStore(url: string): BackupStore {
   let s3: S3 | undefined;
-  return bucketStore(folderAt(url), () => {
-    s3 ??= connect();
-    return s3;
-  });
+  return bucketStore(folderAt(url), () => (s3 ??= connect()));
 }
 
 /** Finds the SDK without loading it. Throws a StartError if it is not installed. */

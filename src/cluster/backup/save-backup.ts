@@ -4,7 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { type FileHandle, open, rm, stat } from "node:fs/promises";
+import { open, rm, stat } from "node:fs/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { copyBackup, readBackup, type VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { orStorageError, privateFileMode, renameDurably } from "../../storage/disk/files.ts";
@@ -59,7 +59,13 @@ async function saveToFile(
   const file = await orStorageError(`cannot write ${path}`, () => open(temporary, "wx", privateFileMode));
   try {
     try {
-      await writeChunks(path, file, await request(), onBytes);
+      let bytes = 0;
+      for await (const chunk of await request()) {
+        await orStorageError(`cannot write ${path}`, () => file.writeFile(chunk));
+        bytes += chunk.byteLength;
+        onBytes(bytes);
+      }
+      await orStorageError(`cannot write ${path}`, () => file.sync());
     } finally {
       await file.close();
     }
@@ -70,19 +76,4 @@ async function saveToFile(
     await rm(temporary, { force: true });
     throw cause;
   }
-}
-
-async function writeChunks(
-  path: string,
-  file: FileHandle,
-  chunks: AsyncIterable<Uint8Array>,
-  onBytes: (bytes: number) => void,
-): Promise<void> {
-  let bytes = 0;
-  for await (const chunk of chunks) {
-    await orStorageError(`cannot write ${path}`, () => file.writeFile(chunk));
-    bytes += chunk.byteLength;
-    onBytes(bytes);
-  }
-  await orStorageError(`cannot write ${path}`, () => file.sync());
 }

@@ -7,15 +7,9 @@ import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
-import { detailOf } from "../join/http-exchange.ts";
+import { detailOf, type Method } from "../join/http-exchange.ts";
 import { type JoinRequest, join, type Seeds } from "../join/join.ts";
-import {
-  type CallLimits,
-  type ListedMember,
-  membersIn,
-  type NodeCalls,
-  type NodeEndpoint,
-} from "../join/node-calls.ts";
+import { type ListedMember, membersIn, type NodeCalls, type NodeEndpoint } from "../join/node-calls.ts";
 import type { HealingRecord } from "./record.ts";
 
 export interface ResyncDependencies {
@@ -140,13 +134,7 @@ export class LostMember {
   /** Returns why the removal was rejected, or null. */
   async #requestRemoval(url: string): Promise<string | null> {
     const body = { id: this.#identity.nodeId };
-    const response = await this.#dependencies.calls.request(
-      "POST",
-      url,
-      "/remove",
-      body,
-      this.#limits(removeTimeoutMs),
-    );
+    const response = await this.#request("POST", url, "/remove", body, removeTimeoutMs);
     return response.status === 200 || response.body["code"] === "MEMBER_NOT_FOUND" ? null : detailOf(response);
   }
 
@@ -159,9 +147,7 @@ export class LostMember {
     const { nodeId, incarnation } = this.#identity;
     if (incarnation === null) return true;
     const body = { httpAddr, raftAddr, incarnation };
-    const { calls } = this.#dependencies;
-    const pending = calls.request("PATCH", url, `/cluster/members/${nodeId}`, body, this.#limits(requestTimeoutMs));
-    const response = await pending.catch(() => null);
+    const response = await this.#request("PATCH", url, `/cluster/members/${nodeId}`, body).catch(() => null);
     if (response?.body["code"] === "MEMBER_EXISTS") {
       throw new StartError(
         `another data directory is ${nodeId} in its cluster by now, and this one is damaged: it cannot be resynced`,
@@ -181,17 +167,17 @@ export class LostMember {
   }
 
   async #fetchListingAt(endpoint: NodeEndpoint): Promise<MemberListing | null> {
-    const { calls } = this.#dependencies;
-    const status = await calls.request("GET", endpoint, "/status", undefined, this.#limits(requestTimeoutMs));
+    const status = await this.#request("GET", endpoint, "/status");
     if (status.status === 401) this.#denial = `${status.url} rejects this node: ${detailOf(status)}`;
     if (status.body["clusterId"] !== this.#identity.clusterId) return null;
     const { url } = status;
-    const listed = await calls.request("GET", url, "/cluster/members", undefined, this.#limits(requestTimeoutMs));
+    const listed = await this.#request("GET", url, "/cluster/members");
     return Array.isArray(listed.body["members"]) ? { url, members: membersIn(listed) } : null;
   }
 
-  #limits(timeoutMs: number): CallLimits {
-    return { timeoutMs, signal: this.#dependencies.signal, memberOf: this.#identity.clusterId };
+  #request(method: Method, url: string, path: string, body?: object, timeoutMs = requestTimeoutMs) {
+    const { calls, signal } = this.#dependencies;
+    return calls.request(method, url, path, body, { timeoutMs, signal, memberOf: this.#identity.clusterId });
   }
 
   #logIfChanged(message: string): void {

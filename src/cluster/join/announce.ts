@@ -142,15 +142,10 @@ async function trySendAddresses(
   { calls, clusterId, own, signal, log }: AnnounceDependencies,
 ): Promise<string | null> {
   const { id, httpAddr, raftAddr, incarnation } = localNode;
+  const limits = { timeoutMs, signal, memberOf: clusterId };
   const failures: string[] = [];
   for (const node of nodes) {
-    const pending = calls.request(
-      "PATCH",
-      node,
-      `/cluster/members/${id}`,
-      { httpAddr, raftAddr, incarnation },
-      { timeoutMs, signal, memberOf: clusterId },
-    );
+    const pending = calls.request("PATCH", node, `/cluster/members/${id}`, { httpAddr, raftAddr, incarnation }, limits);
     const response = await pending.catch((cause: Error): string => cause.message);
     if (typeof response === "object" && response.status === 200) {
       log.info(`told the cluster through ${response.url} that this node is at ${httpAddr} / ${raftAddr} now`);

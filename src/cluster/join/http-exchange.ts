@@ -19,7 +19,7 @@ export type Method = "GET" | "POST" | "PATCH";
 
 export interface ExchangeOptions {
   readonly timeoutMs: number;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   readonly token?: string | undefined;
   readonly clusterId?: string | undefined;
   readonly headers?: Readonly<Record<string, string>>;

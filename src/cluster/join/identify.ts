@@ -74,14 +74,9 @@ async function rejoinIfMember(
 }
 
 function beginningOf({ begin, data }: NodeOptions, syntax: OptionSyntax): NodeOrigin {
-  switch (begin.kind) {
-    case "bootstrap":
-    case "join":
-      return begin;
-    case "continue":
-      throw new StartError(
-        `${data} is empty, and this node was not told how to begin: say ${syntax.bootstrap} to start a new cluster with ` +
-          `this node alone, or ${syntax.join("http://127.0.0.1:8091")} to become a member of the cluster at that URL`,
-      );
-  }
+  if (begin.kind !== "continue") return begin;
+  throw new StartError(
+    `${data} is empty, and this node was not told how to begin: say ${syntax.bootstrap} to start a new cluster with ` +
+      `this node alone, or ${syntax.join("http://127.0.0.1:8091")} to become a member of the cluster at that URL`,
+  );
 }

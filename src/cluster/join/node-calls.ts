@@ -128,11 +128,8 @@ export class NodeCalls {
     body: unknown,
     { timeoutMs, signal, clusterId, memberOf = clusterId, isOwn }: CallLimits & { readonly isOwn: boolean },
   ): Promise<NodeResponse> {
-    const options = {
-      timeoutMs,
-      ...(signal === undefined ? {} : { signal }),
-      ...(url.startsWith("https:") ? { agent: isOwn ? this.#ownAgent : this.#agents.agent } : {}),
-    };
+    const agent = url.startsWith("https:") && (isOwn ? this.#ownAgent : this.#agents.agent);
+    const options = { timeoutMs, signal, ...(agent && { agent }) };
     let token = isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token);
     if (token !== undefined && !isOwn) {
       const get = (route: string) => exchangeJson("GET", `${url}${route}`, undefined, options);

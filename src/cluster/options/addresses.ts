@@ -66,15 +66,10 @@ export function followingAddress(first: string, offset: number): string {
 }
 
 /** Returns which ports require both TLS and authentication. */
-export function securedPorts({
-  secret,
-  tls,
-  peerTls,
-  tokens,
-}: Pick<NodeOptions, "secret" | "tls" | "peerTls" | "tokens">): {
-  readonly http: boolean;
-  readonly raft: boolean;
-} {
+export function securedPorts(
+  security: Pick<NodeOptions, "secret" | "tls" | "peerTls" | "tokens">,
+): Readonly<Record<"http" | "raft", boolean>> {
+  const { secret, tls, peerTls, tokens } = security;
   if (secret !== undefined) return { http: true, raft: true };
   const isRequired = (options: { readonly mode?: TlsMode } | undefined): boolean =>
     options !== undefined && (options.mode ?? "required") === "required";

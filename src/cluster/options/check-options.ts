@@ -10,7 +10,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
 import { isObject } from "../../client/call/response.ts";
-import type { ClusterOptions, OfEachNode } from "./cluster-options.ts";
+import { type ClusterOptions, perNodeOptions } from "./cluster-options.ts";
 import { nodeLimits } from "./defaults.ts";
 import {
   aBoolean,
@@ -99,17 +99,6 @@ const tlsExpectations: Readonly<Record<string, Expectation>> = {
   ca: pemSource,
   mode: oneOf(tlsModes.map((mode) => `"${mode}"`).join(" or "), (value) => tlsModes.some((mode) => mode === value)),
 };
-
-const perNodeOptions: readonly Exclude<OfEachNode, "data" | "peerTls" | "log">[] = [
-  "id",
-  "http",
-  "raft",
-  "begin",
-  "advertiseHttp",
-  "advertiseRaft",
-  "advertiseEtcd",
-  "nodeToken",
-];
 
 /** Throws a StartError. Undefined options count as omitted. `names` are the options that `caller` adds. */
 export function checkNodeOptions(options: StartOptions, caller = "startNode", names: readonly string[] = []): void {

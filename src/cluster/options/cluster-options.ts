@@ -7,19 +7,19 @@ import { type LogLine } from "../../base/logger.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import type { BalsaNode, NodeOptions } from "./options.ts";
 
-/** The options that `startCluster` sets for each node. */
-export type OfEachNode =
-  | "id"
-  | "http"
-  | "raft"
-  | "data"
-  | "begin"
-  | "advertiseHttp"
-  | "advertiseRaft"
-  | "advertiseEtcd"
-  | "peerTls"
-  | "nodeToken"
-  | "log";
+/** The options that `startCluster` chooses for each node. It warns if one is given. */
+export const perNodeOptions = [
+  "id",
+  "http",
+  "raft",
+  "begin",
+  "advertiseHttp",
+  "advertiseRaft",
+  "advertiseEtcd",
+  "nodeToken",
+] as const;
+
+type OfEachNode = (typeof perNodeOptions)[number] | "data" | "peerTls" | "log";
 
 /** Also accepts any node option that all nodes share, such as `tickMs`. */
 export interface ClusterOptions extends Partial<Omit<NodeOptions, OfEachNode>> {
