@@ -123,7 +123,8 @@ export class MemoryGate {
       if (!this.#isLongLeasedKey(each) || view.get(each.key)?.leaseId === each.leaseId) continue;
       addedBytes.set(each.leaseId, (addedBytes.get(each.leaseId) ?? 0) + each.key.length);
     }
-    for (let [leaseId, bytes] of addedBytes) {
+    for (const [leaseId, added] of addedBytes) {
+      let bytes = added;
       if (bytes + (view.lease(leaseId)?.keys ?? 0) * this.#keyBytesMax <= bytesMax) continue;
       let keys: readonly Uint8Array[] = [];
       do {
