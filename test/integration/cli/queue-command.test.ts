@@ -255,7 +255,9 @@ describe("balsa queue", () => {
     const name = `odd${text}`;
     await node.client.queue(name).add(text, { id: text });
     await node.client.queue(name).repeat(text, "0 0 1 1 *", text);
-    const onTerminal = (...args: string[]): Promise<Result> => runWith({ isTerminal: true }, ...args);
+    // A dumb terminal gets no progress line, which a slow host would add with its control characters.
+    const terminal = { isTerminal: true, env: { TERM: "dumb" } };
+    const onTerminal = (...args: string[]): Promise<Result> => runWith(terminal, ...args);
     const escaped = String.raw`\u001b[2J\n\u009b\u202e`;
     expect(linesOf(await onTerminal("ls", name)).map((line) => line.split(/ +/))).to.deep.equal([
       ["id", "state", "value", "details"],
