@@ -36,9 +36,11 @@ export async function startBalsaForEtcd3(stage: Stage): Promise<Etcd3Store> {
   const specs = await etcdSpecs(3);
   const nodes = await stage.clusterAt(specs);
   const { leaderId, followerId, ...cluster } = await rolesOf(stage, { nodes, scheme: "http", credentials: {} });
-  const connectTo = (id: string) => connectEtcd3(stage, specs.find((spec) => spec.id === id)?.etcdUrl ?? "");
-  const connection = connectTo(leaderId);
-  return { name: "Balsa", ...cluster, connection, client: etcd3Client(connection, connectTo(followerId)) };
+  const urlOf = (id: string): string => specs.find((spec) => spec.id === id)?.etcdUrl ?? "";
+  const url = urlOf(leaderId);
+  const connection = connectEtcd3(stage, url);
+  const client = etcd3Client(connection, connectEtcd3(stage, urlOf(followerId)));
+  return { name: "Balsa", ...cluster, url, connection, client };
 }
 
 function connect(stage: Stage, { nodes, scheme, credentials }: Started, id: string | undefined): BalsaClient {

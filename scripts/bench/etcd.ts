@@ -58,7 +58,14 @@ export async function startEtcd(stage: Stage, tls: boolean): Promise<Etcd3Store>
   const leader = connect(leaderUrl);
   const follower = connect(members.find(({ client }) => client !== leaderUrl)?.client ?? "");
   const hasSameLeader = async (): Promise<boolean> => (await roleOf(leader)) === "leader";
-  return { name: "etcd", nodes, hasSameLeader, connection: leader, client: etcd3Client(leader, follower) };
+  return {
+    name: "etcd",
+    nodes,
+    hasSameLeader,
+    url: leaderUrl,
+    connection: leader,
+    client: etcd3Client(leader, follower),
+  };
 }
 
 async function roleOf(connection: Etcd3): Promise<"leader" | "follower" | "unknown"> {

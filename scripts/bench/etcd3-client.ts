@@ -7,6 +7,8 @@ import type { Etcd3 } from "etcd3";
 import type { Client, Store } from "./store.ts";
 
 export interface Etcd3Store extends Store {
+  /** The leader's address. */
+  readonly url: string;
   /** The connection to the leader. */
   readonly connection: Etcd3;
 }

@@ -5,8 +5,10 @@
 
 import { randomBytes } from "node:crypto";
 import type { Etcd3 } from "etcd3";
+import { messageOf } from "../../src/base/errors/caught.ts";
 import { machineLimits } from "../../src/kv/limits.ts";
-import type { LogProgress } from "../stage/progress-log.ts";
+import { connectWithoutRetries } from "../stage/etcd.ts";
+import type { Stage } from "../stage/stage.ts";
 import { formatCount, median } from "../stage/table.ts";
 import type { Etcd3Store } from "./etcd3-client.ts";
 import { orderOf } from "./measure.ts";
@@ -19,6 +21,7 @@ const keysPerTxn = 128;
 const fillers = 4;
 /** A store may delay writers after it has responded to the deletion. */
 const putsAfterDeletion = 100;
+const waitMsMax = 120_000;
 
 interface Timing {
   readonly ms: number;
@@ -31,9 +34,9 @@ type Timings = readonly (readonly Timing[])[];
 
 /** Returns a Markdown table. The last store is the baseline. Each round has new keys, so that no count is cached. */
 export async function benchHeavyRequests(
+  stage: Stage,
   stores: readonly Etcd3Store[],
   { keys, rounds }: { readonly keys: number; readonly rounds: number },
-  log: LogProgress,
 ): Promise<string> {
   const deleted = Math.min(keys, machineLimits.deletedKeysMax);
   const runs = stores.map((store) => ({ store, counts: [] as Timing[], waits: [] as Timing[] }));
@@ -46,10 +49,13 @@ export async function benchHeavyRequests(
   };
   for (let round = 0; round < rounds; round++) {
     for (const { store, counts, waits } of orderOf(runs, round)) {
-      log(`round ${round + 1} of ${rounds}: ${keys} keys in ${store.name}`);
-      await fill(store.connection, round, keys);
-      counts.push(await measure(store, () => countMs(store.connection, round, keys)));
-      waits.push(await measure(store, () => longestWaitMs(store.connection, round, deleted)));
+      stage.log(`round ${round + 1} of ${rounds}: ${keys} keys in ${store.name}`);
+      const connection = connectWithoutRetries(stage, store.url);
+      await fill(connection, round, keys);
+      counts.push(await measure(store, () => countMs(connection, round, keys)));
+      waits.push(await measure(store, () => longestWaitMs(connection, round, deleted)));
+      const left = await count(connection, round, deleted);
+      if (left > 0) throw new Error(`${left} of ${deleted} keys were not deleted`);
     }
   }
   const names = stores.map(({ name }) => name);
@@ -90,30 +96,50 @@ async function fill(connection: Etcd3, round: number, keys: number): Promise<voi
   await Promise.all(Array.from({ length: fillers }, write));
 }
 
+/** How many of the round's first `keys` keys exist. */
+async function count(connection: Etcd3, round: number, keys: number): Promise<number> {
+  const range = { key: keyAt(round, 0), range_end: keyAt(round, keys), count_only: true };
+  return Number((await connection.kv.range(range)).count);
+}
+
 /** Throws if the count is wrong. */
 async function countMs(connection: Etcd3, round: number, keys: number): Promise<number> {
-  const range = { key: keyAt(round, 0), range_end: keyAt(round, keys) };
   const startedAt = performance.now();
-  const { count } = await connection.kv.range({ ...range, count_only: true });
-  if (Number(count) !== keys) throw new Error(`${count} of ${keys} keys were counted`);
+  const counted = await count(connection, round, keys);
+  if (counted !== keys) throw new Error(`${counted} of ${keys} keys were counted`);
   return performance.now() - startedAt;
 }
 
-/** Deletes the keys while one writer puts another key. Throws unless all were deleted. */
+/** Whether the store has responded with a timeout. Other errors are thrown. */
+async function timesOut(request: Promise<unknown>): Promise<boolean> {
+  try {
+    await request;
+    return false;
+  } catch (cause) {
+    if (messageOf(cause).endsWith("request timed out")) return true;
+    throw cause;
+  }
+}
+
+/**
+ * Deletes the keys while one writer puts another key. On a slow machine, the deletion outlasts the store's timeout. The
+ * writer's wait then includes its retries, and the caller has to check that the keys are gone.
+ */
 async function longestWaitMs(connection: Etcd3, round: number, keys: number): Promise<number> {
   let remainingPuts = Number.POSITIVE_INFINITY;
   let longestMs = 0;
   const write = async (): Promise<void> => {
     while (remainingPuts-- > 0) {
       const startedAt = performance.now();
-      await connection.put("writer").value("1").exec();
+      while (await timesOut(connection.put("writer").value("1").exec())) {
+        if (performance.now() - startedAt > waitMsMax) throw new Error(`no put succeeded for ${waitMsMax} ms`);
+      }
       longestMs = Math.max(longestMs, performance.now() - startedAt);
     }
   };
   const deleteKeys = async (): Promise<void> => {
     try {
-      const { deleted } = await connection.kv.deleteRange({ key: keyAt(round, 0), range_end: keyAt(round, keys) });
-      if (Number(deleted) !== keys) throw new Error(`${deleted} of ${keys} keys were deleted`);
+      await timesOut(connection.kv.deleteRange({ key: keyAt(round, 0), range_end: keyAt(round, keys) }));
     } finally {
       remainingPuts = putsAfterDeletion;
     }

@@ -107,7 +107,7 @@ async function runPart(
   }
   if (part === "heavy") {
     const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];
-    return { stores, text: await benchHeavyRequests(stores, options, stage.log), holds: true };
+    return { stores, text: await benchHeavyRequests(stage, stores, options), holds: true };
   }
   const balsa = part === "etcd3" ? await startBalsaForEtcd3(stage) : await startBalsa(stage, part === "tls");
   const stores = [balsa, ...(await startBaseline())];
