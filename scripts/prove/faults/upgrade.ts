@@ -9,10 +9,11 @@ import { messageOf } from "../../../src/base/errors/caught.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { isAtLeast, type Release, releases } from "../../release/releases.ts";
 import { type Build, buildOf } from "../../stage/build.ts";
+import { inLanes } from "../../stage/concurrency.ts";
 import { Load, longestGap } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { post } from "../../stage/member-calls.ts";
-import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
+import { eventually, leaderOf, Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import { type Check, check, type Experiment, same, withinMs } from "../experiment.ts";
 import { queueUpgradeChecks } from "../features/queue-upgrade.ts";
@@ -21,6 +22,8 @@ import { lossChecks } from "./load-checks.ts";
 
 const writers = 16;
 const gapMsMax = 5_000;
+/** One release alone leaves a core idle while it installs packages, or waits for timers. */
+const releasesAtOnce = 2;
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 
 const steps =
@@ -35,9 +38,15 @@ export const upgrade: Experiment = {
   claim: "A cluster of an earlier release is upgraded node by node under load, and nothing acknowledged is lost.",
   does: `For each of ${releases.map(({ version }) => version).join(", ")}: ${steps}`,
   async run(stage: Stage) {
-    const checks: Check[] = [];
-    for (const release of releases) checks.push(...(await checksOf(release, stage)));
-    return checks;
+    const checks: (readonly Check[])[] = [];
+    await inLanes(releasesAtOnce, releases.length, async (at) => {
+      // The latest releases take longest, so they start first.
+      const release = releases.at(-1 - at);
+      if (release === undefined) return;
+      await using own = new Stage(undefined, (what) => stage.log(`from ${release.version}: ${what}`));
+      checks[at] = await checksOf(release, own);
+    });
+    return checks.flat();
   },
   parts: releases.map((release) => ({
     name: `upgrade:${release.version}`,
