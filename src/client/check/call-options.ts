@@ -90,56 +90,30 @@ export interface ElectionOptions extends LockOptions {
   readonly value?: KeyLike | undefined;
 }
 
-const call = namesOf<CallOptions>({ signal: true, timeoutMs: true });
-const write = namesOf<WriteOptions>({ signal: true, timeoutMs: true, idempotencyKey: true });
-const read = namesOf<ReadOptions>({
-  ...{ signal: true, timeoutMs: true },
-  ...{ level: true, maxAgeMs: true, minRevision: true, revision: true },
-});
-const snapshot = namesOf<SnapshotOptions>({
-  tokens: true,
-  ...{ signal: true, timeoutMs: true },
-  ...{ level: true, maxAgeMs: true, minRevision: true },
-});
-const list = namesOf<ListOptions>({
-  ...{ signal: true, timeoutMs: true, level: true, maxAgeMs: true, minRevision: true, revision: true },
-  ...{ order: true, limit: true },
-});
+const callFields = { signal: true, timeoutMs: true } as const;
+const levelFields = { level: true, maxAgeMs: true, minRevision: true } as const;
+const call = namesOf<CallOptions>(callFields);
+const write = namesOf<WriteOptions>({ ...callFields, idempotencyKey: true });
+const read = namesOf<ReadOptions>({ ...callFields, ...levelFields, revision: true });
+const snapshot = namesOf<SnapshotOptions>({ tokens: true, ...callFields, ...levelFields });
+const list = namesOf<ListOptions>({ ...callFields, ...levelFields, revision: true, order: true, limit: true });
 const page = [...list, ...namesOf<Pick<PageOptions, "cursor">>({ cursor: true })];
-const transaction = namesOf<TransactionOptions>({
-  ...{ signal: true, timeoutMs: true, idempotencyKey: true },
-  ...{ level: true, maxAgeMs: true, minRevision: true },
-});
+const transaction = namesOf<TransactionOptions>({ ...callFields, idempotencyKey: true, ...levelFields });
 const queue = namesOf<LockOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true, timeoutMs: true });
 
 const revisionHint = "use condition: { modRevision }";
-const absentHint = 'use condition: "absent"';
-const presentHint = 'use condition: "present"';
 const durationHint = 'use expires: "30s" for data, or ttl for what a process keeps alive';
 /** The names that other stores and HTTP use for conditions. */
-const conditionAliases: Readonly<Record<string, string>> = {
-  ...{
-    modrevision: revisionHint,
-    revision: revisionHint,
-    version: revisionHint,
-    ifmatch: revisionHint,
-    ifrevision: revisionHint,
-  },
-  ...{ etag: revisionHint, cas: revisionHint, prevvalue: revisionHint },
-  ...{ absent: absentHint, ifabsent: absentHint, ifnonematch: absentHint, ifnotexists: absentHint, nx: absentHint },
-  ...{ present: presentHint, ifpresent: presentHint, ifexists: presentHint, xx: presentHint },
+const conditionAliases = {
+  ...rejectedWith(revisionHint, ["modRevision", "revision", "version", "ifMatch", "ifRevision"]),
+  ...rejectedWith(revisionHint, ["etag", "cas", "prevValue"]),
+  ...rejectedWith('use condition: "absent"', ["absent", "ifAbsent", "ifNoneMatch", "ifNotExists", "nx"]),
+  ...rejectedWith('use condition: "present"', ["present", "ifPresent", "ifExists", "xx"]),
 };
-const expiresHint = "use expires, with a Date";
-const ttlAliases: Readonly<Record<string, string>> = {
-  ...{
-    expiresin: durationHint,
-    expiry: durationHint,
-    expire: durationHint,
-    expiration: durationHint,
-    maxage: durationHint,
-  },
-  ...{ expires: expiresHint, expiresat: expiresHint, expireat: expiresHint, exat: expiresHint, pxat: expiresHint },
-  ...{ ex: durationHint, px: durationHint, ttlseconds: durationHint, leaseid: "use lease" },
+const ttlAliases = {
+  ...rejectedWith(durationHint, ["expiresIn", "expiry", "expire", "expiration", "maxAge", "ex", "px", "ttlSeconds"]),
+  ...rejectedWith("use expires, with a Date", ["expires", "expiresAt", "expireAt", "exat", "pxat"]),
+  leaseid: "use lease",
 };
 
 const resultFieldsWithCondition = {
@@ -196,18 +170,16 @@ const deleteRangeNames: OptionNames = {
   ...writeNames,
   known: [...write, "atomic"],
   rejected: rejectedWith(wholeRange, [
-    ...[
-      "limit",
-      "condition",
-      "order",
-      "prefix",
-      "start",
-      "end",
-      "key",
-      "filter",
-      "dryRun",
-      ...Object.keys(conditionAliases),
-    ],
+    "limit",
+    "condition",
+    "order",
+    "prefix",
+    "start",
+    "end",
+    "key",
+    "filter",
+    "dryRun",
+    ...Object.keys(conditionAliases),
   ]),
 };
 const transactionNames: OptionNames = {
@@ -215,20 +187,13 @@ const transactionNames: OptionNames = {
   critical: ["idempotencyKey"],
   rejected: rejectedWith("conditions are in the transaction's own if", ["if", "compare", "condition", "conditions"]),
 };
-const sinceHint = "use since";
 const watchNames: OptionNames = {
   known: namesOf<WatchOptions>({
     ...{ since: true, previous: true, signal: true, patienceMs: true },
     ...{ maxAgeMs: true, background: true, onConnection: true },
   }),
   critical: ["since"],
-  rejected: {
-    revision: sinceHint,
-    startrevision: sinceHint,
-    from: sinceHint,
-    after: sinceHint,
-    lasteventid: sinceHint,
-  },
+  rejected: rejectedWith("use since", ["revision", "startRevision", "from", "after", "lastEventId"]),
   spread: { fields: ["revision", "items", "cursor"], beside: "since" },
 };
 

@@ -23,7 +23,7 @@ export function checkRange(what: string, range: unknown, { deletes, extraFields 
   const fields = fieldsOf(range);
   const given = names.filter((name) => fields[name] !== undefined);
   for (const name of given) checkBytes(name, fields[name]);
-  checkUnknown(what, fields, { deletes, extraFields });
+  checkUnknown(what, fields, [...names, ...extraFields], deletes);
   if (given.length === 0) {
     if (!deletes && isUnbounded(fields, extraFields)) return;
     // For compatibility, an empty object means the whole store. An undefined prefix is a mistake.
@@ -62,21 +62,13 @@ export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   throw badRequest(`the range is ${formatValue(value)}, and has to be an object such as { prefix: "a/" }`);
 }
 
-function checkUnknown(
-  what: string,
-  fields: Readonly<Record<string, unknown>>,
-  { deletes, extraFields = [] }: RangeUse,
-): void {
-  const known: readonly string[] = [...names, ...extraFields];
+function checkUnknown(what: string, fields: object, known: readonly string[], deletes: boolean): void {
   for (const [name, value] of Object.entries(fields)) {
     if (value === undefined || known.includes(name)) continue;
     const message = `the range of ${what} has the field ${name}, which is unknown; it takes prefix, or start and end`;
+    const isMisspeltBound = nearest(name, names) !== undefined;
     // The intended field might have narrowed the range.
-    if (deletes || isMisspeltBound(name)) throw badRequest(message);
+    if (deletes || isMisspeltBound) throw badRequest(message);
     warnOnce(message);
   }
-}
-
-function isMisspeltBound(name: string): boolean {
-  return nearest(name, names) !== undefined;
 }
