@@ -11,7 +11,7 @@ import { isNotApplied } from "../call/call.ts";
 import { formatValue, runCallSync } from "../support/call-error.ts";
 import { abortError } from "../tasks/abort-error.ts";
 import type { Mirror } from "../tasks/mirror.ts";
-import { checkTask, prefixOf } from "../tasks/options.ts";
+import { checkFunction, checkTaskOptions, prefixOf } from "../tasks/options.ts";
 import type { TaskRuntime } from "../tasks/runtime.ts";
 import { type Task, type TaskContext, type TaskOptions, type Turn, type TurnControl } from "../tasks/task.ts";
 import { heldCompare } from "./held-key.ts";
@@ -24,7 +24,8 @@ let candidates = 0;
 export function singleton(runtime: TaskRuntime, name: string, run: Run, options: TaskOptions): Task {
   return runCallSync("singleton", name, () => {
     const prefix = prefixOf("singleton", name);
-    const ttlMs = checkTask("singleton", run, options);
+    checkFunction("run", run);
+    const ttlMs = checkTaskOptions("singleton", options);
     const label = `singleton(${formatValue(name)})`;
     return runtime.start(label, options, (task) => compete(runtime, task, { prefix, ttlMs, run }));
   });

@@ -5,7 +5,7 @@
 
 import { reservedPrefix } from "../../base/recipe-keys.ts";
 import { checkOptions } from "../check/options.ts";
-import { checkBytes, checkName, ttlMsOf, ttlMsOfOptions } from "../check/value.ts";
+import { checkBytes, checkName, durationMsOf } from "../check/value.ts";
 import { badRequest, formatValue } from "../support/call-error.ts";
 import type { TaskOptions } from "./task.ts";
 
@@ -33,20 +33,14 @@ export interface TaskDefaults {
   readonly more?: readonly string[];
 }
 
-/** Checks a task's function and options, and returns its time to live in milliseconds. */
-export function checkTask(call: string, run: unknown, options: unknown, defaults: TaskDefaults = {}): number {
-  checkFunction("run", run);
-  return checkTaskOptions(call, options, defaults);
-}
-
 /** Returns the time to live in milliseconds. */
 export function checkTaskOptions(call: string, options: unknown, defaults: TaskDefaults = {}): number {
   const { ttl: ttlDefault = "10s", more = [] } = defaults;
   const known = ["ttl", "onError", ...more];
   checkOptions(call, options, { known, critical: known, rejected: { ttlms: 'it takes ttl, such as "10s"' } });
-  const { ttl, onError } = (options ?? {}) as TaskOptions;
+  const { ttl = ttlDefault, onError } = (options ?? {}) as TaskOptions;
   if (onError !== undefined) checkFunction("onError", onError);
-  return ttlMsOfOptions({ ttl }) ?? ttlMsOf(ttlDefault);
+  return durationMsOf("ttl", ttl);
 }
 
 export function checkFunction(name: string, value: unknown): void {

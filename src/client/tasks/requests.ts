@@ -19,7 +19,6 @@ import {
 } from "../api/transaction.ts";
 import { type Call, isTransient } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus } from "../call/cluster-link.ts";
-import type { KnownCluster } from "../call/known-cluster.ts";
 import { checkTransaction } from "../check/transaction.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 
@@ -29,12 +28,6 @@ const queuedMsMax = 30_000;
 /** The longest that a stopping task waits for a cluster that does not respond. */
 const cleanupWaitMsMax = 3_000;
 export const retryPauseMs = 1_000;
-
-export interface RequestOptions {
-  readonly signal?: AbortSignal | undefined;
-  /** The only cluster in which the request is valid. */
-  readonly cluster?: KnownCluster | undefined;
-}
 
 type Request = Omit<Call, "retryPolicy">;
 
@@ -50,6 +43,7 @@ export class TaskRequests {
     this.link = link;
   }
 
+  /** Runs a request within the limit of all tasks. It must not wait for anything else. */
   async limit<T>(request: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
     if (!this.#semaphore.tryAcquire()) await this.#awaitSlot(signal);
@@ -60,14 +54,18 @@ export class TaskRequests {
     }
   }
 
-  async txn(transaction: Transaction, { signal, cluster }: RequestOptions = {}): Promise<TransactionResult> {
+  /** Runs a transaction within the limit. A read-only one bypasses the log. */
+  async txn(
+    transaction: Transaction,
+    { signal, cluster }: Pick<Call, "signal" | "cluster"> = {},
+  ): Promise<TransactionResult> {
     checkTransaction(transaction);
     const request = { ...transactionRequest(transaction), signal, cluster };
     const send = () => this.send(request, isReadOnly(transaction) ? "read" : "write");
     return transactionResultOf(expectJson(await this.limit(send, signal)));
   }
 
-  /** Sends a request at once, outside the limit. */
+  /** Sends a request at once. A recipe calls it inside `limit`. */
   async send(request: Request, kind: "read" | "write"): Promise<BufferedResponse> {
     const onPause = (): void => {
       this.#failing.add(request);

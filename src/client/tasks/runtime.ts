@@ -6,18 +6,15 @@
 import { joinSignals, onAbort, unlessAborted } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Item } from "../api/item.ts";
-import type { Transaction, TransactionResult } from "../api/transaction.ts";
-import type { Call } from "../call/call.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { warnOfCallback } from "../check/arguments.ts";
 import { type Claim, claimOn, untilReplaced } from "../support/claims.ts";
 import { warn } from "../support/warn.ts";
-import type { BufferedResponse } from "../transport/exchange.ts";
 import { abortError } from "./abort-error.ts";
 import { Mirror, type MirrorListener } from "./mirror.ts";
 import { Pacer } from "./pacer.ts";
-import { type RequestOptions, TaskRequests } from "./requests.ts";
-import { type LeaseShare, SharedLeases } from "./shared-lease.ts";
+import { TaskRequests } from "./requests.ts";
+import { type LeaseShare, SharedLease } from "./shared-lease.ts";
 import { SharedWatch } from "./shared-watch.ts";
 import { type Task, TaskContext, type TaskOptions } from "./task.ts";
 import type { Subscriber, Target } from "./watch-stream.ts";
@@ -27,19 +24,16 @@ type Attempt = (task: TaskContext) => Promise<void>;
 /** How long a task waits for the run that it replaces before it warns. */
 const replacedWarningMs = 5_000;
 
-export class TaskRuntime {
-  readonly link: ClusterLink;
-  readonly #requests: TaskRequests;
-  readonly #leases: SharedLeases;
+export class TaskRuntime extends TaskRequests {
+  /** By their time to live. */
+  readonly #leases = new Map<number, SharedLease>();
   readonly #watch: SharedWatch;
   readonly #pacer: Pacer;
   readonly #tasks = new Set<TaskContext>();
   #isClosing = false;
 
   constructor(link: ClusterLink) {
-    this.link = link;
-    this.#requests = new TaskRequests(link);
-    this.#leases = new SharedLeases(this.#requests);
+    super(link);
     this.#watch = new SharedWatch(link);
     this.#pacer = new Pacer(link.clock);
     onAbort(link.closing, () => void this.stopAll());
@@ -91,24 +85,15 @@ export class TaskRuntime {
     await Promise.all([...this.#tasks].map((task) => task.stop(abortError("this client is closed"))));
   }
 
-  /** Runs a request within the limit of all tasks. It must not wait for anything else. */
-  limit<T>(request: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    return this.#requests.limit(request, signal);
-  }
-
-  /** Sends a request at once. Call it inside `limit`. */
-  send(request: Omit<Call, "retryPolicy">, kind: "read" | "write"): Promise<BufferedResponse> {
-    return this.#requests.send(request, kind);
-  }
-
-  /** Runs a transaction within the limit. A read-only one bypasses the log. */
-  txn(transaction: Transaction, options?: RequestOptions): Promise<TransactionResult> {
-    return this.#requests.txn(transaction, options);
-  }
-
   /** A share of the client's lease with this time to live. */
-  lease(ttlMs: number, signal: AbortSignal): Promise<LeaseShare> {
-    return this.#leases.share(ttlMs, signal);
+  async lease(ttlMs: number, signal: AbortSignal): Promise<LeaseShare> {
+    signal.throwIfAborted();
+    let lease = this.#leases.get(ttlMs);
+    if (lease === undefined || !lease.isUsable) {
+      lease = new SharedLease(this, ttlMs);
+      this.#leases.set(ttlMs, lease);
+    }
+    return await lease.share(signal);
   }
 
   /** Delivers the changes after `since` until the returned function is called. A new target reopens a connection. */
@@ -144,7 +129,7 @@ export class TaskRuntime {
 
   /** A mirror that is not loaded yet. */
   createMirror(target: Target, signal: AbortSignal, listener: MirrorListener): Mirror {
-    return new Mirror(this.#requests, this.#watch, target, signal, listener);
+    return new Mirror(this, this.#watch, target, signal, listener);
   }
 
   #claim(label: string): Claim | undefined {

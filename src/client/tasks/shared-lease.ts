@@ -38,26 +38,7 @@ interface Granted {
 /** The pauses between the repeats of a cleanup. Together they outlast the longest timeout of a request. */
 const repeatPausesMs = [1_000, 4_000, 15_000, 60_000];
 
-export class SharedLeases {
-  readonly #requests: TaskRequests;
-  readonly #byTtl = new Map<number, SharedLease>();
-
-  constructor(requests: TaskRequests) {
-    this.#requests = requests;
-  }
-
-  async share(ttlMs: number, signal: AbortSignal): Promise<LeaseShare> {
-    signal.throwIfAborted();
-    let lease = this.#byTtl.get(ttlMs);
-    if (lease === undefined || !lease.isUsable) {
-      lease = new SharedLease(this.#requests, ttlMs);
-      this.#byTtl.set(ttlMs, lease);
-    }
-    return await lease.share(signal);
-  }
-}
-
-class SharedLease {
+export class SharedLease {
   readonly #requests: TaskRequests;
   /** Fires when the last share is gone. */
   readonly #unused = new AbortController();

@@ -6,7 +6,7 @@
 import { isObject } from "../../call/response.ts";
 import { durationMsOf } from "../../check/value.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
-import { checkTask } from "../../tasks/options.ts";
+import { checkFunction, checkTaskOptions } from "../../tasks/options.ts";
 import type { TaskOptions } from "../../tasks/task.ts";
 
 export interface ScheduleOptions extends TaskOptions {
@@ -31,7 +31,8 @@ const zoneNames = ["timezone", "tz", "timeZone", "utcOffset"];
 
 export function parseScheduleOptions(run: unknown, options: ScheduleOptions): ScheduleSettings {
   const fields: Readonly<Record<string, unknown>> = isObject(options) ? options : {};
-  const ttlMs = checkTask("schedule", run, options, { more: [zoneNameIn(fields), "catchUp", "timeout"] });
+  checkFunction("run", run);
+  const ttlMs = checkTaskOptions("schedule", options, { more: [zoneNameIn(fields), "catchUp", "timeout"] });
   const { catchUp = "1m", timeout } = fields;
   return {
     timezone: zoneOf(fields),
