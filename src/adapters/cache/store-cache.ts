@@ -8,7 +8,7 @@
 
 import { onAbort, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
-import { type CacheCounters, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
+import { type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { DeleteOptions, TimedPutOptions } from "../../client/api/put.ts";
 import type { BalsaClient, DeleteResult, PutResult } from "../../client/balsa-client.ts";
@@ -18,7 +18,7 @@ import { checkCallOptions } from "../../client/check/call-options.ts";
 import { checkOptions, namesOf } from "../../client/check/options.ts";
 import { checkKey } from "../../client/check/value.ts";
 import { clockOf } from "../../client/internals.ts";
-import { bytesOf, type KeyLike } from "../../client/support/bytes.ts";
+import { bytesOf, concatBytes, type KeyLike } from "../../client/support/bytes.ts";
 import { claimOn, untilReplaced } from "../../client/support/claims.ts";
 
 export interface StoreCacheOptions<Value> {
@@ -76,9 +76,7 @@ interface Parsed<Value> {
 export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
   readonly #options: StoreCacheOptions<Value>;
   readonly #prefix: Uint8Array;
-  readonly #counters: CacheCounters & { hits: number; loads: number } = {
-    ...{ hits: 0, loads: 0, deduplicatedLoads: 0, evictions: 0 },
-  };
+  readonly #counters = { hits: 0, loads: 0, deduplicatedLoads: 0, evictions: 0 };
   readonly #cache: ReadThrough<Parsed<Value>>;
   readonly #cancellation = new AbortController();
   /** Whether the watch is connected. */
@@ -192,11 +190,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
   }
 
   #fullKey(key: KeyLike): Uint8Array {
-    const bytes = bytesOf(key);
-    const fullKey = new Uint8Array(this.#prefix.length + bytes.length);
-    fullKey.set(this.#prefix);
-    fullKey.set(bytes, this.#prefix.length);
-    return fullKey;
+    return concatBytes([this.#prefix, bytesOf(key)]);
   }
 
   async #watchChanges(): Promise<void> {

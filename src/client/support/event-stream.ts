@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { concatBytes } from "./bytes.ts";
 
 /** A block of the stream, ended by an empty line. */
 export interface StreamEvent {
@@ -75,12 +76,7 @@ export class LineSplitter {
 
   #complete(last: Uint8Array): Uint8Array {
     if (this.#length === 0) return last;
-    const bytes = new Uint8Array(this.#length + last.length);
-    let at = 0;
-    for (const piece of [...this.#pieces, last]) {
-      bytes.set(piece, at);
-      at += piece.length;
-    }
+    const bytes = concatBytes([...this.#pieces, last]);
     this.#pieces = [];
     this.#length = 0;
     return bytes;

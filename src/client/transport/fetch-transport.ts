@@ -6,6 +6,7 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { clusterIdHeader } from "../call/known-cluster.ts";
+import { concatBytes } from "../support/bytes.ts";
 import { baseOf } from "./endpoints.ts";
 import {
   describeError,
@@ -89,13 +90,7 @@ class FetchResponse implements TransportResponse {
     }
     const [only, more] = chunks;
     if (only !== undefined && more === undefined) return only;
-    const body = new Uint8Array(bytes);
-    let at = 0;
-    for (const chunk of chunks) {
-      body.set(chunk, at);
-      at += chunk.byteLength;
-    }
-    return body;
+    return concatBytes(chunks);
   }
 }
 
