@@ -6,6 +6,7 @@
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import type { ServerClock } from "../base/async/server-clock.ts";
+import { parseHeaderLines } from "../client/transport/complete-response.ts";
 import { TransportError, type TransportRequest, type TransportResponse } from "../client/transport/transport.ts";
 import type { StreamableResponse } from "../server/http/exchange/message.ts";
 import type { BufferedRequest } from "../server/http/fast-path/request.ts";
@@ -54,9 +55,7 @@ export class MemoryConnection extends EventEmitter implements StreamableResponse
 
   writeHead(status: number, fields: string[]): void {
     this.statusCode = status;
-    const headers = new Map([["date", new Date(this.#clock.now()).toUTCString()]]);
-    for (let at = fields.length - 2; at >= 0; at -= 2)
-      headers.set(fields[at]?.toLowerCase() ?? "", fields[at + 1] ?? "");
+    const headers = new Map([["date", new Date(this.#clock.now()).toUTCString()], ...parseHeaderLines(fields)]);
     const chunks = { [Symbol.asyncIterator]: () => this.#chunks() };
     this.#clock.defer(() => this.#resolve({ status, headers, chunks, whole: (bytesMax) => this.#whole(bytesMax) }));
   }

@@ -18,10 +18,7 @@ export class WatchPosition {
 
   /** The newest revision whose changes all lie at or before this position. */
   get revision(): number {
-    const { revision, ordinal } = (this.id === undefined ? undefined : positionOf(this.id)) ?? {
-      revision: 0,
-      ordinal: 0,
-    };
+    const { revision, ordinal } = positionOf(this.id ?? "") ?? { revision: 0, ordinal: 0 };
     return Number.isFinite(ordinal) ? Math.max(0, revision - 1) : revision;
   }
 
@@ -29,7 +26,7 @@ export class WatchPosition {
   advance(id: string): boolean {
     const next = positionOf(id);
     if (next === undefined) return false;
-    const last = this.id === undefined ? undefined : positionOf(this.id);
+    const last = positionOf(this.id ?? "");
     if (last !== undefined && !isAfter(next, last)) return false;
     this.id = id;
     return true;

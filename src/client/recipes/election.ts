@@ -8,11 +8,12 @@ import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkQueueOptions, type ElectionOptions } from "../check/call-options.ts";
+import type { KeyClient } from "../key-client.ts";
 import type { KeyLike } from "../support/bytes.ts";
 import { runCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
 import { putQueueKey } from "./queue-key.ts";
-import { type QueueContext, queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
+import { type QueueContext, queuePrefixOf, waitInQueue } from "./wait-queue.ts";
 
 export interface Leader {
   readonly value: Uint8Array;
@@ -110,7 +111,7 @@ export async function elect(context: QueueContext, name: string, options: Electi
 }
 
 /** The current leader; undefined if there is no candidate. */
-export async function leaderOf(client: RecipeClient, name: string): Promise<Leader | undefined> {
+export async function leaderOf(client: KeyClient, name: string): Promise<Leader | undefined> {
   let leader: Item | undefined;
   for await (const item of client.list({ prefix: queuePrefixOf("election", name) })) {
     if (leader === undefined || item.createRevision < leader.createRevision) leader = item;

@@ -171,10 +171,8 @@ export class FollowedMap<T> implements Followed<T> {
   }
 
   /** For adapters: calls `listener` when `connected` changes, but not on `close`. */
-  onConnection(listener: (isConnected: boolean) => void): () => void {
-    const wrapper = bindContext(listener);
-    this.#connectionListeners.add(wrapper);
-    return () => void this.#connectionListeners.delete(wrapper);
+  onConnection(listener: (isConnected: boolean) => void): void {
+    this.#connectionListeners.add(bindContext(listener));
   }
 
   close(): void {

@@ -14,6 +14,7 @@ import type { TaskRuntime } from "../tasks/runtime.ts";
 import type { LeaseShare } from "../tasks/shared-lease.ts";
 import type { Task, TaskContext, TaskOptions } from "../tasks/task.ts";
 import { type Followed, follow } from "./follow.ts";
+import { randomName } from "./queue/layout.ts";
 
 interface Registration {
   readonly key: string;
@@ -31,7 +32,7 @@ export async function register(
   value: unknown,
   options: TaskOptions,
 ): Promise<Task> {
-  const key = `${prefixOf("service", service)}${randomId()}`;
+  const key = `${prefixOf("service", service)}${randomName()}`;
   const ttlMs = checkTaskOptions("register", options);
   const text = encodeJson(value);
   return await new Promise((resolve, reject) => {
@@ -107,9 +108,4 @@ async function untilUnlisted(
     // A token that may only write cannot see the key, and relies on the lease alone.
     await new Promise<void>((resolve) => onAbort(signal, resolve));
   }
-}
-
-function randomId(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(12));
-  return [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -11,16 +11,15 @@ import { holdProcess, sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
 import type { HeldLease } from "../api/held-lease.ts";
-import type { Item, KeyHead } from "../api/item.ts";
-import type { Leases } from "../api/leases.ts";
-import type { Page } from "../api/listing.ts";
+import type { KeyHead } from "../api/item.ts";
 import { positionOf } from "../api/watch-position.ts";
 import type { CallOptions } from "../call/call.ts";
 import { timeoutMsMax } from "../call/caller.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
-import type { KeyRange } from "../call/range.ts";
-import type { LockOptions, PageOptions } from "../check/call-options.ts";
+import type { LockOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, ttlMsOfOptions } from "../check/value.ts";
+import { utf8Of } from "../inspect/key-bytes.ts";
+import type { KeyClient } from "../key-client.ts";
 import { type KeyLike, keyPath, textOf } from "../support/bytes.ts";
 import { OptionError } from "../support/call-error.ts";
 import { kindPrefixOf } from "../tasks/options.ts";
@@ -29,16 +28,9 @@ import type { Deletions } from "./deletions.ts";
 import { HeldKey } from "./held-key.ts";
 import { joinQueue, type QueueKey } from "./queue-key.ts";
 
-/** The part of the client that locks and elections are built on. */
-export interface RecipeClient {
-  readonly leases: Leases;
-  list(range: KeyRange): AsyncIterable<Item>;
-  keysPage(range: KeyRange, options: PageOptions): Promise<Page<KeyHead>>;
-}
-
 /** What the locks and elections of one client share. */
 export interface QueueContext {
-  readonly client: RecipeClient;
+  readonly client: KeyClient;
   readonly link: ClusterLink;
   readonly deletions: Deletions;
 }
@@ -140,7 +132,7 @@ interface Place {
 }
 
 /** Throws if this key no longer exists. */
-async function findPlace(client: RecipeClient, queueKey: QueueKey, limits: CallOptions): Promise<Place> {
+async function findPlace(client: KeyClient, queueKey: QueueKey, limits: CallOptions): Promise<Place> {
   const { prefix } = queueKey;
   let page = await client.keysPage({ prefix }, limits);
   const { revision } = page;
@@ -180,7 +172,8 @@ async function advance(
   if (remainingMs <= 0)
     throw new BalsaError("TIMEOUT", `${textOf(predecessor)} is still ahead in the queue`, "not-applied");
   // A waiter that is far from the front watches a single key, whose deletion usually brings it near.
-  const distant = textIfValid(ahead[watchersMax]);
+  // Another program may have put any bytes below the prefix.
+  const distant = ahead[watchersMax] && utf8Of(ahead[watchersMax]);
   const target: Target = distant === undefined ? { prefix } : { key: distant };
   const ownPath = keyPath(key);
   const remaining = new Set(distant === undefined ? ahead.map((each) => keyPath(each)) : []);
@@ -214,19 +207,10 @@ async function advance(
 }
 
 /** Whether the key is first, or gone. */
-async function isWaitOver(client: RecipeClient, queueKey: QueueKey, signal: AbortSignal): Promise<boolean> {
+async function isWaitOver(client: KeyClient, queueKey: QueueKey, signal: AbortSignal): Promise<boolean> {
   try {
     return (await findPlace(client, queueKey, { signal })).ahead.length === 0;
   } catch (cause) {
     return cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND";
-  }
-}
-
-/** Another program may have put any bytes below the prefix. */
-function textIfValid(key: Uint8Array | undefined): string | undefined {
-  try {
-    return key && textOf(key);
-  } catch {
-    return undefined;
   }
 }

@@ -12,7 +12,8 @@ import { arrayIn, type Item, itemOf, numberIn } from "../api/item.ts";
 import { expectJson } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { queryOf } from "../call/range.ts";
-import { queryPair, textOf } from "../support/bytes.ts";
+import { isSame, utf8Of } from "../inspect/key-bytes.ts";
+import { queryPair } from "../support/bytes.ts";
 import { formatValue } from "../support/call-error.ts";
 import { warnOnce } from "../support/warn.ts";
 import { retryPauseMs, type TaskRequests } from "./requests.ts";
@@ -54,10 +55,8 @@ export class Mirror {
     this.#watch = watch;
     this.#target = target;
     this.#listener = on;
-    const ended = joinSignals([signal, requests.link.closing]);
-    this.#signal = ended.signal;
-    onAbort(ended.signal, () => {
-      void Promise.resolve().then(() => ended.release());
+    this.#signal = joinSignals([signal, requests.link.closing]).signal;
+    onAbort(this.#signal, () => {
       this.#unsubscribe();
       this.#setConnected(false);
     });
@@ -192,15 +191,12 @@ function rangePairsOf(target: Target): string[] {
 }
 
 function keyTextOf(key: Uint8Array): string | undefined {
-  try {
-    return textOf(key);
-  } catch {
-    warnOnce(`the key ${formatValue(key)} is not UTF-8, and counts as absent`);
-    return undefined;
-  }
+  const text = utf8Of(key);
+  if (text === undefined) warnOnce(`the key ${formatValue(key)} is not UTF-8, and counts as absent`);
+  return text;
 }
 
 function isSameValue(one: Item | undefined, other: Item | undefined): boolean {
   if (one === undefined || other === undefined) return one === other;
-  return one.value.length === other.value.length && one.value.every((byte, at) => byte === other.value[at]);
+  return isSame(one.value, other.value);
 }

@@ -68,13 +68,11 @@ export interface Reading extends View {
 
 /** Reads at one revision. */
 export function find(context: QueueContext, id: string): Promise<Reading> {
-  return despiteCompaction(() => read(context, id));
-}
-
-async function read(context: QueueContext, id: string): Promise<Reading> {
   const { client, layout } = context;
-  const { results, revision } = await client.txn({ then: keysOf(layout, id).map((key) => ({ get: { key } })) });
-  return await readingOf(context, id, (results ?? []).map(itemIn), revision);
+  return despiteCompaction(async () => {
+    const { results, revision } = await client.txn({ then: keysOf(layout, id).map((key) => ({ get: { key } })) });
+    return await readingOf(context, id, (results ?? []).map(itemIn), revision);
+  });
 }
 
 /** Like `find`, at an earlier revision. A transaction cannot read there, so it costs a request for each key. */

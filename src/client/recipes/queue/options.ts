@@ -26,7 +26,6 @@ import { ownOptionsOf, type RetryOptions } from "./options/own-options.ts";
 import { type Rate, rateOf } from "./options/rate.ts";
 
 export type { Backoff, RetryOptions } from "./options/own-options.ts";
-export type { Rate };
 
 /** A subset of an item's options. `add` and `addMany` take `ItemOptions`. */
 export interface AddOptions {

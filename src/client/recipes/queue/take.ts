@@ -10,7 +10,7 @@ import { expectJson, jsonBody } from "../../call/cluster-link.ts";
 import { bytesIn, requiredBytesIn } from "../../support/bytes.ts";
 import { warnOnce } from "../../support/warn.ts";
 import { type Running, runningOf } from "./layout.ts";
-import type { Rate } from "./options.ts";
+import type { Rate } from "./options/rate.ts";
 import type { Session } from "./session.ts";
 
 /** The slots of one request. */

@@ -4,7 +4,7 @@
  */
 
 import { joinSignals, onAbort, unlessAborted } from "../../../../base/async/abort.ts";
-import { holdProcess, sleep, timerMsMax } from "../../../../base/async/timer.ts";
+import { holdProcess, sleep } from "../../../../base/async/timer.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { isTransient } from "../../../call/call.ts";
 import { checkOptions, namesOf } from "../../../check/options.ts";
@@ -63,12 +63,7 @@ async function waitFor(context: QueueContext, id: string, waitMs: number, given?
   const { signal } = joinSignals([given, ending.signal]);
   const closed = (): void => ending.abort(new BalsaError("UNREACHABLE", "this client is closed", "not-applied"));
   const cleanups = [onAbort(runtime.link.closing, closed), holdProcess()];
-  const expire = async (): Promise<void> => {
-    for (let ms = waitMs; ms > 0 && !signal.aborted; ms -= timerMsMax)
-      await sleep(Math.min(ms, timerMsMax), signal, { clock });
-    ending.abort(timedOut(waitMs));
-  };
-  if (Number.isFinite(waitMs)) void expire();
+  if (Number.isFinite(waitMs)) void sleep(waitMs, signal, { clock }).then(() => ending.abort(timedOut(waitMs)));
   try {
     signal.throwIfAborted();
     const watch = ItemWatch.of(context);
