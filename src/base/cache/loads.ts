@@ -6,17 +6,8 @@
 import { type Clock, systemClock } from "../async/clock.ts";
 import { BalsaError } from "../errors/balsa-error.ts";
 
-/** The error for a caller that timed out. The load continues for the others. */
-export function loadTimeoutError(): BalsaError {
-  return new BalsaError("TIMEOUT", "the value was not loaded in time");
-}
-
 export class Loads<Result> {
   readonly #inFlight = new Map<string, Promise<Result>>();
-
-  get size(): number {
-    return this.#inFlight.size;
-  }
 
   has(key: string): boolean {
     return this.#inFlight.has(key);
@@ -61,7 +52,7 @@ export class Loads<Result> {
   }
 }
 
-/** Settles as the load does, or rejects with TIMEOUT after `waitMs`, which may be infinite. */
+/** Settles as the load does, or rejects with TIMEOUT after `waitMs`, which may be infinite. The load continues. */
 export function withTimeout<Result>(
   loading: Promise<Result>,
   waitMs: number,
@@ -69,16 +60,9 @@ export function withTimeout<Result>(
 ): Promise<Result> {
   if (waitMs === Number.POSITIVE_INFINITY) return loading;
   return new Promise((resolve, reject) => {
-    const timer = clock.setTimer(waitMs, () => reject(loadTimeoutError()));
-    loading.then(
-      (result) => {
-        timer.cancel();
-        resolve(result);
-      },
-      (cause: unknown) => {
-        timer.cancel();
-        reject(cause);
-      },
-    );
+    const timer = clock.setTimer(waitMs, () => reject(new BalsaError("TIMEOUT", "the value was not loaded in time")));
+    const cancel = (): void => timer.cancel();
+    loading.then(cancel, cancel);
+    loading.then(resolve, reject);
   });
 }

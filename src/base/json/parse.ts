@@ -162,13 +162,8 @@ class Reader {
 }
 
 /** The offset after the white space that starts at `from`. */
-function endOfSpace(text: string, from: number): number {
-  let at = from;
-  for (;;) {
-    const code = text.charCodeAt(at);
-    if (code !== 0x20 && code !== 0x0a && code !== 0x0d && code !== 0x09) return at;
-    at++;
-  }
+export function endOfSpace(text: string, from: number): number {
+  return endOf(spaceForm, text, from);
 }
 
 const lineFeed = 0x0a;
@@ -204,6 +199,7 @@ interface JsonFault {
 
 /** Valid content of a string. The count is bounded, because each repetition takes space on the matcher's stack. */
 const stringPartForm = /(?:[ !#-[\]-\uffff]|\\["\\/bfnrt]|\\u[\da-fA-F]{4}){1,4096}/y;
+const spaceForm = /[ \t\r\n]*/y;
 const numberForm = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordForm = /[\p{L}\p{N}_$.+-]+/uy;
 const literals: ReadonlySet<string> = new Set(["true", "false", "null"]);

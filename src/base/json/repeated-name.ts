@@ -3,7 +3,7 @@
  * Finds duplicate names in a JSON object. `JSON.parse` keeps the last value, but another parser may keep the first.
  */
 
-import { endOf } from "./parse.ts";
+import { endOf, endOfSpace } from "./parse.ts";
 
 export interface JsonBounds {
   /** The limit for braces, brackets, commas and colons. */
@@ -28,7 +28,6 @@ const braceClose = 0x7d;
 const bracketOpen = 0x5b;
 const bracketClose = 0x5d;
 /** Expressions skip long runs several times faster than a loop does. */
-const space = /[ \t\r\n]*/y;
 const otherCharacters = /[^"{}[\],:]*/y;
 const unbounded: JsonBounds = { marksMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY };
 
@@ -59,7 +58,7 @@ export function inspectNames(text: string, { marksMax, depthMax }: JsonBounds = 
       case quote: {
         const end = endOfString(text, at);
         const names = open.at(-1) ?? null;
-        if (names !== null && isFollowedByColon(text, end)) {
+        if (names !== null && text.charCodeAt(endOfSpace(text, end)) === colon) {
           const name = stringOf(text.slice(at, end));
           if (names.has(name) && repeated.kind === "fine") repeated = { kind: "repeated", name, at };
           names.add(name);
@@ -86,10 +85,6 @@ function endOfString(text: string, at: number): number {
     else if (code === quote) return end + 1;
   }
   return text.length;
-}
-
-function isFollowedByColon(text: string, from: number): boolean {
-  return text.charCodeAt(endOf(space, text, from)) === colon;
 }
 
 function stringOf(literal: string): string {

@@ -20,11 +20,6 @@ export class PemError extends Error {
   }
 }
 
-interface Block {
-  readonly label: string;
-  readonly body: string;
-}
-
 /** A block's body cannot contain five dashes, so matching takes linear time, even with many unterminated blocks. */
 const blockForm = /-----BEGIN ([A-Z0-9 ]{1,64})-----((?:[^-]|-(?!----))*)-----END \1-----/g;
 /** Node's name for a key's format, by the label of its PEM block. */
@@ -45,11 +40,11 @@ const encryptedAdvice =
 export function readPem(bytes: Buffer): PemContents {
   if (bytes.length === 0) throw new PemError("the file is empty");
   if (bytes[0] === derSequence) return readDer(bytes);
-  const blocks = blocksOf(textOf(bytes));
+  const blocks = [...textOf(bytes).matchAll(blockForm)];
   if (blocks.length === 0) throw new PemError("it holds neither PEM (-----BEGIN …) nor DER");
   const certificates: X509Certificate[] = [];
   const keys: KeyObject[] = [];
-  for (const { label, body } of blocks) {
+  for (const [, label = "", body = ""] of blocks) {
     if (label === "ENCRYPTED PRIVATE KEY" || /^\s*Proc-Type:.*ENCRYPTED/m.test(body))
       throw new PemError(encryptedAdvice);
     const der = Buffer.from(body, "base64");
@@ -70,10 +65,6 @@ function textOf(bytes: Buffer): string {
   const isWide = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
   const text = isWide ? bytes.toString("utf16le") : bytes.toString("latin1");
   return text.replaceAll("\\r", "").replaceAll("\\n", "\n");
-}
-
-function blocksOf(text: string): readonly Block[] {
-  return [...text.matchAll(blockForm)].map(([, label = "", body = ""]) => ({ label, body }));
 }
 
 function certificateOf(der: Buffer, number: number): X509Certificate {
