@@ -115,7 +115,7 @@ async function observe(context: EtcdContext, stream: StreamCall<"Observe">["requ
 }
 
 function leaderResponse(context: EtcdContext, revision: number, item: KeyItem): ResponseOf<"Leader"> {
-  return { header: context.header(revision), kv: keyValueOf(item) };
+  return { header: context.header(revision), kv: keyValueOf(item.key, item) };
 }
 
 function entryOf(leader: Decoded<"LeaderKey"> | undefined): Entry {

@@ -48,7 +48,7 @@ function range(context: EtcdContext, call: UnaryCall<"Range">, request: RequestO
   const level = request.serializable ? serializable : linearizable;
   if (request.rangeEnd.length === 0 && read.revision === 0 && !hasFilter(request))
     return context.service.kv.get(call, { key, level, revision: undefined }, (rpc, _options, { revision, record }) => {
-      const kvs = record === undefined || countOnly ? [] : [keyValueOf(itemOf(key, record, !keysOnly))];
+      const kvs = record === undefined || countOnly ? [] : [keyValueOf(key, itemOf(key, record, !keysOnly))];
       rpc.respond({ header: context.header(revision), kvs, count: record === undefined ? 0 : 1 });
     });
   context.service.kv.query(call, read, level, ({ revision }, result) => {

@@ -52,17 +52,11 @@ function isArray(items: Iterable<KeyItem>): items is readonly KeyItem[] {
 }
 
 function* keyValuesOf(items: Iterable<KeyItem>): Generator<Encodable<"KeyValue">> {
-  for (const item of items) yield keyValueOf(item);
+  for (const item of items) yield keyValueOf(item.key, item);
 }
 
-export function keyValueOf({
-  key,
-  value,
-  createRevision,
-  modRevision,
-  version,
-  leaseId,
-}: KeyItem): Encodable<"KeyValue"> {
+export function keyValueOf(key: Uint8Array, record: Omit<KeyItem, "key">): Encodable<"KeyValue"> {
+  const { createRevision, modRevision, version, value, leaseId } = record;
   return { key, createRevision, modRevision, version, value: value ?? undefined, lease: leaseId };
 }
 
@@ -72,7 +66,8 @@ export function rangeResponse(
   selected: Listed,
 ): Encodable<"RangeResponse"> {
   const { items, more } = sortsFirstKeys(request) ? sorted(selected.items, request) : selected;
-  return { header, kvs: isArray(items) ? items.map(keyValueOf) : keyValuesOf(items), more, count: selected.count };
+  const kvs = isArray(items) ? items.map((item) => keyValueOf(item.key, item)) : keyValuesOf(items);
+  return { header, kvs, more, count: selected.count };
 }
 
 function sorted(items: Iterable<KeyItem>, request: Decoded<"RangeRequest">): Selected {
@@ -82,14 +77,14 @@ function sorted(items: Iterable<KeyItem>, request: Decoded<"RangeRequest">): Sel
 }
 
 export function putResponse(header: Header, { previous }: ResultOf<"put">): Encodable<"PutResponse"> {
-  return { header, prevKv: previous === null ? undefined : keyValueOf(previous) };
+  return { header, prevKv: previous === null ? undefined : keyValueOf(previous.key, previous) };
 }
 
 export function deleteResponse(
   header: Header,
   { deleted, previous }: ResultOf<"delete">,
 ): Encodable<"DeleteRangeResponse"> {
-  return { header, deleted, prevKvs: previous.map(keyValueOf) };
+  return { header, deleted, prevKvs: previous.map((item) => keyValueOf(item.key, item)) };
 }
 
 /**
@@ -132,5 +127,6 @@ export function rejectionError(result: Result): EtcdError {
   if (result.kind === "wrongRevision") return etcdError("futureRevision");
   if (result.kind === "keyNotFound") return etcdError("keyNotFound");
   if (result.kind === "keyChangedTwice") return etcdError("duplicateKey");
+  if (result.kind === "leaseExists") return etcdError("leaseExists");
   return fromServiceError(...errorOfResult(result, false));
 }

@@ -5,14 +5,13 @@
 
 import type { Operation } from "../../kv/command.ts";
 import { keepAliveLeasesMax, leaseTtlMsMax, longLeaseTtlMsMax } from "../../kv/limits.ts";
-import type { Result } from "../../kv/result.ts";
 import { leaseIdOf } from "../../kv/rows/lease-id.ts";
 import { plainWrite } from "../../server/service/dispatcher.ts";
-import { errorOfResult } from "../../server/service/errors.ts";
 import type { LeaseInfo, LeaseReadLevel } from "../../server/service/leases.ts";
 import { linearizable } from "../../server/service/reads.ts";
 import type { EtcdContext } from "../context.ts";
-import { type EtcdError, etcdError, fromServiceError } from "../errors.ts";
+import { etcdError } from "../errors.ts";
+import { rejectionError } from "../kv/responses.ts";
 import type { Handlers, RequestOf, ResponseOf, StreamCall } from "../methods.ts";
 
 /** A shorter time to live is raised to this, as in etcd with its default election timeout. */
@@ -23,7 +22,7 @@ const withoutKeys: LeaseReadLevel = { ...linearizable, omitsKeys: true };
 export const leaseHandlers: Handlers = {
   LeaseGrant(context, call, request) {
     context.service.kv.write(call, grantOf(request), plainWrite, (rpc, revision, result) => {
-      if (result.kind !== "leaseGranted") throw errorOf(result);
+      if (result.kind !== "leaseGranted") throw rejectionError(result);
       rpc.respond({ header: context.header(revision), id: BigInt(result.leaseId), ttl: secondsOf(result.ttlMs) });
     });
   },
@@ -31,13 +30,13 @@ export const leaseHandlers: Handlers = {
   LeaseRevoke(context, call, { id }) {
     const operation = { kind: "leaseRevoke", leaseId: leaseIdOf(id) } as const;
     context.service.kv.write(call, operation, plainWrite, (rpc, revision, result) => {
-      if (result.kind !== "leaseEnded") throw errorOf(result);
+      if (result.kind !== "leaseEnded") throw rejectionError(result);
       rpc.respond({ header: context.header(revision) });
     });
   },
 
   LeaseKeepAlive(context, call) {
-    new KeepAliveStream(context, call.request).start();
+    serveKeepAlives(context, call.request);
   },
 
   LeaseTimeToLive(context, call, { id, keys }) {
@@ -89,62 +88,44 @@ interface Renewal {
 const pendingMax = keepAliveLeasesMax;
 
 /**
- * A LeaseKeepAlive stream. A client renews all its leases on one stream, so the renewals run concurrently and can share a
- * command. The responses keep the order of the requests.
+ * Serves a LeaseKeepAlive stream. A client renews all its leases on one stream, so the renewals run concurrently and
+ * can share a command. The responses keep the order of the requests.
  */
-export class KeepAliveStream {
-  readonly #context: EtcdContext;
-  readonly #stream: Stream;
+export function serveKeepAlives(context: EtcdContext, stream: Stream): void {
   /** In request order. */
-  readonly #pending: Renewal[] = [];
-  #hasRequestEnded = false;
-
-  constructor(context: EtcdContext, stream: Stream) {
-    this.#context = context;
-    this.#stream = stream;
-  }
-
-  start(): void {
-    this.#stream.onMessage = ({ id }) => this.#renew(id);
-    this.#stream.onRequestEnd = () => {
-      this.#hasRequestEnded = true;
-      this.#flush();
-    };
-  }
+  const pending: Renewal[] = [];
+  let hasRequestEnded = false;
+  stream.onMessage = ({ id }) => renew(id);
+  stream.onRequestEnd = () => {
+    hasRequestEnded = true;
+    flush();
+  };
 
   /** An unknown lease gets a time to live of 0. Any error ends the stream. */
-  #renew(id: bigint): void {
+  function renew(id: bigint): void {
     const renewal: Renewal = { response: undefined };
-    if (this.#pending.push(renewal) === pendingMax) this.#stream.pause();
-    this.#stream.operation((call) =>
-      this.#context.service.leases.keepAlive(call, leaseIdOf(id), plainWrite, (_, revision, result) => {
-        if (result.kind !== "leasesRenewed") throw errorOf(result);
-        renewal.response = { header: this.#context.header(revision), id, ttl: secondsOf(result.leases[0]?.ttlMs ?? 0) };
-        this.#flush();
+    if (pending.push(renewal) === pendingMax) stream.pause();
+    stream.operation((call) =>
+      context.service.leases.keepAlive(call, leaseIdOf(id), plainWrite, (_, revision, result) => {
+        if (result.kind !== "leasesRenewed") throw rejectionError(result);
+        renewal.response = { header: context.header(revision), id, ttl: secondsOf(result.leases[0]?.ttlMs ?? 0) };
+        flush();
       }),
     );
   }
 
-  #flush(): void {
-    const pending = this.#pending;
+  function flush(): void {
     const wasFull = pending.length >= pendingMax;
     for (let response = pending[0]?.response; response !== undefined; response = pending[0]?.response) {
       pending.shift();
-      this.#stream.send(response);
+      stream.send(response);
     }
-    if (this.#hasRequestEnded && pending.length === 0) this.#stream.end();
-    else if (wasFull && pending.length < pendingMax) this.#stream.resume();
+    if (hasRequestEnded && pending.length === 0) stream.end();
+    else if (wasFull && pending.length < pendingMax) stream.resume();
   }
 }
-
-// What the lease handlers share: their write options, and the translation of results.
 
 /** Rounds down, so that a client never relies on more time than a lease has. */
 function secondsOf(ms: number): number {
   return Math.floor(ms / 1000);
-}
-
-/** The error for a lease command that changed nothing. */
-function errorOf(result: Result): EtcdError {
-  return result.kind === "leaseExists" ? etcdError("leaseExists") : fromServiceError(...errorOfResult(result, false));
 }

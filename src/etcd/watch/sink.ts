@@ -6,10 +6,10 @@
 
 import type { ByteBudget } from "../../base/async/byte-budget.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
-import type { KeyRecord } from "../../kv/rows/record.ts";
 import type { KeyChange } from "../../kv/state-view.ts";
 import type { ChangeEvent, WatchSink } from "../../server/service/watch/sink.ts";
 import { EtcdError } from "../errors.ts";
+import { keyValueOf } from "../kv/responses.ts";
 import { enums } from "../schema/table.ts";
 import type { Decoded, Encodable } from "../schema/types.ts";
 import { smallRevisionBytesMax } from "./large-revisions.ts";
@@ -173,11 +173,6 @@ function eventOf({ key, revision, record, previous }: KeyChange, withPrevious: b
   const prevKv = withPrevious && previous !== null ? keyValueOf(key, previous) : undefined;
   if (record === null) return { type: enums.EventType.DELETE, kv: { key, modRevision: revision }, prevKv };
   return { type: enums.EventType.PUT, kv: keyValueOf(key, record), prevKv };
-}
-
-function keyValueOf(key: Uint8Array, record: KeyRecord): Encodable<"KeyValue"> {
-  const { createRevision, modRevision, version, value, leaseId } = record;
-  return { key, createRevision, modRevision, version, value, lease: leaseId };
 }
 
 /** An upper bound on the event's size as protobuf. */

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import type { EtcdContext } from "../../../src/etcd/context.ts";
-import { KeepAliveStream } from "../../../src/etcd/lease/handlers.ts";
+import { serveKeepAlives } from "../../../src/etcd/lease/handlers.ts";
 import type { ResponseOf, StreamCall } from "../../../src/etcd/methods.ts";
 import { keepAliveLeasesMax } from "../../../src/kv/limits.ts";
 import type { Call } from "../../../src/server/service/auth/access.ts";
@@ -44,7 +44,7 @@ describe("etcd: a keep-alive stream", () => {
     node = new TestNode();
     stream = new FakeStream(node);
     const context = { service: node.service, header: (revision: number) => ({ revision }) };
-    new KeepAliveStream(context as EtcdContext, stream as unknown as StreamCall<"LeaseKeepAlive">["request"]).start();
+    serveKeepAlives(context as EtcdContext, stream as unknown as StreamCall<"LeaseKeepAlive">["request"]);
     node.apply({ kind: "leaseGrant", ttlMs: 5900, leaseId: -1n });
   });
 
