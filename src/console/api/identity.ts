@@ -24,13 +24,9 @@ export interface Identity {
 /** Throws `UNAUTHENTICATED` if the token is invalid, or if there is none and the node requires one. */
 export async function loadIdentity(api: Api, signal?: AbortSignal): Promise<Identity> {
   const body = await api.get<Readonly<Record<string, unknown>>>("/whoami", signal);
-  if (body["kind"] === "anonymous" && body["tokens"] === "required")
+  const { kind, name, tokens } = body;
+  if (kind === "anonymous" && tokens === "required")
     throw new BalsaError("UNAUTHENTICATED", "this node requires a token");
-  return identityOf(body);
-}
-
-function identityOf(body: Readonly<Record<string, unknown>>): Identity {
-  const { name, tokens } = body;
   return {
     name: typeof name === "string" ? name : null,
     mode: tokens === "accepted" || tokens === "required" ? tokens : "off",

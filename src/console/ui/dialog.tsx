@@ -32,6 +32,21 @@ export function Dialog({ title, onClose, children }: DialogProps): VNode {
   );
 }
 
+/** A dialog that only shows something. Its `actions` precede the Close button. */
+export function Viewer({ actions, children, ...props }: DialogProps & { readonly actions?: ComponentChildren }): VNode {
+  return (
+    <Dialog {...props}>
+      <div class="stack">
+        {children}
+        <div class="row end">
+          {actions}
+          <Button onClick={props.onClose}>Close</Button>
+        </div>
+      </div>
+    </Dialog>
+  );
+}
+
 interface ConfirmProps extends DialogProps {
   /** The text of the button that confirms. */
   readonly action: string;

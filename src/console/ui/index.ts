@@ -4,7 +4,7 @@
  */
 
 export { Badge, Button, Checkbox, Field, Select, type Tone } from "./controls.tsx";
-export { Confirm, Dialog } from "./dialog.tsx";
+export { Confirm, Dialog, Viewer } from "./dialog.tsx";
 export { formatBytes, formatCount, formatDuration, formatRelative, formatTime, plural } from "./format.ts";
 export { KeyText } from "./key-text.tsx";
 export { Card, type Column, Facts, Page, Table, Tabs } from "./layout.tsx";

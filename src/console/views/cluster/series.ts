@@ -13,7 +13,7 @@ export interface Scrape {
 export type Field =
   | `${"reads" | "writes" | "errors"}PerSecond`
   | `${"latency" | "sync"}${"P50" | "P99"}Ms`
-  | `${"state" | "log" | "available" | "reserve"}Bytes`;
+  | `${"state" | "log" | "available"}Bytes`;
 
 /** A missing or null field is a gap in its chart. */
 export type ChartPoint = { readonly atMs: number } & Readonly<Partial<Record<Field, number | null>>>;
@@ -35,7 +35,6 @@ export function withScrape(points: readonly ChartPoint[], before: Scrape | undef
     stateBytes: sumOf(metrics, "balsa_state_bytes"),
     logBytes: sumOf(metrics, "balsa_log_bytes"),
     availableBytes: sumOf(metrics, "balsa_disk_available_bytes"),
-    reserveBytes: sumOf(metrics, "balsa_disk_reserve_bytes"),
   };
   if (before !== undefined && isContinuous(before, after)) return [...kept, { ...gauges, ...changesOf(before, after) }];
   return kept.length === 0 ? [gauges] : [...kept, { atMs: atMs - 1 }, gauges];

@@ -57,7 +57,7 @@ export function LeaseList({ isPreview }: ListProps): VNode {
           : "No key that this token may read has one."
       }
     >
-      {(rows, empty) => <Table label="Leases" columns={columns} rows={rows} keyOf={({ id }) => id} empty={empty} />}
+      {(table) => <Table {...table} columns={columns} keyOf={({ id }) => id} />}
     </ListCard>
   );
 }
@@ -86,7 +86,7 @@ function Remaining({ remainingMs, ttlMs }: Lease): VNode {
 
 export function LeasePage({ id }: { readonly id: string }): VNode {
   const { client, identity } = useSession();
-  const polled = useLoad(async (reader) => (await loadLease(reader, id)) ?? null, []);
+  const polled = useLoad(async (reader) => (await loadLease(reader, id)) ?? null);
   const [isAsking, setAsking] = useState(false);
   const keys = polled.data?.keys;
   const mayRevoke = identity.write.length > 0 && keys?.every((key) => mayWrite(identity, key));

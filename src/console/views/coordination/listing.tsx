@@ -54,8 +54,8 @@ const pollMs = 2_000;
 
 export function useLoad<T>(
   load: (reader: Reader) => Promise<T>,
-  inputs: readonly unknown[],
   intervalMs: number = pollMs,
+  inputs: readonly unknown[] = [],
 ): Polled<T> {
   const { client, identity } = useSession();
   return usePoll((signal) => load({ client, identity, signal }), intervalMs, inputs);
@@ -71,7 +71,7 @@ export function usePaged<Row, Position>(
     trail: [],
   });
   const request = { filter, from: trail.at(-1), size: isPreview ? previewSize : pageSize };
-  const polled = useLoad((reader) => load(reader, request), [filter, trail]);
+  const polled = useLoad((reader) => load(reader, request), pollMs, [filter, trail]);
   const next = polled.data?.next;
   return {
     ...polled,
@@ -94,7 +94,8 @@ interface ListCardProps<Row> {
   readonly needs?: string | false;
   /** What to say if there is nothing at all. */
   readonly hint?: ComponentChildren;
-  readonly children: (rows: readonly Row[], empty: VNode) => ComponentChildren;
+  /** Receives the props of the table that the card decides. */
+  readonly children: (table: { label: string; rows: readonly Row[]; empty: VNode }) => ComponentChildren;
 }
 
 export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, children }: ListCardProps<Row>): VNode {
@@ -109,9 +110,10 @@ export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, ch
   const actions = previewOf
     ? hasMore && <a href={sectionHref(previewOf)}>Show more {noun}</a>
     : filter !== undefined && !needs && <Field label={filter} value={paged.filter} onInput={paged.setFilter} mono />;
+  const content = ({ rows }: RowPage<Row, unknown>): ComponentChildren => children({ label: title, rows, empty });
   return (
     <Card title={title} actions={actions}>
-      {needs ? <Forbidden needs={needs} /> : <Loaded polled={paged}>{({ rows }) => children(rows, empty)}</Loaded>}
+      {needs ? <Forbidden needs={needs} /> : <Loaded polled={paged}>{content}</Loaded>}
       {!previewOf && !isWhole && <Pager label={`Pages of ${noun}`} paged={paged} />}
     </Card>
   );
@@ -140,7 +142,7 @@ export function NamedList<Row extends { readonly name: string }>(props: NamedLis
       needs={nameRoots(identity, recipe).length === 0 && `read permission for ${kindPrefixOf(recipe)} or a name in it`}
       hint={children}
     >
-      {(rows, empty) => <Table label={title} columns={columns} rows={rows} keyOf={({ name }) => name} empty={empty} />}
+      {(table) => <Table {...table} columns={columns} keyOf={({ name }) => name} />}
     </ListCard>
   );
 }

@@ -76,7 +76,7 @@ function Waiters({ line, isTooLong }: Contenders): VNode {
 export function ContendedPage({ kind, name }: { readonly kind: Kind; readonly name: string }): VNode {
   const { client, identity } = useSession();
   const named = namedOf(kind, name);
-  const polled = useLoad(async (reader) => (await kinds[kind].load(reader, named)) ?? null, []);
+  const polled = useLoad(async (reader) => (await kinds[kind].load(reader, named)) ?? null);
   const [released, setReleased] = useState<KeyHead>();
   const holder = polled.data?.line[0];
   return (

@@ -7,7 +7,7 @@ import type { VNode } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { loadContent, loadStack, type Queue, retryAll } from "../../../client/inspect/queues.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
-import { Button, Confirm, Dialog, Empty, formatBytes, KeyText, Loaded, plural } from "../../ui/index.ts";
+import { Button, Confirm, Empty, formatBytes, KeyText, Loaded, plural, Viewer } from "../../ui/index.ts";
 import { useLoad } from "./listing.tsx";
 import { TextBlock } from "./text-block.tsx";
 
@@ -96,36 +96,27 @@ export function RetryAllDialog({ queue, filter, retried, onRetried, onChange, on
 }
 
 export function ItemDialog({ queue, id, error, isChange, onClose }: ViewedItem & Omit<DialogProps, "onChange">): VNode {
-  const polled = useLoad(
-    async (reader) => {
-      const content = await loadContent(reader, queue, id, isChange);
-      return content && { ...content, stack: error === undefined ? undefined : await loadStack(reader, queue, id) };
-    },
-    [],
-    Number.POSITIVE_INFINITY,
-  );
+  const polled = useLoad(async (reader) => {
+    const content = await loadContent(reader, queue, id, isChange);
+    return content && { ...content, stack: error === undefined ? undefined : await loadStack(reader, queue, id) };
+  }, Number.POSITIVE_INFINITY);
   return (
-    <Dialog title="Queue item" onClose={onClose}>
-      <div class="stack">
-        <KeyText value={id} />
-        {error !== undefined && <TextBlock title="Error" value={error} />}
-        <Loaded polled={polled}>
-          {(content) =>
-            content === null ? (
-              <Empty title="The queue no longer has this item" />
-            ) : (
-              <>
-                <TextBlock title={`Value, ${formatBytes(content.value.length)}`} value={content.value} />
-                {content.result !== undefined && <TextBlock title="Result" value={content.result} />}
-                {content.stack !== undefined && <TextBlock title="Stack" value={content.stack} />}
-              </>
-            )
-          }
-        </Loaded>
-        <div class="row end">
-          <Button onClick={onClose}>Close</Button>
-        </div>
-      </div>
-    </Dialog>
+    <Viewer title="Queue item" onClose={onClose}>
+      <KeyText value={id} />
+      {error !== undefined && <TextBlock title="Error" value={error} />}
+      <Loaded polled={polled}>
+        {(content) =>
+          content === null ? (
+            <Empty title="The queue no longer has this item" />
+          ) : (
+            <>
+              <TextBlock title={`Value, ${formatBytes(content.value.length)}`} value={content.value} />
+              {content.result !== undefined && <TextBlock title="Result" value={content.result} />}
+              {content.stack !== undefined && <TextBlock title="Stack" value={content.stack} />}
+            </>
+          )
+        }
+      </Loaded>
+    </Viewer>
   );
 }

@@ -66,6 +66,11 @@ function finishedColumn(header: string): Column<FinishedRow> {
   return { header, cell: ({ finishedAt }) => finishedAt && <Moment atMs={finishedAt.getTime()} /> };
 }
 
+/** The rows, preceded by those of `first` that they lack. */
+function withFirst<Row extends ItemRow>(first: readonly Row[], rows: readonly Row[]): Row[] {
+  return [...first.filter(({ id }) => !rows.some((row) => row.id === id)), ...rows];
+}
+
 export function useValueStarts(queue: Named, source?: "done" | "doneRecord"): ValueStarts {
   return useMemo(() => new ValueStarts(queue, shownBytesMax, source), [queue.prefix, source]);
 }
@@ -143,15 +148,15 @@ export function DeadItems(props: ItemsProps): VNode {
   return (
     <>
       <ListCard title="Dead items" paged={paged} filter="Id starts with">
-        {(stored, empty) => {
-          const rows = [...abandoned.filter(({ id }) => !stored.some((row) => row.id === id)), ...stored];
+        {(table) => {
+          const rows = withFirst(abandoned, table.rows);
           return (
             <>
               <Problem error={error} isWrite />
               {retried !== undefined && !isAsked && (
                 <Notice tone="good" title={`${plural(retried, "item")} queued again`} />
               )}
-              <Table<DeadRow> label="Dead items" columns={columns} rows={rows} keyOf={({ id }) => id} empty={empty} />
+              <Table<DeadRow> {...table} columns={columns} rows={rows} keyOf={({ id }) => id} />
               {mayChange && rows.length > 0 && (
                 <div class="row">
                   <Button onClick={ask}>{filter === "" ? "Retry all" : "Retry all that match"}</Button>
@@ -207,14 +212,8 @@ export function WaitingItems(props: ItemsProps): VNode {
   return (
     <>
       <ListCard title="Waiting items" paged={paged}>
-        {(rows, empty) => (
-          <Table
-            label="Waiting items"
-            columns={columns}
-            rows={[...unqueued.filter(({ id }) => !rows.some((row) => row.id === id)), ...rows]}
-            keyOf={({ key }) => key}
-            empty={empty}
-          />
+        {(table) => (
+          <Table {...table} columns={columns} rows={withFirst(unqueued, table.rows)} keyOf={({ key }) => key} />
         )}
       </ListCard>
       {dialog}
@@ -240,9 +239,7 @@ export function DoneItems(props: ItemsProps): VNode {
   return (
     <>
       <ListCard title="Done items" paged={paged} filter="Id starts with">
-        {(rows, empty) => (
-          <Table label="Done items" columns={columns} rows={rows} keyOf={({ id }) => id} empty={empty} />
-        )}
+        {(table) => <Table {...table} columns={columns} keyOf={({ id }) => id} />}
       </ListCard>
       {dialog}
     </>

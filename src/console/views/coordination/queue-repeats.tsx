@@ -13,12 +13,12 @@ import {
   Button,
   type Column,
   Confirm,
-  Dialog,
   Empty,
   formatBytes,
   KeyText,
   Loaded,
   Table,
+  Viewer,
   visibleText,
 } from "../../ui/index.ts";
 import { ListCard, Moment, useLoad, usePaged } from "./listing.tsx";
@@ -72,19 +72,12 @@ export function Repeats({ queue, onChange }: ChangeProps): VNode {
       )}
     </>
   );
+  const actions: Column<RepeatRow> = { header: "Actions", kind: "actions", cell: buttons };
   return (
     <>
       {queue.repeats.count > 0 && (
         <ListCard title="Repeats" paged={paged} filter="Id starts with">
-          {(rows, empty) => (
-            <Table<RepeatRow>
-              label="Repeats"
-              columns={[...columns, { header: "Actions", kind: "actions", cell: buttons }]}
-              rows={rows}
-              keyOf={({ id }) => id}
-              empty={empty}
-            />
-          )}
+          {(table) => <Table {...table} columns={[...columns, actions]} keyOf={({ id }) => id} />}
         </ListCard>
       )}
       {viewed !== undefined && <ValueDialog queue={queue} id={viewed} onClose={() => setViewed(undefined)} />}
@@ -98,27 +91,21 @@ export function Repeats({ queue, onChange }: ChangeProps): VNode {
 function ValueDialog({ queue, id, onClose }: DialogProps): VNode {
   const polled = useLoad(
     async (reader) => (await loadRepeatValue(reader, queue, id))?.value ?? null,
-    [],
     Number.POSITIVE_INFINITY,
   );
   return (
-    <Dialog title="Repeat" onClose={onClose}>
-      <div class="stack">
-        <KeyText value={id} />
-        <Loaded polled={polled}>
-          {(value) =>
-            value === null ? (
-              <Empty title="The queue no longer has this repeat" />
-            ) : (
-              <TextBlock title={`Value, ${formatBytes(value.length)}`} value={value} />
-            )
-          }
-        </Loaded>
-        <div class="row end">
-          <Button onClick={onClose}>Close</Button>
-        </div>
-      </div>
-    </Dialog>
+    <Viewer title="Repeat" onClose={onClose}>
+      <KeyText value={id} />
+      <Loaded polled={polled}>
+        {(value) =>
+          value === null ? (
+            <Empty title="The queue no longer has this repeat" />
+          ) : (
+            <TextBlock title={`Value, ${formatBytes(value.length)}`} value={value} />
+          )
+        }
+      </Loaded>
+    </Viewer>
   );
 }
 

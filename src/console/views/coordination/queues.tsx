@@ -83,7 +83,7 @@ function useQueue(named: Named): Polled<Queue> {
       abandoned: await abandoned.addTo(reader, queue.abandoned),
       unqueued: await unqueued.addTo(reader, queue.unqueued),
     };
-  }, []);
+  });
 }
 
 export function QueuePage({ name }: { readonly name: string }): VNode {

@@ -6,7 +6,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { FailedRun } from "../../../client/recipes/schedule/record.ts";
-import { Badge, Button, type Column, Dialog, formatTime, KeyText, visibleText } from "../../ui/index.ts";
+import { Badge, Button, type Column, formatTime, KeyText, Viewer, visibleText } from "../../ui/index.ts";
 import { HolderLink, type ListProps, Moment, NamedList } from "./listing.tsx";
 import { loadSchedule, type Schedule } from "./model/schedules.ts";
 import { TextBlock } from "./text-block.tsx";
@@ -64,7 +64,6 @@ function State({ name, state, missed, problem, runner, failed }: Schedule): VNod
 function LastError({ name, failed }: { readonly name: string; readonly failed: FailedRun }): VNode {
   // The dialog keeps its error when a later run fails.
   const [viewed, setViewed] = useState<FailedRun>();
-  const close = (): void => setViewed(undefined);
   return (
     <>
       <p class="muted small-text note wide-only">
@@ -74,15 +73,10 @@ function LastError({ name, failed }: { readonly name: string; readonly failed: F
         Last error
       </Button>
       {viewed !== undefined && (
-        <Dialog title="Last error" onClose={close}>
-          <div class="stack">
-            <TextBlock title={`Tick of ${formatTime(viewed.tick)}`} value={viewed.error} />
-            <TextBlock title="Stack" value={viewed.stack} />
-            <div class="row end">
-              <Button onClick={close}>Close</Button>
-            </div>
-          </div>
-        </Dialog>
+        <Viewer title="Last error" onClose={() => setViewed(undefined)}>
+          <TextBlock title={`Tick of ${formatTime(viewed.tick)}`} value={viewed.error} />
+          <TextBlock title="Stack" value={viewed.stack} />
+        </Viewer>
       )}
     </>
   );

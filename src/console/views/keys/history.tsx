@@ -6,7 +6,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
-import { Button, Card, type Column, Dialog, formatBytes, KeyText, Table } from "../../ui/index.ts";
+import { Button, Card, type Column, formatBytes, KeyText, Table, Viewer } from "../../ui/index.ts";
 import type { History } from "./model/history.ts";
 import { hexOf } from "./model/value-text.ts";
 import { ValueView } from "./value-view.tsx";
@@ -51,15 +51,13 @@ export function HistoryCard({ history: { items, end }, onMore, onRestore }: Hist
         </div>
       )}
       {shown !== undefined && (
-        <Dialog title={`Version ${shown.version}, at revision ${shown.modRevision}`} onClose={close}>
-          <div class="stack">
-            <ValueView item={shown} label="Content of this version" />
-            <div class="row end">
-              {onRestore !== undefined && <Button onClick={() => restore(shown)}>Restore in the editor</Button>}
-              <Button onClick={close}>Close</Button>
-            </div>
-          </div>
-        </Dialog>
+        <Viewer
+          title={`Version ${shown.version}, at revision ${shown.modRevision}`}
+          actions={onRestore !== undefined && <Button onClick={() => restore(shown)}>Restore in the editor</Button>}
+          onClose={close}
+        >
+          <ValueView item={shown} label="Content of this version" />
+        </Viewer>
       )}
     </Card>
   );
