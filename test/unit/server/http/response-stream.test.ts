@@ -3,10 +3,14 @@ import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Exchange } from "../../../../src/server/http/exchange/exchange.ts";
-import { ResponseStream } from "../../../../src/server/http/exchange/response-stream.ts";
+import { sendStream } from "../../../../src/server/http/exchange/response-stream.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
-const stallMs = 60;
+const stallMs = 30_000;
+
+async function* pieces(): AsyncGenerator<Buffer> {
+  yield await Promise.resolve(Buffer.alloc(160 * 1024));
+}
 
 /** A client that reads nothing until the test lets it. */
 class StalledClient extends EventEmitter {
@@ -41,33 +45,29 @@ describe("a streamed response", () => {
 
   it("continues as long as its client reads, however slowly", async () => {
     const client = new StalledClient();
-    const stream = new ResponseStream(client.exchange, 200, [], stallMs);
     const clock = useFakeClock();
-    const writing = stream.write(Buffer.alloc(160 * 1024));
+    const writing = sendStream(client.exchange, [], pieces(), Number.POSITIVE_INFINITY);
+    await setImmediate();
     for (let piece = 0; piece < 10; piece++) {
       clock.tick(stallMs - 1);
       client.emit("drain");
       await setImmediate();
     }
-    expect(await writing).to.equal(true);
+    await writing;
     expect(client.written).to.equal(160 * 1024);
-    stream.end();
-    stream.close();
     expect([client.finished, client.resets]).to.deep.equal([true, 0]);
   });
 
   it("is aborted, visibly incomplete, when its client reads nothing for too long", async () => {
     const client = new StalledClient();
-    const stream = new ResponseStream(client.exchange, 200, [], stallMs);
     const clock = useFakeClock();
-    const writing = stream.write(Buffer.alloc(160 * 1024));
+    const writing = sendStream(client.exchange, [], pieces(), Number.POSITIVE_INFINITY);
+    await setImmediate();
     clock.tick(stallMs - 1);
     expect(await Promise.race([writing, setImmediate("waits")])).to.equal("waits");
     clock.tick(1);
-    expect(await writing).to.equal(false);
+    await writing;
     expect(client.written).to.be.below(160 * 1024);
-    stream.close();
-    stream.close();
     expect([client.finished, client.resets]).to.deep.equal([false, 1]);
     expect(client.listenerCount("drain") + client.listenerCount("close")).to.equal(0);
   });
