@@ -9,7 +9,7 @@ import type { StateView } from "../../kv/state-view.ts";
 import type { HttpCaller } from "../peers/http-call.ts";
 import { emptyCounters, type Group, type GroupCounters, type GroupCounts } from "./group.ts";
 import { durationMs, type GroupSettings, groupDefaults, groupObject, readGroup } from "./group-settings.ts";
-import { OriginSource } from "./origin-source.ts";
+import { originSource } from "./origin-source.ts";
 import { OwnedGroup } from "./owned-group.ts";
 import type { Peers } from "./peers.ts";
 import { type LoadFromProgram, programSource } from "./program-loads.ts";
@@ -118,7 +118,7 @@ export class CacheGroups {
     const { followCacheControl = false, passContentType = false } = settings;
     const defaultLifetimeMs = settings.ttl === undefined ? undefined : ttlMs;
     const headerOptions = { followCacheControl, passContentType, defaultLifetimeMs };
-    const origin = new OriginSource({ url: source.url, allowed, timeoutMs, valueBytesMax, ...headerOptions }, caller);
+    const origin = originSource({ url: source.url, allowed, timeoutMs, valueBytesMax, ...headerOptions }, caller);
     const options = { name, index, bytesMax, ttlMs, staleMs, timeoutMs, followCacheControl };
     const group = new OwnedGroup(options, origin, peers, counters);
     return { ...shared, group, prefix: null };

@@ -6,7 +6,7 @@
  */
 
 import { badRequest } from "../parse/fields.ts";
-import { percentDecode } from "../parse/percent.ts";
+import { decodePath } from "../parse/percent.ts";
 
 const prefix = "/_geecache/";
 const plain = /^[A-Za-z0-9._~/-]*$/;
@@ -24,18 +24,7 @@ export function parseCachePath(path: string): CachePath {
   if (slash < 0 || slash === prefix.length || slash === path.length - 1) throw badRequest("bad request");
   const group = path.slice(prefix.length, slash);
   const key = path.slice(slash + 1);
-  return path.includes("%") ? { group: parseGroupName(group), key: decoded(key) } : { group, key };
-}
-
-/** Decodes a group's name from one path segment. */
-export function parseGroupName(segment: string): string {
-  return Buffer.from(decoded(segment), "latin1").toString();
-}
-
-function decoded(text: string): string {
-  const bytes = percentDecode(text);
-  if (bytes === undefined) throw badRequest("a % in the path is not followed by two hexadecimal digits");
-  return bytes.toString("latin1");
+  return path.includes("%") ? { group: decodePath(group), key: decodePath(key, "latin1") } : { group, key };
 }
 
 /** Percent-encodes every byte except unreserved characters and `/`. */

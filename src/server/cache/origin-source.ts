@@ -43,23 +43,16 @@ const requestHeaders = { accept: "*/*", "accept-encoding": "identity", "user-age
 /** A type that is short, and safe to send in a header. */
 const mediaType = /^(?=.{3,256}$)[\w!#$&^.+-]+\/[\w!#$&^.+-]+[\t -~]*$/;
 
-export class OriginSource implements Source {
-  readonly #options: OriginOptions;
-  readonly #caller: HttpCaller;
-  readonly #url: URL;
+export function originSource(options: OriginOptions, caller: HttpCaller): Source {
+  const { url, allowed, timeoutMs, valueBytesMax, followCacheControl, passContentType, defaultLifetimeMs } = options;
+  const { protocol, hostname, port, pathname } = new URL(url);
+  return load;
 
-  constructor(options: OriginOptions, caller: HttpCaller) {
-    this.#options = options;
-    this.#caller = caller;
-    this.#url = new URL(options.url);
-  }
-
-  async load(key: string): Promise<Loaded<Content>> {
-    const { url, allowed, valueBytesMax, followCacheControl, passContentType, defaultLifetimeMs } = this.#options;
+  async function load(key: string): Promise<Loaded<Content>> {
     if (!isAllowedOrigin(url, allowed)) throw originForbidden(url);
     if (hasDotSegment(key)) return loadedOf(null);
     const sentAtMs = performance.now();
-    const response = await this.#fetch(key);
+    const response = await request(key);
     const { status, headers } = response;
     const isMissing = status === 404 || status === 410;
     if (status !== 200 && !isMissing) throw sourceFailed(`the origin responded with ${status}`);
@@ -77,12 +70,10 @@ export class OriginSource implements Source {
     return { ...loaded, keepMs: freshMs, staleMs, isSingleUse: freshMs === 0 };
   }
 
-  async #fetch(key: string): Promise<HttpCallResponse> {
-    const { timeoutMs, valueBytesMax } = this.#options;
-    const { protocol, hostname, port, pathname } = this.#url;
+  async function request(key: string): Promise<HttpCallResponse> {
     const isSecure = protocol === "https:";
     try {
-      return await this.#caller.call({
+      return await caller.call({
         protocol: isSecure ? "https:" : "http:",
         hostname: hostname.replace(/^\[(.*)\]$/, "$1"),
         port: Number(port === "" ? (isSecure ? 443 : 80) : port),

@@ -124,7 +124,7 @@ export class OwnedGroup implements Group {
   async #loadFromSource(key: string): Promise<Loaded<Content>> {
     this.#counters.loads++;
     try {
-      return await this.#source.load(key);
+      return await this.#source(key);
     } catch (error) {
       this.#counters.loadErrors++;
       throw error;

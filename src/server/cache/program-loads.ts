@@ -6,7 +6,6 @@
 import { isUtf8 } from "node:buffer";
 import type { LoadResult, LoadValue } from "../../actors/protocol/main-ingress.ts";
 import { withTimeout } from "../../base/cache/loads.ts";
-import { unreachable } from "../../base/errors/assert.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { keyBytes } from "./key.ts";
 import { loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
@@ -47,15 +46,9 @@ export class ProgramLoads {
 
   onMessage(message: LoadResult): void {
     const waiting = this.#waiting.get(message.loadId);
-    switch (message.kind) {
-      case "valueLoaded":
-        // Copy the value: a view would retain its entire frame.
-        return waiting?.resolve(message.value && new Uint8Array(message.value));
-      case "valueFailed":
-        return waiting?.reject(new Error("the function failed"));
-      default:
-        unreachable(message);
-    }
+    if (message.kind === "valueFailed") return waiting?.reject(new Error("the function failed"));
+    // Copy the value: a view would retain its entire frame.
+    waiting?.resolve(message.value && new Uint8Array(message.value));
   }
 }
 
@@ -64,16 +57,14 @@ export type LoadFromProgram = (group: string, key: string, timeoutMs: number) =>
 
 /** The function takes a string, so a key that is not UTF-8 counts as missing. */
 export function programSource(group: string, timeoutMs: number, loadFromProgram: LoadFromProgram): Source {
-  return {
-    async load(key) {
-      const bytes = Buffer.from(keyBytes(key));
-      if (!isUtf8(bytes)) return loadedOf(null);
-      try {
-        return loadedOf(await loadFromProgram(group, bytes.toString(), timeoutMs));
-      } catch (error) {
-        if (error instanceof BalsaError) throw sourceTooSlow(timeoutMs);
-        throw sourceFailed("the function of this group failed; the program's log says why");
-      }
-    },
+  return async (key) => {
+    const bytes = Buffer.from(keyBytes(key));
+    if (!isUtf8(bytes)) return loadedOf(null);
+    try {
+      return loadedOf(await loadFromProgram(group, bytes.toString(), timeoutMs));
+    } catch (error) {
+      if (error instanceof BalsaError) throw sourceTooSlow(timeoutMs);
+      throw sourceFailed("the function of this group failed; the program's log says why");
+    }
   };
 }

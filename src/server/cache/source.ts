@@ -21,10 +21,8 @@ export interface Content extends ValueMetadata {
   readonly bytes: Uint8Array;
 }
 
-export interface Source {
-  /** The value is null when it has no such key. Rejects with SOURCE_FAILED, FORBIDDEN or TIMEOUT. */
-  load(key: string): Promise<Loaded<Content>>;
-}
+/** Loads a key. The value is null when there is no such key. Rejects with SOURCE_FAILED, FORBIDDEN or TIMEOUT. */
+export type Source = (key: string) => Promise<Loaded<Content>>;
 
 /** `bytes` is null if there is no such key. */
 export function loadedOf(bytes: Uint8Array | null, metadata: ValueMetadata = {}): Loaded<Content> {

@@ -3,6 +3,8 @@
  * Decodes percent-encoding (RFC 3986 §2.1), exactly once.
  */
 
+import { badRequest } from "./fields.ts";
+
 const percent = 0x25;
 
 /**
@@ -23,6 +25,13 @@ export function percentDecode(text: string): Buffer | undefined {
     raw[length++] = byte;
   }
   return raw.subarray(0, length);
+}
+
+/** Decodes a part of a path. Throws BAD_REQUEST if it is malformed. */
+export function decodePath(text: string, encoding: "utf8" | "latin1" = "utf8"): string {
+  const bytes = percentDecode(text);
+  if (bytes === undefined) throw badRequest("a % in the path is not followed by two hexadecimal digits");
+  return bytes.toString(encoding);
 }
 
 /** Returns -1 for anything but a hexadecimal digit. */

@@ -75,14 +75,13 @@ export function keepAliveOptions(connectionsMax: number): AgentOptions {
 
 /** Keeps connections open between calls. */
 export class HttpCaller {
-  readonly #connectionsMax: number;
   readonly #http: HttpAgent;
-  #https: HttpsAgent | undefined;
+  readonly #https: HttpsAgent;
 
   /** `connectionsMax` applies separately to HTTP and HTTPS. */
   constructor(connectionsMax: number) {
-    this.#connectionsMax = connectionsMax;
     this.#http = new HttpAgent(keepAliveOptions(connectionsMax));
+    this.#https = new HttpsAgent(keepAliveOptions(connectionsMax));
   }
 
   /** Throws a CallError and nothing else. */
@@ -100,42 +99,43 @@ export class HttpCaller {
 
   close(): void {
     this.#http.destroy();
-    this.#https?.destroy();
-  }
-
-  #secureAgent(): HttpsAgent {
-    this.#https ??= new HttpsAgent(keepAliveOptions(this.#connectionsMax));
-    return this.#https;
+    this.#https.destroy();
   }
 
   #send(call: HttpCall): Promise<HttpCallResponse> {
-    const { protocol, hostname, port, method, path, headers } = call;
+    const { protocol, hostname, port, method, path, headers, timeoutMs, silenceMs } = call;
     const isSecure = protocol === "https:";
-    const agent = isSecure ? (call.agent ?? this.#secureAgent()) : this.#http;
+    const agent = isSecure ? (call.agent ?? this.#https) : this.#http;
     return new Promise((resolve, reject) => {
       const request = (isSecure ? httpsRequest : httpRequest)({ hostname, port, method, path, headers, agent });
       let responded = false;
       // Fail the call here, whether or not the destroyed request emits an error.
-      const abort = (reason: CallFailure, message: string): void => {
-        const error = new CallError(reason, message);
+      const abort = (message: string): void => {
+        const error = new CallError("silent", message);
         fail(error);
         request.destroy(error);
       };
-      const timeouts = new CallTimeouts(call, (message) => abort("silent", message));
+      const totalTimer = setTimeout(abort, timeoutMs, `no response within ${timeoutMs} ms`);
+      let idleTimer: NodeJS.Timeout | undefined;
+      const onProgress = (): void => void idleTimer?.refresh();
+      const clearTimers = (): void => {
+        clearTimeout(totalTimer);
+        clearTimeout(idleTimer);
+      };
       const fail = (cause: NodeJS.ErrnoException): void => {
-        timeouts.end();
+        clearTimers();
         const isStale = request.reusedSocket && !responded && cause.code === "ECONNRESET";
         reject(isStale ? new StaleConnectionError(cause.message) : failureOf(cause, request.socket));
       };
       request.on("socket", () => {
-        if (call.isWanted?.() === false) abort("silent", "another call had no response");
-        else timeouts.startIdleTimer();
+        if (call.isWanted?.() === false) abort("another call had no response");
+        else if (silenceMs !== undefined) idleTimer = setTimeout(abort, silenceMs, `no data for ${silenceMs} ms`);
       });
-      request.on("information", () => timeouts.renew());
+      request.on("information", onProgress);
       request.on("response", (response) => {
         responded = true;
-        collect(response, call.bodyBytesMax, timeouts).then((body) => {
-          timeouts.end();
+        collect(response, call.bodyBytesMax, onProgress).then((body) => {
+          clearTimers();
           resolve({ status: response.statusCode ?? 0, headers: response.headers, body });
         }, fail);
       });
@@ -147,37 +147,7 @@ export class HttpCaller {
 
 class StaleConnectionError extends Error {}
 
-/** Aborts a call that exceeds its total or idle timeout. */
-class CallTimeouts {
-  readonly #silenceMs: number | undefined;
-  readonly #onTimeout: (message: string) => void;
-  readonly #totalTimer: NodeJS.Timeout;
-  #idleTimer: NodeJS.Timeout | undefined;
-
-  constructor({ timeoutMs, silenceMs }: HttpCall, onTimeout: (message: string) => void) {
-    this.#silenceMs = silenceMs;
-    this.#onTimeout = onTimeout;
-    this.#totalTimer = setTimeout(() => onTimeout(`no response within ${timeoutMs} ms`), timeoutMs);
-  }
-
-  /** Starts the idle timeout. */
-  startIdleTimer(): void {
-    const silenceMs = this.#silenceMs;
-    if (silenceMs === undefined) return;
-    this.#idleTimer = setTimeout(() => this.#onTimeout(`no data for ${silenceMs} ms`), silenceMs);
-  }
-
-  renew(): void {
-    this.#idleTimer?.refresh();
-  }
-
-  end(): void {
-    clearTimeout(this.#totalTimer);
-    clearTimeout(this.#idleTimer);
-  }
-}
-
-function collect(response: IncomingMessage, bytesMax: number, timeouts: CallTimeouts): Promise<Uint8Array> {
+function collect(response: IncomingMessage, bytesMax: number, onProgress: () => void): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
@@ -187,7 +157,7 @@ function collect(response: IncomingMessage, bytesMax: number, timeouts: CallTime
     };
     if (Number(response.headers["content-length"] ?? 0) > bytesMax) return failTooLarge();
     response.on("data", (chunk: Buffer) => {
-      timeouts.renew();
+      onProgress();
       bytes += chunk.length;
       if (bytes > bytesMax) return failTooLarge();
       chunks.push(chunk);

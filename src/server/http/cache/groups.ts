@@ -5,8 +5,8 @@
 
 import { isGroupName } from "../../../base/cache/group-rules.ts";
 import { parseGroup } from "../../cache/group-settings.ts";
-import { parseGroupName } from "../../cache/key.ts";
 import { badRequest } from "../../parse/fields.ts";
+import { decodePath } from "../../parse/percent.ts";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import { parseQuery } from "../exchange/query.ts";
 import { parseWriteOptions, writeOptionsOf } from "../writes/write-options.ts";
@@ -18,13 +18,13 @@ export function listGroups({ service }: Context, call: ExchangeCall, { query }: 
 
 export function getGroup({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   parseQuery(query, []);
-  call.request.json(200, service.caches.showGroup(call, parseGroupName(id)));
+  call.request.json(200, service.caches.showGroup(call, decodePath(id)));
 }
 
 export function putGroup(context: Context, call: ExchangeCall, { path, id, query }: Target): void {
   const { caches } = context.service;
   call.request.kind = "write";
-  const name = parseGroupName(id);
+  const name = decodePath(id);
   if (!isGroupName(name)) throw badRequest("a group's name is text of 1 to 64 characters without slashes");
   caches.precheckPutGroup(call, name);
   const parsed = parseWriteOptions(call, query);
@@ -38,7 +38,7 @@ export function putGroup(context: Context, call: ExchangeCall, { path, id, query
 
 export function deleteGroup({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   call.request.kind = "write";
-  const name = parseGroupName(id);
+  const name = decodePath(id);
   const options = writeOptionsOf(call, parseWriteOptions(call, query));
   service.caches.deleteGroup(call, name, options, () => call.request.send(204, [], ""));
 }

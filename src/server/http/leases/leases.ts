@@ -9,7 +9,7 @@ import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseEmptyBody, parseJsonObject } from "../../parse/json-text.ts";
-import { percentDecode } from "../../parse/percent.ts";
+import { decodePath } from "../../parse/percent.ts";
 import { leaseNotFound } from "../../service/errors.ts";
 import type { LeaseInfo } from "../../service/leases.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
@@ -38,7 +38,7 @@ export function grantLease(context: Context, call: ExchangeCall, { query }: Targ
 
 export function keepLeaseAlive(context: Context, call: ExchangeCall, { id, query }: Target): void {
   call.request.kind = "write";
-  const leaseId = leaseIdIn(id);
+  const leaseId = parseLeaseId(decodePath(id));
   const options = parseWriteOptions(call, query);
   context.receiveJson(call, (body) => {
     parseEmptyBody(body);
@@ -48,13 +48,13 @@ export function keepLeaseAlive(context: Context, call: ExchangeCall, { id, query
 
 export function revokeLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   call.request.kind = "write";
-  const operation = { kind: "leaseRevoke", leaseId: leaseIdIn(id) } as const;
+  const operation = { kind: "leaseRevoke", leaseId: parseLeaseId(decodePath(id)) } as const;
   service.kv.write(call, operation, writeOptionsOf(call, parseWriteOptions(call, query)), sendLeaseResult);
 }
 
 export function getLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   const exchange = call.request;
-  const leaseId = leaseIdIn(id);
+  const leaseId = parseLeaseId(decodePath(id));
   rejectHeaders(exchange.request.headers, conditionHeaders);
   service.leases.get(call, leaseId, parseLevel(parseQuery(query, levelParameters)), ({ revision, ageMs }, lease) =>
     exchange.json(200, leaseObject(lease), revisionHeaders(revision, ageMs)),
@@ -112,11 +112,4 @@ function afterCursor(cursor: string | undefined): LeaseId {
   const leaseId = tryParseLeaseId(cursor);
   if (leaseId !== undefined) return leaseId;
   throw badRequest("the cursor was not issued by this store");
-}
-
-/** Parses a lease id from a path segment. */
-function leaseIdIn(id: string): LeaseId {
-  const decoded = percentDecode(id);
-  if (decoded === undefined) throw badRequest("a % in the path is not followed by two hexadecimal digits");
-  return parseLeaseId(decoded.toString());
 }
