@@ -6,7 +6,7 @@
 import { ByteBudget } from "../../base/async/byte-budget.ts";
 import type { Call } from "../service/auth/access.ts";
 import type { Service } from "../service/service.ts";
-import { declaresMoreThan, drain, readBody, requireIdentity, tooLarge } from "./exchange/body.ts";
+import { checkDeclaredLength, readBody, requireIdentity } from "./exchange/body.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 
@@ -53,10 +53,7 @@ export class Context {
     const { request } = exchange;
     this.service.assertOpen();
     requireIdentity(request);
-    if (declaresMoreThan(request, bytesMax)) {
-      drain(request);
-      throw tooLarge(bytesMax);
-    }
+    checkDeclaredLength(request, bytesMax);
     const onComplete = (body: Uint8Array, release: () => void): void => {
       if (exchange.responded) return release();
       exchange.receiving = false;

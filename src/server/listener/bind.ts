@@ -23,16 +23,9 @@ export function bind(server: Server, name: string, host: string, port: number): 
   });
 }
 
-function bindFailure(error: NodeJS.ErrnoException): string {
-  switch (error.code) {
-    case "EADDRINUSE":
-      return "is in use";
-    case "EADDRNOTAVAIL":
-      return "is not an address of this machine";
-    case "EACCES":
-      return "needs more privileges than this process has";
-    case undefined:
-    default:
-      return `cannot be listened on: ${error.message}`;
-  }
+function bindFailure({ code, message }: NodeJS.ErrnoException): string {
+  if (code === "EADDRINUSE") return "is in use";
+  if (code === "EADDRNOTAVAIL") return "is not an address of this machine";
+  if (code === "EACCES") return "needs more privileges than this process has";
+  return `cannot be listened on: ${message}`;
 }

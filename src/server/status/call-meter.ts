@@ -4,7 +4,7 @@
  */
 
 import { counter, type Family } from "./family.ts";
-import { addDuration, type Durations, durationFamily, noDurations } from "./meter.ts";
+import { Durations, durationFamily } from "./meter.ts";
 
 export class CallMeter {
   readonly #counts = new Map<string, Map<string, number>>();
@@ -27,8 +27,8 @@ export class CallMeter {
   }
 
   record(method: string, milliseconds: number): void {
-    const durations = this.#durations.get(method) ?? noDurations();
+    const durations = this.#durations.get(method) ?? new Durations();
     this.#durations.set(method, durations);
-    addDuration(durations, milliseconds);
+    durations.add(milliseconds);
   }
 }

@@ -5,7 +5,7 @@
 
 import { type Family, histogramSamples } from "./family.ts";
 
-export const requestKinds = [
+const requestKinds = [
   "staleRead",
   "read",
   "list",
@@ -29,20 +29,16 @@ const durationBoundsMs: readonly number[] = [
 const statusClasses = 5;
 
 /** Counts by bucket (the last: above all bounds) and their sum. */
-export interface Durations {
-  readonly counts: number[];
-  sumMs: number;
-}
+export class Durations {
+  readonly counts: number[] = zeroes(durationBoundsMs.length + 1);
+  sumMs = 0;
 
-export function noDurations(): Durations {
-  return { counts: zeroes(durationBoundsMs.length + 1), sumMs: 0 };
-}
-
-export function addDuration(durations: Durations, milliseconds: number): void {
-  let bucket = 0;
-  while (bucket < durationBoundsMs.length && (durationBoundsMs[bucket] ?? 0) < milliseconds) bucket++;
-  durations.counts[bucket] = (durations.counts[bucket] ?? 0) + 1;
-  durations.sumMs += milliseconds;
+  add(milliseconds: number): void {
+    let bucket = 0;
+    while (bucket < durationBoundsMs.length && (durationBoundsMs[bucket] ?? 0) < milliseconds) bucket++;
+    this.counts[bucket] = (this.counts[bucket] ?? 0) + 1;
+    this.sumMs += milliseconds;
+  }
 }
 
 /** A histogram in seconds, with one series for each value of `label`. */
@@ -62,7 +58,9 @@ export function durationFamily(
 export class Meter {
   /** Response counts by method and status class (1xx to 5xx), in rows of five. */
   readonly responses: number[] = zeroes(countedMethods.length * statusClasses);
-  readonly #durations = new Map<RequestKind, Durations>(requestKinds.map((kind) => [kind, noDurations()]));
+  readonly durations: ReadonlyMap<RequestKind, Durations> = new Map(
+    requestKinds.map((kind) => [kind, new Durations()]),
+  );
 
   count(method: string, status: number): void {
     const row = methodRow(method) * statusClasses;
@@ -71,13 +69,7 @@ export class Meter {
   }
 
   record(kind: RequestKind, milliseconds: number): void {
-    addDuration(this.durations(kind), milliseconds);
-  }
-
-  durations(kind: RequestKind): Durations {
-    const durations = this.#durations.get(kind);
-    if (durations === undefined) throw new RangeError(`no requests of kind ${kind} are counted`);
-    return durations;
+    this.durations.get(kind)?.add(milliseconds);
   }
 
   responsesOf(method: (typeof countedMethods)[number], statusClass: 1 | 2 | 3 | 4 | 5): number {

@@ -18,7 +18,7 @@ import type { GroupCounts } from "../cache/group.ts";
 import type { NamedCounts } from "../cache/groups.ts";
 import type { WatchCounts } from "../service/watch/hub.ts";
 import { counter, type Family, gauge, histogramSamples, type Sample } from "./family.ts";
-import { countedMethods, durationFamily, type Meter, requestKinds } from "./meter.ts";
+import { countedMethods, durationFamily, type Meter } from "./meter.ts";
 import { repairFamily } from "./repairs.ts";
 import { backupAgeMs } from "./status.ts";
 
@@ -143,10 +143,9 @@ function httpFamilies({ meter, pendingRequests, commandsInFlight, connections }:
       if (value > 0) responses.push({ labels: { method, status: `${statusClass}xx` }, value });
     }
   }
-  const durations = new Map(requestKinds.map((kind) => [kind, meter.durations(kind)]));
   return [
     counter("balsa_http_requests_total", "Responses sent", responses),
-    durationFamily("balsa_http_request_seconds", "From request headers to response", "kind", durations),
+    durationFamily("balsa_http_request_seconds", "From request headers to response", "kind", meter.durations),
     gauge("balsa_http_connections", "Open client connections", connections),
     gauge("balsa_pending_requests", "Requests that wait for a response", pendingRequests),
     gauge("balsa_commands_in_flight", "Commands proposed by this node and not known to be applied", commandsInFlight),

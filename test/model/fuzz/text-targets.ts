@@ -7,7 +7,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { parseJsonText } from "../../../src/base/json/parse.ts";
 import { parseJoin } from "../../../src/server/http/admin/members.ts";
 import { parseMinRevision, parseTimeoutMs } from "../../../src/server/http/exchange/header.ts";
-import { ReadQueryParser } from "../../../src/server/http/exchange/query.ts";
+import { parseReadQuery } from "../../../src/server/http/exchange/query.ts";
 import { wantsNdjson } from "../../../src/server/http/keys/accept.ts";
 import { decodeCursor, digestOf, encodeCursor } from "../../../src/server/http/keys/cursor.ts";
 import { isUnchanged } from "../../../src/server/http/keys/entity-tag.ts";
@@ -31,7 +31,6 @@ const nested =
   '{"then":[{"txn":{"if":[],"then":[{"delete":{"start":"b","end":"c"}}],"else":[{"put":{"key":"q","value":""}}]}}]}';
 const listing = { range: { from: Buffer.from("a"), to: Buffer.from("b") }, order: "asc", values: true } as const;
 const cursor = encodeCursor({ ...listing, revision: 7, digest: digestOf(listing) });
-const queries = new ReadQueryParser();
 
 /** A target whose input is text as node:http provides it: one character per byte. */
 function textTarget(name: string, valid: readonly string[], parse: (text: string) => unknown): Target {
@@ -96,7 +95,7 @@ export const textTargets: readonly Target[] = [
     return parseWatch({ "last-event-id": id }, query, limits.keyBytesMax);
   }),
   textTarget("queries of reads", ["level=stale&max-age=5s", "level=lease&redirect", "revision=7"], (text) =>
-    queries.parse(text),
+    parseReadQuery(text),
   ),
   { ...textTarget("cursors", [cursor], decodeCursor), isSealed: true },
   textTarget("request targets", ["http://n1:80/key/a?b=c", "/key/a%2Fb", "https://[::1]:8/status"], (text) => {

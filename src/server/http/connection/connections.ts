@@ -5,13 +5,10 @@
  */
 
 import type { Socket } from "node:net";
+import type { HttpOptions } from "../exchange/options.ts";
 import type { Connection } from "./connection.ts";
 
-export interface ConnectionsBounds {
-  /** The limit for regular connections. */
-  readonly connectionsMax: number;
-  readonly refusedConnectionsMax: number;
-}
+type ConnectionsBounds = Pick<HttpOptions, "connectionsMax" | "refusedConnectionsMax">;
 
 /**
  * A connection that sends no request for this long may be evicted when the node is full. An overflow connection is

@@ -14,11 +14,6 @@ const chunked = /^\s*chunked\s*$/i;
 /** After a rejection, up to this much of the body is read and discarded, so that the client receives the response. */
 const drainBytesMax = 16 * 1024 * 1024;
 
-/** Whether `Content-Length` exceeds `bytesMax`. */
-export function declaresMoreThan(request: HttpRequest, bytesMax: number): boolean {
-  return Number(request.headers["content-length"] ?? 0) > bytesMax;
-}
-
 /**
  * Throws UNSUPPORTED_ENCODING for a compressed body: it would be stored without its encoding, so readers could not
  * interpret the bytes.
@@ -33,8 +28,16 @@ export function requireIdentity({ headers }: HttpRequest): void {
   throw new BalsaError("UNSUPPORTED_ENCODING", "bodies are not decoded: Transfer-Encoding takes chunked only");
 }
 
+/** Throws VALUE_TOO_LARGE if `Content-Length` exceeds `bytesMax`. */
+export function checkDeclaredLength(request: HttpRequest, bytesMax: number): void {
+  if (Number(request.headers["content-length"] ?? 0) > bytesMax) {
+    drain(request);
+    throw new BalsaError("VALUE_TOO_LARGE", tooLargeDetail(bytesMax));
+  }
+}
+
 /** Discards a rejected body, up to `drainBytesMax`, so that the client receives the response. */
-export function drain(request: HttpRequest): void {
+function drain(request: HttpRequest): void {
   if (!isStreamed(request)) return;
   let bytes = 0;
   request.on("data", (chunk: Buffer) => {
@@ -58,16 +61,21 @@ export function readBody(
   onBody: (body: Uint8Array, release: () => void) => void,
   onRejected: (code: ErrorCode, detail: string) => void,
 ): void {
-  if (!isStreamed(request)) return acceptBufferedBody(request.body, budget, onBody, onRejected);
-  const chunks: Buffer[] = [];
-  let bytes = 0;
   let reserved = 0;
-  let rejected = false;
-  let delivered = false;
   const release = (): void => {
     budget.release(reserved);
     reserved = 0;
   };
+  if (!isStreamed(request)) {
+    // The body has fully arrived, and is no larger than its `Content-Length`.
+    if (!budget.reserve(request.body.length)) return onRejected("OVERLOADED", overloadedDetail);
+    reserved = request.body.length;
+    return onBody(request.body, release);
+  }
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  let rejected = false;
+  let delivered = false;
   const reject = (code: ErrorCode, detail: string): void => {
     rejected = true;
     chunks.length = 0;
@@ -97,26 +105,7 @@ export function readBody(
   });
 }
 
-/** Handles a body that has fully arrived, and is no larger than its `Content-Length`. */
-function acceptBufferedBody(
-  body: Uint8Array,
-  budget: ByteBudget,
-  onBody: (body: Uint8Array, release: () => void) => void,
-  onRejected: (code: ErrorCode, detail: string) => void,
-): void {
-  if (!budget.reserve(body.length)) return onRejected("OVERLOADED", overloadedDetail);
-  let reserved = body.length;
-  onBody(body, () => {
-    budget.release(reserved);
-    reserved = 0;
-  });
-}
-
 const overloadedDetail = "too many bytes of bodies wait at this node";
-
-export function tooLarge(bytesMax: number): BalsaError {
-  return new BalsaError("VALUE_TOO_LARGE", tooLargeDetail(bytesMax));
-}
 
 function tooLargeDetail(bytesMax: number): string {
   return `the body is larger than ${bytesMax} bytes`;

@@ -59,26 +59,19 @@ export const levelParameters: readonly string[] = ["level", "max-age", "redirect
 const readParameters: readonly string[] = [...levelParameters, "revision"];
 const cachedMax = 64;
 const cachedLengthMax = 64;
+const readQueries = new Map<string, ReadQuery>();
 
 /** Parses the queries of reads. Caches the last few, since a client nearly always sends the same ones. */
-export class ReadQueryParser {
-  readonly #cache = new Map<string, ReadQuery>();
-
-  parse(text: string): ReadQuery {
-    const cached = this.#cache.get(text);
-    if (cached !== undefined) return cached;
-    const query = parseReadQuery(text);
-    if (text.length <= cachedLengthMax) {
-      if (this.#cache.size >= cachedMax) this.#cache.clear();
-      this.#cache.set(text, query);
-    }
-    return query;
-  }
-}
-
-function parseReadQuery(text: string): ReadQuery {
+export function parseReadQuery(text: string): ReadQuery {
+  const cached = readQueries.get(text);
+  if (cached !== undefined) return cached;
   const parameters = parseQuery(text, readParameters);
-  return { ...parseLevel(parameters), revision: parseRevision(parameters) };
+  const query = { ...parseLevel(parameters), revision: parseRevision(parameters) };
+  if (text.length <= cachedLengthMax) {
+    if (readQueries.size >= cachedMax) readQueries.clear();
+    readQueries.set(text, query);
+  }
+  return query;
 }
 
 /** `?level=`, `?max-age=` and `?redirect`. */

@@ -11,7 +11,7 @@ import type { GetOptions } from "../../service/kv.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { parseMinRevision, revisionHeaders, validateTimeout } from "../exchange/header.ts";
-import { ReadQueryParser } from "../exchange/query.ts";
+import { parseReadQuery } from "../exchange/query.ts";
 import { RecordPreference } from "./accept.ts";
 import { isAnyTag, isUnchanged, parseRevisions, tagOf } from "./entity-tag.ts";
 import { parseKeyPath } from "./key.ts";
@@ -176,14 +176,13 @@ export function parseByteRange(field: string, length: number): ByteRange | null 
   return from < length ? { from, to: Math.min(length, to) } : null;
 }
 
-const queries = new ReadQueryParser();
 const preference = new RecordPreference();
 
 /** GET and HEAD of a key. */
 export function getKey({ service, options }: Context, call: ExchangeCall, { path, query }: Target): void {
   const exchange = call.request;
   const { headers } = exchange.request;
-  const level = queries.parse(query);
+  const level = parseReadQuery(query);
   const { revision } = level;
   parseMinRevision(headers);
   validateTimeout(headers);

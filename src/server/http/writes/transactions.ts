@@ -84,13 +84,9 @@ function sendTransactionResult(
 ): void {
   const headers = revisionHeaders(revision, ageMs);
   if (result.kind !== "txn") return sendRejection(exchange, result, headers);
-  const { succeeded, results } = result;
-  if (results !== null)
-    return exchange.json(
-      200,
-      { succeeded, revision, results: resultObjects(transaction, succeeded, results) },
-      headers,
-    );
+  const { succeeded } = result;
+  const results = result.results && resultObjects(transaction, succeeded, result.results);
+  if (results !== null) return exchange.json(200, { succeeded, revision, results }, headers);
   const detail = "this was executed before, and its results were too large to be kept";
   exchange.json(200, { succeeded, revision, results, detail }, headers);
 }
