@@ -49,19 +49,6 @@ export function parseCount(input: unknown): number | undefined {
   return typeof count === "number" && Number.isSafeInteger(count) && count >= 0 ? count : undefined;
 }
 
-export interface Unit {
-  readonly name: string;
-  readonly size: number;
-}
-
-/** Largest first. */
-export const byteUnits: readonly Unit[] = [
-  { name: "GiB", size: 2 ** 30 },
-  { name: "MiB", size: 2 ** 20 },
-  { name: "KiB", size: 2 ** 10 },
-  { name: "", size: 1 },
-];
-
 /** A bare `M` or `G` is missing on purpose: it is decimal in Kubernetes, and binary in Docker. */
 const sizePattern = /^(\d+)(?: ?B|(?:\.(\d+))? ?([KMGT])(B|iB?))?$/i;
 

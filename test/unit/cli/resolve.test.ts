@@ -149,10 +149,9 @@ describe("settings", () => {
   });
 
   it("show their default as it would be typed", () => {
-    expect(defaultTextOf({ ...size, default: 1024 * 1024 })).to.equal("1MiB");
-    expect(defaultTextOf({ ...size, default: 1025 })).to.equal("1025");
-    expect(defaultTextOf({ ...slowRequest, default: 1500 })).to.equal("1500ms");
-    expect(defaultTextOf({ ...slowRequest, default: 0 })).to.equal("0");
+    const withUnit = everySetting.filter(({ type }) => type === "bytes" || type === "duration");
+    expect(withUnit.filter((setting) => setting.default !== undefined).map(defaultTextOf)).to.deep.equal(["1s"]);
+    expect(defaultTextOf(port)).to.equal("1");
     expect(defaultTextOf({ ...hosts, default: ["a", "b"] })).to.equal("a,b");
     expect(defaultTextOf(insecure)).to.equal("");
   });

@@ -159,6 +159,7 @@ export const serveSettings: readonly Setting[] = [
   logFormat,
   duration("slow-request", "log requests that take longer, with the time of each stage; 0 turns this off", {
     default: defaults.slowRequestMs,
+    defaultText: `${defaults.slowRequestMs / 1_000}s`,
   }),
 ];
 
