@@ -4,13 +4,24 @@
  * So no write overwrites a value that the backup of the present state lacks.
  */
 
+import { sleep } from "../../../base/async/timer.ts";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { internalsOf } from "../../../client/internals.ts";
 import { type KeyChange, KeyLoader, quoteKey } from "../import/key-loader.ts";
 import type { ComparedKey, Comparison } from "./comparison.ts";
 import { readExisting } from "./existing-keys.ts";
-import { FullDisk, type FullDiskOptions } from "./full-disk.ts";
 import { type LeaseId, renewedLeases, ttlMsFor } from "./key-ttls.ts";
+
+const retryMs = 1_000;
+/** For each write. Space returns within about a minute of a deletion. */
+const waitMsMax = 120_000;
+
+const waitingNotice =
+  `waiting for disk space, for up to ${waitMsMax / 1_000} s. If the nodes set --history-bytes, their history keeps ` +
+  "the deleted values: run balsa compact with the revision from balsa status";
+const fullDiskAdvice =
+  "the disks are still full: free space there, enlarge them, or delete keys that you can spare. Then repeat the restore";
 
 export interface WriteCounts {
   readonly written: number;
@@ -19,7 +30,12 @@ export interface WriteCounts {
   readonly left: number;
 }
 
-export interface WriterOptions extends FullDiskOptions {
+export interface WriterOptions {
+  /** Opens the plan's comparison again. */
+  readonly compare: () => Promise<Comparison>;
+  /** Stops the work between requests. */
+  readonly signal: AbortSignal;
+  readonly notify: (message: string) => void;
   /** The time since the present state was saved. */
   readonly ageMs: () => number;
 }
@@ -27,7 +43,6 @@ export interface WriterOptions extends FullDiskOptions {
 export class ReplaceWriter {
   readonly #client: BalsaClient;
   readonly #options: WriterOptions;
-  readonly #fullDisk: FullDisk;
   readonly #loader: KeyLoader<KeyChange>;
   /** For the deletions that come first on a full disk. */
   readonly #deleter: KeyLoader<KeyChange>;
@@ -36,13 +51,13 @@ export class ReplaceWriter {
   readonly #left = new Set<string>();
   /** The keys' own leases that were renewed after the plan was made, and so may be locks. */
   #renewed: ReadonlySet<LeaseId> = new Set();
+  #hasDeletedExtra = false;
 
   /** The client's last response has to be from the cluster of the plan. */
   constructor(client: BalsaClient, options: WriterOptions) {
     this.#client = client;
     this.#options = options;
     this.#replaced = internalsOf(client).link.cluster.replaced;
-    this.#fullDisk = new FullDisk(options, (comparison) => this.#deleteExtra(comparison));
     const writes: Pick<BalsaClient, "put" | "txn"> = {
       put: (...args) => this.#retry(() => client.put(...args)),
       txn: (...args) => this.#retry(() => client.txn(...args)),
@@ -68,12 +83,16 @@ export class ReplaceWriter {
     const { ageMs, signal } = this.#options;
     this.#renewed = await renewedLeases(this.#client, comparison.ttls.present, ageMs(), signal);
     await this.#load(comparison, this.#loader, (kind) =>
-      kind === "delete" ? !this.#fullDisk.hasDeletedExtra : kind === "create" || kind === "update",
+      kind === "delete" ? !this.#hasDeletedExtra : kind === "create" || kind === "update",
     );
   }
 
-  async #deleteExtra(comparison: Comparison): Promise<void> {
+  /** Never deletes a key that the backup has, because the space for that key's put may not return. */
+  async #deleteExtra(): Promise<void> {
+    this.#options.notify("the cluster's disks are full, so the deletions come first");
+    await using comparison = await this.#options.compare();
     await this.#load(comparison, this.#deleter, (kind) => kind === "delete");
+    this.#hasDeletedExtra = true;
   }
 
   async #load(
@@ -93,14 +112,28 @@ export class ReplaceWriter {
     for (const key of loader.contended) this.#leave(key);
   }
 
-  /** Another cluster may take over the address during a wait. */
-  #retry<Result>(write: () => Promise<Result>): Promise<Result> {
-    let isRepeated = false;
-    return this.#fullDisk.retry(async () => {
-      if (isRepeated) await this.checkCluster();
-      isRepeated = true;
-      return await write();
-    });
+  /**
+   * Repeats a write that is rejected for lack of space: makes the plan's deletions first, and then waits until the nodes
+   * have reclaimed that space. Throws `STORAGE_FULL` if the lack lasts, or the signal's reason.
+   */
+  async #retry<Result>(write: () => Promise<Result>): Promise<Result> {
+    const { notify, signal } = this.#options;
+    for (let waitedMs = 0; ; waitedMs += retryMs) {
+      try {
+        if (waitedMs > 0) await this.checkCluster(); // Another cluster may take over the address during a wait.
+        return await write();
+      } catch (cause) {
+        if (!(cause instanceof BalsaError) || cause.code !== "STORAGE_FULL") throw cause;
+        if (waitedMs >= waitMsMax) {
+          notify(fullDiskAdvice);
+          throw cause;
+        }
+      }
+      if (!this.#hasDeletedExtra) await this.#deleteExtra();
+      if (waitedMs === 0) notify(waitingNotice);
+      await sleep(retryMs, signal);
+      signal.throwIfAborted();
+    }
   }
 
   /** Drops the changes of keys that others have changed since the plan, and the deletions that are already made. */
