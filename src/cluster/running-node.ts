@@ -22,7 +22,7 @@ import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import { type DataDirectory, type NodeOrigin, newIncarnation } from "../storage/directory/data-directory.ts";
 import { actorSpecsOf, type NodeConfig } from "./actor-configs.ts";
 import { joinOrReclaim } from "./heal/lost-member.ts";
-import { recordDivergence, recordLoss } from "./heal/record.ts";
+import { updateHealingRecord } from "./heal/record.ts";
 import { removeSetAside, resetDirectory } from "./heal/set-aside.ts";
 import { isMemoryScarce } from "./host/container-memory.ts";
 import { isDivergence, isLoss, LostBootstrapNodeError } from "./host/end-cause.ts";
@@ -342,8 +342,9 @@ export class RunningNode implements BalsaNode {
     this.#cancellation.abort();
     try {
       await this.#threads.terminate();
-      if (isLoss(cause) && !this.#isTemporary) await recordLoss(this.data, cause.failure.message);
-      if (isDivergence(cause) && !this.#isTemporary) await recordDivergence(this.data, cause.failure.message);
+      if (isLoss(cause) && !this.#isTemporary) await updateHealingRecord(this.data, { loss: cause.failure.message });
+      if (isDivergence(cause) && !this.#isTemporary)
+        await updateHealingRecord(this.data, { divergence: cause.failure.message });
       await this.#release();
       if (cause instanceof LostBootstrapNodeError && !this.#isTemporary) {
         const { clusterId, begin } = cause;

@@ -19,7 +19,7 @@ import { listsOwner } from "../../storage/state/ownership.ts";
 import { createLogAfter } from "../offline/inline-log.ts";
 import { withInlineStore } from "../offline/inline-store.ts";
 import { openJobPool } from "../offline/job-pool.ts";
-import { recordLoss } from "./record.ts";
+import { updateHealingRecord } from "./record.ts";
 import { putLogAside } from "./set-aside.ts";
 
 /** From this cluster version on, the other members record this node's durable position. */
@@ -42,7 +42,7 @@ export async function keepState(
   if (snapshot === null) return false;
   await removeDurably(damagedGenerationPath(directory.stateDirectory));
   // Recorded first, so that a restart before the last step does not mistake the new log for the old one.
-  await recordLoss(directory.path, loss);
+  await updateHealingRecord(directory.path, { loss });
   await putLogAside(directory);
   await createLogAfter(snapshot, directory, identity);
   await peerRecordFile.write({ ...peerRecords, isRolledBack: true });

@@ -37,14 +37,9 @@ export async function writeHealingRecord(directory: string, record: HealingRecor
   await writeFileDurably(pathIn(directory), Buffer.from(`${JSON.stringify(record, null, 2)}\n`));
 }
 
-/** Records a loss that a running node has detected, for its next start. */
-export async function recordLoss(directory: string, loss: string): Promise<void> {
-  await writeHealingRecord(directory, { ...(await readHealingRecord(directory)), loss });
-}
-
-/** Records a divergence, which blocks all later starts. */
-export async function recordDivergence(directory: string, divergence: string): Promise<void> {
-  await writeHealingRecord(directory, { ...(await readHealingRecord(directory)), divergence });
+/** Records a loss for the node's next start, or a divergence, which blocks all later starts. */
+export async function updateHealingRecord(directory: string, change: Partial<HealingRecord>): Promise<void> {
+  await writeHealingRecord(directory, { ...(await readHealingRecord(directory)), ...change });
 }
 
 function pathIn(directory: string): string {

@@ -128,22 +128,19 @@ function requireMajority(plans: readonly Plan[], absent: readonly string[], log:
   const used = plans.filter((node) => node.used).length;
   const total = used + absent.length;
   const names = absent.join(", ");
+  const highest = Math.max(...absent.map((id) => Number(id.slice(1))));
   if (used * 2 <= total) {
     throw new StartError(
       `${total} nodes have data in this directory, and ${used} of them are not a majority: they could not elect a leader. ` +
-        `Start all with --nodes ${highest(absent)}; remove ${names} as members while all run, if you want fewer`,
+        `Start all with --nodes ${highest}; remove ${names} as members while all run, if you want fewer`,
     );
   }
   const [has, is, each] = absent.length === 1 ? ["has", "is", "it"] : ["have", "are", "each"];
   log.write(
     "warn",
     `${names} ${has} data in this directory and ${is} not started: unless removed, ${each} counts as a member that is ` +
-      `down. --nodes ${highest(absent)} starts all`,
+      `down. --nodes ${highest} starts all`,
   );
-}
-
-function highest(ids: readonly string[]): number {
-  return Math.max(...ids.map((id) => Number(id.slice(1))));
 }
 
 function warnIfEven(nodes: number, log: LauncherLog): void {

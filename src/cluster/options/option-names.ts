@@ -11,17 +11,17 @@ import { lettersOf, nearest } from "../../base/errors/nearest.ts";
 import type { NodeOptions } from "./options.ts";
 
 /** The options whose misspelling is an error, each with the reason. */
-const criticalOptions: Partial<Record<keyof NodeOptions, string>> = {
-  data: "without it, the store is in a temporary directory that is removed when the node closes",
-  begin: "without it, the node begins a cluster of its own",
-  peers: "without it, a second cluster may begin beside the one of these nodes",
-  secret: "without it, the node requires neither TLS nor authentication",
-  tls: "without it, what clients send can be read in transit",
-  peerTls: "without it, nodes accept any peer",
-  etcdClientCa: "without it, the port for etcd's clients requires no certificate",
-  allowedHosts: "it limits who may connect",
-  corsOrigins: "it limits who may connect",
-};
+const criticalOptions: Readonly<Record<string, string>> = {
+  data: "Without it, the store is in a temporary directory that is removed when the node closes",
+  begin: "Without it, the node begins a cluster of its own",
+  peers: "Without it, a second cluster may begin beside the one of these nodes",
+  secret: "Without it, the node requires neither TLS nor authentication",
+  tls: "Without it, what clients send can be read in transit",
+  peerTls: "Without it, nodes accept any peer",
+  etcdClientCa: "Without it, the port for etcd's clients requires no certificate",
+  allowedHosts: "It limits who may connect",
+  corsOrigins: "It limits who may connect",
+} satisfies Partial<Record<keyof NodeOptions, string>>;
 
 /** Option names in other stores and frameworks, in lower case, and their equivalents here. */
 const aliases: Readonly<Record<string, keyof NodeOptions>> = {
@@ -90,7 +90,8 @@ export function checkNames(caller: string, options: object, known: readonly stri
       );
     }
     const suggestion = suggestOption(name, known);
-    const risk = suggestion === undefined || Object.hasOwn(options, suggestion) ? undefined : riskWithout(suggestion);
+    const risk =
+      suggestion === undefined || Object.hasOwn(options, suggestion) ? undefined : criticalOptions[suggestion];
     if (risk !== undefined)
       throw new StartError(`${caller} does not take ${name}. Did you mean ${suggestion}? ${risk}`);
     warnOnce(
@@ -104,11 +105,6 @@ export function suggestOption(name: string, known: readonly string[]): string | 
   if (known.includes(name)) return name;
   const other = aliases[lettersOf(name)];
   return other !== undefined && known.includes(other) ? other : nearest(name, known);
-}
-
-function riskWithout(name: string): string | undefined {
-  const risk = Object.entries(criticalOptions).find(([option]) => option === name)?.[1];
-  return risk === undefined ? undefined : `${risk.charAt(0).toUpperCase()}${risk.slice(1)}`;
 }
 
 /** Only warns, because existing programs pass such options and must keep working. */

@@ -7,7 +7,7 @@ import { quoted } from "../../../base/errors/secret.ts";
 import type { Identity, TokenInfo, TokenRights } from "../../../client/api/tokens.ts";
 import { readLocalEndpoint } from "../../../cluster/host/local-access.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { listFlag, listingOutputOf, outputOf, printNotice, withClient } from "../io/open-client.ts";
+import { listFlag, listingOutputOf, outputOf, printNotice, textFlag, withClient } from "../io/open-client.ts";
 import { type OutputFormat, printDone, printJson, printRows } from "../io/print.ts";
 import { writeOut } from "../io/stdout.ts";
 import { printRecord } from "../io/table.ts";
@@ -17,6 +17,7 @@ export type TokenCommandName = "create" | "list" | "revoke" | "whoami";
 /** Returns the exit code. Throws a UsageError for invalid usage. */
 export async function runTokenCommand(name: TokenCommandName, token: string, flags: Flags): Promise<number> {
   const permissions = name === "create" ? permissionsOf(flags) : {};
+  const data = textFlag(flags, "data");
   return await withClient(
     flags,
     name === "create" || name === "revoke",
@@ -39,7 +40,7 @@ export async function runTokenCommand(name: TokenCommandName, token: string, fla
           return printIdentity(listingOutputOf(flags), await tokens.whoami());
       }
     },
-    localEndpointOf(flags),
+    data === undefined ? undefined : readLocalEndpoint(data),
   );
 }
 
@@ -60,11 +61,6 @@ function printIdentity(output: OutputFormat, identity: Identity): number {
 function wholeStoreCells(identity: Identity): Readonly<Record<string, string>> {
   const unlimited = (["read", "write"] as const).filter((permission) => identity[permission].includes(""));
   return Object.fromEntries(unlimited.map((permission) => [permission, "every key"]));
-}
-
-function localEndpointOf(flags: Flags): ReturnType<typeof readLocalEndpoint> | undefined {
-  const directory = flags["data"];
-  return typeof directory === "string" ? readLocalEndpoint(directory) : undefined;
 }
 
 function permissionsOf(flags: Flags): TokenRights {

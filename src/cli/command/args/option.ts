@@ -81,8 +81,7 @@ export function sinceOf(text: string): number | string {
 
 /** Throws an InvalidArgumentError, which commander prints. */
 export function revisionOf(text: string): number {
-  const revision = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
-  if (Number.isSafeInteger(revision)) return revision;
+  if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new InvalidArgumentError("A revision is a whole number.");
 }
 

@@ -102,10 +102,7 @@ export async function readExisting(
 // Recognizes and merges the keys that hold a schedule's last tick: those of `schedule`, and those of `balsa/node-cron`
 // at its default prefix.
 
-interface KeyValue {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
+type KeyValue = Pick<LoadedKey, "key" | "value">;
 
 const nodeCronTick = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 

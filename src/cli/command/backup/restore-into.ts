@@ -3,8 +3,8 @@
  * `balsa snapshot restore --into`: writes a backup's keys to a running cluster.
  */
 
+import { isUtf8 } from "node:buffer";
 import { ttlMsMax } from "../../../client/check/value.ts";
-import { textOf } from "../../../client/support/bytes.ts";
 import { BackupFormatError, readBackup } from "../../../storage/backup/backup-file.ts";
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import type { Flags } from "../args/resolve.ts";
@@ -36,7 +36,8 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
     if (found !== undefined) {
       const where = prefix === "" ? "the cluster is not empty" : `there are keys under ${JSON.stringify(prefix)}`;
       const advice = "name a --prefix under which there are none, or replace them with --overwrite";
-      printNotice(`nothing was written: ${where}, as ${JSON.stringify(displayKey(found))}; ${advice}`);
+      const example = Buffer.from(found).toString(isUtf8(found) ? "utf8" : "latin1");
+      printNotice(`nothing was written: ${where}, as ${JSON.stringify(example)}; ${advice}`);
       return 1;
     }
     const loader = new KeyLoader(client, (puts) => resolveConflicts(client, puts, { overwrite }));
@@ -99,12 +100,4 @@ async function load(
     onBlock();
   });
   await loader.flush();
-}
-
-function displayKey(key: Uint8Array): string {
-  try {
-    return textOf(key);
-  } catch {
-    return Buffer.from(key).toString("latin1");
-  }
 }

@@ -97,10 +97,9 @@ export function autoOptionsOf(
     );
   if (!settings.has("peer"))
     throw new UsageError("--auto needs --peer: host:port of every instance, this one included, or dns:host:port");
-  const expect = ([1, 3, 5] as const).find(
-    (count) => count === (settings.has("expect") ? settings.count("expect") : 3),
-  );
-  if (expect === undefined) throw new UsageError(`--expect: ${settings.count("expect")} is not 1, 3 or 5`);
+  const voters = settings.has("expect") ? settings.count("expect") : 3;
+  const expect = ([1, 3, 5] as const).find((count) => count === voters);
+  if (expect === undefined) throw new UsageError(`--expect: ${voters} is not 1, 3 or 5`);
   const http = addressOf(addresses, "http");
   const raft = addressOf(addresses, "raft");
   return {
