@@ -54,10 +54,6 @@ export function bytesAt(wire: readonly unknown[], at: number): Uint8Array {
   return value;
 }
 
-export function listAt(wire: readonly unknown[], at: number): readonly unknown[] {
-  return listOf(wire[at]);
-}
-
 export function listOf(value: unknown): readonly unknown[] {
   if (!Array.isArray(value)) throw new RangeError("not the wire form of a result");
   return value;

@@ -7,7 +7,7 @@ import { takeResultFromWire, takeResultToWire } from "./queue/result-wire.ts";
 import type { TakeResult } from "./queue/take.ts";
 import { branchFromWire, branchToWire } from "./ranges/result-wire.ts";
 import type { BranchResults } from "./ranges/transaction.ts";
-import { bytesAt, itemFromWire, itemToWire, leaseIdIn, listAt, listOf, numberAt } from "./result-fields.ts";
+import { bytesAt, itemFromWire, itemToWire, leaseIdIn, listOf, numberAt } from "./result-fields.ts";
 import { type LeaseId, leaseIdToWire } from "./rows/lease-id.ts";
 import type { KeyItem } from "./rows/record.ts";
 
@@ -136,7 +136,7 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
     fromWire: (wire) => ({
       kind: "txn",
       succeeded: wire[1] === true,
-      results: wire[2] === null ? null : listAt(wire, 2).map(transactionResultFromWire),
+      results: wire[2] === null ? null : listOf(wire[2]).map(transactionResultFromWire),
     }),
   },
   leaseGranted: {
@@ -147,7 +147,7 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
   leasesRenewed: {
     code: 7,
     toWire: (code, { leases }) => [code, leases.flatMap(({ leaseId, ttlMs }) => [leaseIdToWire(leaseId), ttlMs])],
-    fromWire: (wire) => ({ kind: "leasesRenewed", leases: renewedLeasesFromWire(listAt(wire, 1)) }),
+    fromWire: (wire) => ({ kind: "leasesRenewed", leases: renewedLeasesFromWire(listOf(wire[1])) }),
   },
   leaseEnded: {
     code: 8,
@@ -274,13 +274,13 @@ function transactionResultFromWire(wire: unknown): TransactionResult {
     case transactionCodes.range:
       return {
         kind: "range",
-        items: listAt(items, 1).map(itemFromWire),
+        items: listOf(items[1]).map(itemFromWire),
         ...(items[2] === true ? { isCut: true } : null),
       };
     case transactionCodes.delete:
       return { kind: "delete", deleted: numberAt(items, 1) };
     case transactionCodes.txn:
-      return { kind: "txn", succeeded: items[1] === true, results: listAt(items, 2).map(transactionResultFromWire) };
+      return { kind: "txn", succeeded: items[1] === true, results: listOf(items[2]).map(transactionResultFromWire) };
     default:
       throw new RangeError(`unknown result ${String(code satisfies never)} of an operation`);
   }

@@ -328,9 +328,7 @@ function* stageDraft(execution: Execution, draft: DraftedChanges, result: Result
   return { result, changed: draft.changes.length > 0 };
 }
 
-interface LeasedPut {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
+interface LeasedPut extends KeyValue {
   readonly leaseId: LeaseId;
 }
 

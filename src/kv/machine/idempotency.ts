@@ -23,6 +23,7 @@ import {
   uint32At,
   uint64At,
 } from "../rows/keys.ts";
+import type { StateMeta } from "../rows/meta.ts";
 import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { StagedRows } from "../rows/staged-rows.ts";
 
@@ -32,14 +33,7 @@ export interface ResultCodec {
   decode(bytes: Uint8Array): unknown;
 }
 
-export interface IdempotencyCounters {
-  /** The number of the oldest record. */
-  readonly idempotencyFrom: number;
-  /** The number of the next record. */
-  readonly idempotencyEnd: number;
-  /** The size of all record rows and queue rows. */
-  readonly idempotencyBytes: number;
-}
+export type IdempotencyCounters = Pick<StateMeta, "idempotencyFrom" | "idempotencyEnd" | "idempotencyBytes">;
 
 export interface SavedResult {
   readonly result: Result;

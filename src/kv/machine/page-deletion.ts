@@ -5,11 +5,10 @@
 
 import { pageBytesMax, pageKeysMax } from "../limits.ts";
 import type { KeyRange } from "../rows/keys.ts";
-import type { ValueRecord } from "../rows/record.ts";
 import type { Row } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Execution } from "./execution.ts";
-import { forEachRecord, type Keyed } from "./transaction-run.ts";
+import { forEachRecord } from "./transaction-run.ts";
 
 /** The keys to delete, with their current rows. Null if the range is too large for a page. */
 export function* rowsOfPage(
@@ -21,8 +20,7 @@ export function* rowsOfPage(
   let keys = 0;
   let bytes = 0;
   const fits = (): boolean => keys <= pageKeysMax && bytes <= pageBytesMax;
-  const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => batch.records(remaining, "asc");
-  yield* forEachRecord({ itemsPerStep, range, order: "asc", records }, ({ key, value: record }) => {
+  yield* forEachRecord({ itemsPerStep, range, order: "asc", source: batch }, ({ key, value: record }) => {
     keys++;
     bytes += key.length + record.value.length;
     if (record.modRevision <= modRevisionMax) rows.push({ key, value: record.row });

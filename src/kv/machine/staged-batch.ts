@@ -301,9 +301,7 @@ export class StagedBatch {
     for (const { key, revision } of trim.deletions) {
       const staged = this.#lookUp(key);
       if (staged.record?.kind !== "deleted" || staged.record.modRevision !== revision) continue;
-      staged.row = null;
-      staged.record = null;
-      staged.changed = true;
+      this.#set(staged, null, null);
     }
   }
 
@@ -370,7 +368,7 @@ export class StagedBatch {
     }
   }
 
-  #set(staged: Staged, row: Uint8Array, record: CurrentRecord): void {
+  #set(staged: Staged, row: Uint8Array | null, record: CurrentRecord | null): void {
     staged.row = row;
     staged.record = record;
     staged.changed = true;

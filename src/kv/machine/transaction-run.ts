@@ -172,8 +172,7 @@ class DraftBuilder {
       return needsMore();
     };
     let next = 0;
-    const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(remaining, order);
-    yield* forEachRecord({ itemsPerStep, range, order, records }, (found) => {
+    yield* forEachRecord({ itemsPerStep, range, order, source: this.#source }, (found) => {
       for (let change = drafted[next]; change !== undefined; change = drafted[next]) {
         const isSame = compareBytes(change.key, found.key) === 0;
         if (!isSame && !before(change.key, found.key)) break;
@@ -199,8 +198,7 @@ class DraftBuilder {
   *#deleteRange(range: KeyRange): Steps<number> {
     const { itemsPerStep } = this.#options;
     const rows = new PackedRows();
-    const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(remaining, "asc");
-    yield* forEachRecord({ itemsPerStep, range, order: "asc", records }, ({ key, value: record }) => {
+    yield* forEachRecord({ itemsPerStep, range, order: "asc", source: this.#source }, ({ key, value: record }) => {
       rows.add(key, this.#countDeleted(key, record));
       return this.tooLarge === null;
     });
@@ -246,18 +244,18 @@ interface RecordScan {
   readonly itemsPerStep: number;
   readonly range: KeyRange;
   readonly order: Order;
-  readonly records: (range: KeyRange) => Iterable<Keyed<ValueRecord>>;
+  readonly source: Pick<RecordSource, "records">;
 }
 
 /** Visits records until `visit` returns false. If rows are missing, it resumes after the ones already visited. */
 export function* forEachRecord(
-  { itemsPerStep, range, order, records }: RecordScan,
+  { itemsPerStep, range, order, source }: RecordScan,
   visit: (found: Keyed<ValueRecord>) => boolean,
 ): Steps<void> {
   let remaining = range;
   for (let visited = 0, bytes = 0; ; ) {
     try {
-      for (const found of records(remaining)) {
+      for (const found of source.records(remaining, order)) {
         if (!visit(found)) return;
         bytes += found.value.row.length;
         if (++visited % itemsPerStep !== 0 && bytes < bytesPerStep) continue;

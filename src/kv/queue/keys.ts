@@ -57,8 +57,8 @@ export class QueueKeys {
     if (head.names.length >= count || head.isComplete) return;
     const { batch, itemsPerStep } = this.#execution;
     const target = count + loadedKeys;
-    const records = (range: KeyRange) => batch.uncachedRecords(range);
-    yield* forEachRecord({ itemsPerStep, range: head.rest, order: "asc", records }, ({ key }) => {
+    const source = { records: (range: KeyRange) => batch.uncachedRecords(range) };
+    yield* forEachRecord({ itemsPerStep, range: head.rest, order: "asc", source }, ({ key }) => {
       head.extend(key);
       return head.names.length < target;
     });

@@ -3,7 +3,7 @@
  * The wire form of a take's result.
  */
 
-import { bytesAt, listAt, listOf, numberAt } from "../result-fields.ts";
+import { bytesAt, listOf, numberAt } from "../result-fields.ts";
 import { type TakeResult, takeEnds } from "./take.ts";
 
 export function takeResultToWire(code: number, { end, nextTime, waitMs, items }: TakeResult): unknown[] {
@@ -12,7 +12,7 @@ export function takeResultToWire(code: number, { end, nextTime, waitMs, items }:
 }
 
 export function takeResultFromWire(wire: readonly unknown[]): TakeResult {
-  const items = listAt(wire, 3)
+  const items = listOf(wire[3])
     .map(listOf)
     .map((item) => ({
       slot: numberAt(item, 0),

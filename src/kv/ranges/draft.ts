@@ -266,8 +266,7 @@ class RangeDraftBuilder {
       if (record !== undefined) visitUnchanged({ key: range.from, value: record });
       return;
     }
-    const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => batch.records(remaining, "asc");
-    yield* forEachRecord({ itemsPerStep, range, order: "asc", records }, visitUnchanged);
+    yield* forEachRecord({ itemsPerStep, range, order: "asc", source: batch }, visitUnchanged);
     yield null;
   }
 

@@ -3,7 +3,7 @@
  * The results of range transactions as positional lists, for the messages from store to ingress.
  */
 
-import { itemFromWire, itemToWire, listAt, listOf, numberAt } from "../result-fields.ts";
+import { itemFromWire, itemToWire, listOf, numberAt } from "../result-fields.ts";
 import type { BranchResults, RangeOperationResult } from "./transaction.ts";
 
 const codes = { put: 1, range: 2, delete: 3, txn: 4 } as const;
@@ -13,7 +13,7 @@ export function branchToWire(code: number, { succeeded, results }: BranchResults
 }
 
 export function branchFromWire(wire: readonly unknown[]): BranchResults {
-  return { succeeded: wire[1] === true, results: listAt(wire, 2).map(operationFromWire) };
+  return { succeeded: wire[1] === true, results: listOf(wire[2]).map(operationFromWire) };
 }
 
 function operationToWire(result: RangeOperationResult): unknown[] {
@@ -39,12 +39,12 @@ function operationFromWire(list: unknown): RangeOperationResult {
     case codes.range:
       return {
         kind: "range",
-        items: listAt(wire, 1).map(itemFromWire),
+        items: listOf(wire[1]).map(itemFromWire),
         count: numberAt(wire, 2),
         more: wire[3] === true,
       };
     case codes.delete:
-      return { kind: "delete", deleted: numberAt(wire, 1), previous: listAt(wire, 2).map(itemFromWire) };
+      return { kind: "delete", deleted: numberAt(wire, 1), previous: listOf(wire[2]).map(itemFromWire) };
     case codes.txn:
       return { kind: "txn", ...branchFromWire(wire) };
     default:

@@ -35,9 +35,11 @@ export interface StateMeta {
   /** The cluster time of the first entry in the last applied entry's term. */
   readonly termStartTime: number;
   readonly leases: number;
-  /** See `IdempotencyCounters`. */
+  /** The number of the oldest idempotency record. */
   readonly idempotencyFrom: number;
+  /** The number of the next one. */
   readonly idempotencyEnd: number;
+  /** The size of all their record rows and queue rows. */
   readonly idempotencyBytes: number;
 }
 
