@@ -5,17 +5,10 @@
 
 import type { Status } from "./effect.ts";
 import { isRemoved } from "./members/removal.ts";
-import type { ProgressKind } from "./replication/progress.ts";
+import type { Progress } from "./replication/progress.ts";
 import type { RaftState } from "./state.ts";
-import type { LogIndex, NodeId } from "./types.ts";
 
-export interface ProgressView {
-  readonly id: NodeId;
-  readonly matchIndex: LogIndex;
-  /** The member has responded since the leader's last quorum check, at most an election timeout ago. */
-  readonly recentActive: boolean;
-  readonly kind: ProgressKind;
-}
+export type ProgressView = Readonly<Pick<Progress, "id" | "matchIndex" | "recentActive" | "kind">>;
 
 export function statusOf(state: RaftState): Status {
   return {

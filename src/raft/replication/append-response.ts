@@ -11,11 +11,11 @@ import { grantConfirmed } from "../reads/read-index.ts";
 import type { RaftState } from "../state.ts";
 import { advanceCommit, progressOfMember } from "./commit.ts";
 import { noticeDue } from "./commit-notice.ts";
+import { freeInflightsTo } from "./inflights.ts";
 import {
   advanceMatch,
   becomeProbe,
   becomeReplicate,
-  freeWindow,
   makeDue,
   markActive,
   type Progress,
@@ -31,7 +31,7 @@ export function onAppendEntriesMatched(state: RaftState, response: AppendEntries
 
   // Responses to earlier appends do not end the transfer of a snapshot that was chosen over the log.
   const resumesFrom = progress.catchUp === "skipsLog" ? progress.pendingSnapshot : state.log.startIndex;
-  if (progress.kind === "replicate") freeWindow(progress);
+  if (progress.kind === "replicate") freeInflightsTo(progress.inflights, progress.matchIndex);
   else if (progress.kind === "probe" || progress.matchIndex >= resumesFrom) becomeReplicate(progress);
 
   const hasCommitted = advanceCommit(state);

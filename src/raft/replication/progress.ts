@@ -7,7 +7,7 @@
  */
 
 import type { LogIndex, NodeId } from "../types.ts";
-import { addInflight, createInflights, freeInflightsTo, type Inflights, isFull, resetInflights } from "./inflights.ts";
+import { addInflight, createInflights, type Inflights, isFull, resetInflights } from "./inflights.ts";
 
 export type ProgressKind = "probe" | "replicate" | "snapshot";
 
@@ -157,10 +157,6 @@ export function advanceMatch(progress: Progress, matchIndex: LogIndex): boolean 
   progress.nextIndex = Math.max(progress.nextIndex, matchIndex + 1);
   progress.paused = false;
   return true;
-}
-
-export function freeWindow(progress: Progress): void {
-  freeInflightsTo(progress.inflights, progress.matchIndex);
 }
 
 /**
