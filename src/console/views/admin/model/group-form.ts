@@ -4,17 +4,22 @@
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import type { CacheGroupOptions } from "../../../../client/api/caches.ts";
 import { bytesIn } from "../../../../client/support/bytes.ts";
 import { visibleText } from "../../../ui/visible-text.ts";
 
 /** The body of `PUT /cache/<group>`. */
-export interface GroupSettings extends Omit<CacheGroupOptions, "source"> {
+export interface GroupSettings {
   /** Has neither field if a program that embeds the node loads the values. */
   readonly source: {
     readonly store?: { readonly prefix?: string; readonly prefixBase64?: string };
     readonly origin?: { readonly url: string };
   };
+  readonly bytesMax?: number;
+  readonly ttl?: string;
+  readonly staleWhileRevalidate?: string;
+  readonly timeout?: string;
+  readonly followCacheControl?: boolean;
+  readonly passContentType?: boolean;
 }
 
 export interface Group extends GroupSettings {
