@@ -47,7 +47,7 @@ export interface Queue extends Named, Record<keyof QueueCounts | "done" | "worke
 export interface ItemRow {
   readonly id: string;
   /** Whether it stands for a pending value, which `replace` gave a running item. */
-  readonly isChange?: boolean | undefined;
+  readonly isPending?: boolean | undefined;
   /** `ValueStarts` adds it, unless the item has left the queue by then. */
   readonly value?: ValueStart | undefined;
 }
@@ -168,7 +168,7 @@ function rowOfPending(layout: QueueLayout, record: Item): WaitingRow {
   const plan = planOf(record.value);
   // A position's name starts with its time.
   const dueMs = plan?.isDelayed === true ? Number.parseInt(plan.name, 10) : Number.NEGATIVE_INFINITY;
-  return { key, id, attempts: 0, priority: Number(plan?.priority ?? 0), error: undefined, dueMs, isChange: true };
+  return { key, id, attempts: 0, priority: Number(plan?.priority ?? 0), error: undefined, dueMs, isPending: true };
 }
 
 /** The dead items by id. The filter is the start of the id. */
@@ -228,10 +228,10 @@ export async function loadContent(
   reader: Reader,
   { prefix }: Named,
   id: string,
-  isChange = false,
+  isPending = false,
 ): Promise<ItemContent | null> {
   const { items, next, kept, done } = new QueueLayout(prefix);
-  const [item, keptItem, record] = await readKeys(reader, [(isChange ? next : items) + id, kept + id, done + id]);
+  const [item, keptItem, record] = await readKeys(reader, [(isPending ? next : items) + id, kept + id, done + id]);
   if (item !== undefined) return { value: item.value };
   if (keptItem === undefined || record === undefined) return null;
   const fields = parseJson(record.value);

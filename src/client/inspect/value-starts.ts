@@ -34,7 +34,7 @@ const batchKeysMax = 100;
 /** Remembers the values of its last call, so a list that is polled transfers only those that have changed. */
 export class ValueStarts {
   readonly #prefix: string;
-  readonly #changePrefix: string;
+  readonly #pendingPrefix: string;
   readonly #bytesMax: number;
   #known: ReadonlyMap<string, ValueStart> = new Map();
 
@@ -42,15 +42,15 @@ export class ValueStarts {
   constructor(queue: Named, bytesMax: number, source: "item" | "done" | "doneRecord" = "item") {
     const layout = new QueueLayout(queue.prefix);
     this.#prefix = { item: layout.items, done: layout.kept, doneRecord: layout.done }[source];
-    this.#changePrefix = layout.next;
+    this.#pendingPrefix = layout.next;
     this.#bytesMax = bytesMax;
   }
 
-  async addTo<Row extends { readonly id: string; readonly isChange?: boolean | undefined }>(
+  async addTo<Row extends { readonly id: string; readonly isPending?: boolean | undefined }>(
     reader: Reader,
     rows: readonly Row[],
   ): Promise<(Row & { readonly value: ValueStart | undefined })[]> {
-    const keyOf = ({ id, isChange }: Row): string => (isChange === true ? this.#changePrefix : this.#prefix) + id;
+    const keyOf = ({ id, isPending }: Row): string => (isPending === true ? this.#pendingPrefix : this.#prefix) + id;
     const starts = new Map<string, ValueStart>();
     for (let at = 0; at < rows.length; at += batchKeysMax) {
       const keys = rows.slice(at, at + batchKeysMax).map(keyOf);

@@ -68,7 +68,7 @@ async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state
     const listed = (rows: readonly Row[]): ListedItem[] =>
       rows
         .filter(({ id }) => id.startsWith(prefix))
-        .map((row) => ({ id: row.id, isChange: row.isChange, state, details: detailsOf(row) }));
+        .map((row) => ({ id: row.id, isPending: row.isPending, state, details: detailsOf(row) }));
     for (let at = 0; at < first.length; at += pageSize) yield listed(first.slice(at, at + pageSize));
     const seen = new Set(first.map(({ id }) => id));
     for await (const rows of further) yield listed(rows.filter(({ id }) => !seen.has(id)));
@@ -84,9 +84,9 @@ async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state
     case "waiting": {
       // Waiting keys are not ordered by id, so the node cannot filter them.
       const pages = pagesOf("", (request) => loadWaiting(reader, queue, request));
-      return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isChange }) => {
+      return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isPending }) => {
         const due = dueMs > Date.now() ? new Date(dueMs).toJSON() : undefined;
-        return { attempts, priority, due, error, change: isChange };
+        return { attempts, priority, due, error, change: isPending };
       });
     }
     case "done": {

@@ -14,7 +14,7 @@ import { TextBlock } from "./text-block.tsx";
 export interface ViewedItem {
   readonly id: string;
   readonly error?: string | undefined;
-  readonly isChange?: boolean | undefined;
+  readonly isPending?: boolean | undefined;
 }
 
 export interface ChangeProps {
@@ -95,9 +95,15 @@ export function RetryAllDialog({ queue, filter, retried, onRetried, onChange, on
   );
 }
 
-export function ItemDialog({ queue, id, error, isChange, onClose }: ViewedItem & Omit<DialogProps, "onChange">): VNode {
+export function ItemDialog({
+  queue,
+  id,
+  error,
+  isPending,
+  onClose,
+}: ViewedItem & Omit<DialogProps, "onChange">): VNode {
   const polled = useLoad(async (reader) => {
-    const content = await loadContent(reader, queue, id, isChange);
+    const content = await loadContent(reader, queue, id, isPending);
     return content && { ...content, stack: error === undefined ? undefined : await loadStack(reader, queue, id) };
   }, Number.POSITIVE_INFINITY);
   return (

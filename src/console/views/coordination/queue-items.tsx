@@ -202,12 +202,12 @@ export function WaitingItems(props: ItemsProps): VNode {
     valueColumn,
     {
       header: "Due",
-      cell: ({ dueMs, isChange }) =>
-        dueMs > Date.now() ? <Moment atMs={dueMs} /> : isChange ? "after its current run" : "now",
+      cell: ({ dueMs, isPending }) =>
+        dueMs > Date.now() ? <Moment atMs={dueMs} /> : isPending ? "after its current run" : "now",
     },
     { header: "Priority", kind: "number", optional: true, cell: ({ priority }) => priority },
     { header: "Failed attempts", kind: "number", optional: true, cell: ({ attempts }) => attempts },
-    { header: "Actions", kind: "actions", cell: ({ id, error, isChange }) => buttons({ id, error, isChange }) },
+    { header: "Actions", kind: "actions", cell: ({ id, error, isPending }) => buttons({ id, error, isPending }) },
   ];
   return (
     <>

@@ -396,7 +396,7 @@ describe("the console's Coordination view", () => {
         { waiting: waiting.count, running: running.count, dead: dead.count },
         await stage.queue.counts(),
       );
-      assert.deepEqual([abandoned, unqueued.map(({ id, isChange }) => [id, isChange])], [[], [["a", true]]]);
+      assert.deepEqual([abandoned, unqueued.map(({ id, isPending }) => [id, isPending])], [[], [["a", true]]]);
       assert.deepEqual(await loadContent(reader(), named, "a", true), { value: bytesOf("2") });
       runs[0]?.finish();
     });
