@@ -316,7 +316,7 @@ export interface Situation {
   readonly record: InstanceRecord;
   /** The time since the record was written or the process started, whichever is shorter. */
   readonly recordAgeMs: number;
-  /** The time since `knowsLeader` last held or the process started, whichever is shorter. */
+  /** The time since `knowsLeader` last held, or since the process, its cluster or its node first started. */
   readonly leaderlessMs: number;
   readonly outage?: Outage | undefined;
   /** One for each listed address, this instance's included. */

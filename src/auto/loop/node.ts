@@ -30,6 +30,7 @@ export interface NodeState {
   /** Null after the first start: on a directory that was lost since, the node could vote twice. */
   creation: Creation | null;
   isRunning: boolean;
+  hasStarted: boolean;
   /** The latest observation of the running node, and the end of its log at that time. */
   observation: Observation;
   logEnd: LogPosition;
@@ -50,6 +51,7 @@ export function newNode({ nodeId, clusterId, recoveredFrom }: NodeIds, creation:
     recoveredFrom,
     creation,
     isRunning: false,
+    hasStarted: false,
     observation: unobserved,
     logEnd: { term: 0, index: 0 },
     isStandby: false,

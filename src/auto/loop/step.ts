@@ -112,6 +112,9 @@ function onNodeInput(step: Step, node: NodeState, input: Extract<Input, { kind: 
   const { state } = step;
   switch (input.kind) {
     case "nodeStarted":
+      // A slow first start is no outage. Later starts must not hide one.
+      if (!node.hasStarted) state.atMs.led = step.nowMs;
+      node.hasStarted = true;
       node.creation = null;
       node.isRunning = true;
       if (node.isLeaving) startLeaving(step);
@@ -151,6 +154,7 @@ function onFinished(step: Step, task: FinishedTask): void {
       return;
     case "prepareFounding":
       state.node = foundingNode(task.founding, task.identity, task.isRestored);
+      state.atMs.led = nowMs; // A restore can take minutes.
       return;
     case "retireNode":
       return onRetired(step, task);

@@ -3,9 +3,11 @@ import { initialBackups } from "../../../../src/auto/backups/state.ts";
 import type { InstanceStatus } from "../../../../src/auto/decide/types.ts";
 import type { Input } from "../../../../src/auto/loop/effects.ts";
 import { newList } from "../../../../src/auto/loop/list.ts";
+import { newNode } from "../../../../src/auto/loop/node.ts";
 import { newPollBook, recordResponse } from "../../../../src/auto/loop/poll-book.ts";
-import { newLoop } from "../../../../src/auto/loop/state.ts";
+import { type LoopState, newLoop } from "../../../../src/auto/loop/state.ts";
 import { stepLoop } from "../../../../src/auto/loop/step.ts";
+import { situationOf } from "../../../../src/auto/loop/views.ts";
 import { backup, by, clusterOf, from, marker, originMarker, ran, series } from "../backups/files.ts";
 import { at, ours, peer, processOf, recordOf, settled } from "../fixtures.ts";
 
@@ -29,8 +31,7 @@ interface Outcome {
   readonly message: string;
 }
 
-/** Runs a late newcomer without a node until its first error, or until it gives up its cluster. Requests end at once. */
-function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}): Outcome {
+function runningLoop(): LoopState {
   const list = newList(
     "fixed",
     [1, 2, 3].map((n) => peer(n).address),
@@ -40,6 +41,12 @@ function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}
   const state = newLoop({ ...start, record: recordOf(1, stage) }, 0);
   state.phase = "running";
   state.server = "open";
+  return state;
+}
+
+/** Runs a late newcomer without a node until its first error, or until it gives up its cluster. Requests end at once. */
+function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}): Outcome {
+  const state = runningLoop();
   const inputs: Input[] = [];
   for (let atMs = 0; atMs < 120_000; atMs += 250) {
     const context = { nowMs: atMs, wallMs: atMs, unusedId: ours, progress: null };
@@ -65,6 +72,28 @@ function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}
   }
   return expect.fail("the instance waits without an error");
 }
+
+describe("the time without a leader", () => {
+  function leaderlessMsAfter(state: LoopState, input: Input, nowMs: number): number {
+    const context = { nowMs, wallMs: nowMs, unusedId: ours, progress: null };
+    stepLoop(state, input, context);
+    return situationOf(state, context).leaderlessMs;
+  }
+
+  it("excludes a long restore", () => {
+    const founding = { clusterId: stage.clusterId, voters: [] };
+    const task = { kind: "prepareFounding", founding, identity: { nodeId: "n1" }, isRestored: true };
+    expect(leaderlessMsAfter(runningLoop(), { kind: "finished", task } as unknown as Input, 90_000)).to.equal(0);
+  });
+
+  it("excludes a node's slow first start, and continues through its restarts", () => {
+    const state = runningLoop();
+    state.node = newNode({ nodeId: "n1", clusterId: stage.clusterId });
+    expect(leaderlessMsAfter(state, { kind: "nodeStarted" }, 90_000)).to.equal(0);
+    expect(leaderlessMsAfter(state, { kind: "nodeStopped", failure: null }, 100_000)).to.equal(10_000);
+    expect(leaderlessMsAfter(state, { kind: "nodeStarted" }, 160_000)).to.equal(70_000);
+  });
+});
 
 describe("a late newcomer without a leader", () => {
   it("gives up its cluster after 30 s if all conditions hold", () => {
