@@ -5,7 +5,7 @@
 
 import { isPlainResponse } from "../../base/errors/plain-response.ts";
 
-const untrusted: ReadonlySet<string> = new Set([
+export const untrustedCaCodes: ReadonlySet<string> = new Set([
   "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
   "UNABLE_TO_GET_ISSUER_CERT",
   "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
@@ -25,9 +25,9 @@ const byCode: Readonly<Record<string, string>> = {
 /** The message for a failed TLS connection; undefined if TLS is not the cause. */
 export function tlsFailureOf(error: Error, host: string, usesSecret = false): string | undefined {
   const code = "code" in error ? String(error.code) : "";
-  if (usesSecret && untrusted.has(code))
+  if (usesSecret && untrustedCaCodes.has(code))
     return "the certificate of the node is not from this secret: the node has another secret, or none";
-  if (untrusted.has(code))
+  if (untrustedCaCodes.has(code))
     return "the certificate of the node is from a CA that is not trusted here: trust the cluster's CA (ca.crt)";
   if (Object.hasOwn(byCode, code)) return byCode[code];
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {

@@ -67,8 +67,7 @@ export async function heal(directory: DataDirectory, loss: string, dependencies:
     signal?.throwIfAborted();
     const requested = { incarnation: identity.incarnation, learner };
     await writeHealingRecord(directory.path, { loss, givenUp: requested, healedAt: recent });
-    await member.remove(url);
-    const begin = { kind: "join", url, learner } as const;
+    const begin = { kind: "join", url: await member.remove(url), learner } as const;
     await replaceIdentity(directory, { ...identity, incarnation: newIncarnation(), begin });
   }
   await keepIntactLog(directory, log);

@@ -86,9 +86,10 @@ async function findMembership(
   for (let isLogged = false; endpoints.length > 0; isLogged = true) {
     signal?.throwIfAborted();
     const found = await findCluster(calls, endpoints, null);
-    const rejoin = found === null ? null : rejoinPlan(found, { id, httpAddr, raftAddr });
-    if (found !== null && rejoin === null) return null;
-    if (found?.hasLeader === true && rejoin !== null) return { clusterId: found.clusterId, begin: rejoin };
+    if (found?.hasLeader === true && found.members.length > 0) {
+      const begin = rejoinPlan(found, { id, httpAddr, raftAddr });
+      return begin && { clusterId: found.clusterId, begin };
+    }
     if (!isLogged) onWait();
     await sleep(pollMs, signal);
   }

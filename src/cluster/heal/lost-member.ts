@@ -8,7 +8,7 @@ import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
 import { detailOf, type Method } from "../join/http-exchange.ts";
-import { type JoinRequest, join, type Seeds } from "../join/join.ts";
+import { type JoinRequest, join, MemberExistsError, type Seeds } from "../join/join.ts";
 import { type ListedMember, membersIn, type NodeCalls, type NodeEndpoint } from "../join/node-calls.ts";
 import type { HealingRecord } from "./record.ts";
 
@@ -74,9 +74,13 @@ export class LostMember {
     this.#dependencies = dependencies;
   }
 
-  /** Returns the member as the cluster lists it. Undefined if it is not listed or no node responds. */
+  /** Waits until a node lists the members, and returns this member if it is among them. */
   async find(): Promise<ListedMember | undefined> {
-    return (await this.#fetchListing())?.members.find(({ id }) => id === this.#identity.nodeId);
+    for (;;) {
+      const members = (await this.#fetchListing())?.members ?? [];
+      if (members.length > 0) return members.find(({ id }) => id === this.#identity.nodeId);
+      await this.#pause(`the id or address is taken: waiting for ${this.#endpoints.join(" or ")} to list the members`);
+    }
   }
 
   /**
@@ -90,7 +94,6 @@ export class LostMember {
     const { nodeId } = this.#identity;
     let removableSince: number | null = null;
     for (;;) {
-      this.#dependencies.signal?.throwIfAborted();
       const listing = await this.#fetchListing();
       const own = listing?.members.find(({ id }) => id === nodeId);
       // Without a leader, a node may have applied too little to list this member.
@@ -108,34 +111,26 @@ export class LostMember {
       if (listing !== null && own?.healthy === true) await this.#isOwn(listing.url, own);
       if (listing === null || own === undefined || obstacle !== null) {
         removableSince = null;
-        this.#logIfChanged(`waiting to be refilled: ${obstacle}`);
+        await this.#pause(`waiting to be refilled: ${obstacle}`);
       } else {
         removableSince ??= performance.now();
-        this.#logIfChanged(`waiting until no process has responded as ${nodeId} for ${silenceMs / 1_000} s`);
         if (performance.now() - removableSince >= silenceMs && (await this.#isOwn(listing.url, own))) {
           return { url: listing.url, learner: own.role === "learner" && !own.joining };
         }
+        await this.#pause(`waiting until no process has responded as ${nodeId} for ${silenceMs / 1_000} s`);
       }
-      await sleep(pollMs, this.#dependencies.signal);
     }
   }
 
-  /** Resolves once the cluster has removed the old incarnation. */
-  async remove(url: string): Promise<void> {
-    for (;;) {
-      this.#dependencies.signal?.throwIfAborted();
-      const reason = await this.#requestRemoval(url).catch(messageOf);
-      if (reason === null) return;
-      this.#logIfChanged(`waiting to be refilled: ${reason}`);
-      await sleep(pollMs, this.#dependencies.signal);
-    }
-  }
-
-  /** Returns why the removal was rejected, or null. */
-  async #requestRemoval(url: string): Promise<string | null> {
+  /** Resolves once the cluster has removed the old incarnation, with the URL that confirmed the removal. */
+  async remove(firstUrl: string): Promise<string> {
     const body = { id: this.#identity.nodeId };
-    const response = await this.#request("POST", url, "/remove", body, removeTimeoutMs);
-    return response.status === 200 || response.body["code"] === "MEMBER_NOT_FOUND" ? null : detailOf(response);
+    for (let url = firstUrl; ; url = (await this.#fetchListing())?.url ?? url) {
+      const result = await this.#request("POST", url, "/remove", body, removeTimeoutMs).catch(messageOf);
+      if (typeof result === "string") await this.#pause(`waiting to be refilled: ${result}`);
+      else if (result.status === 200 || result.body["code"] === "MEMBER_NOT_FOUND") return url;
+      else await this.#pause(`waiting to be refilled: ${detailOf(result)}`);
+    }
   }
 
   /**
@@ -180,9 +175,13 @@ export class LostMember {
     return calls.request(method, url, path, body, { timeoutMs, signal, memberOf: this.#identity.clusterId });
   }
 
-  #logIfChanged(message: string): void {
-    if (message !== this.#lastLogged) this.#dependencies.log.warn(message);
-    this.#lastLogged = message;
+  /** Logs a new reason, and waits for the next attempt. Throws the signal's reason. */
+  async #pause(reason: string): Promise<void> {
+    const { log, signal } = this.#dependencies;
+    if (reason !== this.#lastLogged && signal?.aborted !== true) log.warn(reason);
+    this.#lastLogged = reason;
+    await sleep(pollMs, signal);
+    signal?.throwIfAborted();
   }
 }
 
@@ -205,6 +204,7 @@ export async function joinOrReclaim(
   try {
     await requestJoin();
   } catch (error) {
+    if (!(error instanceof MemberExistsError)) throw error;
     const { id, httpAddr, raftAddr } = request;
     const { urls, clusterId } = seeds;
     const member = new LostMember({ nodeId: id, clusterId, incarnation: null }, [...urls, ...peers], dependencies);

@@ -67,3 +67,8 @@ export function exchangeJson(
 export function detailOf({ status, body }: JsonResponse): string {
   return typeof body["detail"] === "string" ? body["detail"] : `status ${status}`;
 }
+
+/** Whether the same request may succeed later. Only a proxy responds 429. */
+export function isRetryable({ status, body }: JsonResponse): boolean {
+  return status >= 500 || status === 408 || status === 429 || body["code"] === "CONFIG_CHANGE_PENDING";
+}

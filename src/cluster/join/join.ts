@@ -6,10 +6,10 @@
 
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { isError, messageOf } from "../../base/errors/caught.ts";
+import { codeOf, messageOf } from "../../base/errors/caught.ts";
 import type { Begin } from "../options/options.ts";
 import { type NodeLocation } from "./announce.ts";
-import { detailOf } from "./http-exchange.ts";
+import { detailOf, isRetryable } from "./http-exchange.ts";
 import { authAdvice, type NodeCalls, TlsCallError } from "./node-calls.ts";
 
 const retryMs = 200;
@@ -25,6 +25,9 @@ const seedWaitMs = 60_000;
 export interface JoinRequest extends NodeLocation {
   readonly role: "voter" | "learner";
 }
+
+/** The cluster rejects a join, because a member has the same id or address. */
+export class MemberExistsError extends StartError {}
 
 /** Logs why an operation has not finished yet. */
 type OnWait = (reason: string) => void;
@@ -90,15 +93,14 @@ async function requestClusterId(
   if (status === 200 && typeof clusterId === "string") return { clusterId };
   if (body["role"] === "repairing") return { retryReason: "it waits for its own resync" };
   const detail = typeof body["detail"] === "string" ? `: ${body["detail"]}` : "";
-  if (status >= 500) return { retryReason: `status ${status}${detail}` };
+  if (isRetryable(response)) return { retryReason: `status ${status}${detail}` };
   if (typeof body["code"] === "string") throw new StartError(`${url} rejects this node${detail}${authAdvice(status)}`);
   throw new StartError(`the server at ${url} is not a node of a Balsa cluster (status ${status}${detail})`);
 }
 
 /** An invalid URL or a response that is not HTTP will not change on a retry. */
 function isPermanent(cause: unknown): boolean {
-  const code = isError(cause) && "code" in cause ? String(cause.code) : "";
-  return /^(ERR_INVALID_|HPE_)/.test(code);
+  return /^(ERR_INVALID_|HPE_)/.test(codeOf(cause) ?? "");
 }
 
 /** Where a node sends its join requests. */
@@ -156,16 +158,11 @@ async function tryToJoin(
   request: JoinRequest,
   signal: AbortSignal,
 ): Promise<string | null> {
-  try {
-    const response = await calls.request("POST", url, "/join", request, { timeoutMs: joinTimeoutMs, signal });
-    const { status, body } = response;
-    if (status === 200) return null;
-    const detail = detailOf(response);
-    if (status < 500 && body["code"] !== "CONFIG_CHANGE_PENDING")
-      throw new StartError(`${url} rejects this node: ${detail}${authAdvice(status)}`);
-    return detail;
-  } catch (cause) {
-    if (cause instanceof StartError) throw cause;
-    return messageOf(cause);
-  }
+  const limits = { timeoutMs: joinTimeoutMs, signal };
+  const response = await calls.request("POST", url, "/join", request, limits).catch(messageOf);
+  if (typeof response === "string") return response;
+  if (response.status === 200) return null;
+  if (isRetryable(response)) return detailOf(response);
+  const message = `${url} rejects this node: ${detailOf(response)}${authAdvice(response.status)}`;
+  throw response.body["code"] === "MEMBER_EXISTS" ? new MemberExistsError(message) : new StartError(message);
 }

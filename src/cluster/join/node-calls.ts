@@ -7,16 +7,16 @@
 
 import { Agent } from "node:https";
 import { type InspectedMember } from "../../actors/ingress/members/list.ts";
-import { isError } from "../../base/errors/caught.ts";
+import { codeOf, isError } from "../../base/errors/caught.ts";
 import { isPlainResponse } from "../../base/errors/plain-response.ts";
 import { mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
 import { hasSecret } from "../../base/tls/mode.ts";
 import { NodeAgents } from "../../base/tls/node-agents.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
-import { tlsFailureOf } from "../../client/transport/tls-failure.ts";
+import { tlsFailureOf, untrustedCaCodes } from "../../client/transport/tls-failure.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
 import { fieldsOf } from "../options/expectation.ts";
-import { exchangeJson, type JsonResponse, type Method } from "./http-exchange.ts";
+import { exchangeJson, isRetryable, type JsonResponse, type Method } from "./http-exchange.ts";
 
 /** A node's URL as a user wrote it, or its `host:port` from the configuration. */
 export type NodeEndpoint = string;
@@ -35,13 +35,10 @@ export interface CallLimits {
   readonly memberOf?: string | undefined;
 }
 
-/** The server is reachable, but TLS failed. */
+/** TLS failed, and a retry cannot help. This excludes a closed connection, as at a node that starts or stops. */
 export class TlsCallError extends Error {
   override readonly name = "TlsCallError";
 }
-
-/** OpenSSL's error codes for a certificate from an untrusted CA. */
-const untrustedCaCodes = /^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|CERT_SIGNATURE_FAILURE|CERT_UNTRUSTED)/;
 
 /** Advice for the operator after a 401 or 403. Empty for other statuses. */
 export function authAdvice(status: number): string {
@@ -136,7 +133,7 @@ export class NodeCalls {
       const probe = await probeServer(get, (response) => response.body);
       if (!mayReceiveToken(probe.body, memberOf)) {
         // A proxy's backend may be up by the next request, and would reject it for good without the token.
-        if (probe.status >= 500) return { ...probe, url };
+        if (isRetryable(probe)) return { ...probe, url };
         token = undefined;
       }
     }
@@ -157,8 +154,8 @@ export class NodeCalls {
 }
 
 function explainTlsError(cause: unknown, url: string, usesSecret: boolean): unknown {
-  if (!isError(cause) || !url.startsWith("https:")) return cause;
-  if (!usesSecret && "code" in cause && untrustedCaCodes.test(String(cause.code))) {
+  if (!isError(cause) || !url.startsWith("https:") || codeOf(cause) === "ECONNRESET") return cause;
+  if (!usesSecret && untrustedCaCodes.has(codeOf(cause) ?? "")) {
     const message = "no CA that this node trusts has signed the certificate there: name it with --peer-tls-ca";
     return new TlsCallError(message, { cause });
   }

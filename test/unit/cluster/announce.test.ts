@@ -15,7 +15,12 @@ describe("a node that has moved", () => {
   });
 
   /** The first line that it logs while every change of its addresses fails. */
-  async function adviceOf(leader: object | null, peerUrls: readonly string[], other?: object): Promise<string> {
+  async function adviceOf(
+    leader: object | null,
+    peerUrls: readonly string[],
+    other?: object,
+    ownResponse = { status: 503, body: {} },
+  ): Promise<string> {
     const members = [
       { id: "n1", httpAddr: "old:1", raftAddr: "old:2" },
       { id: "n2", httpAddr: "n2:1", raftAddr: "new:2" },
@@ -23,7 +28,7 @@ describe("a node that has moved", () => {
     const request = async (method: string, node: string) => {
       if (method === "GET") return { status: 200, body: { members, leader, ...(node === "n2:1" ? other : null) } };
       // n2 is of a release that rejects an address at which another member is listed.
-      return { status: node === "n2:1" ? 409 : 503, body: {} };
+      return node === "n2:1" ? { status: 409, body: {} } : ownResponse;
     };
     const stop = new AbortController();
     const lines: string[] = [];
@@ -60,6 +65,12 @@ describe("a node that has moved", () => {
 
   it("names balsa member update if there is a leader", async () => {
     expect(await adviceOf({ id: "n2" }, [])).to.include("Run: balsa member update n1 --http new:1 --raft new:2");
+  });
+
+  it("keeps trying while another change is pending, but not after a permanent rejection", async () => {
+    const adviceAfter = (code: string) => adviceOf({ id: "n2" }, [], {}, { status: 409, body: { code } });
+    expect(await adviceAfter("CONFIG_CHANGE_PENDING")).to.include("could not tell the cluster");
+    expect(await adviceAfter("MEMBER_EXISTS")).to.include("the cluster rejects");
   });
 
   it("does not announce an address that a running member advertises, but one that the member has left", async () => {

@@ -42,11 +42,13 @@ describe("joining", () => {
     for (const server of servers.splice(0)) server.close().closeAllConnections();
   });
 
-  it("retries while another change is pending or no leader is known, and logs each reason once", async () => {
+  it("retries after each temporary rejection, and logs each reason once", async () => {
     const responses = [
       [409, { code: "CONFIG_CHANGE_PENDING", detail: "another change" }],
       [409, { code: "CONFIG_CHANGE_PENDING", detail: "another change" }],
       [503, { code: "NO_LEADER", detail: "no leader" }],
+      [408, { code: "REQUEST_TIMEOUT", detail: "too slow" }],
+      [429, {}],
       [200, {}],
     ] as const;
     let requested = 0;
@@ -56,8 +58,8 @@ describe("joining", () => {
     });
     const reasons: string[] = [];
     await join(plainCalls, seeds(url), request, never, (why) => reasons.push(why));
-    expect(requested).to.equal(4);
-    expect(reasons).to.deep.equal(["another change", "no leader"]);
+    expect(requested).to.equal(6);
+    expect(reasons).to.deep.equal(["another change", "no leader", "too slow", "status 429"]);
   });
 
   it("logs that it waits while no node responds", async function () {
@@ -99,7 +101,7 @@ describe("joining", () => {
   it("waits for a node that is not up yet, and logs each reason", async () => {
     const port = await freePortRange(1);
     const lines: string[] = [];
-    const responses = [502, 503, 200];
+    const responses = [502, 503, 408, 429, 200];
     let attempts = 0;
     const { clusterId } = await findSeed(plainCalls, [`http://127.0.0.1:${port}`], (line) => {
       lines.push(line);
@@ -111,7 +113,7 @@ describe("joining", () => {
       );
     });
     expect(clusterId).to.equal("c1");
-    expect(lines).to.have.length(3);
+    expect(lines).to.have.length(5);
     expect(lines[0]).to.match(/^no node responds at http:.*ECONNREFUSED.*trying again$/);
     expect(lines[2]).to.include("status 503");
   });

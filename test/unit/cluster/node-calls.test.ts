@@ -9,6 +9,7 @@ import { fingerprintOf, fingerprintPath } from "../../../src/base/tls/fingerprin
 import type { PortTls, TlsMode } from "../../../src/base/tls/mode.ts";
 import { NodeCallers } from "../../../src/base/tls/node-callers.ts";
 import { onFirstByte } from "../../../src/base/tls/secure-server.ts";
+import { findSeed } from "../../../src/cluster/join/join.ts";
 import { NodeCalls, readinessPauseMs, TlsCallError } from "../../../src/cluster/join/node-calls.ts";
 import { findCluster } from "../../../src/cluster/join/other-cluster.ts";
 import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../support/certificates.ts";
@@ -100,6 +101,24 @@ describe("a node's calls to nodes", () => {
     });
   }
 
+  for (const [ending, how] of [
+    ["closed", "end"],
+    ["reset", "resetAndDestroy"],
+  ] as const) {
+    it(`treat a node as down if the connection is ${ending} during the handshake, as by a proxy`, async () => {
+      const node = secure(n2, (_, response) => response.end('{"clusterId":"c1"}'));
+      const reasons: string[] = [];
+      const proxy = createTcpServer((socket) => {
+        if (reasons.length === 0) socket.once("data", () => socket[how]());
+        else node.emit("connection", socket);
+      });
+      const [calls, url] = [callsWith("required"), `https://${await listening(proxy)}`];
+      expect(await findCluster(calls, [url], null)).to.equal(null);
+      expect(await findSeed(calls, [url], (reason) => reasons.push(reason))).to.deep.equal({ url, clusterId: "c1" });
+      expect(reasons.join()).to.match(/^no node responds at .*; trying again$/);
+    });
+  }
+
   it("find a node at an address that its certificate does not name", async () => {
     const uris = ["balsa://node/n2"];
     const address = await listening(secure(makeCertificate({ name: "n2", issuer: nodes, hosts: ["x.example"], uris })));
@@ -125,6 +144,7 @@ describe("a node's calls to nodes", () => {
     ["a service that requires a login", 401, {}, ""],
     ["a service that serves every path", 200, {}, ""],
     ["a proxy without a backend", 502, {}, undefined],
+    ["a proxy that limits its rate", 429, {}, undefined],
   ];
   for (const [name, status, body, sent] of servings) {
     it(`send ${sent ? "the" : "no"} token to ${name}`, async () => {

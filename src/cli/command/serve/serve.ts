@@ -32,10 +32,7 @@ import { LogPrinter, type LogStyle, logLevelOf } from "../io/log-line.ts";
 import { writeOut } from "../io/stdout.ts";
 import { autoOptionsOf, nodeOptionsOf } from "./serve-options.ts";
 
-/**
- * The time for a graceful shutdown after a signal. With `threadsMsMax` for the threads to exit, the total is under 10
- * s.
- */
+/** The time for a graceful shutdown after a signal. Together with `threadsMsMax`, it is under 10 s. */
 const closeMsMax = 9_100;
 const threadsMsMax = 400;
 /** The wait for threads after a second signal. They need milliseconds, or more on a busy machine. */
