@@ -181,7 +181,10 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
 /** Whether a majority of the voters probably runs, so that an election is enough. */
 function showsMajority(situation: Situation, { clusterId }: Settled): boolean {
   const { options, polls, node } = situation;
-  const others = peersOf(situation).filter((peer) => peer.node?.clusterId === clusterId && peer.node.state === "voter");
+  const isVoter = (peer: InstanceStatus): boolean => peer.node?.clusterId === clusterId && peer.node.state === "voter";
+  // A founder has no node until it has restored the backup, which can take minutes.
+  const isFounder = ({ stage }: InstanceStatus) => stage.kind === "settled" && stage.founding?.clusterId === clusterId;
+  const others = peersOf(situation).filter((peer) => isVoter(peer) || isFounder(peer));
   if (node?.state !== "voter") return others.length * 2 > (node?.voters.length || votersMax);
   if (node.voters.length > 0) return (others.length + 1) * 2 > node.voters.length;
   return (others.length + 1) * 2 > Math.min(Math.max(options.expect, polls.length), votersMax);

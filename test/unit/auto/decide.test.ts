@@ -233,6 +233,13 @@ describe("an instance of a cluster", () => {
     expect(advises([1, 3].map(leaderless), client)).to.equal(true);
   });
 
+  it("suggests no recovery while a majority of the founders restores a backup", () => {
+    const restoring = (n: number) => peer(n, { stage: { ...settled, founding } });
+    const waitBeside = (others: readonly Poll[]): string => reason(at(2, others, { ...client, leaderlessMs: 1e9 }));
+    expect(waitBeside([1, 3, 4].map(restoring))).to.match(/the cluster has no leader$/);
+    expect(waitBeside([restoring(1), down(3), down(4)])).to.include("balsa recover");
+  });
+
   it("keeps running beside another cluster of its name, with an alarm", () => {
     const other = peer(3, { stage: { ...member, clusterId: theirs }, node: { ...voter, id: "m", clusterId: theirs } });
     expect(decide(at(2, [other], running({}))).kind).to.equal("run");
