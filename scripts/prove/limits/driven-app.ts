@@ -45,6 +45,8 @@ export class DrivenApp {
   readonly #child: Child;
   readonly #events: AppEvent[] = [];
   #sent = 0;
+  /** The number of events when the latest `expect` ended. */
+  #judged = 0;
 
   /** `target`: a node's URL, or the directory for a node in the app's process. */
   constructor(stage: Stage, target: string) {
@@ -70,16 +72,23 @@ export class DrivenApp {
       throw new Error(`the app has not carried out ${command.kind}`);
   }
 
-  /** Waits until each subject has worked or reported the cause, from before `act` on. */
+  /**
+   * Waits until each subject has worked from before `act` on, or has reported the cause since the previous call. Some
+   * subjects report only once, as soon as the shortage begins.
+   */
   async expect(what: string, expected: Expectation, act?: () => Promise<void>): Promise<Check> {
     const from = this.#events.length;
+    const early = this.#events.slice(this.#judged).filter(({ kind }) => kind === "reported");
     await act?.();
     const subjects = this.#ofKind("started").map(({ subject }) => subject);
     const isStalled = (subject: string): boolean =>
       this.#ofKind("reported").some((event) => event.subject === subject && stalledTimer.test(event.text));
     const silent = (): string[] =>
-      silentSubjects(subjects, this.#events.slice(from), expected).filter((subject) => !isStalled(subject));
+      silentSubjects(subjects, [...early, ...this.#events.slice(from)], expected).filter(
+        (subject) => !isStalled(subject),
+      );
     await this.#eventually(() => silent().length === 0);
+    this.#judged = this.#events.length;
     const described = silent().map((subject) => {
       const last = this.#ofKind("reported").findLast((event) => event.subject === subject);
       return last === undefined ? subject : `${subject}: ${last.text.slice(0, 200)}`;
