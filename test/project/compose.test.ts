@@ -3,17 +3,18 @@
  * Runs the commands of manual.compose.yaml verbatim, with processes instead of containers.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { Child } from "../../scripts/stage/child.ts";
 import { freePorts } from "../../scripts/stage/ports.ts";
-import { onOutputLine } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
 import { callCli } from "../support/cluster/call-cli.ts";
+import { untilReady } from "../support/host/printed.ts";
 
 const recipe = readFileSync(new URL("../../../scripts/deploy/manual.compose.yaml", import.meta.url), "utf8");
 
@@ -71,20 +72,18 @@ describe("the commands for Docker Compose with fixed members", function () {
       .replaceAll("/authority", join(directory, "authority"))
       .replaceAll("/tls/", `${join(directory, "tls")}/`)
       .replaceAll("/data/node", join(directory, "n1"));
-    const child = spawn("/bin/sh", ["-ec", script], { env: environmentOf("n1"), stdio: ["ignore", "pipe", "ignore"] });
-    nodes.push(child);
-    const lines: string[] = [];
-    onOutputLine(child.stdout, (line) => void lines.push(line));
-    const [code] = await once(child, "close");
-    expect(code, service).to.equal(0);
-    return lines.join("\n");
+    const child = new Child("/bin/sh", ["-ec", script], { env: environmentOf("n1") });
+    nodes.push(child.process);
+    const { code, stdout, stderr } = await child.finish();
+    expect(code, `${service}: ${stderr}`).to.equal(0);
+    return stdout.replace(/\n$/, "");
   }
 
   async function start(id: "n1" | "n2", more: Readonly<Record<string, string>> = {}): Promise<void> {
     const env = { ...environmentOf(id), ...more };
-    const child = spawn(process.execPath, [binaryPath(), "serve"], { env, stdio: ["ignore", "pipe", "ignore"] });
-    nodes.push(child);
-    await new Promise<void>((resolve) => onOutputLine(child.stdout, (line) => line.startsWith("ready ") && resolve()));
+    const child = new Child(process.execPath, [binaryPath(), "serve"], { env });
+    nodes.push(child.process);
+    await untilReady(child);
   }
 
   it("create certificates, bootstrap a secured cluster, and print only its first token", async () => {

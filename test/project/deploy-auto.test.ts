@@ -15,7 +15,8 @@ import { freePortRange } from "../../scripts/stage/ports.ts";
 import { newSecret } from "../../src/base/tls/secret-credentials.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
 import { runCli } from "../support/cluster/run-cli.ts";
-import { until, untilTrue } from "../support/until.ts";
+import { untilPrinted, untilReady } from "../support/host/printed.ts";
+import { until } from "../support/until.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const readyMsMax = 60_000;
@@ -50,12 +51,6 @@ describe("the deployments with auto", function () {
     return child;
   }
 
-  async function untilReady(child: Child): Promise<void> {
-    const isReady = (): boolean => child.output("stdout").includes("ready ");
-    await untilTrue("the ready line", () => isReady() || child.process.exitCode !== null, readyMsMax);
-    expect(isReady(), String(child.output("stderr"))).to.equal(true);
-  }
-
   it("compose.yaml forms a secured cluster, whose nodes are healthy only then", async () => {
     const command = textIn("compose.yaml", /command: (.+)/).split(" ");
     const addressOf = (number: number): string => `127.0.0.1:${port + (number - 1) * 2}`;
@@ -70,7 +65,7 @@ describe("the deployments with auto", function () {
     const isHealthy = async (): Promise<boolean> => (await start(["-e", healthCheck], {}).finish()).code === 0;
 
     const first = startNode(1);
-    await untilTrue("it waits for its peers", () => first.output("stderr").includes("of 3 peers"), readyMsMax);
+    await untilPrinted(first, "stderr", /of 3 peers/);
     expect(await isHealthy()).to.equal(false);
     await Promise.all([first, startNode(2), startNode(3)].map(untilReady));
     await until("it is healthy", async () => (await isHealthy()) || undefined);

@@ -3,34 +3,27 @@
  * Runs the start command of manual.kubernetes.yaml verbatim, with processes instead of pods.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { Child } from "../../scripts/stage/child.ts";
 import { freePorts } from "../../scripts/stage/ports.ts";
-import { onOutputLine } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
 import { callCli } from "../support/cluster/call-cli.ts";
+import { untilPrinted, untilReady } from "../support/host/printed.ts";
+import { until } from "../support/until.ts";
 
 const recipe = readFileSync(new URL("../../../scripts/deploy/manual.kubernetes.yaml", import.meta.url), "utf8");
 /** The block below `args:`, up to the next key. */
 const [, startCommand = ""] = /\n {10}args:\n {12}- \|\n((?: {14}.*\n)+)/.exec(recipe) ?? [];
 
-interface Pod {
-  readonly process: ChildProcess;
-  readonly ready: Promise<void>;
-  /** Resolves when the pod logs that no node responds yet. */
-  readonly waits: Promise<void>;
-}
-
 describe("the start command for Kubernetes with fixed members", function () {
   this.timeout(120_000);
   let directory = "";
   let ports: readonly number[] = [];
-  let pods: Pod[] = [];
+  let pods: Child[] = [];
 
   beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), "balsa-pods-"));
@@ -68,7 +61,7 @@ describe("the start command for Kubernetes with fixed members", function () {
     return Object.fromEntries(named) as Record<string, string>;
   }
 
-  function start(ordinal: number, more: Readonly<Record<string, string>> = {}): Pod {
+  function start(ordinal: number, more: Readonly<Record<string, string>> = {}): Child {
     const { http, raft } = addressesOf(ordinal);
     const env = {
       PATH: `${join(directory, "bin")}${delimiter}${process.env["PATH"]}`,
@@ -83,39 +76,38 @@ describe("the start command for Kubernetes with fixed members", function () {
       ...tlsOf(ordinal),
       ...more,
     };
-    const child = spawn("/bin/sh", ["-c", startCommand], { env, stdio: ["ignore", "pipe", "pipe"] });
-    const pod: Pod = {
-      process: child,
-      ready: new Promise((resolve) => onOutputLine(child.stdout, (line) => line.startsWith("ready ") && resolve())),
-      waits: new Promise((resolve) => onOutputLine(child.stderr, (line) => line.includes("trying again") && resolve())),
-    };
+    const pod = new Child("/bin/sh", ["-c", startCommand], { env, ownGroup: true });
     pods.push(pod);
     return pod;
   }
 
-  async function end({ process: child }: Pod, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
-    if (child.exitCode !== null || child.signalCode !== null) return;
-    const ended = once(child, "exit");
-    child.kill(signal);
-    await ended;
+  /** Signals the pod's process group, because the first node starts in the background. */
+  async function end({ process: child, exited }: Child, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    if (child.exitCode === null && child.signalCode === null) process.kill(-Number(child.pid), signal);
+    await exited;
+  }
+
+  /** Runs `balsa member` as `kubectl exec` does. Two voters lose their leader whenever a busy host stalls either. */
+  async function member(...args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await until("a leader", async () => {
+      const result = await callCli(["member", ...args, "--endpoints", addressesOf(0).http], { env: tlsOf(0) });
+      return result.stderr.includes("NO_LEADER") ? undefined : result;
+    });
+    expect(code, stderr).to.equal(0);
+    return String(stdout);
   }
 
   it("waits for the first node, and takes a removed pod back when an admin adds it", async () => {
     const early = start(1);
-    await early.waits;
-    await Promise.all([start(0, { FIRST_NODE: "balsa-0" }).ready, early.ready]);
+    await untilPrinted(early, "stderr", /trying again/);
+    await Promise.all([start(0, { FIRST_NODE: "balsa-0" }), early].map(untilReady));
 
-    const endpoints = ["--endpoints", addressesOf(0).http];
-    // As `kubectl exec` does.
-    const env = tlsOf(0);
-    expect(await callCli(["member", "remove", "balsa-1", ...endpoints], { env })).to.include({ code: 0 });
+    await member("remove", "balsa-1");
     await end(early, "SIGTERM");
     const returned = start(1);
     const { http, raft } = addressesOf(1);
-    const add = ["member", "add", "balsa-1", "--http", http, "--raft", raft, "--timeout-ms", "60000", ...endpoints];
-    expect(await callCli(add, { env })).to.include({ code: 0 });
-    await returned.ready;
-    const { stdout } = await callCli(["member", "list", ...endpoints], { env });
-    expect(stdout.toString()).to.match(/^balsa-1 role=voter /m);
+    await member("add", "balsa-1", "--http", http, "--raft", raft, "--timeout-ms", "60000");
+    await untilReady(returned);
+    expect(await member("list")).to.match(/^balsa-1 role=voter /m);
   });
 });
