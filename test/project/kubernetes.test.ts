@@ -89,10 +89,11 @@ describe("the start command for Kubernetes with fixed members", function () {
 
   /** Runs `balsa member` as `kubectl exec` does. Two voters lose their leader whenever a busy host stalls either. */
   async function member(...args: readonly string[]): Promise<string> {
-    const { code, stdout, stderr } = await until("a leader", async () => {
+    const attempt = async () => {
       const result = await callCli(["member", ...args, "--endpoints", addressesOf(0).http], { env: tlsOf(0) });
       return result.stderr.includes("NO_LEADER") ? undefined : result;
-    });
+    };
+    const { code, stdout, stderr } = await until(`member ${args[0]} finds a leader`, attempt, 70_000);
     expect(code, stderr).to.equal(0);
     return String(stdout);
   }

@@ -7,10 +7,9 @@ import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
-import { detailOf, type Method } from "../join/http-exchange.ts";
+import { detailOf, isRetryable, type Method } from "../join/http-exchange.ts";
 import { type JoinRequest, join, MemberExistsError, type Seeds } from "../join/join.ts";
 import { type ListedMember, membersIn, type NodeCalls, type NodeEndpoint } from "../join/node-calls.ts";
-import type { HealingRecord } from "./record.ts";
 
 export interface ResyncDependencies {
   readonly calls: NodeCalls;
@@ -74,21 +73,19 @@ export class LostMember {
     this.#dependencies = dependencies;
   }
 
-  /** Waits until a node lists the members, and returns this member if it is among them. */
+  /** Waits for a listing with a leader, and returns this member. Undefined if it is not listed or access is denied. */
   async find(): Promise<ListedMember | undefined> {
     for (;;) {
-      const members = (await this.#fetchListing())?.members ?? [];
-      if (members.length > 0) return members.find(({ id }) => id === this.#identity.nodeId);
+      const listing = await this.#fetchListing();
+      const isFinal = listing === null ? this.#denial !== null : hasLeader(listing);
+      if (isFinal) return listing?.members.find(({ id }) => id === this.#identity.nodeId);
       await this.#pause(`the id or address is taken: waiting for ${this.#endpoints.join(" or ")} to list the members`);
     }
   }
 
-  /**
-   * Resolves once removal has been safe for `silenceMs`. `before` is the removal that an earlier process requested, if
-   * any.
-   */
+  /** Resolves once removal has been safe for `silenceMs`. `before` is set if the removal was requested already. */
   async waitUntilRemovable(
-    before: HealingRecord["givenUp"],
+    before: { readonly learner: boolean } | null,
     silenceMs: number,
   ): Promise<{ readonly url: string; readonly learner: boolean }> {
     const { nodeId } = this.#identity;
@@ -125,11 +122,13 @@ export class LostMember {
   /** Resolves once the cluster has removed the old incarnation, with the URL that confirmed the removal. */
   async remove(firstUrl: string): Promise<string> {
     const body = { id: this.#identity.nodeId };
-    for (let url = firstUrl; ; url = (await this.#fetchListing())?.url ?? url) {
+    for (let url = firstUrl; ; ) {
       const result = await this.#request("POST", url, "/remove", body, removeTimeoutMs).catch(messageOf);
       if (typeof result === "string") await this.#pause(`waiting to be refilled: ${result}`);
       else if (result.status === 200 || result.body["code"] === "MEMBER_NOT_FOUND") return url;
       else await this.#pause(`waiting to be refilled: ${detailOf(result)}`);
+      // Meanwhile that node may have stopped, or another directory may have replaced this member.
+      ({ url } = await this.waitUntilRemovable({ learner: false }, this.#dependencies.silenceMs));
     }
   }
 
@@ -167,6 +166,7 @@ export class LostMember {
     if (status.body["clusterId"] !== this.#identity.clusterId) return null;
     const { url } = status;
     const listed = await this.#request("GET", url, "/cluster/members");
+    if (listed.status !== 200 && !isRetryable(listed)) this.#denial = `${url} rejects this node: ${detailOf(listed)}`;
     return Array.isArray(listed.body["members"]) ? { url, members: membersIn(listed) } : null;
   }
 
@@ -199,10 +199,9 @@ export async function joinOrReclaim(
   dependencies: ResyncDependencies & { readonly signal: AbortSignal; readonly onLost: () => void },
 ): Promise<void> {
   const { calls, peers, log, signal, silenceMs } = dependencies;
-  const requestJoin = (): Promise<void> =>
-    join(calls, seeds, request, signal, (reason) => log.info(`not joined yet: ${reason}`));
+  const logWait = (reason: string): void => log.info(`not joined yet: ${reason}`);
   try {
-    await requestJoin();
+    await join(calls, seeds, request, signal, logWait);
   } catch (error) {
     if (!(error instanceof MemberExistsError)) throw error;
     const { id, httpAddr, raftAddr } = request;
@@ -212,7 +211,7 @@ export async function joinOrReclaim(
     if (listed?.httpAddr !== httpAddr || listed.raftAddr !== raftAddr) throw error;
     log.warn(`${id} is a member of this cluster with another directory, which seems to be lost`);
     dependencies.onLost();
-    await member.remove((await member.waitUntilRemovable(null, silenceMs)).url);
-    await requestJoin();
+    const url = await member.remove((await member.waitUntilRemovable(null, silenceMs)).url);
+    await join(calls, { ...seeds, urls: [url, ...urls] }, request, signal, logWait);
   }
 }

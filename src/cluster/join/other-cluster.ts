@@ -46,7 +46,8 @@ export async function findCluster(
     const others = responses
       .filter((response) => response !== null)
       .filter(({ clusterId }) => clusterId !== ownClusterId);
-    const withMembers = others.find(({ members }) => members.length > 0);
+    const listing = others.filter(({ members }) => members.length > 0);
+    const withMembers = listing.find(({ hasLeader }) => hasLeader) ?? listing[0];
     const [found] = others;
     if (withMembers === undefined && denied?.status === "rejected") throw denied.reason;
     if (withMembers !== undefined || found === undefined || performance.now() >= deadlineMs)

@@ -7,6 +7,7 @@ import { loggerOf } from "../../../../src/base/logger.ts";
 import { healIdentity } from "../../../../src/cluster/heal/lost-identity.ts";
 import { joinOrReclaim, LostMember } from "../../../../src/cluster/heal/lost-member.ts";
 import type { NodeCalls } from "../../../../src/cluster/join/node-calls.ts";
+import { findCluster } from "../../../../src/cluster/join/other-cluster.ts";
 import { completeOptions } from "../../../../src/cluster/options/start-options.ts";
 import { failureOf } from "../../../support/until.ts";
 
@@ -34,7 +35,7 @@ describe("a resync while other nodes start and stop", () => {
 
   it("replaces the old member, although the seed restarts after it has rejected the join", async () => {
     const changes: string[] = [];
-    const listings = [{ status: 503, body: {} }, { body: { members: [] } }];
+    const listings = [{ status: 503, body: {} }, { body: { members: [{ ...own, id: "n1" }] } }];
     const dependencies = dependenciesWith((_, path) => {
       if (path === "/cluster/members") return listings.shift();
       return path !== "/status" && changes.push(path) === 1 ? exists : undefined;
@@ -48,13 +49,47 @@ describe("a resync while other nodes start and stop", () => {
     expect(String(await failureOf(joinOrReclaim(seeds, request, denied)))).to.include("rejects this node: status 403");
     const taken = dependenciesWith((_, path) => (path === "/join" ? exists : undefined));
     expect(String(await failureOf(joinOrReclaim(seeds, { ...request, id: "n4" }, taken)))).to.include("it is taken");
+    const hidden = dependenciesWith(
+      (_, path) => ({ "/join": exists, "/cluster/members": { status: 404, body: {} } })[path],
+    );
+    expect(String(await failureOf(joinOrReclaim(seeds, request, hidden)))).to.include("it is taken");
   });
 
-  it("removes the old member through another node if the first has stopped", async () => {
-    const dependencies = dependenciesWith((url) => (url === "http://n1" ? expect.fail("it is down") : undefined));
-    const claimant = { nodeId: "n3", clusterId: "c", incarnation: "old" };
-    const member = new LostMember(claimant, ["http://n1", "http://n2"], dependencies);
-    expect(await member.remove("http://n1")).to.equal("http://n2");
+  it("continues through another node if the seed stops", async () => {
+    const changes: string[] = [];
+    const dependencies = dependenciesWith((url, path) => {
+      if (path === "/join" || path === "/remove") changes.push(`${url}${path}`);
+      if (url === "http://n1" && changes.length > 1) throw new Error("it is down");
+      return url === "http://n1" && path === "/join" ? exists : undefined;
+    });
+    await joinOrReclaim(seeds, request, { ...dependencies, peers: ["http://n2"] });
+    expect(changes).to.deep.equal(["http://n1/join", "http://n1/remove", "http://n2/remove", "http://n2/join"]);
+  });
+
+  const claimant = { nodeId: "n3", clusterId: "c", incarnation: "old" };
+
+  it("does not repeat a failed removal once another directory is the member", async () => {
+    let removals = 0;
+    const dependencies = dependenciesWith((_, path) => {
+      if (path === "/remove" && ++removals === 1) return { status: 503 };
+      return path === "/cluster/members/n3" ? exists : undefined;
+    });
+    const failure = await failureOf(new LostMember(claimant, seeds.urls, dependencies).remove("http://n1"));
+    expect(String(failure)).to.include("another data directory is n3");
+    expect(removals).to.equal(1);
+  });
+
+  it("completes a removal whose response was lost", async () => {
+    const responses = [{ status: 504 }, { status: 404, body: { code: "MEMBER_NOT_FOUND" } }];
+    const dependencies = dependenciesWith((_, path) =>
+      path === "/remove" ? responses.shift() : { body: { ...usual, members: others } },
+    );
+    expect(await new LostMember(claimant, seeds.urls, dependencies).remove("http://n1")).to.equal("http://n1");
+  });
+
+  it("prefers a node with a leader to a node that is cut off", async () => {
+    const { calls } = dependenciesWith((url) => (url === "http://n1" ? { body: { ...usual, leader: null } } : {}));
+    expect(await findCluster(calls, ["http://n1", "http://n2"], null)).to.include({ url: "http://n2" });
   });
 
   for (const isListed of [true, false]) {
