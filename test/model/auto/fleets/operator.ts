@@ -38,7 +38,22 @@ export class Operator {
     else if (advice.includes("balsa recover")) this.#recover(fleet, hosts);
     if (advice.includes("restart all on empty directories")) return [...fleet.running];
     const advised = fleet.running.filter(({ instance }) => instance?.lastWait.includes("on an empty directory"));
-    return advised.filter((process) => hasTooFewDisks(fleet, process));
+    return [...advised.filter((process) => hasTooFewDisks(fleet, process)), ...this.#inSecondCluster(fleet)];
+  }
+
+  /**
+   * With `expect: 1`, an outdated list is enough for a second cluster. Its alarm advises keeping only one, so the
+   * instances without a leader give way. With a larger `expect`, the fleet stays stuck and the run fails.
+   */
+  #inSecondCluster({ world, running }: Fleet): SimProcess[] {
+    const isLed = running.some(({ instance }) => world.cores.leaders.some((leader) => leader === instance?.core));
+    if (world.plan.expect !== 1 || !isLed) return [];
+    const alarms = [...this.#ledger.warnings].filter((line) => line.includes("They never merge")).join();
+    return running.filter(({ instance, disk }) => {
+      const stage = disk.record?.stage;
+      const isNamed = stage?.kind === "settled" && alarms.includes(`${stage.clusterId} (this instance`);
+      return isNamed && instance?.lastWait.includes("the cluster has no leader");
+    });
   }
 
   /** Ends the alarms about backups that the log has named. */
