@@ -179,10 +179,7 @@ export class RunningNode implements BalsaNode {
     return this.#calls.request(method, localAddress(this.#addresses.httpListen), path, body, limits);
   }
 
-  /**
-   * Waits for the actors to start, then joins or announces in the background. Aborting `signal` meanwhile stops the
-   * node.
-   */
+  /** Waits for the actors, then joins or announces in the background. Aborting `signal` meanwhile stops the node. */
   async start(cuts: LinkCuts, signal?: AbortSignal, managed?: ManagedOptions): Promise<void> {
     const abort = (): void => this.#fail(signal?.reason);
     signal?.addEventListener("abort", abort, { once: true });

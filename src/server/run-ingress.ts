@@ -94,6 +94,7 @@ class IngressThread implements RunningActor, Backend {
   #view: StateView | undefined;
   #stateSize: DirectorySize | undefined;
   #instance: InstanceReport | undefined;
+  #hasCaughtUp = false;
   #wokeAtMs = Number.NEGATIVE_INFINITY;
   /** The value last published in the shared counters. */
   #awaitsState = false;
@@ -225,10 +226,8 @@ class IngressThread implements RunningActor, Backend {
   #seenIndex(): number {
     const { counters } = this.#context;
     const appliedIndex = counters.get("appliedIndex");
-    const { metadata } = this.#ingress;
-    return counters.get("metadataIndex") > metadata.appliedIndex
-      ? Math.min(appliedIndex, metadata.appliedIndex)
-      : appliedIndex;
+    const arrivedIndex = this.#ingress.metadata.appliedIndex;
+    return counters.get("metadataIndex") > arrivedIndex ? Math.min(appliedIndex, arrivedIndex) : appliedIndex;
   }
 
   /**
@@ -391,6 +390,11 @@ class IngressThread implements RunningActor, Backend {
   readiness(): readonly ReadinessCheck[] {
     const { config, counters } = this.#context;
     const checks = [...checkReadiness(config, counters, this.#ingress.node, monotonicMs()), ...this.#ports.readiness()];
+    // Raft may report the state as fresh before its tokens have arrived here, and a ready node without tokens stops.
+    if (!this.#hasCaughtUp && checks.every(({ ok }) => ok)) {
+      this.#hasCaughtUp = counters.get("metadataIndex") <= this.#ingress.metadata.appliedIndex;
+      if (!this.#hasCaughtUp) checks.push({ name: "metadata", ok: false, detail: "the tokens are not loaded yet" });
+    }
     if (this.#instance === undefined) return checks;
     const { waitsFor } = this.#instance;
     return [...checks, { name: "instance", ok: waitsFor === null, detail: waitsFor ?? "auto has resolved" }];
