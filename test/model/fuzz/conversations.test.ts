@@ -80,7 +80,7 @@ describe(`conversations on the fast path and with node:http (BALSA_FUZZ_SEED=${f
   let [fast, plain]: FakeNode[] = [];
 
   before(async () => {
-    [fast, plain] = await Promise.all([0, 1].map(() => FakeNode.start({ defaultTimeoutMs: 300 })));
+    [fast, plain] = await Promise.all([0, 1].map(() => FakeNode.start()));
     fast?.markFresh();
     plain?.markFresh();
   });

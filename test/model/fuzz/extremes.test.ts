@@ -6,6 +6,7 @@
 
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { type SendOptions, sendRequest } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 
@@ -44,8 +45,8 @@ describe("the smallest and largest numbers", () => {
   let node: FakeNode;
 
   before(async () => {
-    node = await FakeNode.start({ defaultTimeoutMs: 1_000 }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 3 };
+    node = await FakeNode.start({}, (fake) => {
+      fake.configuration = { ...fake.configuration, level: clusterVersionMax };
     });
     node.view.apply({ origin: 1, sequence: 1, operation: { kind: "sessionOpen", sessionId: Buffer.from(session) } });
   });
