@@ -2,15 +2,16 @@
  * @module
  * `npm run fuzz [-- --minutes M --seed S --only NAME]`: feeds mutated inputs to every parser for the given time.
  *
- * A parser must finish within `hangMs`, throw only the error that it declares, and accept no changed byte under a
+ * A parser must finish within 50 ms, throw only the error that it declares, and accept no changed byte under a
  * checksum. What it accepts must be the same after encoding and decoding it again. A failure names the parser and the
- * seed, which `--only` and `--seed` repeat.
+ * seed, which `--only` and `--seed` repeat. A run of all parsers first measures the inputs of largest.ts.
  *
  * Parsers run on their own thread, so that one that hangs is detected and reported with its seed.
  */
 
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
+import { checkLargestInputs, withTimeLimit } from "./duration.ts";
 import { fuzzOnce, type Target } from "./target.ts";
 import { targets } from "./targets.ts";
 
@@ -44,13 +45,14 @@ function parse(): Omit<Work, "current"> {
 /** Every parser in turn, each with the next seeds. */
 async function work({ names, seed, minutes, current }: Work): Promise<Report> {
   const now = new Float64Array(current);
+  const timed = targets.map(withTimeLimit);
   const counts = new Map(names.map((name) => [name, { tried: 0, refused: 0 }]));
   for (const endAt = performance.now() + minutes * 60_000; performance.now() < endAt; ) {
     for (const name of names) {
-      const target = targets.find((one) => one.name === name) as Target;
+      const target = timed.find((one) => one.name === name) as Target;
       const count = counts.get(name) ?? { tried: 0, refused: 0 };
       for (const stepEndsAt = performance.now() + sliceMs; performance.now() < stepEndsAt; count.tried += 1) {
-        now[0] = targets.indexOf(target);
+        now[0] = timed.indexOf(target);
         now[1] = seed + count.tried;
         if ((await fuzzOnce(target, seed + count.tried)).isRefused) count.refused += 1;
       }
@@ -62,6 +64,12 @@ async function work({ names, seed, minutes, current }: Work): Promise<Report> {
 
 /** Returns the exit code. */
 async function watch(requested: Omit<Work, "current">): Promise<number> {
+  try {
+    if (requested.names.length === targets.length) await checkLargestInputs();
+  } catch (cause) {
+    process.stdout.write(`${String(cause)}\n`);
+    return 1;
+  }
   const current = new SharedArrayBuffer(16);
   const worker = new Worker(new URL(import.meta.url), { workerData: { ...requested, current } satisfies Work });
   process.stdout.write(`seed ${requested.seed}, ${requested.names.length} parsers\n`);

@@ -5,7 +5,6 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { Random } from "../../../scripts/stage/random.ts";
-import { startTimer } from "./duration.ts";
 import { mutated } from "./random.ts";
 
 /** Returned by a target when its parser rejects the bytes in its declared way. */
@@ -24,8 +23,6 @@ export interface Target {
   /** It reads files, so that fewer cases fit into a second. */
   readonly isSlow?: true;
 }
-
-export const hangMs = 50;
 
 export interface Attempt {
   readonly isRefused: boolean;
@@ -57,7 +54,7 @@ export async function fuzzOnce(target: Target, seed: number): Promise<Attempt> {
 }
 
 async function check(target: Target, bytes: Uint8Array): Promise<unknown> {
-  const value = await readInTime(target, bytes);
+  const value = await target.read(Uint8Array.from(bytes));
   if (value === rejected) return value;
   if (target.write !== undefined) {
     const again = await target.read(target.write(value as never));
@@ -70,19 +67,6 @@ async function check(target: Target, bytes: Uint8Array): Promise<unknown> {
     throw new Error("it took bytes whose checksum cannot be right");
   }
   return value;
-}
-
-/** Checks the parser's run time: the best of three counts. */
-async function readInTime({ read }: Target, bytes: Uint8Array): Promise<unknown> {
-  let least = Number.POSITIVE_INFINITY;
-  for (let attempts = 0; attempts < 3; attempts += 1) {
-    const copy = Uint8Array.from(bytes);
-    const elapsed = startTimer();
-    const value = await read(copy);
-    least = Math.min(least, elapsed());
-    if (least <= hangMs) return value;
-  }
-  throw new Error(`it took ${least.toFixed(0)} ms, at most ${hangMs} are allowed`);
 }
 
 const validResults = new Map<Target, readonly unknown[]>();
