@@ -254,8 +254,9 @@ describe("mutual TLS between nodes", () => {
 
   it("closes a connection that does not finish its handshake in time", async () => {
     const node = await startNode("n1", { tls: tls("n1"), limits: { handshakeTimeoutMs: 50 } });
-    const socket = connect(node.port, "127.0.0.1");
-    const closed = once(socket, "close");
+    // The connection is reset if the time ends before the node has read the bytes.
+    const socket = connect(node.port, "127.0.0.1").on("error", () => undefined);
+    const closed = new Promise((resolve) => socket.once("close", resolve));
     socket.write(Buffer.from([22, 3, 1, 1, 0, 1]));
     await closed;
     await node.line("sent no handshake within 50 ms");

@@ -37,9 +37,10 @@ function digest(bytes: Uint8Array): string {
 
 type Receive = (offset: number, bytes: Uint8Array, last: boolean) => Promise<SnapshotAck>;
 
+/** Only the sender has `limits`, so that the receiver never times out first. */
 async function pair(receive: Receive, limits: TestNodeOptions["limits"] = {}): Promise<readonly [TestNode, TestNode]> {
   const n1 = await startNode("n1", { limits });
-  const n2 = await startNode("n2", { limits, onSnapshotChunk: receive });
+  const n2 = await startNode("n2", { onSnapshotChunk: receive });
   n1.connectTo(n2);
   await n1.line("connected to peer n2");
   return [n1, n2];
