@@ -17,6 +17,8 @@ type Data = SessionData & { user?: string };
 function dataOf(user: string, maxAge?: number): Data {
   const cookie = new session.Cookie();
   cookie.maxAge = maxAge;
+  // The setter derives this from two readings of the system's clock, which may differ.
+  if (maxAge !== undefined) cookie.originalMaxAge = maxAge;
   return { cookie, user };
 }
 

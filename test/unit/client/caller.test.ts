@@ -9,6 +9,7 @@ import { afterEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient, type ClientOptions } from "../../../src/client/balsa-client.ts";
 import { type FakeNode, problem, type Respond, startFakeNode, unusedEndpoint } from "../../support/client/fake-node.ts";
+import { fakeClocks } from "../../support/fake-clock.ts";
 import { untilTrue } from "../../support/until.ts";
 
 const open: { close(): unknown }[] = [];
@@ -93,7 +94,7 @@ describe("a call of the client", () => {
   });
 
   it("reports that no node is reachable, and that nothing was applied", async () => {
-    const client = clientOf([await unusedEndpoint(), await unusedEndpoint()], { timeoutMs: 200 });
+    const client = clientOf([await unusedEndpoint(), await unusedEndpoint()], { timeoutMs: 30_000, roundsMax: 2 });
     const error = await errorFrom(client.put("a", "1"));
     expect(error).to.include({ code: "UNREACHABLE", outcome: "not-applied" });
     expect(error.message).to.match(/ECONNREFUSED.*; .*ECONNREFUSED/);
@@ -149,6 +150,8 @@ describe("a call of the client", () => {
 });
 
 describe("a read of the client", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
+
   for (const [status, code, outcome] of [...transientErrors, [503, "TOO_STALE", "not-applied"] as const]) {
     it(`is retried on the next node after ${code}`, async () => {
       const first = await node(rejectWith(status, code, outcome));
@@ -158,7 +161,10 @@ describe("a read of the client", () => {
   }
 
   it("is retried on the next node when its connection breaks or the node stays silent", async () => {
-    for (const respond of [disconnect, () => undefined]) {
+    const clock = useFakeClock();
+    // The first attempt has half of the timeout, and a grace period of 500 ms.
+    const staySilent: Respond = () => void clock.tick(1_500);
+    for (const respond of [disconnect, staySilent]) {
       const first = await node(respond);
       const fake = await node(acceptGet);
       expect((await clientOf([first.endpoint, fake.endpoint]).get("a"))?.revision).to.equal(5);

@@ -9,19 +9,41 @@ import { bytesOf, textOf } from "../../../../src/client/support/bytes.ts";
 import { failureOf } from "../../../support/until.ts";
 import type { Subject } from "./subject.ts";
 
+/** Waits until each of the values has risen from one reading to the next. */
+async function untilRises(
+  subject: Subject,
+  what: string,
+  reads: readonly (() => number | Promise<number>)[],
+): Promise<void> {
+  const pending = new Map(reads.map((read) => [read, Number.POSITIVE_INFINITY]));
+  await subject.until(what, async () => {
+    for (const [read, previous] of pending) {
+      const value = await read();
+      if (value > previous) pending.delete(read);
+      else pending.set(read, value);
+    }
+    return pending.size === 0;
+  });
+}
+
 export function describeLeases(subject: Subject): void {
   const prefix = `${subject.name}/leases/`;
 
   describe("a client with leases", () => {
     it("keeps leases alive, lists them, and lets them expire with their keys", async () => {
       const client = await subject.connect(prefix);
-      const { lease: own } = await client.put(`${prefix}ttl`, "1", { ttlMs: 1_000 });
-      const held = await client.leases.hold(1_000);
+      await client.put(`${prefix}ttl`, "1", { ttlMs: 1_000 });
+      const { lease: own } = await client.put(`${prefix}listed`, "1", { ttl: "1h" });
+      const held = await client.leases.hold(4_000);
       await client.put(`${prefix}leased`, "1", { lease: held.id });
       expect((await client.leases.get(held.id)).keys.map(textOf)).to.deep.equal([`${prefix}leased`]);
       const ids: string[] = [];
       for await (const { id } of subject.admin().leases.list()) ids.push(id);
       expect(ids).to.include.members([own, held.id]);
+      await untilRises(subject, "a renewal", [
+        () => held.remainingMs,
+        async () => (await client.leases.get(held.id)).remainingMs,
+      ]);
       await subject.until("the key with the TTL to go", async () => (await client.get(`${prefix}ttl`)) === undefined);
       expect(await client.getText(`${prefix}leased`)).to.equal("1");
       expect(held.lost.aborted).to.equal(false);
