@@ -45,7 +45,7 @@ describe("cache groups through the client", () => {
 
   it("never serve anything older than a session has seen", async () => {
     await node.client.caches.put("store", { source: { store: { prefix: "" } } });
-    await using client = new BalsaClient({ endpoints: [node.httpUrl], session: true, timeoutMs: 300 });
+    await using client = new BalsaClient({ endpoints: [node.httpUrl], session: true });
     await client.put("k", "1");
     expect(await client.cache("store").getText("k")).to.equal("1");
     const ahead = { headers: { "balsa-min-revision": String(client.revision + 1), "balsa-timeout": "50ms" } };

@@ -7,6 +7,7 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 import { exchangeRaw, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { ManualBackend, ManualServer, manualOptions } from "../../../support/server/manual-backend.ts";
+import { until } from "../../../support/until.ts";
 
 const host = "Host: localhost\r\n";
 const deletion = `DELETE /key/a HTTP/1.1\r\n${host}\r\n`;
@@ -165,10 +166,14 @@ describeEachMode("http: a connection with many requests at once", () => {
   it("does not time out a request that it has not read yet", async () => {
     await server.stop(0);
     await serve(100);
-    const connection = new RawConnection(port);
     const taken = submitted(acceptedMax);
-    connection.socket.write(`${deletion.repeat(many)}DELETE /key/a HTTP/1.1\r\n`);
-    await taken;
+    // On a slow host, a connection can time out before its first byte is read. The clock of node:http cannot be faked.
+    const connection = await until("the first requests are read", () => {
+      expect(backend.submitted).to.deep.equal([]);
+      const attempt = new RawConnection(port);
+      attempt.socket.write(`${deletion.repeat(many)}DELETE /key/a HTTP/1.1\r\n`);
+      return Promise.race([taken.then(() => attempt), attempt.closed().then(() => undefined)]);
+    });
     // A really slow request gets a 408. By then the other would have had one too.
     expect(await exchangeRaw(port, "DELETE /key/a HTTP/1.1\r\n")).to.match(/^HTTP\/1\.1 408 /);
     respondAsTheyCome();

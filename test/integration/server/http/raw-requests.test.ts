@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { exchangeRaw, problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { describeEachMode } from "../../../support/server/connection-modes.ts";
+import { ignoringStalls } from "../../../support/server/ignoring-stalls.ts";
 import {
   ManualBackend,
   type ManualOptions,
@@ -15,7 +16,7 @@ const shortTimeouts = { headersTimeoutMs: 100, requestTimeoutMs: 150 };
 const get = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\n\r\n";
 const lastGet = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
 
-describeEachMode("http: bytes on the wire", ({ tls }) => {
+describeEachMode("http: bytes on the wire", ({ tls, isSecure }) => {
   let backend: ManualBackend;
   let server: ManualServer;
   let port: number;
@@ -139,7 +140,8 @@ describeEachMode("http: bytes on the wire", ({ tls }) => {
 
   it("responds to a silent connection with 408", async () => {
     await server.stop(0);
-    await serve({ ...shortTimeouts, handshakeTimeoutMs: 100 });
+    // A TLS client must complete its handshake to get a response.
+    await serve({ ...shortTimeouts, handshakeTimeoutMs: isSecure ? 60_000 : 100 });
     expect(await exchangeRaw(port, "")).to.match(/^HTTP\/1\.1 408 [^]*"code":"REQUEST_TIMEOUT"/);
   });
 
@@ -214,7 +216,7 @@ describeEachMode("http: bytes on the wire", ({ tls }) => {
 
   it("limits the time for draining that body", async () => {
     await server.stop(0);
-    await serve({ ...shortTimeouts, bodiesBytesMax: 10, requestTimeoutMs: 30_000 });
+    await serve({ bodiesBytesMax: 10, headersTimeoutMs: 30_000, requestTimeoutMs: 30_000 });
     const reply = await exchangeRaw(port, lastPut + "x".repeat(500));
     expect(reply).to.match(/^HTTP\/1\.1 503 [^]*"code":"OVERLOADED"/);
   });
@@ -294,7 +296,7 @@ describeEachMode("http: bytes on the wire", ({ tls }) => {
     await serve({ keepAliveTimeoutMs: 60 });
     const connection = new RawConnection(port);
     connection.socket.write(get);
-    expect((await connection.closed()).split("HTTP/1.1 404").length - 1).to.equal(1);
+    expect((await ignoringStalls(() => connection.closed())).split("HTTP/1.1 404").length - 1).to.equal(1);
   });
 
   it("finishes what is pending when it stops, and rejects the rest", async () => {

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, it } from "mocha";
 import { problemOf, type Reply, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
+import { ignoringStalls } from "../../../support/server/ignoring-stalls.ts";
 
 describeEachMode("http: a response to a data request", () => {
   let node: FakeNode;
@@ -47,7 +48,7 @@ describeEachMode("http: a response to a data request", () => {
       ["TOO_STALE", "GET", "/keys?level=stale", { headers: stale }],
     ];
     for (const [code, method, target, extra] of rejections) {
-      const reply = await to(method, target, extra);
+      const reply = await ignoringStalls(() => to(method, target, extra));
       expect([method, target, problemOf(reply).code, revisionOf(reply)]).to.deep.equal([method, target, code, 4]);
     }
   });

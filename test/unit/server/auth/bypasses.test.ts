@@ -22,7 +22,7 @@ describe("authorization bypasses", () => {
     node = await FakeNode.start({ tokens: "required" }, (fake) => {
       fake.configuration = { ...fake.configuration, level: 4 };
     });
-    node.markFresh();
+    node.markFresh(-3_600_000);
     admin = addToken(node, "admin", { admin: true });
     mine = addToken(node, "mine", { read: ["a/"], write: ["a/"] });
     other = addToken(node, "other", { read: ["b/"], write: ["b/"] });

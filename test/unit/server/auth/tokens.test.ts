@@ -25,7 +25,7 @@ describe("http: tokens", () => {
 
   beforeEach(async () => {
     node = await FakeNode.start({ tokens: "accepted" }, level);
-    node.markFresh();
+    node.markFresh(-3_600_000);
   });
 
   afterEach(async () => {

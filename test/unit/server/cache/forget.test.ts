@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { fakeClocks } from "../../../support/fake-clock.ts";
 import { problemOf } from "../../../support/server/client.ts";
 import { until } from "../../../support/until.ts";
 import { CacheCluster, type CacheNode, Documents } from "./support.ts";
@@ -56,6 +57,7 @@ describe("http: invalidated cache keys", () => {
 });
 
 describe("http: a cache group that has changed", () => {
+  const useFakeClock = fakeClocks();
   let cluster: CacheCluster;
 
   beforeEach(() => {
@@ -65,6 +67,8 @@ describe("http: a cache group that has changed", () => {
   afterEach(() => cluster.close());
 
   it("serves nothing from its old source, even if a key's owner sees the change later", async () => {
+    // The owner's wait for the group never times out.
+    useFakeClock();
     const { url: origin } = await cluster.addOrigin(({ url }, response) => response.end(url));
     const late = new Documents();
     const [first, second] = [

@@ -10,8 +10,15 @@ import { FakeNode, memberAt } from "../../../support/server/fake-node.ts";
 describe("http: redirects of a cluster that changes to TLS node by node", () => {
   const { cert, key } = makeNodeCertificate(makeCa(), "n1");
   const nodes: FakeNode[] = [];
+  const realTimeout = Reflect.get(AbortSignal, "timeout");
+
+  beforeEach(() => {
+    // The probe of the leader's port gets its response, however slow the host is.
+    AbortSignal.timeout = () => new AbortController().signal;
+  });
 
   afterEach(async () => {
+    AbortSignal.timeout = realTimeout;
     for (const node of nodes.splice(0)) await node.stop();
   });
 

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { problemOf, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode, memberAt } from "../../../support/server/fake-node.ts";
+import { ignoringStalls } from "../../../support/server/ignoring-stalls.ts";
 
 function joinBody(id: string, port: number, more: object = {}): { readonly body: string } {
   const { httpAddr, raftAddr } = memberAt(port);
@@ -70,14 +71,18 @@ describe("http: cluster", () => {
       node.toIngress({ kind: "proposalAccepted", proposalId: message.proposalId, term: 1 });
       return true;
     };
-    const slow = await sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
+    const slow = await ignoringStalls(() =>
+      sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers }),
+    );
     expect(problemOf(slow)).to.include({ code: "TIMEOUT", status: 504, outcome: "unknown" });
     node.onMessage = (message) => {
       if (message.kind !== "proposeConfiguration") return false;
       node.toIngress({ kind: "proposalRejected", proposalId: message.proposalId, reason: "configurationPending" });
       return true;
     };
-    const pending = await sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
+    const pending = await ignoringStalls(() =>
+      sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers }),
+    );
     expect(problemOf(pending)).to.include({ code: "CONFIG_CHANGE_PENDING", status: 409, outcome: "not-applied" });
   });
 
@@ -96,7 +101,9 @@ describe("http: cluster", () => {
   it("leaves an unreachable member a learner, and reports that in time", async () => {
     node.unreachable.add("n4");
     const headers = { "balsa-timeout": "1s" };
-    const added = await sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
+    const added = await ignoringStalls(() =>
+      sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers }),
+    );
     expect(problemOf(added)).to.include({ code: "TIMEOUT", status: 504, outcome: "unknown" });
     expect(problemOf(added).detail).to.include("has not reached it at 127.0.0.1:9094");
     expect(node.configuration).to.deep.include({ voters: ["n1", "n2", "n3"], learners: ["n4"] });

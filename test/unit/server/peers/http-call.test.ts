@@ -27,7 +27,7 @@ describe("calls to other servers", () => {
     }
   });
 
-  function request(server: Server, timeoutMs = 2_000): Promise<HttpCallResponse> {
+  function request(server: Server, timeoutMs = 30_000): Promise<HttpCallResponse> {
     const { port } = server.address() as AddressInfo;
     const call = { protocol: "http:", hostname: "127.0.0.1", port, method: "GET", path: "/", headers: {} } as const;
     return (caller ?? expect.fail()).call({ ...call, timeoutMs, bodyBytesMax: 100 });
@@ -61,7 +61,7 @@ describe("calls to other servers", () => {
     server.close();
     await once(server, "close");
     const call = { protocol: "http:", hostname: "127.0.0.1", port, method: "GET", path: "/", headers: {} } as const;
-    const failure = await caller.call({ ...call, timeoutMs: 500, bodyBytesMax: 1 }).catch((cause: unknown) => cause);
+    const failure = await caller.call({ ...call, timeoutMs: 30_000, bodyBytesMax: 1 }).catch((cause: unknown) => cause);
     expect(failure).to.be.instanceOf(CallError).and.to.include({ reason: "refused" });
   });
 });

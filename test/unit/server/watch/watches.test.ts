@@ -4,6 +4,7 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 import { exchangeRaw, problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
+import { ignoringStalls } from "../../../support/server/ignoring-stalls.ts";
 import { HistoryDouble } from "../../../support/server/watch-double.ts";
 import { untilTrue } from "../../../support/until.ts";
 
@@ -160,7 +161,7 @@ describeEachMode("GET /watch", () => {
   it("waits for Balsa-Min-Revision before it begins", async () => {
     const early = { "balsa-min-revision": "1", "balsa-timeout": "30ms" };
     for (const query of ["key=a", "key=a&since=0"]) {
-      const reply = await sendRequest(node.port, "GET", `/watch?${query}`, { headers: early });
+      const reply = await ignoringStalls(() => sendRequest(node.port, "GET", `/watch?${query}`, { headers: early }));
       expect([query, problemOf(reply).code]).to.deep.equal([query, "TOO_STALE"]);
     }
     const connection = watch("key=a", ["Balsa-Min-Revision: 1"]);

@@ -4,6 +4,7 @@ import type { Propose } from "../../../../../src/actors/protocol/ingress-raft.ts
 import { machineLimits } from "../../../../../src/kv/limits.ts";
 import { problemOf, type Reply, type SendOptions, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
+import { ignoringStalls } from "../../../../support/server/ignoring-stalls.ts";
 
 const headers = { "idempotency-key": "k-1" };
 
@@ -130,12 +131,12 @@ describe("http: idempotency keys", () => {
       return true;
     };
     const put = { headers: { ...headers, "balsa-timeout": "60ms" }, body: "1" };
-    const lost = problemOf(await sendRequest(node.port, "PUT", "/key/a", put));
+    const lost = problemOf(await ignoringStalls(() => sendRequest(node.port, "PUT", "/key/a", put)));
     expect(lost).to.include({ code: "TIMEOUT", outcome: "unknown" });
     for (const message of held) node.applyNow(message);
     await sendRequest(node.port, "GET", "/livez");
     node.onMessage = () => false;
-    const again = await sendRequest(node.port, "PUT", "/key/a", put);
+    const again = await sendRequest(node.port, "PUT", "/key/a", { ...put, headers });
     expect([again.status, again.headers.etag, node.view.revision()]).to.deep.equal([204, '"2"', 2]);
   });
 

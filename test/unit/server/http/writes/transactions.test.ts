@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { problemOf, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
+import { ignoringStalls } from "../../../../support/server/ignoring-stalls.ts";
 
 describe("http: transactions", () => {
   let node: FakeNode;
@@ -130,7 +131,9 @@ describe("http: transactions", () => {
     const keyed = await sendRequest(node.port, "POST", "/txn", { headers, body: JSON.stringify(body) });
     expect([keyed.status, proposals()]).to.deep.equal([200, 0]);
     const stale = { headers: { "balsa-min-revision": "3", "balsa-timeout": "60ms" }, body: JSON.stringify(body) };
-    expect(problemOf(await sendRequest(node.port, "POST", "/txn", stale)).code).to.equal("TOO_STALE");
+    expect(problemOf(await ignoringStalls(() => sendRequest(node.port, "POST", "/txn", stale))).code).to.equal(
+      "TOO_STALE",
+    );
   });
 
   it("changes nothing when the response would be too large, or one branch is rejected", async () => {
