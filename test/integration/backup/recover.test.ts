@@ -74,7 +74,8 @@ describe("balsa recover", function () {
     const acknowledged: string[] = [];
     const writing = (async () => {
       for (let count = 0; ; count++) {
-        if ((await put(survivor, `key-${count}`, `${count}`, "500ms")) !== 204) return;
+        // The first 50 have to succeed. A later one ends the loop by its timeout.
+        if ((await put(survivor, `key-${count}`, `${count}`, count < 50 ? "30s" : "500ms")) !== 204) return;
         acknowledged.push(`${count}`);
       }
     })();

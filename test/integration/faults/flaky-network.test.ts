@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { FaultProxy, type ProxyFaults } from "../../../scripts/stage/fault-proxy.ts";
 import { Random } from "../../../scripts/stage/random.ts";
-import { BalsaClient, BalsaError, type BalsaNode, startNode } from "../../../src/index.ts";
+import { BalsaClient, BalsaError, type BalsaNode, type StartOptions, startNode } from "../../../src/index.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
 import { testSeed } from "../../support/host/seed.ts";
 
@@ -24,7 +24,7 @@ class FlakyCluster {
   /** The mean number of bytes after which a connection is reset. 0: never. */
   resetBytesMean = 0;
 
-  async add(snapshotLogBytes?: number): Promise<BalsaNode> {
+  async add(options: StartOptions = {}): Promise<BalsaNode> {
     const id = `n${this.nodes.length + 1}`;
     const proxy = await FaultProxy.listen(this.faults);
     this.#proxies.push(proxy);
@@ -33,8 +33,7 @@ class FlakyCluster {
       first === undefined
         ? ({ kind: "bootstrap" } as const)
         : ({ kind: "join", url: first.httpUrl, learner: false } as const);
-    const bounds = snapshotLogBytes === undefined ? {} : { snapshotLogBytes };
-    const node = await startNode({ id, begin, tickMs, advertiseRaft: `127.0.0.1:${proxy.port}`, ...bounds });
+    const node = await startNode({ id, begin, tickMs, advertiseRaft: `127.0.0.1:${proxy.port}`, ...options });
     proxy.targetPort = Number(node.raftAddr.split(":").at(-1));
     this.nodes.push(node);
     await node.ready();
@@ -127,7 +126,8 @@ describe(`a flaky network (BALSA_FUZZ_SEED=${seed})`, function () {
   });
 
   it("that is slow keeps its leader, and every write completes", async () => {
-    for (let count = 0; count < 3; count++) await cluster.add();
+    // The proxies run on this thread, so its pauses delay all heartbeats.
+    for (let count = 0; count < 3; count++) await cluster.add({ electionTimeoutTicks: 30 });
     cluster.faults.delayMs = 40;
     const term = cluster.leader?.standing.term;
     const acknowledged = await writeMany(cluster.client(), 150, lettersOf);

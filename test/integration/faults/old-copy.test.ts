@@ -71,7 +71,8 @@ describe("a data directory that is replaced by an old copy", function () {
     await end("n3");
     cpSync(join(directory, "n3"), join(directory, "copy"), { recursive: true });
     await (await start("n3")).ready();
-    const copied = knownIndex("n2", "n3");
+    // The record on n2 may still be older than the copy.
+    const copied = nodeOf("n3").standing.appliedIndex;
     await write("known to all");
     await untilTrue("n2 knows that n3 holds more", () => knownIndex("n2", "n3") > copied + 1);
     await end("n2");

@@ -44,6 +44,11 @@ function clientWithTimeout(node: BalsaNode, timeoutMs: number): BalsaClient {
   return new BalsaClient({ endpoints: [node.httpUrl], timeoutMs });
 }
 
+/** The node's error after a short timeout. A client would report its own timeout if that response were late. */
+async function rejectionBy(node: BalsaNode, request: RequestInit = {}): Promise<unknown> {
+  return await (await fetch(`${node.httpUrl}/key/a`, { ...request, headers: { "balsa-timeout": "300ms" } })).json();
+}
+
 async function leaderOtherThan(node: BalsaNode): Promise<BalsaNode> {
   const leader = await cluster.leader();
   expect(leader.id).to.not.equal(node.id);
@@ -98,7 +103,7 @@ describe("a partitioned cluster", function () {
       cluster.nodes.every(({ standing }) => standing.role === "preCandidate"),
     );
     const failures = await Promise.all(
-      cluster.nodes.map((node) => failureOf(clientWithTimeout(node, 300).put("a", node.id))),
+      cluster.nodes.map((node) => rejectionBy(node, { method: "PUT", body: node.id })),
     );
     for (const failure of failures) expect(failure).to.include({ code: "NO_LEADER", outcome: "not-applied" });
     const terms = cluster.nodes.map((node) => node.standing.term);
@@ -169,7 +174,7 @@ describe("a partitioned cluster", function () {
     await leaderOtherThan(leader);
     await cluster.node(leader.id).crash();
     const again = await cluster.restart(leader.id);
-    expect(await failureOf(clientWithTimeout(again, 300).get("a"))).to.include({ code: "NO_LEADER" });
+    expect(await rejectionBy(again)).to.include({ code: "NO_LEADER" });
     await cluster.heal();
     await again.ready();
     await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
@@ -195,7 +200,7 @@ describe("a partitioned cluster", function () {
     await cluster.partition([one.id, other.id]);
     await untilTrue("they try to elect somebody", () => one.standing.role === "preCandidate");
     await leader.client.put("a", "three of five");
-    expect(await failureOf(clientWithTimeout(one, 300).get("a"))).to.include({ code: "NO_LEADER" });
+    expect(await rejectionBy(one)).to.include({ code: "NO_LEADER" });
     await cluster.heal();
     expect(await read(one, "a")).to.equal("three of five");
     await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));

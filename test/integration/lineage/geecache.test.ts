@@ -7,6 +7,7 @@ import { createServer, type Server } from "node:http";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type Cluster, startCluster } from "../../../src/index.ts";
+import { until } from "../../support/until.ts";
 
 describe("users of GeeCache", function () {
   this.timeout(60_000);
@@ -31,6 +32,9 @@ describe("users of GeeCache", function () {
     cluster = await startCluster({ nodes: 3, cacheOrigins: [originUrl] });
     await put("/cache/scores", JSON.stringify({ bytesMax: 2048, source: { origin: { url: originUrl } } }));
     await put("/cache/store", JSON.stringify({ source: { store: { prefix: "scores/" } } }));
+    // A node serves a group only once it has applied its creation.
+    for (const { id, client } of cluster.nodes)
+      await until(`${id} has both groups`, async () => (await client.caches.list()).length === 2 || undefined);
   });
 
   after(async () => {

@@ -15,6 +15,7 @@ describe("a node that was just removed", function () {
     const [first, , third] = cluster.nodes;
     if (first === undefined || third === undefined) throw new RangeError("three nodes");
     await first.client.put("before", "1");
+    await third.client.get("before"); // After this read, the node has the key.
     await first.client.members.remove(third.id);
     // A request that waited for this timeout would outlast the test.
     const headers = { "Balsa-Timeout": "60s" };
