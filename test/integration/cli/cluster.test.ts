@@ -83,6 +83,8 @@ describe("balsa cluster", function () {
     expect((await fetch(`http://127.0.0.1:${httpPort + 2}/ui`)).status).to.equal(404);
     expect(cluster.stdout).not.to.include("/ui");
     expect(await (await fetch(`http://127.0.0.1:${httpPort + 2}/key/a`)).text()).to.equal("kept");
+    // A node logs this line after it has reported on stdout that it is ready.
+    await cluster.until(() => /^n2 \|.* main +ready\b/m.test(cluster.stderr));
     expect(cluster.stderr).to.match(/^n2 \| \d\d:\d\d:\d\d\.\d{3}Z info {2}n2 main {4}ready( |$)/m);
     cluster.signal("SIGUSR2");
     await cluster.until(() => cluster.stderr.match(/^n\d \|.*level debug and above/gm)?.length === 3);

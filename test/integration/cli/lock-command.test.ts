@@ -73,19 +73,26 @@ describe("balsa lock", function () {
   });
 
   it("kills the command and its children when the lock is lost, and reports it", async () => {
-    const stubborn = 'process.on("SIGTERM", () => console.log("told"));';
+    // The grace period ends when the stubborn process has printed its line: its SIGUSR2 advances the clock of balsa.
+    const clock = `const now = performance.now.bind(performance);
+      process.on("SIGUSR2", () => (performance.now = () => now() + 60_000));`;
+    const stubborn =
+      'process.on("SIGTERM", () => process.stdout.write("told\\n", () => process.kill(Number(process.argv[1]), "SIGUSR2")));';
     // Its parent exits on SIGTERM, but it does not.
-    const script = `require("child_process").spawn(process.execPath, ["-e", ${JSON.stringify(`${stubborn}${endless}`)}], { stdio: "inherit" });`;
-    let key = "";
-    const args = ["lock", "lost", "--grace", "500ms", "--", ...node, script];
+    const script = `require("child_process").spawn(process.execPath, ["-e", ${JSON.stringify(`${stubborn}${endless}`)}, String(process.ppid)], { stdio: "inherit" });`;
+    let revoked: Promise<string> | undefined;
+    const args = ["lock", "lost", "--grace", "1m", "--", ...node, script];
     // The output closes only when the last process that holds it has exited.
     const end = await runCli(args, {
-      env: { BALSA_ENDPOINTS: store.httpUrl },
+      env: {
+        BALSA_ENDPOINTS: store.httpUrl,
+        NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(clock)}`,
+      },
       onOutput: (stdout) => {
-        if (stdout === "runs\n") void revoke("balsa/lock/lost/").then((revoked) => (key = revoked));
+        if (stdout === "runs\n") revoked = revoke("balsa/lock/lost/");
       },
     });
-    expect(key).to.match(/^balsa\/lock\/lost\/\d+$/);
+    expect(await revoked).to.match(/^balsa\/lock\/lost\/\d+$/);
     expect(end.stdout.toString()).to.equal("runs\ntold\n");
     expect(end.code).to.equal(125);
     expect(end.stderr).to.match(/^balsa: the lock "lost" is lost \(.+\); ending the command\n$/);

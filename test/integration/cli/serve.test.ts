@@ -177,13 +177,14 @@ describe("balsa serve", function () {
     const node = new NodeProcess({ id: "n1", args, env: { BALSA_FAULTS: "ipc" }, onLog: () => undefined });
     started.push(node);
     const { http } = await node.ready;
+    let previousAt = performance.now();
     node.stall("ingress", stallMs);
     // Responses are immediate until the thread is blocked; then one has to wait. The test times out if no response
-    // waits, or if one never arrives.
+    // waits, or if one never arrives. The intervals leave no gap, in which a pause of this process could hide the stall.
     for (let waitedMs = 0; waitedMs < stallMs / 2; ) {
-      const requestedAt = performance.now();
       expect((await fetch(`${http}/livez`)).status).to.equal(200);
-      waitedMs = performance.now() - requestedAt;
+      waitedMs = performance.now() - previousAt;
+      previousAt += waitedMs;
     }
   });
 });
