@@ -18,7 +18,8 @@ import { installPacked } from "./install-packed.ts";
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 
 /** `Audit` is in a global module that is imported first, which NestJS by itself would shut down after Balsa. */
-const program = `import { Controller, Get, Global, Injectable, Module, UseGuards } from "@nestjs/common";
+const program = `import { AsyncLocalStorage } from "node:async_hooks";
+import { Controller, Get, Global, Injectable, Module, UseGuards } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 import { Cron, ScheduleModule, SchedulerRegistry } from "@nestjs/schedule";
 import { ThrottlerGuard, ThrottlerModule } from "@nestjs/throttler";
@@ -44,14 +45,21 @@ class AuditModule {}
 @Controller()
 @UseGuards(ThrottlerGuard)
 class Shop {
+  // When the timer fired for this run. A claim that waits for an election can end after lastDate() has moved on.
+  private readonly firing = new AsyncLocalStorage<Date | null>();
   constructor(private readonly registry: SchedulerRegistry) {}
+  onApplicationBootstrap() {
+    const job = this.registry.getCronJob("Shop.report");
+    const fire = job.fireOnTick.bind(job);
+    job.fireOnTick = () => this.firing.run(job.lastDate(), fire);
+  }
   @Get()
   home() {
     return "hello";
   }
   @Cron("*/2 * * * * *")
   report() {
-    console.log("tick", Math.floor(Number(this.registry.getCronJob("Shop.report").lastDate()) / 2000));
+    console.log("tick", Math.floor(Number(this.firing.getStore()) / 2000));
   }
 }
 
