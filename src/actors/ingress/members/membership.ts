@@ -31,8 +31,8 @@ const pendingChangesMax = 64;
 const retryMs = 100;
 const transferRepeatMs = 1_500;
 /**
- * Ticks between applying a change here and responding. Every member must know of the change once it is acknowledged.
- * The others apply it as soon as they learn that it is committed, but do not report that.
+ * Ticks between applying a change here and responding, so that the other members can apply it too. They do not report
+ * that they have, so a stalled member may still show the old members after the response.
  */
 const propagationTicks = 2;
 
