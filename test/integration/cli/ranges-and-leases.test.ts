@@ -116,13 +116,12 @@ describe("the commands for ranges, transactions and leases", () => {
     const { modRevision: first } = await node.client.put("w/a", "1");
     const { modRevision: second } = await node.client.put("w/a", "2");
     await node.client.put("w/b", "3");
+    const { revision: last } = await node.client.delete("w/a");
     const args = ["watch", "--start", "w/a", "--end", "w/b", "--since", String(first), "--prev", "-o", "json"];
     const oneLine = await run(args, "", 1);
     const shown = JSON.parse(oneLine.out.split("\n")[0] ?? "") as object;
     expect(shown).to.include({ revision: second, kind: "put" });
     expect(oneLine).to.include({ code: 0, err: "" });
-    // The first watch gets one change only: a second would cause another SIGINT, which kills a process that is exiting.
-    const { revision: last } = await node.client.delete("w/a");
     const both = await run(args, "", Buffer.byteLength(oneLine.out.split("\n")[0] ?? "") + 2);
     const lines = both.out.trimEnd().split("\n");
     expect(lines).to.have.length(2);

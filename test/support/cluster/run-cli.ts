@@ -32,14 +32,18 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("BALSA_"));
   const env = { ...Object.fromEntries(inherited), ...options.env };
   const child = new Child(process.execPath, [binary, ...args], { env, timeoutMs: endMsMax });
+  const interrupt = (): void => {
+    // A second signal would kill a process that is exiting.
+    if (!child.process.killed) child.process.kill("SIGINT");
+  };
   let bytes = 0;
   child.process.stdout.on("data", (chunk: Buffer) => {
     bytes += chunk.byteLength;
     options.onOutput?.(String(child.output("stdout")));
-    if (bytes >= (options.interruptAfterBytes ?? Number.POSITIVE_INFINITY)) child.process.kill("SIGINT");
+    if (bytes >= (options.interruptAfterBytes ?? Number.POSITIVE_INFINITY)) interrupt();
   });
   child.process.stderr.on("data", () => {
-    if (options.interruptAfterErrors?.test(String(child.output("stderr"))) === true) child.process.kill("SIGINT");
+    if (options.interruptAfterErrors?.test(String(child.output("stderr"))) === true) interrupt();
   });
   const { code, stderr } = await child.finish(options.stdin);
   return { code, stdout: child.output("stdout"), stderr };
