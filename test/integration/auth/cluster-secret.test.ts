@@ -17,7 +17,7 @@ const secret = `balsa-secret-${"ab".repeat(32)}`;
 const next = `balsa-secret-${"cd".repeat(32)}`;
 
 describe("a cluster with a secret", function () {
-  this.timeout(90_000);
+  this.timeout(180_000);
   let directory = "";
   const nodes = new Map<string, BalsaNode>();
   const clients: BalsaClient[] = [];

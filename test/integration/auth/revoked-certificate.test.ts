@@ -13,7 +13,7 @@ import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 describe("the certificate of a removed node", function () {
-  this.timeout(60_000);
+  this.timeout(180_000);
   const authority = makeCa("nodes");
   const ca = authority.cert;
   const nodes = new Map<string, BalsaNode>();

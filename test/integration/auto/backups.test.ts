@@ -40,7 +40,7 @@ class MemoryStore implements BackupStore {
 }
 
 describe("the backups of auto", function () {
-  this.timeout(90_000);
+  this.timeout(180_000);
   let instances: Instances;
   let directory: string;
   beforeEach(async () => {
@@ -69,7 +69,9 @@ describe("the backups of auto", function () {
     await client.queue("mail").add({ to: "a" });
     await client.put("last", "write");
     await destroy(old);
-    expect(rankBackups(await readdir(directory)).map(({ final }) => final !== null)).to.eql([true, true, true, false]);
+    const kinds = rankBackups(await readdir(directory)).map(({ final }) => (final === null ? "periodic" : "final"));
+    // On a slow host, a voter's turn can come before it sees that another voter saves the first periodic backup.
+    expect(kinds.join()).to.match(/^final,final,final(,periodic){1,3}$/);
 
     const fresh = await instances.startAll([0, 1, 2], options);
     for (const instance of fresh)

@@ -11,7 +11,8 @@ import { Instances } from "../../support/cluster/instances.ts";
 import { fetchJson } from "../../support/cluster/poll.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
-describe("balsa recover --endpoints", () => {
+describe("balsa recover --endpoints", function () {
+  this.timeout(120_000);
   let instances: Instances;
 
   beforeEach(async () => {

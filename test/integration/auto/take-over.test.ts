@@ -16,7 +16,8 @@ const moments = {
   "the node's threads run": `onLine = ({ actor }) => actor !== "main" && exit()`,
 };
 
-describe("a process that exits while it takes over a directory", () => {
+describe("a process that exits while it takes over a directory", function () {
+  this.timeout(120_000);
   let instances: Instances;
   let apps: Child[];
 

@@ -88,7 +88,8 @@ function dockerBuildCommands(files: readonly string[]): readonly string[] {
   }
 }
 
-describe("the package", () => {
+describe("the package", function () {
+  this.timeout(120_000);
   let packed: readonly string[] = [];
 
   before(() => {

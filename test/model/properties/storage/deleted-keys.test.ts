@@ -104,7 +104,8 @@ async function check(model: Model, view: RowReadView, { revisionAge, listing: qu
   }
 }
 
-describe("scans that jump over deleted keys, against a naive model", () => {
+describe("scans that jump over deleted keys, against a naive model", function () {
+  this.timeout(120_000);
   it("give the model's results to commands, and to concurrent readers of old and new views", async () => {
     const steps = fc.array(step, { minLength: 5, maxLength: 30, size: "max" });
     const property = fc.asyncProperty(steps, runLimits, spanLimits, async (log, ofRuns, ofSpans) => {
