@@ -17,6 +17,21 @@ describe("a voter with backups", () => {
     expect([rig.count("mark"), rig.count("delete"), rig.count("list"), rig.count("save")]).to.eql([59, 58, 10, 0]);
   });
 
+  it("lets the voter before it save the first backup, and saves it only if that voter fails", () => {
+    for (const hasFailed of [false, true]) {
+      const rig = new Rig(ran(1, null)).settle(1);
+      rig.voters = ["n0", "n1"];
+      rig.run(1_500);
+      rig.others = [hosting(0, [0, 1], { clusterId: clusterOf(1) }, { isBackingUp: true })];
+      rig.run(20_000);
+      expect(rig.count("save")).to.equal(0);
+      if (!hasFailed) rig.files.add(backup(1, 1));
+      rig.others = [];
+      rig.run(5_000);
+      expect([rig.count("save"), rig.backups]).to.eql([hasFailed ? 1 : 0, 1]);
+    }
+  });
+
   it("writes another keep-alive file if one write hangs", () => {
     const rig = new Rig(crashed).settle(1);
     rig.hangs = 1;
