@@ -26,7 +26,7 @@ describe("hostile CBOR", () => {
 
   it("decodes a list of 65 535 items, and rejects a longer list at its head", () => {
     for (const [byte, value] of smallestItems) {
-      expect(decodeList(listItemsMax, byte)).to.deep.equal(new Array(65_535).fill(value));
+      expect(decodeList(listItemsMax, byte)).to.deep.equal(Array.from({ length: 65_535 }, () => value));
       expect(() => decodeList(listItemsMax + 1, byte)).to.throw(CodecError, "too many items (at byte 0)");
     }
   });
