@@ -45,7 +45,10 @@ export interface Channel<T> {
 }
 
 export interface SubscribeOptions {
-  /** Messages may be lost, by compaction, a replaced cluster, or since they are not durable. Default: a warning. */
+  /**
+   * Messages may be lost, by compaction, a replaced cluster, or since they are not durable. If older messages follow
+   * from the history, it is called again after them. Default: a warning.
+   */
   onGap?(this: void): unknown;
   /** Receives what the listener throws, and the errors that the subscription outlasts. Default: a process warning. */
   onError?(this: void, error: unknown): unknown;
@@ -91,6 +94,7 @@ export function channel<T>(context: ChannelContext, name: string, given?: Channe
             isDurable,
             onMessage: (value) => listener(value as T),
             onGap,
+            onReplayed: options.onGap,
           });
           return runtime.start(label, options, (task) => receiver.run(task));
         });

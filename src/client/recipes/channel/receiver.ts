@@ -35,6 +35,8 @@ export interface ReceiverListener {
   onMessage(value: unknown): unknown;
   /** Called when messages may be lost. Those that the history still has may follow. */
   onGap(): unknown;
+  /** Called after the messages that are older than the last `onGap`, if there were any. */
+  readonly onReplayed?: (() => unknown) | undefined;
 }
 
 interface Position {
@@ -49,6 +51,8 @@ export class Receiver {
   readonly #listener: ReceiverListener;
   readonly #inbox: Inbox;
   #position: Position;
+  /** The last gap, until the receiver has caught up. `revision` was the present when the listener learned of it. */
+  #gap: { readonly revision: number; hasOlderMessages: boolean } | undefined;
   /** Leaves the relay feed. The first attempt takes this function, and calls it when its task stops. */
   #leaveFeed: (() => void) | undefined;
 
@@ -82,8 +86,10 @@ export class Receiver {
 
   async #run(task: TaskContext): Promise<void> {
     for (;;) {
-      await this.#receive(task, this.#runtime, Number.POSITIVE_INFINITY);
+      if (this.#gap === undefined) await this.#receive(task, this.#runtime, Number.POSITIVE_INFINITY);
       await this.#catchUp(task);
+      if (this.#gap?.hasOlderMessages === true) await this.#call(task, () => this.#listener.onReplayed?.());
+      this.#gap = undefined;
     }
   }
 
@@ -92,22 +98,30 @@ export class Receiver {
    *
    * After a gap, it resumes at the oldest readable revision. It skips to the present once all the history that existed
    * at the first gap is compacted too, since a listener that is always too slow would otherwise stay behind for ever.
+   *
+   * A reload in `onReplayed` contains the messages that were published during the replay. So those are replayed first,
+   * for as long as the listener gains on the publishers.
    */
   async #catchUp(task: TaskContext): Promise<void> {
     const { signal } = task;
     let firstGap: Position | undefined;
     let hasReplayed = false;
+    let lastPuts = Number.POSITIVE_INFINITY;
     for (;;) {
       const present = await readPosition(this.#runtime, this.#key, signal);
       if (await this.#isReadable(this.#position, signal)) {
         if (hasReplayed || this.#position.revision >= present.revision) return;
-        await this.#receive(task, new SharedWatch(this.#runtime.link), present.revision);
-        hasReplayed = this.#position.revision >= present.revision;
+        const puts = await this.#receive(task, new SharedWatch(this.#runtime.link), present.revision);
+        if (this.#position.revision < present.revision) continue;
+        hasReplayed = this.#gap?.hasOlderMessages !== true || puts === 0 || puts >= lastPuts;
+        lastPuts = puts;
         continue;
       }
       firstGap ??= present;
       const resumes = !this.#position.cluster.replaced.aborted && (await this.#isReadable(firstGap, signal));
       this.#position = resumes ? await this.#findOldest(firstGap, signal) : present;
+      this.#gap = { revision: present.revision, hasOlderMessages: false };
+      [hasReplayed, lastPuts] = [false, Number.POSITIVE_INFINITY];
       this.#inbox.clear();
       await this.#call(task, () => this.#listener.onGap());
       if (!resumes) return;
@@ -125,11 +139,15 @@ export class Receiver {
     return { cluster, revision: readable };
   }
 
-  /** Delivers messages until the position reaches `lastRevision`, the backlog overflows, or the watch is compacted. */
-  async #receive(task: TaskContext, watch: Pick<SharedWatch, "subscribe">, lastRevision: number): Promise<void> {
+  /**
+   * Delivers messages until the position reaches `lastRevision`, the backlog overflows, or the watch is compacted.
+   * Returns the number of puts.
+   */
+  async #receive(task: TaskContext, watch: Pick<SharedWatch, "subscribe">, lastRevision: number): Promise<number> {
     const position = this.#position;
     const backlog: { readonly revision: number; readonly values: Uint8Array }[] = [];
     let bytes = 0;
+    let puts = 0;
     let end: { readonly cause: unknown } | undefined;
     let wake = (): void => undefined;
     let hasWatch = false;
@@ -141,7 +159,7 @@ export class Receiver {
       wake();
     };
     task.signal.throwIfAborted();
-    if (position.cluster.replaced.aborted) return;
+    if (position.cluster.replaced.aborted) return 0;
     const unsubscribe = watch.subscribe({ key: this.#key }, position.revision, {
       onRevision: (revision, changes) => {
         position.revision = revision;
@@ -173,12 +191,14 @@ export class Receiver {
       if (this.#inbox.isReady(revision)) await this.#deliverRelayed(task, revision);
       else if (put === undefined) await new Promise<void>((resolve) => (wake = resolve));
       if (put === undefined) continue;
+      if (this.#gap !== undefined && put.revision <= this.#gap.revision) this.#gap.hasOlderMessages = true;
       await this.#deliver(task, put.values);
+      puts++;
       bytes -= put.values.length + overheadBytes;
     }
     release();
     drained.abort();
-    if (end.cause === undefined || isCompacted(end.cause)) return;
+    if (end.cause === undefined || isCompacted(end.cause)) return puts;
     throw end.cause as unknown;
   }
 

@@ -90,7 +90,7 @@ describe("channels", () => {
       for (const n of upTo(5).slice(lost)) await publish(n);
       reader.reconnect();
       await advance(3_000);
-      expect(seen.splice(0)).to.deep.equal(["gap", ...upTo(5).slice(lost)]);
+      expect(seen.splice(0)).to.deep.equal(lost < 5 ? ["gap", ...upTo(5).slice(lost), "gap"] : ["gap"]);
     }
   });
 
@@ -106,8 +106,31 @@ describe("channels", () => {
     await publish("kept");
     reader.reconnect();
     await advance(5_000);
-    expect(seen).to.deep.equal(["gap", "gap", "kept"]);
+    expect(seen).to.deep.equal(["gap", "gap", "kept", "gap"]);
   });
+
+  for (const event of ["nothing", "further messages", "an outage"]) {
+    it(`keep a total that onGap reloads right, with ${event} during the replay`, async () => {
+      let [sold, total] = [0, 0];
+      const sell = (): Promise<void> => publish(++sold);
+      const listener = async (sale: number): Promise<void> => {
+        total++;
+        if (event === "further messages" && sale % 2 === 0) await sell();
+        if (event === "an outage" && sale === 3) reader.disconnect();
+      };
+      await reader.client.channel<number>("a").subscribe(listener, { onGap: () => (total = sold), onError() {} });
+      reader.disconnect();
+      await sell();
+      await compact();
+      for (const _ of upTo(7)) await sell();
+      for (const _ of upTo(2)) {
+        reader.reconnect();
+        await advance(60_000);
+      }
+      expect(sold).to.equal(event === "further messages" ? 15 : 8);
+      expect(total).to.equal(sold);
+    });
+  }
 
   for (const bytes of [1, 1e6]) {
     it(`skip to the present if a listener is always too slow for messages of ${bytes} bytes`, async () => {
