@@ -112,7 +112,8 @@ function changesOf({ success, failure }: Transaction): readonly KeyRange[] | nul
   return all;
 }
 
-function rangesOf(operation: TransactionOperation): readonly KeyRange[] | null {
+/** The ranges that an operation may change; null if it changes a key twice. */
+export function rangesOf(operation: TransactionOperation): readonly KeyRange[] | null {
   switch (operation.kind) {
     case "put":
     case "delete":

@@ -24,7 +24,7 @@ import {
   validateTimeout,
 } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
-import { wholeRangesOf, withDrainLimit } from "./default-limits.ts";
+import { findWholeDrains, type Read, withDrainLimit } from "./default-limits.ts";
 import { parseRequestId } from "./idempotency.ts";
 import { sendRejection } from "./response.ts";
 import { parseTransaction } from "./transaction-body.ts";
@@ -61,16 +61,22 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
       service.kv.write(call, { kind: "txn", transaction: limited }, writeOptions, (_, revision, result) =>
         sendTransactionResult(exchange, transaction, revision, result),
       );
-    const whole = withDrainLimit(transaction, wholeRange);
-    const hasWholeRanges = (): boolean => service.clusterVersion >= wholeRangeClusterVersion;
-    const drained = hasWholeRanges() ? [] : wholeRangesOf(whole);
-    if (drained.length === 0) return write(whole);
-    // Older members need a limit, so a read first shows whether it would cut a range. If so, the write requires the
-    // cluster version. The read also lets a node that has just started learn that version.
-    exchange.blocksPipeline = true;
-    service.kv.readTxn(call, { compares: [], success: drained, failure: [] }, level, (_, { kind }) => {
-      if (!exchange.isOpen) return;
-      write(kind === "tooLarge" || hasWholeRanges() ? whole : withDrainLimit(transaction, rangeLimitMax));
+    const read: Read = (reads, onResult) => {
+      exchange.blocksPipeline = true;
+      service.kv.readTxn(call, reads, level, (_, result) => {
+        if (exchange.isOpen) onResult(result);
+      });
+    };
+    findWholeDrains(transaction, read, (drains) => {
+      const whole = withDrainLimit(transaction, drains, wholeRange);
+      const hasWholeRanges = (): boolean => service.clusterVersion >= wholeRangeClusterVersion;
+      if (drains.length === 0 || hasWholeRanges()) return write(whole);
+      // Older members need a limit, so a read first shows whether it would cut a range. If so, the write requires the
+      // cluster version. The read also lets a node that has just started learn that version.
+      const success = drains.map(({ operation }) => ({ ...operation, limit: wholeRange, values: false }));
+      read({ compares: [], success, failure: [] }, ({ kind }) =>
+        write(kind === "tooLarge" || hasWholeRanges() ? whole : withDrainLimit(transaction, drains, rangeLimitMax)),
+      );
     });
   });
 }

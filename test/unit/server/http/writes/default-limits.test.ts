@@ -101,6 +101,22 @@ describe("http: a transaction's ranges without a limit", function () {
     expect(await sizesOf(range, deletion)).to.eql(["10000"]);
   });
 
+  for (const version of [13, 14]) {
+    it(`return a page if they are too large, and lose at most a page, at cluster version ${version}`, async () => {
+      setVersion(version);
+      await fill(10_000);
+      await fill(1001);
+      const between = (first: number, end: number) => ({
+        delete: { start: `out/${100_000 + first}`, end: `out/${100_000 + end}` },
+      });
+      const rejected = await failureOf(sizesOf(range, between(0, 500), { txn: { then: [between(500, 1001)] } }));
+      expect(rejected).to.include({ outcome: "not-applied" });
+      expect(await sizesOf(range, between(0, 1000))).to.eql(["1000+"]);
+      // The first deletion makes the range fit.
+      if (version === 14) expect(await sizesOf(between(5000, 5001), range, between(1000, 1003))).to.eql(["10000"]);
+    });
+  }
+
   it("stay ahead of a pipelined write below cluster version 14", async () => {
     setVersion(13);
     await fill(1);
