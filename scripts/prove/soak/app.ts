@@ -6,20 +6,14 @@
 
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AutoInstance, auto, BalsaClient, BalsaError } from "../../../src/index.ts";
+import { BalsaClient, BalsaError } from "../../../src/index.ts";
 import { eventually } from "../../stage/stage.ts";
 import { bytesUnder } from "../../torture/disk-use.ts";
 import { MixedValues } from "../../torture/mixed-values.ts";
 import { hasShrunk } from "../../torture/overwrites.ts";
+import { readSettings, startInstance } from "./instance.ts";
 import { type Phase, type Sample, takeSample } from "./sample.ts";
-import { type Activity, cacheGroup, startWorkload } from "./workload.ts";
-
-export interface AppSettings {
-  readonly address: string;
-  readonly data: string;
-  /** Between two samples. */
-  readonly rounds: number;
-}
+import { type Activity, startWorkload } from "./workload.ts";
 
 export interface AppReport {
   readonly phase: Phase;
@@ -42,20 +36,14 @@ const samplesPerPhase = 3;
 const lanes = 32;
 const overwrites = 20;
 const shrinkMsMax = 60_000;
-const { address, data, rounds } = JSON.parse(process.env["APP_SETTINGS"] ?? "") as AppSettings;
+const settings = readSettings();
+const { address, data, rounds } = settings;
 
 const passesPerRound = Math.ceil(overwrites / (2 * samplesPerPhase * rounds));
 
 const values = new MixedValues("mixed/", 7);
 const stateBytes: number[] = [];
 const steps = { started: 0, failed: 0, lastError: "" };
-
-/** With the default limits, history and log would grow for much longer than the run. */
-function startInstance(): Promise<AutoInstance> {
-  const limits = { historyBytesMax: 2 * 2 ** 20, snapshotLogBytes: 8 * 2 ** 20 };
-  const caches = { [cacheGroup]: (key: string) => key };
-  return auto({ name: "soak", peers: [address], http: address, expect: 1, data, caches, ...limits });
-}
 
 async function work(): Promise<void> {
   steps.started += lanes;
@@ -94,7 +82,7 @@ function countFailure(cause: unknown): void {
 
 async function restart(): Promise<void> {
   await instance.close();
-  instance = await startInstance();
+  instance = await startInstance(settings);
   await work();
 }
 
@@ -113,7 +101,7 @@ async function runPhase(phase: Phase, round: () => Promise<void>): Promise<void>
 }
 
 process.once("disconnect", () => process.exit(1));
-let instance = await startInstance();
+let instance = await startInstance(settings);
 const client = new BalsaClient({ endpoints: [address], timeoutMs: 60_000 });
 const workload = await startWorkload(client);
 await runPhase("idle", () => sleep(idleMs));

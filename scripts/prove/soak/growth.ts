@@ -4,7 +4,7 @@
  * in flight does not. The allowances are fixed, so a longer run finds smaller leaks.
  */
 
-import { formatCount } from "../../stage/table.ts";
+import { formatCount, median } from "../../stage/table.ts";
 import { type Check, check } from "../experiment.ts";
 import type { Phase, Sample } from "./sample.ts";
 
@@ -56,5 +56,25 @@ export function growthChecks(phase: Phase, samples: readonly Sample[]): readonly
       values.map(formatCount).join(", "),
       growth <= allowed,
     ),
+  );
+}
+
+/** The growth of `RssAnon` from one quarter of the run to the next. */
+const anonymousGrowthMiBMax = 1;
+
+/**
+ * Compares the medians of the run's quarters, since garbage and LevelDB's write buffer rise and fall within each. The
+ * first quarter is a warm-up.
+ */
+export function nativeMemoryCheck(anonymousKiB: readonly number[]): Check {
+  const length = Math.floor(anonymousKiB.length / 4);
+  const mebibytesIn = (quarter: number): number =>
+    median(anonymousKiB.slice(quarter * length, (quarter + 1) * length)) / 1024;
+  const medians = [mebibytesIn(1), mebibytesIn(2), mebibytesIn(3)] as const;
+  return check(
+    "with full buffers and caches: RssAnon, MiB",
+    `a step <= +${anonymousGrowthMiBMax}`,
+    medians.map((each) => each.toFixed(1)).join(", "),
+    length > 0 && Math.min(medians[1] - medians[0], medians[2] - medians[1]) <= anonymousGrowthMiBMax,
   );
 }

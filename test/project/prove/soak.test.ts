@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { growthChecks } from "../../../scripts/prove/soak/growth.ts";
+import { growthChecks, nativeMemoryCheck } from "../../../scripts/prove/soak/growth.ts";
 import type { HeapUse } from "../../../scripts/prove/soak/heaps.ts";
 import type { Phase, Sample } from "../../../scripts/prove/soak/sample.ts";
 import { run } from "../../../scripts/stage/child.ts";
@@ -51,6 +51,13 @@ describe("the soak's checks", () => {
       diskBytes: (round % 3) * 16 * mebibyte,
     });
     expect(failuresOf("busy", change)).to.deep.equal([]);
+  });
+
+  it("find native growth of 0.25 MiB a minute beneath a buffer that fills and empties", () => {
+    const holds = (mebibytesAt: (minute: number) => number): boolean =>
+      nativeMemoryCheck(Array.from({ length: 600 }, (_, step) => 1024 * ((step % 10) + mebibytesAt(step / 30)))).holds;
+    expect([holds((minute) => minute / 4), holds((minute) => Math.min(minute, 9))]).to.deep.equal([false, true]);
+    expect(nativeMemoryCheck([]).holds).to.equal(false);
   });
 
   it("fail with too few samples", () => {
