@@ -45,7 +45,15 @@ async function newIdentity(
   const begin = await rejoinIfMember(beginningOf(options, syntax), options, syntax, calls);
   const incarnation = newIncarnation();
   if (begin.kind !== "join") return { clusterId: randomBytes(16).toString("hex"), incarnation, begin };
-  const { url, clusterId } = await findSeed(calls, seedUrlsOf(begin), loggerOf(options.log).info, options.signal);
+  const log = loggerOf(options.log);
+  const urls = seedUrlsOf(begin);
+  const { url, clusterId } = await findSeed(calls, urls, log.info, options.signal);
+  if (url !== urls[0]) {
+    log.warn(
+      `joining cluster ${clusterId} through ${url}, because ${urls[0]} failed. ` +
+        "Check that all URLs to join belong to one cluster",
+    );
+  }
   // Plain JavaScript may omit `learner`.
   return { clusterId, incarnation, begin: { kind: "join", url, learner: begin.learner === true } };
 }

@@ -1,11 +1,19 @@
 import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTcpServer } from "node:net";
+import { tmpdir } from "node:os";
+import { resolve } from "node:path";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
 import { StartError } from "../../../src/base/errors/balsa-error.ts";
+import type { LogLine } from "../../../src/base/logger.ts";
+import { identify } from "../../../src/cluster/join/identify.ts";
 import { findSeed, type JoinRequest, join } from "../../../src/cluster/join/join.ts";
+import type { OptionSyntax } from "../../../src/cluster/options/option-names.ts";
+import type { NodeOptions } from "../../../src/cluster/options/options.ts";
+import { openDataDirectory } from "../../../src/storage/directory/data-directory.ts";
 import { plainCalls } from "../../support/cluster/plain-calls.ts";
 
 const request: JoinRequest = {
@@ -127,6 +135,25 @@ describe("joining", () => {
       const found = await findSeed(plainCalls, others.toSpliced(at, 0, url), () => undefined);
       expect(found).to.deep.equal({ url, clusterId: "c1" });
     }
+  });
+
+  it("warns only if a fallback URL decides the cluster", async () => {
+    const down = await listen((_, response) => response.writeHead(502).end());
+    const up = await listen((_, response) => response.end('{"clusterId":"c1"}'));
+    async function warningsOf(url: string, ...fallbackUrls: string[]): Promise<string[]> {
+      const data = await mkdtemp(resolve(tmpdir(), "balsa-join-"));
+      const lines: LogLine[] = [];
+      const options = { id: "n2", begin: { kind: "join", url, fallbackUrls }, log: lines.push.bind(lines) };
+      try {
+        const directory = await openDataDirectory(data, { nodeId: "n2" });
+        await identify(directory, options as unknown as NodeOptions, {} as OptionSyntax, plainCalls);
+      } finally {
+        await rm(data, { recursive: true });
+      }
+      return lines.filter(({ level }) => level === "warn").map(({ message }) => message);
+    }
+    expect(await warningsOf(up, down)).to.deep.equal([]);
+    expect(String(await warningsOf(down, up))).to.include(`joining cluster c1 through ${up}, because ${down} failed`);
   });
 
   it("joins through another member if its seed fails, but never through another cluster", async () => {

@@ -167,7 +167,7 @@ export function flagAttribute({ name }: Pick<Setting, "name">): string {
   return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-type Parser = (input: unknown, separator?: RegExp) => SettingValue | undefined;
+type Parser = (input: unknown) => SettingValue | undefined;
 
 const parsers: Readonly<Record<Setting["type"], { readonly expected: string; readonly parse: Parser }>> = {
   string: { expected: "a text that is not empty", parse: (input) => (isText(input) ? input : undefined) },
@@ -182,7 +182,7 @@ const parsers: Readonly<Record<Setting["type"], { readonly expected: string; rea
 
 function parse(setting: Setting, input: unknown, where: string): SettingValue {
   const { expected, parse } = parsers[setting.type];
-  const value = parse(input, setting.separator);
+  const value = (setting.parse ?? parse)(input);
   if (value === undefined) throw new UsageError(`${where}: ${JSON.stringify(input)} is not ${expected}`);
   if (setting.choices !== undefined && !(typeof value === "string" && setting.choices.includes(value))) {
     throw new UsageError(`${where}: ${JSON.stringify(input)} is none of ${setting.choices.join(", ")}`);

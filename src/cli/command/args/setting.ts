@@ -20,8 +20,8 @@ export interface Setting {
   readonly defaultText?: string;
   /** The allowed values of an enumerated setting. */
   readonly choices?: readonly string[];
-  /** The commas at which a list is split; all by default. */
-  readonly separator?: RegExp;
+  /** Replaces the parser of its type. Returns undefined for invalid input. */
+  readonly parse?: (input: unknown) => SettingValue | undefined;
   readonly help: string;
 }
 

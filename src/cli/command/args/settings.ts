@@ -7,6 +7,7 @@ import { tlsModes } from "../../../base/tls/mode.ts";
 import { defaults } from "../../../cluster/options/defaults.ts";
 import { backupDefaults } from "../../../cluster/options/options.ts";
 import { tokenModes } from "../../../cluster/options/token-mode.ts";
+import { parseList } from "../../../cluster/options/variables.ts";
 import type { Setting } from "./setting.ts";
 
 type Define = (name: string, help: string, details?: Omit<Setting, "name" | "type" | "help">) => Setting;
@@ -73,6 +74,13 @@ function settingsOf(prefix: string, audience: string, caHelp: string): readonly 
   ];
 }
 
+/** Skips blank values before the last, such as a wrapper script's unset default. */
+function parseJoinUrls(input: unknown): readonly string[] | undefined {
+  const values = [input].flat().filter((value, at, { length }) => at === length - 1 || String(value).trim() !== "");
+  // Any other comma belongs to a password or a path.
+  return parseList(values, /,(?=\s*https?:\/\/)/i);
+}
+
 export const serveSettings: readonly Setting[] = [
   text("id", "this node's name", { placeholder: "id" }),
   address("http", "address for clients", { default: "127.0.0.1:8091" }),
@@ -80,10 +88,7 @@ export const serveSettings: readonly Setting[] = [
   etcd,
   directory("data", "this node's own directory; created if missing"),
   flag("bootstrap", "start a new cluster if the directory is empty"),
-  urls("join", "join the cluster of the member at this URL (may be repeated)", {
-    // Any other comma belongs to a password or a path.
-    separator: /,(?=\s*https?:\/\/)/i,
-  }),
+  urls("join", "join the cluster of the member at this URL (may be repeated)", { parse: parseJoinUrls }),
   flag("learner", "with --join: stay a learner, without a vote"),
   urls(
     "peer",

@@ -243,9 +243,10 @@ function requireDistinct(flags: string, a: string, b: string): void {
 }
 
 function beginOf(settings: Settings, data: string): Begin {
-  // The last URL is tried first, so that a later flag still overrides an earlier one.
+  // The last URL is tried first, so that a later flag still overrides an earlier one, even an invalid one.
   const [url, ...fallbackUrls] = settings
     .list("join")
+    .filter((text, at, { length }) => at === length - 1 || isHttpUrl(text))
     .map((text) => urlOf("--join", text))
     .reverse();
   const learner = settings.switch("learner");
@@ -264,10 +265,12 @@ function beginOf(settings: Settings, data: string): Begin {
 
 /** Keeps the path prefix. Drops credentials, a query and a trailing slash, so that routes can be appended. */
 function urlOf(flag: string, text: string): string {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url?.protocol !== "http:" && url?.protocol !== "https:")
-    throw new UsageError(`${flag}: ${JSON.stringify(text)} is not a URL as http://127.0.0.1:8091`);
-  return baseOf(url);
+  if (!isHttpUrl(text)) throw new UsageError(`${flag}: ${JSON.stringify(text)} is not a URL as http://127.0.0.1:8091`);
+  return baseOf(new URL(text));
+}
+
+function isHttpUrl(text: string): boolean {
+  return URL.canParse(text) && ["http:", "https:"].includes(new URL(text).protocol);
 }
 
 function folderOf(text: string): string {

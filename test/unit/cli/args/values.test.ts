@@ -79,6 +79,18 @@ describe("a repeated setting", () => {
     }
   });
 
+  it("skips invalid values of --join, except the last", () => {
+    const seedsOf = (...join: string[]) => {
+      const flags = { id: "n2", data: "data", join };
+      const settings = resolveSettings(serveSettings, { flags, env: {}, file: undefined });
+      return seedUrlsOf(nodeOptionsOf(settings, () => undefined, undefined).begin);
+    };
+    for (const invalid of ["", " ", "none", "http://", "host:8091"]) {
+      expect(seedsOf(invalid, "http://a.example")).to.deep.equal(["http://a.example"]);
+      expect(() => seedsOf("http://a.example", invalid)).to.throw("--join");
+    }
+  });
+
   it("causes one warning if it hides a value that might seem to count", async () => {
     const flags = "--state dead --state=done --state dead --prefix a --prefix a --limit 1 --limit 2 --help";
     const { stderr } = await callCli(["queue", "ls", ...flags.split(" ")]);
