@@ -90,7 +90,7 @@ export class Proposals implements Holder {
     }
     const queued = this.#register(ticket, request, deadlineMs, null);
     if ("code" in queued) return this.#context.out.respond(ticket, queued);
-    this.#queue.push(queued);
+    this.#enqueue(queued, request.operation);
     const keys = keysReadBy(request.operation);
     if (keys.length === 0) return;
     queued.held = true;
@@ -99,19 +99,24 @@ export class Proposals implements Holder {
     });
   }
 
-  /**
-   * A keep-alive that several requests share; `onOutcome` is called once, unless this returns a rejection. It overtakes
-   * held writes, whose wait can outlast a lease, but never a grant or revocation of its own leases.
-   */
+  /** A keep-alive that several requests share; `onOutcome` is called once, unless this returns a rejection. */
   onKeepAlive(leaseIds: readonly LeaseId[], deadlineMs: number, onOutcome: OnOutcome): PendingWrite | Rejection {
     const operation = { kind: "leaseKeepAlive", leaseIds } as const;
     const write = this.#register(new Ticket(), { operation }, deadlineMs, onOutcome);
-    if ("code" in write) return write;
-    const leases = new Set<LeaseId | undefined>(leaseIds);
+    if (!("code" in write)) this.#enqueue(write, operation);
+    return write;
+  }
+
+  /** A keep-alive overtakes held writes, whose wait can outlast a lease, but no grant or revocation of its leases. */
+  #enqueue(write: PendingWrite, operation: Operation): void {
+    if (operation.kind !== "leaseKeepAlive") {
+      this.#queue.push(write);
+      return;
+    }
+    const leases = new Set<LeaseId | undefined>(operation.leaseIds);
     const lastChange = this.#queue.findLastIndex(({ changedLease }) => leases.has(changedLease));
     const firstHeld = this.#queue.findIndex(({ held }, at) => held && at > lastChange);
     this.#queue.splice(firstHeld < 0 ? this.#queue.length : firstHeld, 0, write);
-    return write;
   }
 
   #register(

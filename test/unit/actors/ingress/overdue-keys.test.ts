@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { ExpireRequest } from "../../../../src/actors/protocol/ingress-raft.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
@@ -78,14 +79,18 @@ describe("calls that name overdue keys", () => {
     expect(proposed(grant(stepper.step(store(applied(1, 7)))))).to.deep.equal([2, 3]);
   });
 
-  it("delay no keep-alive, unless it follows the revocation of its lease", () => {
-    grant(lead(1));
-    const revocation = { kind: "write", redirect: false, operation: { kind: "leaseRevoke", leaseId: 8 } } as const;
-    const sent = stepper.step(deletion(), stepper.request(revocation));
-    const renew = (leaseId: number): Effects =>
-      stepper.step(stepper.request({ kind: "keepAlive", leaseId, redirect: false }));
-    expect([renew(8), renew(9), respond(sent, 0)].map(proposed)).to.deep.equal([[], [4], [1, 2, 3]]);
-  });
+  const keepAlives: Record<string, (leaseId: number) => IngressRequest> = {
+    shared: (leaseId) => ({ kind: "keepAlive", leaseId, redirect: false }),
+    separate: (id) => ({ kind: "write", operation: { kind: "leaseKeepAlive", leaseIds: [id] }, redirect: false }),
+  };
+  for (const [name, keepAlive] of Object.entries(keepAlives))
+    it(`delay no ${name} keep-alive, unless it follows the revocation of its lease`, () => {
+      grant(lead(1));
+      const revocation = { kind: "write", redirect: false, operation: { kind: "leaseRevoke", leaseId: 8 } } as const;
+      const sent = stepper.step(deletion(), stepper.request(revocation));
+      const renew = (leaseId: number): Effects => stepper.step(stepper.request(keepAlive(leaseId)));
+      expect([renew(8), renew(9), respond(sent, 0)].map(proposed)).to.deep.equal([[], [4], [1, 2, 3]]);
+    });
 
   it("repeat a lost or undecided request, and proceed once the leader declines", () => {
     grant(lead(1));
