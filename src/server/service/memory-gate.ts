@@ -25,7 +25,7 @@ const step = { rowsMax: 128, bytesMax: 128 * 1024 };
 /** What a returned item takes besides its key and value. */
 const itemOverheadBytes = 128;
 /** What the rows of a lease take, as measured. Each key with a `ttl` has its own. */
-const leaseOverheadBytes = 320;
+const leaseOverheadBytes = 128;
 /** The end of a lease takes this many times the memory of a deletion of the same keys, as measured. */
 const leaseEndFactor = 3;
 

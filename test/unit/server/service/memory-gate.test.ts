@@ -47,6 +47,12 @@ describe("service: large writes on a node with little memory", () => {
     expect(await node.run(write(deletion("b/*")))).to.deep.equal(rejected);
   });
 
+  it("count at most 128 bytes for a lease", async () => {
+    node.apply({ kind: "leaseGrant", ttlMs: 1e6, leaseId: 5 });
+    node.apply(putOperation("b/".padEnd(436, "k"), "v", 5));
+    expect(await node.run(write(deletion("b/*")))).to.have.property("value");
+  });
+
   it("count the values that they return", async () => {
     const txn = (previous: boolean): Operation => ({
       kind: "rangeTxn",
