@@ -12,6 +12,7 @@ import { loggerOf } from "../base/logger.ts";
 import { type DataDirectory, makeDataDirectory, openDataDirectory } from "../storage/directory/data-directory.ts";
 import { requireReadable } from "../storage/directory/readable.ts";
 import { openModeWarning } from "../storage/disk/files.ts";
+import { removeLeftovers } from "./heal/full-disk.ts";
 import { heal, withResyncLock } from "./heal/heal.ts";
 import { healIdentity } from "./heal/lost-identity.ts";
 import { readHealingRecord } from "./heal/record.ts";
@@ -102,6 +103,7 @@ async function startLocked(start: StartContext): Promise<RunningNode> {
   const root = await makeDataDirectory(data);
   const openMode = openModeWarning(`the data directory ${root}`, await stat(root));
   const { weakness, release } = await claimDirectory(root, id, start.environment.abandoned);
+  await removeLeftovers(root);
   const node = await startWithResync(start).catch((cause: unknown) => {
     release();
     throw cause;

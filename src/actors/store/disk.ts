@@ -12,26 +12,30 @@ import { decodeMeta } from "../../kv/rows/meta.ts";
 import type { RowChanges } from "../../kv/rows/row.ts";
 import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../../raft/types.ts";
 import type { NodeIdentity } from "../../storage/directory/data-directory.ts";
-import { isDiskFull, type StateSize } from "../../storage/disk/disk-space.ts";
+import { diskSpaceOf, isDiskFull, type StateSize } from "../../storage/disk/disk-space.ts";
 import { removeDurably } from "../../storage/disk/files.ts";
+import { snapshotCostOf } from "../../storage/snapshot/cost.ts";
 import type { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import type { SnapshotJobs } from "../../storage/snapshot/jobs.ts";
 import { OutgoingSnapshots } from "../../storage/snapshot/outgoing-snapshots.ts";
 import { withoutCompactedHistory } from "../../storage/snapshot/short-history.ts";
 import type { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
-import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
+import { SnapshotStoppedError, snapshotFitsIn, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
 import { RowCache } from "../../storage/state/cache/row-cache.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { removeForeignSnapshots } from "../../storage/state/ownership.ts";
 import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
 import { defaultReclaimLimits, type ReclaimLimits, SpaceReclaimer } from "../../storage/state/space-reclaimer.ts";
+import type { StateSnapshot } from "../../storage/state/state-storage.ts";
 import { collectionLimits, ValueCollector } from "../../storage/state/values/collector.ts";
 import type { OpenedGeneration, StateGenerations } from "../../storage/state-generations.ts";
 import type { ReadSnapshotChunk, StoreSnapshotChunk } from "../protocol/raft-store.ts";
+import { monotonicMs } from "../runtime/clock.ts";
 import type { Supervisor } from "../runtime/context.ts";
 import type { Generation, StoreInput, StoreTask } from "./input.ts";
 import { runRead } from "./reads.ts";
 import { Reclaim } from "./reclaim.ts";
+import { SnapshotSpace } from "./snapshot-space.ts";
 
 export interface StoreDiskDependencies {
   readonly owner: NodeIdentity;
@@ -39,6 +43,7 @@ export interface StoreDiskDependencies {
   readonly snapshots: SnapshotDirectory;
   readonly incoming: IncomingSnapshot;
   readonly jobs: SnapshotJobs;
+  readonly writeSessionBytes: () => number;
   isSpaceShort(): boolean;
   /** Whether the disk is too small to leave dropped rows to LevelDB. */
   isSpaceTight(): boolean;
@@ -69,6 +74,7 @@ interface Live extends OpenedGeneration {
 export class StoreDisk {
   readonly #dependencies: StoreDiskDependencies;
   readonly #outgoing: OutgoingSnapshots;
+  readonly #snapshotSpace: SnapshotSpace;
   #opened: Live;
   /**
    * A generation that is built and valid on disk, but that ingress has not switched to yet. Batches are written to it.
@@ -91,6 +97,11 @@ export class StoreDisk {
     this.#outgoing = new OutgoingSnapshots(dependencies.snapshots, dependencies.jobs, (message) =>
       dependencies.log("warn", message),
     );
+    this.#snapshotSpace = new SnapshotSpace({
+      spaceOf: () => diskSpaceOf(dependencies.snapshots.path),
+      nowMs: monotonicMs,
+      warn: (message) => dependencies.log("warn", message),
+    });
     this.#spaceBounds = {
       ...defaultReclaimLimits,
       get bytesMin() {
@@ -124,9 +135,7 @@ export class StoreDisk {
   }
 
   async size(): Promise<StateSize> {
-    const { from, to } = rangeOf(rowPrefixes.current);
-    const { storage } = this.#opened;
-    const stateBytes = (await this.#whileReading(storage.diskBytes(from, to))) + storage.currentValueBytes;
+    const stateBytes = await this.#whileReading(stateBytesOf(this.#opened));
     const [newest] = await this.#dependencies.snapshots.list();
     return { stateBytes, snapshotBytes: newest === undefined ? 0 : await this.#dependencies.snapshots.bytesOf(newest) };
   }
@@ -211,9 +220,10 @@ export class StoreDisk {
   }
 
   async #makeSnapshot(omitsCompacted: boolean): Promise<StoreInput> {
-    const { snapshots, jobs } = this.#dependencies;
+    const { snapshots, jobs, writeSessionBytes } = this.#dependencies;
     const { storage } = this.#opened;
     const rows = storage.snapshot();
+    const measuredRows = storage.snapshot();
     let path: string | null = null;
     this.#isSnapshotAbandoned = false;
     try {
@@ -229,7 +239,16 @@ export class StoreDisk {
       const id = { index: meta.appliedIndex, term: meta.appliedTerm };
       path = snapshots.temporaryPath(id);
       const isStopped = (): boolean => this.#isStopped || this.#isSnapshotAbandoned;
-      const kept = omitsCompacted ? await withoutCompactedHistory(storage, meta, rows) : { meta, rows };
+      const keptOf = async (all: StateSnapshot) =>
+        omitsCompacted ? await withoutCompactedHistory(storage, meta, all) : { meta, rows: all };
+      const stateBytes = await stateBytesOf(this.#opened);
+      const estimatedBytes = snapshotCostOf({ ...meta, stateBytes, writeSessionBytes: writeSessionBytes() });
+      const fits = await this.#snapshotSpace.admits(estimatedBytes, async (bytesMax) => {
+        const measured = await keptOf(measuredRows);
+        return await snapshotFitsIn(bytesMax, { metadata, meta: measured.meta }, measured.rows, jobs, isStopped);
+      });
+      if (!fits) return noSnapshot;
+      const kept = await keptOf(rows);
       const bytes = await writeSnapshot(path, { metadata, meta: kept.meta }, kept.rows, jobs, isStopped);
       await snapshots.adopt(path, id);
       this.#outgoing.reset();
@@ -242,7 +261,7 @@ export class StoreDisk {
       if (!isStopped) this.#dependencies.log("warn", `no snapshot was made: ${messageOf(error)}`);
       return noSnapshot;
     } finally {
-      await rows.close();
+      await Promise.all([rows.close(), measuredRows.close()]);
     }
   }
 
@@ -326,6 +345,11 @@ export class StoreDisk {
 }
 
 const noSnapshot: StoreInput = { kind: "snapshotMade", snapshot: null, bytes: 0 };
+
+async function stateBytesOf({ storage }: OpenedGeneration): Promise<number> {
+  const { from, to } = rangeOf(rowPrefixes.current);
+  return (await storage.diskBytes(from, to)) + storage.currentValueBytes;
+}
 
 function idOf({ lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): EntryId {
   return { index: lastIncludedIndex, term: lastIncludedTerm };

@@ -6,7 +6,10 @@
  */
 
 import { sleep } from "../../base/async/timer.ts";
-import { diskSpaceOf, isDiskFull, reserveOf } from "../../storage/disk/disk-space.ts";
+import { readIdentity, resolveLayout } from "../../storage/directory/data-directory.ts";
+import { diskSpaceOf, floorBytesOf, isDiskFull } from "../../storage/disk/disk-space.ts";
+import { tryLockDirectory } from "../../storage/disk/system-lock.ts";
+import { removeUnfinishedSnapshots } from "../../storage/snapshot/snapshot-directory.ts";
 import { isLoss } from "../host/end-cause.ts";
 
 const pollMs = 1_000;
@@ -20,8 +23,18 @@ export function isOutOfSpace(cause: unknown): boolean {
 async function missingBytes(directory: string): Promise<number> {
   const space = await diskSpaceOf(directory);
   if (space === null) return 0;
-  const { floorBytes } = reserveOf(space.totalBytes, { stateBytes: 0, snapshotBytes: 0 });
-  return Math.max(0, floorBytes - space.availableBytes);
+  return Math.max(0, floorBytesOf(space.totalBytes) - space.availableBytes);
+}
+
+/** Frees the space of unfinished snapshots, which a start may need. The caller must hold the directory's lock. */
+export async function removeLeftovers(directory: string): Promise<void> {
+  try {
+    // Without an identity, the files may be another program's.
+    const { identity, snapshotDirectory } = await resolveLayout(directory, await readIdentity(directory));
+    if (identity !== null) await removeUnfinishedSnapshots(snapshotDirectory);
+  } catch {
+    // The start reads the same files, and reports what is wrong with them.
+  }
 }
 
 /**
@@ -33,6 +46,9 @@ export async function waitForSpace(
   onShortage: (message: string) => void,
   waitMs: number = pollMs,
 ): Promise<void> {
+  // The directory may not exist yet, or another node may have it by now.
+  const lock = await tryLockDirectory(directory).catch(() => null);
+  if (lock !== null) await removeLeftovers(directory).finally(lock.release);
   let isLogged = false;
   while (!signal.aborted) {
     await sleep(waitMs, signal);

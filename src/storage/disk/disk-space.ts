@@ -80,8 +80,12 @@ export function reserveOf(totalBytes: number, { stateBytes, snapshotBytes }: Sta
   const nextSnapshotBytes = grownBytes + deferredBytes;
   return {
     reserveBytes: Math.ceil(workBytes + nextSnapshotBytes + deletionCopies * Math.min(stateBytes, deletionBytesMax)),
-    floorBytes: Math.floor(Math.min(floorBytesMax, totalBytes * floorShare)),
+    floorBytes: floorBytesOf(totalBytes),
   };
+}
+
+export function floorBytesOf(totalBytes: number): number {
+  return Math.floor(Math.min(floorBytesMax, totalBytes * floorShare));
 }
 
 /**

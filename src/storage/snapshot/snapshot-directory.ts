@@ -49,7 +49,7 @@ export class SnapshotDirectory {
   /** Creates the directory if it is missing, and removes unfinished files. */
   static async open(path: string): Promise<SnapshotDirectory> {
     await makeDirectoryDurably(path);
-    for (const name of await readdir(path)) if (leftoverPattern.test(name)) await removeDurably(join(path, name));
+    await removeUnfinishedSnapshots(path);
     return new SnapshotDirectory(path, await listFiles(path, receivedPattern));
   }
 
@@ -182,6 +182,11 @@ export class SnapshotDirectory {
       await file.close();
     }
   }
+}
+
+/** No node may be running on this directory of snapshots. */
+export async function removeUnfinishedSnapshots(path: string): Promise<void> {
+  for (const name of await readdir(path)) if (leftoverPattern.test(name)) await removeDurably(join(path, name));
 }
 
 /** By index, the newest first. */

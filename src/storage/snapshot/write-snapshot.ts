@@ -4,7 +4,6 @@
  */
 
 import { createHash } from "node:crypto";
-import type { FileHandle } from "node:fs/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { isAhead } from "../../kv/machine/history-ahead.ts";
 import { errorCode, withFile } from "../disk/files.ts";
@@ -48,7 +47,7 @@ export async function writeSnapshot(
 ): Promise<number> {
   try {
     return await withFile(path, "w", async (file) => {
-      const writer = new SnapshotWriter(file);
+      const writer = new SnapshotWriter((bytes) => file.writeFile(bytes));
       await writer.writeHead(header);
       await writeBlocks(writer, header, rows, jobs, isStopped);
       const bytes = await writer.writeTrailer();
@@ -59,6 +58,24 @@ export async function writeSnapshot(
     if (cause instanceof StorageError || cause instanceof SnapshotStoppedError) throw cause;
     throw new StorageError(`cannot write the snapshot ${path}: ${errorCode(cause)}`, { cause });
   }
+}
+
+/** Whether the file of `writeSnapshot` would have at most `bytesMax`. Writes nothing, and stops reading at that size. */
+export async function snapshotFitsIn(
+  bytesMax: number,
+  header: SnapshotHeader,
+  rows: SnapshotRows,
+  jobs: SnapshotJobs,
+  isStopped: () => boolean,
+): Promise<boolean> {
+  let leftBytes = bytesMax;
+  const writer = new SnapshotWriter(async ({ byteLength }) => {
+    leftBytes -= byteLength;
+  });
+  await writer.writeHead(header);
+  await writeBlocks(writer, header, { next: async () => (leftBytes < 0 ? [] : await rows.next()) }, jobs, isStopped);
+  await writer.writeTrailer();
+  return leftBytes >= 0;
 }
 
 /** Thrown when the store stops or abandons a snapshot. The partial file is useless. */
@@ -107,14 +124,14 @@ async function writeBlocks(
 }
 
 class SnapshotWriter {
-  readonly #file: FileHandle;
+  readonly #append: (bytes: Uint8Array) => Promise<void>;
   readonly #fileHash = createHash("sha256");
   #bytes = 0;
   #blocks = 0;
   #rows = 0;
 
-  constructor(file: FileHandle) {
-    this.#file = file;
+  constructor(append: (bytes: Uint8Array) => Promise<void>) {
+    this.#append = append;
   }
 
   async writeHead(header: SnapshotHeader): Promise<void> {
@@ -147,7 +164,7 @@ class SnapshotWriter {
   }
 
   async #write(bytes: Uint8Array): Promise<void> {
-    await this.#file.writeFile(bytes);
+    await this.#append(bytes);
     this.#bytes += bytes.byteLength;
   }
 }

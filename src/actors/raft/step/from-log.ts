@@ -59,13 +59,13 @@ const scarceLogBytes = 1024 * 1024;
 
 /**
  * A snapshot is due when the log exceeds `bound` and has grown by half of it since the last one. `bound` is at least
- * half the last snapshot's size. Entries retained for followers may exceed `bound` alone.
+ * half the last snapshot's size. Entries retained for followers may exceed `bound` alone. The store declines a snapshot
+ * that does not fit on the disk.
  */
 export function takeSnapshotWhenDue(state: RaftActorState, effects: RaftActorEffects): void {
   if (state.snapshotInFlight || state.core === null) return;
   const { logBytes, logBytesLeast, snapshotBytes } = state;
   const { own: freeSpace } = state.space;
-  if (freeSpace === "none") return;
   const { snapshotLogBytes, usesLogAllowance } = state.config;
   const fittingBytes = freeSpace === "ample" ? logBytesWithin(state.spare.ownBytes) : scarceLogBytes;
   const bound = Math.max(Math.min(snapshotLogBytes, fittingBytes), snapshotBytes / 2);

@@ -12,6 +12,7 @@ import type { ClusterTime } from "../../../raft/types.ts";
 import { onReadRequested } from "../freshness.ts";
 import type { RaftActorEffects, StepSample } from "../input.ts";
 import { ownReadTicks, type RaftActorState } from "../state.ts";
+import { takeSnapshotWhenDue } from "./from-log.ts";
 import { tickHealth } from "./health.ts";
 import { expireInspections } from "./inspection.ts";
 import { tickSpace } from "./space.ts";
@@ -30,6 +31,8 @@ export function onTick(
   step(state.core, { kind: "tick" });
   tickSpace(state, effects);
   tickSpare(state, effects);
+  // A snapshot that was too large may fit by now, and a log that gets no writes does not report its size.
+  if (state.space.own !== "ample") takeSnapshotWhenDue(state, effects);
   tickHealth(state, state.core, effects, nowMs);
   sendTime(state, state.core, effects, { nowMs, leases });
 }

@@ -52,6 +52,15 @@ describe("the next snapshot", () => {
     expect(raft.toStore).to.deep.include({ kind: "takeSnapshot" });
   });
 
+  it("is requested on a full disk, and again without a write if it did not fit", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    await raft.step({ kind: "fromStore", message: { kind: "freeSpaceChanged", freeSpace: "none" } });
+    await requestsSnapshotAt(raft, 2 * raft.state.config.snapshotLogBytes);
+    await raft.step({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: null, bytes: 0 } });
+    await raft.step({ kind: "tick" });
+    expect(raft.toStore.filter(({ kind }) => kind === "takeSnapshot")).to.have.length(2);
+  });
+
   it("is due earlier on a small disk", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const mebibyte = 1024 * 1024;

@@ -1,8 +1,10 @@
+import { randomBytes } from "node:crypto";
 import { readdir, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MessageChannel } from "node:worker_threads";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { SmallDisk, whyNoSmallDisk } from "../../../../scripts/prove/limits/small-disk.ts";
 import type { StoreConfig } from "../../../../src/actors/protocol/config.ts";
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
 import type { IngressToStore, StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
@@ -14,6 +16,7 @@ import type { LogExtent } from "../../../../src/raft/log/log-extent.ts";
 import type { SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
+import { skip } from "../../../support/host/platform.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { cleansUp, cleanUp, TestLevelHandles, temporaryDirectory } from "../../storage/state/support.ts";
 import { applyMessage, bytes, command, configuration, configurationAt, origin, put } from "./support.ts";
@@ -166,6 +169,29 @@ async function flipBit(file: string): Promise<void> {
 
 describe("the store on its thread", () => {
   cleansUp();
+
+  it("makes a snapshot on a nearly full disk only if its compressed size leaves space", async function () {
+    const why = whyNoSmallDisk();
+    if (why !== undefined) skip(this, why);
+    const directory = await temporaryDirectory();
+    // 512 KiB of this disk must stay free.
+    const disk = new SmallDisk(join(directory, "snapshots"), 16);
+    try {
+      disk.leave(0.5625);
+      const { raft } = await start(directory);
+      raft.edge.send([applyMessage([configurationAt(1)], [configuration])]);
+      for (const [at, value] of ["x".repeat(1e6), randomBytes(1e5).toString("hex")].entries()) {
+        raft.edge.send([applyMessage([put(2 + at, `key ${at}`, value)])]);
+        await raft.next("applied", ({ index }) => index === 2 + at);
+        raft.edge.send([{ kind: "takeSnapshot" }]);
+        await raft.next("snapshotTaken");
+      }
+      disk.free();
+      expect(await readdir(disk.path)).to.deep.equal(["2-1.snap"]);
+    } finally {
+      disk.unmount();
+    }
+  });
 
   it("applies, responds, publishes its counters, and continues after a restart", async () => {
     const directory = await temporaryDirectory();

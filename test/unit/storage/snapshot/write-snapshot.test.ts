@@ -10,7 +10,7 @@ import { blockBytesTarget } from "../../../../src/storage/snapshot/format.ts";
 import { inspectSnapshot } from "../../../../src/storage/snapshot/job.ts";
 import { blocksInFlightMax, inlineJobs, type SnapshotJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapshot.ts";
-import { writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
+import { snapshotFitsIn, writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
 import type { StateSnapshot } from "../../../../src/storage/state/state-storage.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { rejection } from "../log/fixtures.ts";
@@ -34,6 +34,19 @@ function pieces(count: number, valueBytes = 1): StateSnapshot {
 
 describe("writing a snapshot file", () => {
   cleansUp();
+
+  it("can be measured to the byte, without reading far beyond the limit", async () => {
+    const bytes = await writeSnapshot(join(await temporaryDirectory(), "a"), header, pieces(9), inlineJobs, isStopped);
+    const fitsIn = (bytesMax: number, rows = pieces(9)) =>
+      snapshotFitsIn(bytesMax, header, rows, inlineJobs, isStopped);
+    const large = pieces(20, blockBytesTarget);
+    expect([await fitsIn(bytes), await fitsIn(bytes - 1), await fitsIn(bytes, large)]).to.deep.equal([
+      true,
+      false,
+      false,
+    ]);
+    expect(await large.next()).to.have.length(1);
+  });
 
   it("deflates a few blocks at once, reusing earlier buffers, and writes them in order", async () => {
     const path = join(await temporaryDirectory(), "making");
