@@ -1,3 +1,4 @@
+import { rmSync } from "node:fs";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -56,7 +57,7 @@ describe("balsa recover --endpoints", function () {
     expect(await keepsOldFiles(1)).to.equal(true);
   });
 
-  it("has instances without data give up their cluster, and restore its backup", async () => {
+  it("has instances without data give up their cluster, says why they wait, and restores its backup", async () => {
     const backups = { directory: join(instances.root, "backups"), restore: true };
     const old = await instances.start(0, { peers: instances.addresses(0), expect: 1, backups });
     await old.client.put("greeting", "hello");
@@ -71,8 +72,17 @@ describe("balsa recover --endpoints", function () {
 
     const command = ["recover", "--endpoints", instances.address(1)];
     expect((await callCli(command)).stderr).to.match(/from the latest backup[^]*nothing was changed: use --yes/);
-    const { code, stderr } = await callCli([...command, "--yes"]);
+    // A damaged backup holds up the founding until the command has named it.
+    const [best] = rankBackups(await readdir(backups.directory));
+    if (best === undefined) return expect.fail("there is no backup");
+    const damaged = formatBackupName(seriesOf("shop"), { ...best, index: best.index + 1 });
+    await writeFile(join(backups.directory, damaged), "damaged");
+    const onStderr = (text: string): void => {
+      if (text.includes(`cannot restore ${damaged}`)) rmSync(join(backups.directory, damaged), { force: true });
+    };
+    const { code, stderr } = await callCli([...command, "--yes"], { onStderr });
     expect(code, stderr).to.equal(0);
+    expect(stderr).to.include(`cannot restore ${damaged}`).and.not.include("status 503");
     expect(stderr).to.include(`given up the cluster ${stage.clusterId}`).and.include("has started from the backup");
     for (const { client } of await started) expect(await client.getText("greeting")).to.equal("hello");
   });

@@ -13,6 +13,8 @@ import type { CliOptions, CliResult } from "./run-cli.ts";
 interface CallOptions extends Pick<CliOptions, "env"> {
   /** Whether stdout and stderr pass for a terminal. */
   readonly isTerminal?: boolean;
+  /** Called for each write to stderr, while the command runs. */
+  readonly onStderr?: (text: string) => void;
 }
 
 let previous: Promise<unknown> = Promise.resolve();
@@ -24,7 +26,7 @@ export function callCli(args: readonly string[], options: CallOptions = {}): Pro
   return result;
 }
 
-async function call(args: readonly string[], { env = {}, isTerminal }: CallOptions): Promise<CliResult> {
+async function call(args: readonly string[], { env = {}, isTerminal, onStderr }: CallOptions): Promise<CliResult> {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("BALSA_"));
   const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []];
   const fd = openSync(devNull, "w");
@@ -32,7 +34,7 @@ async function call(args: readonly string[], { env = {}, isTerminal }: CallOptio
   const undo = [
     replace("env", { ...Object.fromEntries(inherited), ...env }),
     replace("stdout", Object.assign(streamInto(stdout, fd), { isTTY: isTerminal })),
-    replace("stderr", Object.assign(streamInto(stderr, fd), { isTTY: isTerminal })),
+    replace("stderr", Object.assign(streamInto(stderr, fd, onStderr), { isTTY: isTerminal })),
     saveUmask(),
     ...["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"].map(saveListeners),
   ];
@@ -46,10 +48,11 @@ async function call(args: readonly string[], { env = {}, isTerminal }: CallOptio
   }
 }
 
-function streamInto(chunks: Buffer[], fd: number): Writable {
+function streamInto(chunks: Buffer[], fd: number, onWrite?: (text: string) => void): Writable {
   const stream = new Writable({
     write(chunk: Buffer, _encoding, done): void {
       chunks.push(Buffer.from(chunk));
+      onWrite?.(String(chunk));
       done();
     },
   });

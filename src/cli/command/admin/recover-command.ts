@@ -17,7 +17,7 @@ import { parseJsonFields } from "../../../base/json/parse.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import { Cancellation, TransportError } from "../../../client/transport/transport.ts";
 import { readLocalEndpoint } from "../../../cluster/host/local-access.ts";
-import { detailOf } from "../../../cluster/join/http-exchange.ts";
+import { detailOf, type JsonResponse } from "../../../cluster/join/http-exchange.ts";
 import { recover, type Survivor } from "../../../cluster/offline/recover.ts";
 import { readSettings } from "../args/config-file.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
@@ -218,6 +218,13 @@ function statusOf(send: Send): Promise<InstanceStatus | null> {
     .catch(() => null);
 }
 
+/** `/readyz` lists its failing checks instead of one `detail`. */
+function reasonOf(response: JsonResponse): string {
+  const { checks } = response.body;
+  const details = Array.isArray(checks) ? checks.map((check: { detail?: unknown } | null) => check?.detail) : [];
+  return details.filter((detail) => typeof detail === "string").join("; ") || detailOf(response);
+}
+
 function senderTo(transport: NodeTransport, endpoint: URL, token: string | undefined): Send {
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   return async (method, path) => {
@@ -228,7 +235,7 @@ function senderTo(transport: NodeTransport, endpoint: URL, token: string | undef
       const text = Buffer.from(await response.whole(responseBytesMax)).toString();
       if (response.status < 300) return text;
       const advice = response.status === 401 ? ". A recovery needs the secret (--secret-file), or --data" : "";
-      throw new Error(`${detailOf({ status: response.status, body: parseJsonFields(text) })}${advice}`);
+      throw new Error(`${reasonOf({ status: response.status, body: parseJsonFields(text) })}${advice}`);
     } catch (cause) {
       const mayRun = method === "POST" && cause instanceof TransportError && cause.sent;
       const outcome = mayRun ? ". The recovery may have started: run this command again" : "";
