@@ -121,7 +121,7 @@ describe("the commands that inspect a cluster", () => {
       errors = { "/cluster/endpoints": [503, "NO_LEADER"] };
       const { result, stdout } = await run("health", { timeoutMs: "300" });
       expect(result).to.equal(1);
-      expect(stdout).to.match(/^unavailable: .*\nno-quorum: .*balsa recover\n$/);
+      expect(stdout).to.match(/^unavailable: .*\nno-quorum: .*slow disks.*balsa recover\n$/);
     });
 
     it("points to /readyz first while no instance runs a node", async () => {

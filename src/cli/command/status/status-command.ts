@@ -90,7 +90,8 @@ interface Health {
 }
 
 const noQuorumAdvice =
-  "start a majority of the voters, and check the network between them. If a majority is lost for good: balsa recover";
+  "start a majority of the voters. If they run, check for slow disks, high CPU load and a faulty network between them. " +
+  "Only if a majority is lost for good: balsa recover";
 /** An instance of `auto` reports no status before it runs a node. */
 const formingAdvice = "if a new cluster is still forming, GET /readyz of an instance says what it waits for";
 

@@ -55,7 +55,7 @@ function leaderAlarms(state: ClusterState): Alarm[] {
   }
   if (health !== "electing" || state.atMs - (state.leaderlessSinceMs ?? state.atMs) < electionMsMax) return [];
   const detail =
-    "Enough voters run, but none wins a majority. Check the network between their Raft ports, and their logs.";
+    "Enough voters run, but none wins a majority. Check the network between their Raft ports, their disks and their logs.";
   return [{ text: "The election does not end", tone: "bad", detail }];
 }
 
