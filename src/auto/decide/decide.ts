@@ -7,7 +7,7 @@ import { votersMax } from "../../raft/members/policy.ts";
 import { decideAboutTwin } from "./copies.ts";
 import { holdsNoData, isForgotten } from "./forgetting.ts";
 import { decideEmpty, decidePromised, write } from "./founding.ts";
-import { arrivalIn } from "./late-deploy.ts";
+import { arrivalIn, expectsRecovery, outageMsMin } from "./late-deploy.ts";
 import { awaitedResilience } from "./resilience.ts";
 import { recoveredLineage } from "./restore.ts";
 import { awaitedStandbys, entryPoints, isSeekingSlot, slotFor } from "./slots.ts";
@@ -172,6 +172,11 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
   if (voter !== undefined)
     return `${describePolls(situation)}; ${addressOf(situation, voter)} has a leader, but this node has none yet`;
   const state = `${describePolls(situation)}; the cluster has no leader`;
+  if (expectsRecovery(situation, stage.clusterId)) {
+    // From then on, `announce` adds how far the recovery is.
+    if (situation.leaderlessMs >= outageMsMin) return state;
+    return `${state}. If that lasts ${outageMsMin / 1_000} s, an automatic recovery is due: keep the instances running`;
+  }
   if (showsMajority(situation, stage)) return state;
   const advice = `${state}, and needs a majority of its voters to run on their directories`;
   if (!outlastsRestart(situation, situation.leaderlessMs)) return advice;

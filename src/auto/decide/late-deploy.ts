@@ -53,6 +53,25 @@ export function isReplacing({ stage }: InstanceRecord, clusterId: string): boole
   return stage.clusterId === clusterId && stage.stop?.attempts.some(({ isAutomatic }) => isAutomatic) === true;
 }
 
+/** Whether the instance leads such an attempt, and so claims the replacement in the destination. */
+export function leadsReplacement(instance: InstanceRecord, clusterId: string): boolean {
+  const { id, stage } = instance;
+  if (!isReplacing(instance, clusterId)) return false;
+  return stage.kind === "promised" ? stage.founding.voters[0]?.id === id : hasStoppedFor(instance, instance);
+}
+
+/** Whether the instances will probably recover without an operator. Only the log depends on it. */
+export function expectsRecovery(situation: Situation, clusterId: string): boolean {
+  const { backups, options, polls, record } = situation;
+  if (backups === undefined || !options.found || polls.length < options.expect) return false;
+  const peers = processesOf(situation);
+  if (peers.some(({ restores }) => restores !== true) || !followsLateDeploy([record, ...peers], clusterId))
+    return false;
+  const hasJustArrived = ({ stage, outage }: InstanceStatus): boolean =>
+    stage.kind === "settled" && stage.arrival !== undefined && outage === undefined;
+  return situation.isRecoveryHeldUp !== true || peers.some(hasJustArrived);
+}
+
 /** Conditions 1 and 2. `all` has the status of this instance and of its peers. Null if they hold. */
 export function obstacleInFleet(
   situation: Situation,
@@ -71,10 +90,16 @@ export function obstacleInFleet(
     const obstacle = obstacleAt(instance, clusterId, listed);
     if (obstacle !== null) return `${instance.httpAddr} ${obstacle}`;
   }
-  const isLate = ({ stage, replacing }: InstanceStatus): boolean =>
-    stage.kind === "settled" ? stage.arrival === "withLeader" : replacing === clusterId;
-  if (all.some(isLate)) return null;
+  if (followsLateDeploy(all, clusterId)) return null;
   return "no listed instance is a newcomer that was still joining when the cluster stopped, so its voters may return";
+}
+
+/** Condition 2. Instances of which none has been ready would have restored, had they not met an earlier newcomer. */
+function followsLateDeploy(all: readonly InstanceRecord[], clusterId: string): boolean {
+  const isLate = ({ stage, replacing }: InstanceRecord): boolean =>
+    stage.kind === "settled" ? stage.arrival === "withLeader" : replacing === clusterId;
+  const wasReady = ({ stage }: InstanceRecord): boolean => stage.kind === "settled" && stage.arrival === undefined;
+  return all.some(isLate) || !all.some(wasReady);
 }
 
 function obstacleAt(instance: InstanceStatus, clusterId: string, listed: ReadonlySet<string>): string | null {

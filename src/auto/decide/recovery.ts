@@ -133,7 +133,7 @@ function obstacleToForgetting(situation: Situation, stage: Settled, request: Rec
 function obstacleInPolls(
   situation: Situation,
   stage: Settled,
-  { dead, listFailure }: RecoveryRequest,
+  { dead, listFailure, isAutomatic }: RecoveryRequest,
 ): Obstacle | null {
   const { node, polls, process, options } = situation;
   if (node?.hasLeader === true) return { reason: "this instance has a leader, so there is nothing to recover" };
@@ -145,8 +145,8 @@ function obstacleInPolls(
   for (const poll of polls) {
     const isOwn = poll.address === options.httpAddr || latestStatus(poll)?.processId === process.processId;
     if ("status" in poll || isOwn || (dead.includes(poll.address) && poll.isPending !== true)) continue;
-    const reason = `${poll.address} ${poll.failure}. If it is gone for good, add --dead ${poll.address}`;
-    return { reason, isTransient: true };
+    const advice = isAutomatic ? "" : `. If it is gone for good, add --dead ${poll.address}`;
+    return { reason: `${poll.address} ${poll.failure}${advice}`, isTransient: true };
   }
   return null;
 }
@@ -188,7 +188,9 @@ function obstacleInLogs(member: MemberSituation, { isAutomatic, ageMs }: Recover
     return { reason: `${count} of ${voters.length} voters respond. That is a majority, which can elect a leader` };
   if (latest.end === own) return index > 0 ? null : { reason: "this instance holds no data yet" };
   const ends = `term ${term}, index ${index}; this instance has term ${own.term}, index ${own.index}`;
-  return { reason: `${latest.address} has a later log (${ends}). Recover that instance instead` };
+  return {
+    reason: `${latest.address} has a later log (${ends})${isAutomatic ? "" : ". Recover that instance instead"}`,
+  };
 }
 
 function stillVoting(member: MemberSituation): Obstacle | null {
@@ -224,6 +226,8 @@ function decideResponse(member: MemberSituation): RecoveryStep | null {
   if (stop === undefined) return attempts.length === 0 ? null : stopFor(member, attempts);
   if (attempts.length === 0) return { kind: "write", record: { ...record, stage: voting } };
   if (JSON.stringify(attempts) !== JSON.stringify(known)) return stopFor(member, attempts);
+  if (member.isRecoveryHeldUp !== true && attempts.every(({ isAutomatic }) => isAutomatic))
+    return { kind: "wait", reason: "this instance has stopped voting for an automatic recovery" };
   const reason =
     "this instance has stopped voting for the recovery of another. If that one is gone for good, run " +
     "`balsa recover --endpoints URL` with the URL of a remaining voter";

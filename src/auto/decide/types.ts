@@ -319,6 +319,8 @@ export interface Situation {
   /** The time since `knowsLeader` last held, or since the process, its cluster or its node first started. */
   readonly leaderlessMs: number;
   readonly outage?: Outage | undefined;
+  /** Whether a condition of the automatic recovery is still missing after a long time without a leader. */
+  readonly isRecoveryHeldUp?: boolean;
   /** One for each listed address, this instance's included. */
   readonly polls: readonly Poll[];
   /** How long the list has been unchanged. Infinity for a fixed list. */

@@ -3,15 +3,13 @@
  * Tells the log, the peers, the other processes on the directory and the program where an instance stands.
  */
 
+import { currentClusterId, expectsRecovery } from "../decide/late-deploy.ts";
 import type { Announcement, Task } from "./effects.ts";
 import { listFailureOf } from "./list.ts";
 import { eagerMs } from "./resting.ts";
 import { enqueue, log, type Step } from "./state.ts";
-import { isAlone, knownMembers, reportOf } from "./views.ts";
+import { isAlone, isLongOutage, knownMembers, reportOf, situationOf } from "./views.ts";
 import { isLineDue } from "./wait-log.ts";
-
-/** After this long without a leader, a wait is logged as an error. */
-const outageErrorMs = 60_000;
 
 const noEtcdPortWarning =
   `etcd's port (--etcd) stays closed while this instance has no node: only voters and standbys run a node. ` +
@@ -62,15 +60,25 @@ function show(step: Step, waitsFor: string | null): void {
 }
 
 function logWait(step: Step, text: string | null): void {
-  const { recovery, atMs, logs } = step.state;
-  const outage = step.nowMs - atMs.led < outageErrorMs ? null : recovery.outage;
-  const line =
-    text !== null && outage?.obstacle ? `${text}. An automatic recovery is held up: ${outage.obstacle}` : text;
-  if (isLineDue(logs.wait, line, step.nowMs))
-    log(step, outage === null ? waitLevel(step) : "error", `waiting: ${line}`);
+  const line = text === null ? null : `${text}${recoveryNote(step)}`;
+  if (isLineDue(step.state.logs.wait, line, step.nowMs)) log(step, waitLevel(step), `waiting: ${line}`);
 }
 
-function waitLevel({ state, nowMs }: Step): "warn" | "info" {
+/** A sentence to append, which says how far the automatic recovery is. Empty if none is in sight. */
+function recoveryNote(step: Step): string {
+  const { outage, request } = step.state.recovery;
+  if (request?.isAutomatic) return ". An automatic recovery is in progress";
+  if (!outage?.delay || request !== null) return "";
+  const { kind, reason } = outage.delay;
+  if (kind === "progress") return `. An automatic recovery is in progress: ${reason}`;
+  const situation = situationOf(step.state, step);
+  if (situation.isRecoveryHeldUp) return `. An automatic recovery is held up: ${reason}`;
+  const isDue = expectsRecovery(situation, currentClusterId(situation) ?? "");
+  return isDue ? `. An automatic recovery is due, but ${reason}` : "";
+}
+
+function waitLevel({ state, nowMs }: Step): "error" | "warn" | "info" {
+  if (isLongOutage(state, nowMs)) return state.recovery.outage?.delay?.kind === "obstacle" ? "error" : "warn";
   const isCopying = state.node?.isNew === true;
   // A process that takes over a directory has resolved long ago, so nothing else shows that it is stuck.
   const isOverdue = state.config.isTakeOver && nowMs - state.atMs.started >= eagerMs;

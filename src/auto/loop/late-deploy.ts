@@ -12,7 +12,14 @@ import type { BackupsStep } from "../backups/state.ts";
 import { tagOf } from "../decide/backup-name.ts";
 import { statusOf } from "../decide/decide.ts";
 import { forgottenRecord } from "../decide/forgetting.ts";
-import { currentClusterId, logsAmong, obstacleInFleet, outageMsMin, recovererAmong } from "../decide/late-deploy.ts";
+import {
+  currentClusterId,
+  leadsReplacement,
+  logsAmong,
+  obstacleInFleet,
+  outageMsMin,
+  recovererAmong,
+} from "../decide/late-deploy.ts";
 import { replacementLineage } from "../decide/restore.ts";
 import { processesOf } from "../decide/survey.ts";
 import { comparePositions, type InstanceStatus, type LogEnd, type Situation } from "../decide/types.ts";
@@ -20,7 +27,7 @@ import type { Assessment } from "../history/assess.ts";
 import { withBackups } from "./backups.ts";
 import type { NextRecoveryStep } from "./effects.ts";
 import { listFailureOf } from "./list.ts";
-import type { OutageState, Step } from "./state.ts";
+import type { OutageState, RecoveryDelay, Step } from "./state.ts";
 
 const relistMs = 2_000;
 const retryMsMin = 5_000;
@@ -41,14 +48,14 @@ export function watchOutage(step: Step, situation: Situation): NextRecoveryStep 
     recovery.outage = null;
     return null;
   }
-  recovery.outage ??= { sinceMs: nowMs, destination: null, obstacle: null, failures: 0, retryAtMs: nowMs };
+  recovery.outage ??= { sinceMs: nowMs, destination: null, delay: null, failures: 0, retryAtMs: nowMs };
   const { outage } = recovery;
   if (nowMs < outage.retryAtMs) return null;
   const plan = planRecovery(step, situation, outage);
-  outage.obstacle = typeof plan === "string" ? plan : null;
-  if (typeof plan === "string") return null;
+  outage.delay = "reason" in plan ? plan : null;
+  if ("reason" in plan) return null;
   if (state.record.claim !== undefined) {
-    outage.obstacle = "the last attempt is not yet marked as withdrawn among the backups";
+    outage.delay = obstacle("the last attempt is not yet marked as withdrawn among the backups");
     return null;
   }
   const { clusterId } = plan.cluster;
@@ -62,7 +69,7 @@ export function watchOutage(step: Step, situation: Situation): NextRecoveryStep 
 export function claimReplacement(step: Step, situation: Situation, outage: OutageState): NextRecoveryStep {
   const { record, backups } = step.state;
   const plan = planRecovery(step, situation, outage);
-  if (typeof plan === "string") return { kind: "reject", reason: plan };
+  if ("reason" in plan) return { kind: "reject", reason: plan.reason };
   const { claim } = record;
   const { assessment, backup, end, log, stopped } = plan;
   if (claim === undefined) {
@@ -79,18 +86,19 @@ export function claimReplacement(step: Step, situation: Situation, outage: Outag
 
 /** Each attempt stops the nodes and may leave files in the destination, so the pause between attempts grows. */
 export function onAttemptFailed(outage: OutageState, reason: string, nowMs: number): void {
-  outage.obstacle = reason;
+  outage.delay = obstacle(reason);
   outage.retryAtMs = nowMs + Math.min(retryMsMin * 2 ** outage.failures++, retryMsMax);
 }
 
-/** Returns the first condition that is missing as a text. Only the instance that acts for all gets a plan. */
-function planRecovery(step: Step, situation: Situation, outage: OutageState): Plan | string {
+/** Only the instance that acts for all gets a plan. */
+function planRecovery(step: Step, situation: Situation, outage: OutageState): Plan | RecoveryDelay {
   const { backups, list } = step.state;
   const clusterId = currentClusterId(situation) ?? "";
   const all = [statusOf(situation), ...processesOf(situation)];
-  if (backups === null) return "this instance lacks backups.restore";
-  const obstacle = obstacleInFleet(situation, all, clusterId) ?? listFailureOf(list);
-  return obstacle ?? withBackups(step, backups, (inner) => planFromBackups(inner, outage, all, clusterId));
+  if (backups === null) return obstacle("this instance lacks backups.restore");
+  const inFleet = obstacleInFleet(situation, all, clusterId) ?? listFailureOf(list);
+  if (inFleet !== null) return obstacle(inFleet);
+  return withBackups(step, backups, (inner) => planFromBackups(inner, outage, all, clusterId));
 }
 
 function planFromBackups(
@@ -98,27 +106,51 @@ function planFromBackups(
   outage: OutageState,
   all: readonly InstanceStatus[],
   clusterId: string,
-): Plan | string {
+): Plan | RecoveryDelay {
   const { state, situation } = step;
   const { files, config } = state;
   const { id, claim } = situation.record;
   ensureListedAfter(step, files.listedAtMs + relistMs);
   const assessment = assessmentOf(state, step);
-  if (files.listFailure !== null) return `the backups in ${config.location} cannot be listed: ${files.listFailure}`;
+  if (files.listFailure !== null)
+    return obstacle(`the backups in ${config.location} cannot be listed: ${files.listFailure}`);
   if (assessment === null || files.listedFromMs < outage.sinceMs)
-    return `${config.location} has not listed the backups`;
+    return obstacle(`${config.location} has not listed the backups`);
   // Two machines may have different directories at one path, so the best backup is compared too.
   outage.destination = tagOf(`${config.location} ${assessment.history.clusters.get(clusterId)?.backups[0]?.name}`);
   const logs = logsAmong(all);
   const replacement = planReplacement(state, assessment, { clusterId, logs, claim });
-  if (typeof replacement === "string") return replacement;
+  if (typeof replacement === "string") {
+    // The destination shows a peer's claim as a later cluster. That peer checks the same conditions.
+    const claimant = all.find((instance) => instance.id !== id && leadsReplacement(instance, clusterId));
+    return claimant === undefined ? obstacle(replacement) : progress(`${claimant.httpAddr} leads it: see its log`);
+  }
   const other = all.find((instance) => instance.outage?.destination !== outage.destination);
-  if (other !== undefined) return `${other.httpAddr} does not show the same destination and backups`;
+  if (other?.outage?.destination === null)
+    return progress(`${other.httpAddr} has yet to list the backups: see its log`);
+  if (other !== undefined) return obstacle(`${other.httpAddr} does not show the same destination and backups`);
   const recoverer = recovererAmong(all);
-  if (recoverer === undefined) return "the founding of its replacement has not finished";
-  if (recoverer.id !== id) return `${recoverer.httpAddr} has yet to verify the best backup and recover: see its log`;
+  if (recoverer === undefined)
+    return (isFoundingBlocked(all) ? obstacle : progress)("the founding of its replacement has not finished");
+  if (recoverer.id !== id)
+    return progress(`${recoverer.httpAddr} has yet to verify the best backup and recover: see its log`);
   const { name } = replacement.backup;
   const fetch = ensureFetched(step, { kind: "fetch", name, isForRecovery: true });
-  if (fetch.failure !== null) return `the best backup ${name} cannot be verified: ${fetch.failure}`;
-  return fetch.state === "verified" ? { ...replacement, assessment, log: logs[0] } : `${name} is still being fetched`;
+  if (fetch.failure !== null) return obstacle(`the best backup ${name} cannot be verified: ${fetch.failure}`);
+  if (fetch.state !== "verified") return progress(`${name} is still being fetched`);
+  return { ...replacement, assessment, log: logs[0] };
+}
+
+/** Whether an instance cannot restore, or has promised a founding of which a voter is gone. */
+function isFoundingBlocked(all: readonly InstanceStatus[]): boolean {
+  const voters = all.flatMap(({ stage }) => (stage.kind === "promised" ? stage.founding.voters : []));
+  return all.some(({ backups }) => backups?.obstacle) || voters.some((voter) => !all.some(({ id }) => id === voter.id));
+}
+
+function obstacle(reason: string): RecoveryDelay {
+  return { kind: "obstacle", reason };
+}
+
+function progress(reason: string): RecoveryDelay {
+  return { kind: "progress", reason };
 }

@@ -33,12 +33,17 @@ export interface LoopConfig {
  */
 export type Phase = "loading" | "starting" | "running" | "leaving" | "stopping" | "ended";
 
+export interface RecoveryDelay {
+  readonly kind: "obstacle" | "progress";
+  readonly reason: string;
+}
+
 /** What an instance knows about a long time without a leader (`late-deploy.ts`). */
 export interface OutageState {
   readonly sinceMs: number;
   destination: Outage["destination"];
-  /** Why the instance does not recover the cluster by itself. */
-  obstacle: string | null;
+  /** Why the instance does not recover the cluster now: a missing condition, or a step that is running. */
+  delay: RecoveryDelay | null;
   /** Its failed attempts, and the earliest time of the next. */
   failures: number;
   retryAtMs: number;

@@ -20,6 +20,9 @@ import type { Context, LoopState } from "./state.ts";
 /** How long an instance stays a plain client after it has failed as a standby. */
 const standbyBackoffMs = 600_000;
 
+/** After this long without a leader, a missing condition of the automatic recovery is an error. */
+const longOutageMs = 60_000;
+
 export interface Report extends InstanceReport {
   readonly status: InstanceStatus;
 }
@@ -38,6 +41,7 @@ export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: Conte
     recordAgeMs: nowMs - atMs.record,
     leaderlessMs: nowMs - atMs.led,
     outage: outage === null ? undefined : { found: config.cluster.found, destination: outage.destination },
+    isRecoveryHeldUp: isLongOutage(state, nowMs) && outage?.delay?.kind === "obstacle",
     polls: currentPolls(state),
     listAgeMs: stableMsOf(state.list),
     node: node === null ? null : viewOf(node, config.cluster.raftAddr),
@@ -46,6 +50,10 @@ export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: Conte
     noSlotAgeMs: nowMs - atMs.noSlot,
     unusedId,
   };
+}
+
+export function isLongOutage({ recovery, atMs }: LoopState, nowMs: number): boolean {
+  return recovery.outage !== null && nowMs - atMs.led >= longOutageMs;
 }
 
 /** What the HTTP port serves. */

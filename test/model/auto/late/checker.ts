@@ -14,6 +14,8 @@ export class LateChecker {
   /** For each claim, whether a cluster had a leader when its origin marker arrived. */
   readonly #hadRival = new Map<string, boolean>();
   #checkedWrites = 0;
+  /** The first logged wait that calls for an operator. */
+  #advice: string | undefined;
 
   constructor(stage: Stage) {
     this.#stage = stage;
@@ -25,7 +27,8 @@ export class LateChecker {
 
   /** Call it after every tick. */
   tick(): void {
-    for (const { disk } of this.#stage.production.running) {
+    for (const { disk, instance } of this.#stage.production.running) {
+      if (/balsa recover|--dead|is held up/.test(instance?.lastWait ?? "")) this.#advice ??= instance?.lastWait;
       const { claim, stage } = disk.record ?? {};
       if (claim === undefined) continue;
       if (!this.claims.has(claim.clusterId))
@@ -42,6 +45,7 @@ export class LateChecker {
     if (replacements.some((cluster) => hasWarned(cluster, /may be gone/)))
       ledger.fail("the log is accurate", "a replacement warns of a loss");
     if (!isUndisturbed) return;
+    if (replacements.length > 0 && this.#advice !== undefined) ledger.fail("the log is accurate", this.#advice);
     const lines = production.world.warnings.filter((text) => /replacement cluster|replaced|given up|alarm/.test(text));
     if (lines.length !== replacements.length) ledger.fail("the log is accurate", `it warns: ${lines.join(" | ")}`);
   }

@@ -20,12 +20,15 @@ export class LateDeploy {
   /** The step at which the recovery is disturbed, counted from its claim. Undefined for a random one. */
   readonly claimStep: number | undefined;
   readonly #old: readonly SimProcess[];
+  readonly #hasSecondDeploy: boolean;
+  readonly #metCluster = new Set<Disk>();
   readonly #sawLeader = new Set<Disk>();
   readonly #wasReady: Set<Disk>;
 
   /** Production must be serving. */
-  constructor(stage: Stage, claimStep: number | undefined) {
+  constructor(stage: Stage, claimStep: number | undefined, hasSecondDeploy: boolean) {
     this.claimStep = claimStep;
+    this.#hasSecondDeploy = hasSecondDeploy;
     this.stage = stage;
     this.clusterId = stage.cores.leaders[0]?.clusterId ?? "";
     this.#old = [...stage.production.running];
@@ -34,7 +37,10 @@ export class LateDeploy {
 
   /** Condition 2, by what the processes have seen rather than by what they have recorded. */
   get hasLateNewcomer(): boolean {
-    return this.stage.production.running.some(({ disk }) => this.#sawLeader.has(disk) && !this.#wasReady.has(disk));
+    const disks = this.stage.production.running.map(({ disk }) => disk);
+    const newcomers = disks.filter((disk) => !this.#wasReady.has(disk));
+    const late = newcomers.length === disks.length ? this.#metCluster : this.#sawLeader;
+    return newcomers.some((disk) => late.has(disk));
   }
 
   /** Whether the paused nodes could continue their cluster. */
@@ -49,6 +55,7 @@ export class LateDeploy {
     for (const { disk, instance } of this.stage.production.running) {
       if (instance === null || instance.isPaused || !this.#isInOldCluster(disk)) continue;
       const { isReady, polls, task } = instance.state;
+      this.#metCluster.add(disk);
       if (isReady) this.#wasReady.add(disk);
       const nodes = [...polls.latest.values()].flatMap((poll) => ("status" in poll ? (poll.status.node ?? []) : []));
       const isLed = nodes.some((node) => node.clusterId === this.clusterId && node.state === "voter" && node.hasLeader);
@@ -63,6 +70,7 @@ export class LateDeploy {
     const pauses = production.start().map((process) => this.#pauseDuringJoin(process));
     const stop = this.#stopOld(random.below(random.pick([2_000, 8_000])), ending);
     for (; stop.next().done !== true; yield) for (const pause of pauses) pause.next();
+    if (this.#hasSecondDeploy) yield* this.#replaceNewcomers();
     return this.#old.map(({ disk }) => disk).filter(({ core }) => core !== null);
   }
 
@@ -123,6 +131,22 @@ export class LateDeploy {
 
   #isInOldCluster({ record }: Disk): boolean {
     return record?.stage.kind === "settled" && record.stage.clusterId === this.clusterId;
+  }
+
+  /** Empty instances replace the newcomers before those recover. Skipped if a newcomer's disk may count as a voter's. */
+  *#replaceNewcomers(): Work<void> {
+    const { stage } = this;
+    const { production, random } = stage;
+    const first = [...production.running];
+    const voters = [...this.#old, ...first].flatMap(({ disk }) => disk.core?.lastConfiguration.voters ?? []);
+    if (first.some(({ disk }) => disk.core !== null && voters.includes(disk.core.id))) return;
+    if (!first.some(({ disk }) => this.#isInOldCluster(disk))) return;
+    const second = production.start();
+    this.resume();
+    yield* stage.until(() => second.some(({ disk }) => this.#isInOldCluster(disk)), 20_000);
+    yield* stage.pause(random.below(3_000));
+    yield* stage.stop(production, { processes: first });
+    for (const { instance } of second) instance?.pause();
   }
 
   *#stopOld(afterMs: number, ending: Ending | undefined): Work<void> {

@@ -14,6 +14,7 @@ export interface LateBug extends SeededBug {
   readonly only: Invariant;
   readonly scenario: ScenarioName;
   readonly claimStep?: number;
+  readonly hasSecondDeploy?: boolean;
   /** Default: one replica, which is the fastest. */
   readonly plan?: Partial<FleetsPlan>;
 }
@@ -31,6 +32,16 @@ export const lateBugs: readonly LateBug[] = [
     scenario: "longOutage",
     plan: { replicas: 6, expect: 1 },
     seed: 1,
+  },
+  {
+    name: "the newcomers of a second deploy do not recover (condition 2)",
+    file: "src/auto/decide/late-deploy",
+    text: "!all.some(wasReady)",
+    replacement: "false",
+    only: "serves in the end",
+    scenario: "undisturbed",
+    hasSecondDeploy: true,
+    seed: 10,
   },
   {
     name: "no majority has to have stopped (condition 3)",
@@ -134,11 +145,11 @@ export async function findLateBug(
     "test/model/auto/late/simulation",
     bug,
   );
-  const { scenario, claimStep, only, plan = { replicas: 1 } } = bug;
+  const { scenario, claimStep, hasSecondDeploy = false, only, plan = { replicas: 1 } } = bug;
+  const options = { scenario, claimStep, hasSecondDeploy, plan };
   for (let seed = first; seed < first + count; seed++) {
-    const { violation } = planted.simulateLateDeploy(seed, { scenario, claimStep, plan, only });
-    if (violation !== null && simulateLateDeploy(seed, { scenario, claimStep, plan }).violation === null)
-      return { seed, violation };
+    const { violation } = planted.simulateLateDeploy(seed, { ...options, only });
+    if (violation !== null && simulateLateDeploy(seed, options).violation === null) return { seed, violation };
   }
   return null;
 }

@@ -19,6 +19,8 @@ export interface LateOptions extends FleetsOptions {
   readonly scenario?: ScenarioName;
   /** As `LateDeploy.claimStep`. */
   readonly claimStep?: number | undefined;
+  /** Whether a second deploy replaces the newcomers. Default: in every other pass through the scenarios. */
+  readonly hasSecondDeploy?: boolean;
 }
 
 export interface LateResult {
@@ -30,13 +32,15 @@ export interface LateResult {
 export function simulateLateDeploy(seed: number, options: LateOptions = {}): LateResult {
   const random = new Random(Math.imul(seed, 0x9e3779b1));
   const { scenario = scenarioNames[seed % scenarioNames.length] ?? "undisturbed" } = options;
+  const { hasSecondDeploy = Math.floor(seed / scenarioNames.length) % 2 === 1 } = options;
   const plan = drawFleetsPlan(random, { ...drawOrderlyPlan(random, scenario), ...options.plan });
-  options.log?.(JSON.stringify({ scenario, ...plan }));
+  options.log?.(JSON.stringify({ scenario, hasSecondDeploy, ...plan }));
   const stage = new Stage(plan, random, new Ledger(options.only), options.log);
   const checker = new LateChecker(stage);
   let violation: string | null = null;
   try {
-    for (const run = play(stage, scenario, options); run.next().done !== true; checker.tick()) stage.tick();
+    const run = play(stage, scenario, { ...options, hasSecondDeploy });
+    for (; run.next().done !== true; checker.tick()) stage.tick();
     checker.checkWarnings(scenario === "undisturbed");
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
@@ -64,14 +68,14 @@ function drawOrderlyPlan(random: Random, scenario: ScenarioName): Partial<Fleets
   };
 }
 
-function* play(stage: Stage, scenario: ScenarioName, { claimStep }: LateOptions): Work<void> {
+function* play(stage: Stage, scenario: ScenarioName, { claimStep, hasSecondDeploy = false }: LateOptions): Work<void> {
   const { production, cores, checker } = stage;
   production.start();
   if (!(yield* stage.until(() => production.isServing, 120_000))) throw new Error("the first instances do not serve");
   yield* stage.pause(3_000);
   cores.copyMs = copyMsOf(production.world.plan);
   if (stage.random.below(3) > 0) cores.compact();
-  const deploy = new LateDeploy(stage, claimStep);
+  const deploy = new LateDeploy(stage, claimStep, hasSecondDeploy);
   for (const run = scenarios[scenario](deploy); run.next().done !== true; deploy.observe()) yield;
   yield* stage.pause(3_000);
   checker.checkAbandonedMarkers();

@@ -80,7 +80,27 @@ describe("the recovery after a late deploy", () => {
     expect(obstacleAmong([], { polls: [waiting(2), waiting(3), waiting(4)] })).to.equal("this instance is not listed");
   });
 
-  it("waits if all were ready before, or have met the cluster during the outage", () => {
+  it("may start if none was ever ready, even if all have met the cluster during the outage", () => {
+    const stage: Settled = { ...settled, arrival: "withoutLeader" };
+    const others = [waiting(2, { stage }), waiting(3, { stage })];
+    expect(obstacleAmong(others, { record: recordOf(1, stage) })).to.equal(null);
+  });
+
+  it("advises no command while its nodes are stopped, unless it is held up", () => {
+    const stage = { ...member, stop: { attempts: [{ ...candidate(1), isAutomatic: true }], logEnd } };
+    const leading = at(1, [down(2)], { record: recordOf(1, stage), node: joining });
+    expect(decideRecovery(leading, { dead: [], listFailure: null, ageMs: 0, isAutomatic: true })).to.eql({
+      kind: "wait",
+      reason: "recovering: app-2:8091 refuses the connection",
+    });
+    const following = at(2, [waiting(1, { stage })], { record: recordOf(2, stage), node: joining });
+    const waitOf = (isRecoveryHeldUp: boolean): string =>
+      JSON.stringify(decideRecovery({ ...following, isRecoveryHeldUp }, null));
+    expect(waitOf(false)).to.include("an automatic recovery").and.not.include("balsa recover");
+    expect(waitOf(true)).to.include("balsa recover");
+  });
+
+  it("waits if some were ready before, and the others have met the cluster during the outage", () => {
     const others = [waiting(2), waiting(3, { stage: { ...settled, arrival: "withoutLeader" } })];
     expect(obstacleAmong(others, { record: recordOf(1, settled) })).to.include("no listed instance is a newcomer");
   });

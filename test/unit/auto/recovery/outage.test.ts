@@ -9,7 +9,7 @@ import { type LoopState, newLoop } from "../../../../src/auto/loop/state.ts";
 import { stepLoop } from "../../../../src/auto/loop/step.ts";
 import { situationOf } from "../../../../src/auto/loop/views.ts";
 import { backup, by, clusterOf, from, marker, originMarker, ran, series } from "../backups/files.ts";
-import { at, ours, peer, processOf, recordOf, settled } from "../fixtures.ts";
+import { at, candidate, ours, peer, processOf, recordOf, settled } from "../fixtures.ts";
 
 const stage = { ...settled, clusterId: clusterOf(1), arrival: "withLeader" } as const;
 const complete = [...ran(1, null), backup(1, 5, by("n1")), backup(1, 5, by("n2"))];
@@ -26,9 +26,11 @@ const place = { name: "app", isAlone: false, series, location: "/backups", comma
 const plan = { ...place, everyMs: 60_000, hasInterval: true, keep: 1, recentBytes: 0, restore: true };
 
 interface Outcome {
-  readonly kind: "error" | "givenUp";
+  readonly kind: "error" | "givenUp" | "waiting";
   readonly atMs: number;
   readonly message: string;
+  /** What was logged before. */
+  readonly lines: readonly string[];
 }
 
 function runningLoop(): LoopState {
@@ -44,25 +46,28 @@ function runningLoop(): LoopState {
   return state;
 }
 
-/** Runs a late newcomer without a node until its first error, or until it gives up its cluster. Requests end at once. */
-function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}): Outcome {
+/** Runs a late newcomer without a node for two minutes, until its first error, or until it gives up its cluster. */
+function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}, isFetchSlow = false): Outcome {
   const state = runningLoop();
+  const lines: string[] = [];
   const inputs: Input[] = [];
   for (let atMs = 0; atMs < 120_000; atMs += 250) {
     const context = { nowMs: atMs, wallMs: atMs, unusedId: ours, progress: null };
     for (const effect of stepLoop(state, inputs.shift() ?? { kind: "tick" }, context)) {
-      if (effect.kind === "log" && effect.level === "error") return { kind: "error", atMs, message: effect.message };
+      if (effect.kind === "log" && effect.level === "error")
+        return { kind: "error", atMs, message: effect.message, lines };
+      if (effect.kind === "log") lines.push(effect.message);
       if (effect.kind !== "backups") continue;
       if (effect.effect.kind === "list")
         inputs.push({
           kind: "backups",
           input: { kind: "listed", listing: { names, otherSeries: [], older: [], ownOlder: [] } },
         });
-      if (effect.effect.kind === "fetch")
+      if (effect.effect.kind === "fetch" && !isFetchSlow)
         inputs.push({ kind: "backups", input: { kind: "fetched", name: effect.effect.name, failure: null } });
     }
     if (state.task?.kind === "writeRecord" && state.task.record.replacing === stage.clusterId)
-      return { kind: "givenUp", atMs, message: "" };
+      return { kind: "givenUp", atMs, message: "", lines };
     const shown = {
       stage,
       restores: true,
@@ -70,7 +75,7 @@ function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}
     };
     for (const n of [1, 2, 3]) recordResponse(state.polls, peer(n, { ...shown, ...(n === 3 && third) }));
   }
-  return expect.fail("the instance waits without an error");
+  return { kind: "waiting", atMs: 120_000, message: lines.at(-1) ?? "", lines };
 }
 
 describe("the time without a leader", () => {
@@ -102,6 +107,26 @@ describe("a late newcomer without a leader", () => {
     expect(atMs).to.be.within(30_000, 35_000);
   });
 
+  it("says that a recovery is due, unless the fleet rules it out", () => {
+    expect(outcomeOf(complete).lines.join()).to.include("an automatic recovery is due");
+    expect(outcomeOf(complete, { restores: false }).lines.join()).not.to.include("automatic recovery");
+  });
+
+  it("logs no error and advises no command during a long download", () => {
+    const { kind, message, lines } = outcomeOf(complete, {}, true);
+    expect(kind).to.equal("waiting");
+    expect(message).to.match(/An automatic recovery is in progress: .* is still being fetched/);
+    expect(lines.join()).not.to.include("balsa recover");
+  });
+
+  it("does not report the claim of a recovering peer as a later cluster", () => {
+    const logEnd = { nodeId: "n3", term: 1, index: 1, voters: [] };
+    const stop = { attempts: [{ ...candidate(3), isAutomatic: true }], logEnd };
+    const { message, lines } = outcomeOf([...complete, originMarker(2, from(1, 5))], { stage: { ...stage, stop } });
+    expect(message).to.include("An automatic recovery is in progress: app-3:8091 leads it");
+    expect(lines.join()).not.to.include("balsa recover");
+  });
+
   const cases: [string, readonly string[], Partial<InstanceStatus>?][] = [
     ["app-3:8091 lacks backups.restore", complete, { restores: false }],
     ["app-3:8091 does not show the same destination", complete, { outage: { found: true, destination: "other" } }],
@@ -112,7 +137,10 @@ describe("a late newcomer without a leader", () => {
   for (const [condition, names, third] of cases) {
     it(`logs an error after a minute that says "${condition}"`, () => {
       const { message, atMs } = outcomeOf(names, third);
-      expect(message).to.include("An automatic recovery is held up").and.include(condition);
+      expect(message)
+        .to.include("An automatic recovery is held up")
+        .and.include(condition)
+        .and.include("balsa recover");
       expect(atMs).to.be.within(60_000, 61_000);
     });
   }
