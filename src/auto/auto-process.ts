@@ -22,7 +22,7 @@ import type { CheckedOptions } from "./check-options.ts";
 import { makeClusterClient } from "./client.ts";
 import { DefaultLog } from "./default-log.ts";
 import { InstanceDirectory, type Owner } from "./directory.ts";
-import { setDrainOf } from "./hand-over/drain.ts";
+import { runningJobsOf, setDrainOf } from "./hand-over/drain.ts";
 import { keepsDirectory } from "./hand-over/ending.ts";
 import { startExit } from "./hand-over/exit.ts";
 import { HeldFailures } from "./hand-over/held-failures.ts";
@@ -52,6 +52,7 @@ export class AutoProcess implements ExitHook {
   readonly #log: Logger;
   readonly #runner: InstanceRunner;
   readonly #failures = new HeldFailures();
+  #runningTasks: () => readonly string[] = () => [];
   #isAskedToStop = false;
   /** Set when a signal is about to end the process. */
   #isEnding = false;
@@ -63,7 +64,10 @@ export class AutoProcess implements ExitHook {
     this.#config = config;
     if (config.options.preloads === false) skipPreloadsInTasks();
     this.#log = loggerOf(config.options.log);
-    this.#runner = new InstanceRunner(config);
+    this.#runner = new InstanceRunner(config, {
+      openTasks: () => (this.isClosing ? null : this.#runningTasks()),
+      holdFailures: (released) => this.#holdFailures(released),
+    });
   }
 
   /** Resolves when the instance is ready. Everything has stopped if it rejects. */
@@ -97,6 +101,7 @@ export class AutoProcess implements ExitHook {
   }
 
   onStopRequest(): void {
+    this.#runner.watchShutdown();
     if (this.#isAskedToStop) return;
     this.#isAskedToStop = true;
     this.#runner.markClosing();
@@ -149,6 +154,16 @@ export class AutoProcess implements ExitHook {
     return this.#config.backups?.restore === true || this.#config.isThrowaway === true;
   }
 
+  /** A signal that ends the process holds them for good. */
+  #holdFailures(released: Promise<void>): void {
+    if (!this.#isEnding) this.#failures.holdUntil(released);
+  }
+
+  #attach(client: BalsaClient): void {
+    setDrainOf(client, (usualMs) => this.#runner.startDrain(usualMs));
+    this.#runningTasks = () => [...runningJobsOf(client), ...internalsOf(client).runtime.labels];
+  }
+
   async #start(handOver: boolean, isTemporary: boolean): Promise<StartedInstance> {
     const runner = this.#runner;
     const { options, directory, backups, isAlone, skipsBackups } = this.#config;
@@ -181,7 +196,7 @@ export class AutoProcess implements ExitHook {
         intercept: this.#holdsFailures ? this.#failures.intercept : undefined,
         successorSource: () => directory.readClusterId(),
       });
-      setDrainOf(client, (usualMs) => runner.startDrain(usualMs));
+      this.#attach(client);
       if (this.#leaseFiles !== null) await startReleasing(client, this.#leaseFiles);
       signal?.throwIfAborted();
       if (isAlone && !isTemporary)
@@ -216,7 +231,7 @@ export class AutoProcess implements ExitHook {
       await sleep(this.#runner.waitMsMax(tasksStopMsMax), undefined, { until: internalsOf(client).runtime.stopAll() });
       await this.#runner.awaitNode();
     }
-    if (!this.#isEnding) this.#failures.holdUntil(this.#stopped.catch(() => undefined));
+    this.#holdFailures(this.#stopped.catch(() => undefined));
     this.#runner.stop();
   }
 }

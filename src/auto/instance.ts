@@ -78,6 +78,8 @@ export interface InstanceConfig {
   readonly readyAtMs: number | null;
   /** How long a wait for the node's removal may take, if it starts now. */
   readonly leaveLimits: () => LeaveLimits;
+  /** Whether the instance ends because the kill is near. It then does not try to leave. */
+  readonly isSuspended: () => boolean;
   /** Called once, when `auto` may resolve. */
   readonly onReady: (owner: Owner) => void;
 }
@@ -94,6 +96,7 @@ export class Instance {
   readonly #stop = new AbortController();
   readonly #backups: Backups | null;
   #hosted: HostedNode | null = null;
+  #interimBackupMs = 0;
   #wake: () => void = () => undefined;
 
   constructor(config: InstanceConfig) {
@@ -128,6 +131,21 @@ export class Instance {
   /** Whether a node from the directory is yet to run. Until it does, nothing can hand its vote over. */
   get isStarting(): boolean {
     return isStarting(this.#state);
+  }
+
+  /** Whether it has looked for a node in the directory. */
+  get isLoaded(): boolean {
+    return this.#state.phase !== "loading";
+  }
+
+  /** Whether the directory may hold a voter, even one that does not run. */
+  get mayVote(): boolean {
+    return !this.isLoaded || this.#state.node?.isStandby === false;
+  }
+
+  /** How long the slowest of its recent backups took; 0 if it has saved none. */
+  get backupMs(): number {
+    return Math.max(this.#interimBackupMs, ...(this.#state.backups?.saving.durationsMs ?? []));
   }
 
   /** The URLs at which nodes of this cluster were last seen, this instance's own first. */
@@ -226,7 +244,8 @@ export class Instance {
   /** Does nothing without `restore`. */
   async saveInterimBackup(signal: AbortSignal): Promise<void> {
     const interim = this.#interimBackup();
-    if (interim !== null) await saveInterimBackup(interim, signal, this.#log);
+    if (interim !== null)
+      this.#interimBackupMs = (await saveInterimBackup(interim, signal, this.#log)) ?? this.#interimBackupMs;
   }
 
   /** Reads the list once more. A function of the program cannot be awaited while the process exits. */
@@ -375,7 +394,8 @@ export class Instance {
   }
 
   async #leave(departing: DepartingNode): Promise<LeaveOutcome> {
-    const { list, siblings } = this.#config;
+    const { list, siblings, isSuspended } = this.#config;
+    if (isSuspended()) return "stays";
     const node = this.#node;
     assert(node !== null, "only a node leaves");
     return await leave(departing, {

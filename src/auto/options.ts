@@ -31,8 +31,8 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   readonly handOver?: boolean | undefined;
   /**
    * The time between the platform's stop signal and its kill, as `"10s"` or in milliseconds. With `backups.restore`,
-   * waits then end early enough for the final backup, which is retried until the kill. A voter also waits
-   * beyond its 20 s while a successor runs or is listed. No default.
+   * waits then end early enough for the final backup, which is retried until the kill. After SIGTERM, it is saved even if
+   * the app does not close in time. A voter also waits beyond its 20 s while a successor runs or is listed. No default.
    */
   readonly grace?: string | number | undefined;
   /**

@@ -7,6 +7,7 @@
 import { randomBytes } from "node:crypto";
 import { Agent } from "node:https";
 import { withCleanup } from "../base/async/cleanup.ts";
+import { systemClock } from "../base/async/clock.ts";
 import { sleep } from "../base/async/timer.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { codeOf, messageOf } from "../base/errors/caught.ts";
@@ -33,11 +34,14 @@ import {
   isFinalBackupDue,
   type LeaveLimits,
   leaveLimitsOf,
+  msUntilKill,
+  type StopPlan,
   type StopTime,
   waitMsMax,
   withStopRequest,
 } from "./hand-over/ending.ts";
 import { Siblings } from "./hand-over/siblings.ts";
+import { type KillRisk, SlowShutdown, type SlowShutdownDependencies } from "./hand-over/slow-shutdown.ts";
 import { Instance } from "./instance.ts";
 import { type LeaveOutcome, removalMs } from "./loop/leaving.ts";
 import { listFailureOf } from "./loop/list.ts";
@@ -82,6 +86,11 @@ export interface Resumed {
   readonly backup: FinalOutcome;
 }
 
+/** What a suspension needs from the process that has the client. */
+export interface RunnerHost extends Pick<SlowShutdownDependencies, "openTasks"> {
+  readonly holdFailures: (released: Promise<void>) => void;
+}
+
 export class InstanceRunner {
   /** The state of the final backup. */
   backup: FinalOutcome | "saving" = "none";
@@ -95,6 +104,11 @@ export class InstanceRunner {
   /** `attempt` releases the instance's lock while it is being taken, and `node` releases the node's lock. */
   readonly #abandonment = { attempt: new AbortController(), node: new AbortController() };
   readonly #waitLog = newWaitLog();
+  readonly #slowShutdown: SlowShutdown;
+  /** Ends the current instance: for good, or for a suspension. */
+  #interruption = new AbortController();
+  /** Set while no node may run, because the kill is near. */
+  #suspension: { readonly untilMs: number; readonly onSaved: () => void } | null = null;
   #instance: Instance | null = null;
   /** Also after it has ended. */
   #lastInstance: Instance | null = null;
@@ -108,18 +122,31 @@ export class InstanceRunner {
   #isClosing = false;
   /** Set when the wait for a take-over has timed out. */
   #hasGivenUp = false;
-  /** Whether `run` has finished a final backup, with any outcome. */
+  /** Whether a final backup has ended, and no other attempt is to follow. */
   #hasSaved = false;
   #time: StopTime;
   #onReady: (owner: Owner) => void = () => undefined;
 
-  constructor(config: RunnerConfig) {
+  constructor(config: RunnerConfig, host?: RunnerHost) {
     this.#config = config;
     this.#log = loggerOf(config.options.log);
     this.#time = { graceMs: config.graceMs, stopAtMs: null };
     this.siblings = new Siblings(config.directory.root);
     this.ready = new Promise((resolve) => {
       this.#onReady = resolve;
+    });
+    this.#slowShutdown = new SlowShutdown({
+      graceMs: config.graceMs,
+      clock: systemClock,
+      stopped: this.#stop.signal,
+      backupMs: () => this.#lastInstance?.backupMs ?? 0,
+      risk: () => this.#killRisk(),
+      suspend: (ms) => {
+        const saved = this.#suspend(ms);
+        host?.holdFailures(saved);
+      },
+      openTasks: () => host?.openTasks() ?? null,
+      warn: this.#log.warn,
     });
   }
 
@@ -134,7 +161,8 @@ export class InstanceRunner {
 
   /** The URLs at which nodes of the cluster were last seen. */
   get endpoints(): readonly string[] {
-    return this.#instance?.endpoints ?? this.#owner?.endpoints ?? [];
+    const instance = this.#isOwner ? this.#lastInstance : null;
+    return instance?.endpoints ?? this.#owner?.endpoints ?? [];
   }
 
   /**
@@ -142,7 +170,7 @@ export class InstanceRunner {
    * neither a vote to hand over nor a backup to save does not count.
    */
   get isTakingOver(): boolean {
-    if (!this.#isReady || this.#hasGivenUp || this.#stop.signal.aborted) return false;
+    if (!this.#isReady || this.#hasGivenUp || this.#interruption.signal.aborted) return false;
     if (this.#owner?.isLone === true && this.#config.backups?.restore !== true) return false;
     return this.#instance?.isStarting ?? (this.#hasLock || this.siblings.isPassedOn);
   }
@@ -151,6 +179,10 @@ export class InstanceRunner {
   get #knownPeers(): readonly string[] {
     const own = this.#list?.addresses ?? [];
     return own.length > 0 ? own : (this.#owner?.listed ?? []);
+  }
+
+  get #stopPlan(): StopPlan {
+    return { ...this.#time, restore: this.#config.backups?.restore === true };
   }
 
   get #isReady(): boolean {
@@ -163,7 +195,7 @@ export class InstanceRunner {
       await this.#runUntilStopped();
     } finally {
       const final = this.#stop.signal.aborted ? this.finalBackup() : null;
-      await withCleanup(this.#save(final), () => this.#unlock());
+      await withCleanup(this.#save(final), () => this.#unlock()).finally(this.#suspension?.onSaved);
     }
   }
 
@@ -172,19 +204,25 @@ export class InstanceRunner {
     this.#time = withStopRequest(this.#time, Date.now());
   }
 
+  /** After a signal on which the instance leaves: saves the final backup in time, even if the app does not close. */
+  watchShutdown(): void {
+    if (this.#config.backups?.restore === true) this.#slowShutdown.watch(msUntilKill(this.#time, Date.now()));
+  }
+
   /** The limit of a wait that comes before the final backup. */
   waitMsMax(usualMs: number): number {
-    return waitMsMax(usualMs, { ...this.#time, restore: this.#config.backups?.restore === true }, Date.now());
+    return waitMsMax(usualMs, this.#stopPlan, Date.now());
   }
 
   /** Starts the grace period, and returns the limit of a wait for the app's own work. */
   startDrain(usualMs: number): number {
     this.markStopTime();
-    return drainMsMax(usualMs, { ...this.#time, restore: this.#config.backups?.restore === true }, Date.now());
+    return drainMsMax(usualMs, this.#stopPlan, Date.now());
   }
 
   #leaveLimits(): LeaveLimits {
-    return leaveLimitsOf(leaveMsMax, { ...this.#time, restore: this.#config.backups?.restore === true }, Date.now());
+    const msUntilBackup = this.#instance?.mayVote === true ? this.#slowShutdown.msUntilBackup : undefined;
+    return leaveLimitsOf(leaveMsMax, this.#stopPlan, Date.now(), msUntilBackup);
   }
 
   /** The backup that is due once the node has stopped; null if none is. `outcome` is that of a hand-over on a thread. */
@@ -226,10 +264,10 @@ export class InstanceRunner {
 
   /** A sibling that stays takes the node over later, but it may yet be asked to stop too. */
   async leaveUnlessPassedOn(): Promise<void> {
-    const { signal } = this.#stop;
+    const { signal } = this.#interruption;
     while (!signal.aborted) {
       const instance = this.#instance;
-      if (instance !== null && !(await this.siblings.hasLiveOffer())) {
+      if (instance?.isLoaded === true && !(await this.siblings.hasLiveOffer())) {
         instance.startLeaving();
         // A voter that can be spared has left by then, and most programs have called `close()`.
         await sleep(removalMs, signal, { background: true });
@@ -288,6 +326,38 @@ export class InstanceRunner {
   /** The instance leaves its cluster, and then `run` ends. */
   stop(): void {
     this.#stop.abort();
+    this.#interruption.abort();
+  }
+
+  async #killRisk(): Promise<KillRisk> {
+    if (this.#suspension !== null) return "none";
+    if (!this.#isOwner) return this.siblings.isPassedOn ? "none" : "follower";
+    if (this.finalBackup() === null || this.#instance?.mayVote === false) return "none";
+    return (await this.siblings.hasLiveOffer()) ? "none" : "voter";
+  }
+
+  /** Resolves when the final backup has ended. */
+  #suspend(ms: number): Promise<void> {
+    return new Promise((onSaved) => {
+      this.#suspension = { untilMs: performance.now() + ms, onSaved };
+      this.#interruption.abort();
+    });
+  }
+
+  /** Keeps the directory's lock, so that no other process starts the node either. */
+  async #runSuspension(): Promise<void> {
+    if (this.#suspension === null) return;
+    const { untilMs, onSaved } = this.#suspension;
+    // It rejects only if the program's `log` throws.
+    await this.#save(this.finalBackup()).then(onSaved, onSaved);
+    await sleep(Math.max(0, untilMs - performance.now()), this.#stop.signal, { background: isTestRunner() });
+    if (this.#stop.signal.aborted) return;
+    this.#suspension = null;
+    this.#interruption = new AbortController();
+    this.#hasSaved = false;
+    this.backup = "none";
+    void this.leaveUnlessPassedOn();
+    if (this.#isOwner) this.#log.info("the process has outlived its grace period, so its node starts again");
   }
 
   /** After `markReady`, failures are logged, and it tries again. */
@@ -297,7 +367,7 @@ export class InstanceRunner {
     let conflicts = 0;
     while (!signal.aborted) {
       try {
-        await this.#runOrFollow();
+        await (this.#suspension === null ? this.#runOrFollow() : this.#runSuspension());
       } catch (cause) {
         // Instances on one machine may choose the same free entry of the list at the same time.
         const isConflict = given.http === undefined && codeOf(cause) === "EADDRINUSE";
@@ -306,7 +376,7 @@ export class InstanceRunner {
         this.#logWaiting(`this process cannot run the instance: ${messageOf(cause)}`);
         await this.#unlock();
       }
-      await sleep(retryMs, signal, { background: isTestRunner() });
+      await sleep(retryMs, this.#interruption.signal, { background: isTestRunner() });
     }
   }
 
@@ -332,7 +402,7 @@ export class InstanceRunner {
     if (final === null) return;
     this.backup = "saving";
     this.backup = await saveFinalBackup(final, this.#log);
-    this.#hasSaved = true;
+    this.#hasSaved = this.backup !== "failed" || this.#stop.signal.aborted;
   }
 
   async #followOwner(): Promise<void> {
@@ -390,11 +460,12 @@ export class InstanceRunner {
       readyAtMs: this.#readyAtMs,
       onReady: this.#onReady,
       leaveLimits: () => this.#leaveLimits(),
+      isSuspended: () => this.#suspension !== null,
     });
     this.#lastInstance = this.#instance;
     if (this.#isClosing) this.#instance.markClosing();
     try {
-      await this.#instance.run(this.#stop.signal);
+      await this.#instance.run(this.#interruption.signal);
     } finally {
       this.#instance = null;
       credentials.close();
@@ -403,7 +474,7 @@ export class InstanceRunner {
 
   /** Null if the process stops first. */
   async #awaitAddresses(list: PeerList): Promise<InstanceAddresses | null> {
-    const { signal } = this.#stop;
+    const { signal } = this.#interruption;
     const { directory, given } = this.#config;
     const previous = (await directory.readOwner())?.httpAddr;
     while (!signal.aborted) {

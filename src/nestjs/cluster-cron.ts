@@ -7,7 +7,7 @@
 
 import { Logger } from "@nestjs/common";
 import type { ModulesContainer } from "@nestjs/core";
-import { startDrain } from "../auto/hand-over/drain.ts";
+import { setRunningJobsOf, startDrain } from "../auto/hand-over/drain.ts";
 import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { messageOf } from "../base/errors/caught.ts";
@@ -71,6 +71,7 @@ export class ClusterCron {
     this.#prefix = prefix;
     this.#except = except;
     this.#unknown = new Set(except);
+    setRunningJobsOf(client, () => [...this.#runs.values()].map((name) => `@Cron(${formatValue(name)})`));
   }
 
   /** Call it before the scheduler's `onModuleInit`, which looks for `@Cron` methods. */

@@ -30,19 +30,26 @@ export interface InterimBackup {
 
 const retryMs = 1_000;
 
-/** Tries until it succeeds or `signal` aborts. Rejects only if `log` throws. */
-export async function saveInterimBackup(interim: InterimBackup, signal: AbortSignal, log: Logger): Promise<void> {
+/** Returns how many ms the successful attempt took, or null if `signal` aborts first. Rejects only if `log` throws. */
+export async function saveInterimBackup(
+  interim: InterimBackup,
+  signal: AbortSignal,
+  log: Logger,
+): Promise<number | null> {
   const store = openDestination(interim.destination);
   for (let attempt = 1; !signal.aborted; attempt++) {
     try {
+      const startMs = performance.now();
       const file = await saveOnce(interim, store, signal);
-      return log.info(`a backup was written to ${locationOf(store)} as ${file}, before the wait for a successor ends`);
+      log.info(`a backup was written to ${locationOf(store)} as ${file}, before the wait for a successor ends`);
+      return performance.now() - startMs;
     } catch (cause) {
       if (attempt === 1 && !signal.aborted)
         log.warn(`no backup could be made in ${locationOf(store)} yet: ${messageOf(cause)}`);
     }
     await sleep(retryMs, signal, { background: true });
   }
+  return null;
 }
 
 async function saveOnce(interim: InterimBackup, store: BackupStore, signal: AbortSignal): Promise<string> {

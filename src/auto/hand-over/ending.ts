@@ -12,7 +12,7 @@ export interface StopTime {
   readonly stopAtMs: number | null;
 }
 
-type StopPlan = StopTime & { readonly restore: boolean };
+export type StopPlan = StopTime & { readonly restore: boolean };
 
 /** The first request starts the grace period. A process that has outlived that period gets a new one. */
 export function withStopRequest(time: StopTime, wallMs: number): StopTime {
@@ -55,10 +55,17 @@ export interface LeaveLimits {
   readonly hasGrace?: boolean;
 }
 
-export function leaveLimitsOf(usualMs: number, time: StopPlan, wallMs: number): LeaveLimits {
+/** No wait goes beyond `msUntilBackup`, when the final backup has to start. */
+export function leaveLimitsOf(
+  usualMs: number,
+  time: StopPlan,
+  wallMs: number,
+  msUntilBackup: number = Number.POSITIVE_INFINITY,
+): LeaveLimits {
   const remainingMs = msUntilKill(time, wallMs) ?? 0;
-  const usualMsMax = waitMsMax(usualMs, time, wallMs);
-  const extendedMsMax = Math.max(usualMsMax, waitMsMax(remainingMs - stopMs, time, wallMs));
+  const limit = (ms: number): number => Math.min(waitMsMax(ms, time, wallMs), msUntilBackup);
+  const usualMsMax = limit(usualMs);
+  const extendedMsMax = Math.max(usualMsMax, limit(remainingMs - stopMs));
   return { waitMsMax: usualMsMax, extendedMsMax, hasGrace: time.graceMs !== undefined };
 }
 

@@ -39,6 +39,13 @@ export class TaskRuntime extends TaskRequests {
     onAbort(link.closing, () => void this.stopAll());
   }
 
+  /** The labels of the tasks that have not ended. Those that were asked to stop come first. */
+  get labels(): readonly string[] {
+    const tasks = [...this.#tasks];
+    tasks.sort((a, b) => Number(b.signal.aborted) - Number(a.signal.aborted));
+    return tasks.map(({ label }) => label);
+  }
+
   /**
    * Calls `attempt` again and again until the task is stopped, with a second's pause after each. What it throws goes to
    * `onError`. `label` names the task in messages, as `singleton("mailer")`.

@@ -67,7 +67,8 @@ export class TaskContext {
   readonly inContext: RunInContext = captureContext();
   /** Shared by the tasks of a client. */
   readonly pacer: Pacer;
-  readonly #label: string;
+  /** Names the task in messages. */
+  readonly label: string;
   readonly #options: TaskOptions;
   readonly #clock: Clock;
   readonly #stopping = new AbortController();
@@ -77,7 +78,7 @@ export class TaskContext {
   constructor(label: string, options: TaskOptions, clock: Clock, pacer: Pacer) {
     this.pacer = pacer;
     this.signal = this.#stopping.signal;
-    this.#label = label;
+    this.label = label;
     this.#options = options;
     this.#clock = clock;
     this.#failures = new FailureLog(label, clock);
@@ -91,7 +92,7 @@ export class TaskContext {
     return this.#ended;
   }
 
-  async stop(reason: unknown = abortError(`${this.#label} was stopped`)): Promise<void> {
+  async stop(reason: unknown = abortError(`${this.label} was stopped`)): Promise<void> {
     this.#failures.flush();
     this.#stopping.abort(reason);
     // The task waits for `run`, so `run` cannot wait for the task.

@@ -12,7 +12,7 @@ import { type Clock, install } from "@sinonjs/fake-timers";
 import { expect } from "chai";
 import { CronJob, CronTime } from "cron";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { setDrainOf } from "../../../src/auto/hand-over/drain.ts";
+import { runningJobsOf, setDrainOf } from "../../../src/auto/hand-over/drain.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { firstDataKey } from "../../../src/cli/command/backup/existing-keys.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
@@ -312,6 +312,7 @@ describe("the jobs of an app that starts or shuts down", () => {
     const { closed } = await startClosing(app);
     await pass(2);
     expect(logged).to.deep.equal([]);
+    expect(runningJobsOf(app.get(BalsaClient))).to.deep.equal(['@Cron("Jobs.run")']);
     await pass(1);
     await closed;
     expect(logged.splice(0)).to.deep.equal(['The job "Jobs.run" still runs after 2.5 s. The shutdown continues']);

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import {
   drainMsMax,
   isFinalBackupDue,
+  leaveLimitsOf,
   msUntilKill,
   waitMsMax,
   withStopRequest,
@@ -25,6 +26,11 @@ describe("the grace period", () => {
 
   it("starts again if the process has outlived it, or the clock was set back", () => {
     expect([msUntilKill(time, 11_000), msUntilKill(time, 0)]).to.eql([10_000, 10_000]);
+  });
+
+  it("ends the wait for a successor when the final backup has to start", () => {
+    expect(leaveLimitsOf(20_000, time, 8_000)).to.include({ waitMsMax: 1_500, extendedMsMax: 1_500 });
+    expect(leaveLimitsOf(20_000, time, 8_000, 500)).to.include({ waitMsMax: 500, extendedMsMax: 500 });
   });
 
   it("gives a wait half of what remains, and never more than usual", () => {
