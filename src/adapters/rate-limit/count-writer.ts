@@ -7,6 +7,7 @@ import { counterIn } from "../../client/api/item.ts";
 import { incrementCall } from "../../client/api/put.ts";
 import { isNotApplied } from "../../client/call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../../client/call/cluster-link.ts";
+import { hasCode } from "../../client/call/response.ts";
 import { internalsOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
 import { keyPath } from "../../client/support/bytes.ts";
@@ -53,7 +54,7 @@ export class CountWriter {
       background: true,
       ...this.#options,
     });
-    if (response.status !== 404) expectStatus(response, 200);
+    if (!hasCode(response, "KEY_NOT_FOUND")) expectStatus(response, 200);
   }
 
   async #delete(counts: LocalCounts, count: Count): Promise<void> {

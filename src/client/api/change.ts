@@ -4,9 +4,10 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { type JsonObject, parseJson } from "../call/response.ts";
+import { type JsonObject } from "../call/response.ts";
 import { bytesOf, requiredBytesIn } from "../support/bytes.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
+import { parseJson } from "../support/parse-json.ts";
 import { anyItemOf, type Item, itemOf, type KeyHead, objectOf } from "./item.ts";
 import { positionOf } from "./watch-position.ts";
 

@@ -7,6 +7,7 @@ import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ClusterLink, expectStatus } from "../call/cluster-link.ts";
+import { hasCode } from "../call/response.ts";
 import { checkPutOptions } from "../check/call-options.ts";
 import { checkKey, withExpiryTime } from "../check/value.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
@@ -129,7 +130,7 @@ export class Updates {
     const startedMs = clock.monotonic();
     // A failed condition is a response only if it decides every earlier attempt of this write. Otherwise this throws.
     const response = await this.#link.write(call, limits);
-    if (response.status !== 412) {
+    if (!hasCode(response, "PRECONDITION_FAILED")) {
       expectStatus(response, 204);
       return true;
     }

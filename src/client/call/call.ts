@@ -6,6 +6,7 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { Exchange } from "../transport/exchange.ts";
+import type { ProxyError } from "../transport/proxy-error.ts";
 import { clusterIdHeader, type KnownCluster } from "./known-cluster.ts";
 import { type RequestIds, type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
 
@@ -42,6 +43,8 @@ export interface Call extends CallOptions {
   readonly onPause?: ((cause: BalsaError) => void) | undefined;
   /** Called when an attempt has failed that may have been applied. The response may then be that attempt's. */
   readonly onDoubt?: (() => void) | undefined;
+  /** Awaited after each attempt that got a proxy's page. If it throws, the call ends with that error. */
+  readonly onProxyError?: ((error: ProxyError, endpoint: URL) => Promise<void>) | undefined;
   readonly retryPolicy: RetryPolicy;
   /** Assigns the write a request id just before it is sent, which replaces `retryPolicy`. */
   readonly requestIds?: RequestIds | undefined;
@@ -65,6 +68,8 @@ export interface CallResponse {
 
 /** A client's internal options, which only Balsa's own code passes. */
 export interface CallHooks {
+  /** Whether `roundsMax` applies only until a node has served a call. Commands set it. */
+  readonly liftsRoundsMax?: boolean | undefined;
   /** Replaces the client's `token`. Commands set it for a token file. */
   readonly tokenSource?: { read(): Promise<string> } | undefined;
   /** With `followMembers`: more endpoints to try when no known member responds. `auto` sets it to its peers. */

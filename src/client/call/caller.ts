@@ -23,6 +23,7 @@ import {
   exchange,
   openExchange,
 } from "../transport/exchange.ts";
+import { isTemporaryProxyPage, ProxyError } from "../transport/proxy-error.ts";
 import type { Transport } from "../transport/transport.ts";
 import {
   type Call,
@@ -36,7 +37,7 @@ import {
 import { type AttemptResult, Failures, finalResponse, foreignError, replacedError } from "./failures.ts";
 import { ClusterTracker, clusterIdHeader } from "./known-cluster.ts";
 import { type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
-import { errorOf, gatewayFailureOf, isRejectedToken } from "./response.ts";
+import { errorOf, isRejectedToken } from "./response.ts";
 
 export interface CallerOptions {
   readonly transport: Transport;
@@ -80,7 +81,7 @@ export class Caller {
   readonly clock: Clock;
   readonly #endpoints: Endpoints;
   readonly #timeoutMs: number;
-  readonly #roundsMax: number;
+  #roundsMax: number;
   readonly #transport: Transport;
   readonly #hooks: CallHooks;
   readonly #credentials: Readonly<Record<string, string>>;
@@ -215,7 +216,7 @@ export class Caller {
       const remainingMs = Math.ceil(deadline - this.clock.monotonic() - pauseMs);
       if (remainingMs <= 0 || this.closed) break;
       if (pauseMs > 0) {
-        call.onPause?.(failures.finalError("every endpoint has failed"));
+        call.onPause?.(failures.finalError(false));
         await sleep(pauseMs, call.signal, { background: call.background, clock: this.clock });
         call.signal?.throwIfAborted();
       }
@@ -260,9 +261,10 @@ export class Caller {
       if (failures.uncertainError !== undefined && retryPolicy.kind !== "idempotent")
         cluster ??= response === undefined ? sentTo : this.clusters.of(response);
       retryPolicy = nextRetryPolicy(retryPolicy, error, failures.uncertainError !== undefined);
-      pauseMs = rotation.advance() ? pauseAfter(rotation.rounds, response) : 0;
+      const retryAfter = error instanceof ProxyError ? error.retryAfter : response?.headers.get("retry-after");
+      pauseMs = rotation.advance() ? pauseAfter(rotation.rounds, retryAfter, this.clock) : 0;
     }
-    throw failures.finalError(this.closed ? "this client is closed" : "timed out before the request was sent");
+    throw failures.finalError(this.closed);
   }
 
   async #awaitPrerequisite(follows: Promise<unknown>, call: Call): Promise<void> {
@@ -289,11 +291,14 @@ export class Caller {
         throw foreignError(endpoint, error);
       }
       this.clusters.observe(response, sentTo);
-      if (error === undefined || !mayRetry(call.retryPolicy, error)) this.#endpoints.prefer(endpoint);
-      else this.#onEndpointFailure?.();
+      if (error === undefined || !mayRetry(call.retryPolicy, error)) {
+        this.#endpoints.prefer(endpoint);
+        if (this.#hooks.liftsRoundsMax === true) this.#roundsMax = Number.POSITIVE_INFINITY;
+      } else this.#onEndpointFailure?.();
       return { kind: "responded", response, error };
     } catch (cause) {
       if (!(cause instanceof BalsaError)) throw cause;
+      if (cause instanceof ProxyError) await call.onProxyError?.(cause, endpoint);
       if (isTransient(cause)) {
         this.#endpoints.avoid(endpoint);
         this.#onEndpointFailure?.();
@@ -310,8 +315,7 @@ export class Caller {
       const response = await (hasCredentials(endpoint)
         ? this.#sendWithPassword(endpoint, { ...call, path }, timeouts, send)
         : this.#sendRequest(endpoint, { ...call, path }, this.#credentialsFor(endpoint, call), timeouts, send));
-      const failure = "body" in response ? gatewayFailureOf(response, endpoint) : undefined;
-      if (failure !== undefined) throw failure;
+      if ("body" in response && isTemporaryProxyPage(response)) throw new ProxyError(response, endpoint);
       const location =
         response.status === 307 || response.status === 308 ? response.headers.get("location") : undefined;
       if (location === undefined) return response;
@@ -418,8 +422,9 @@ function hasSessionEnded(retryPolicy: RetryPolicy, error: BalsaError | undefined
 }
 
 /** Exponential backoff per round, reduced by up to half at random so that clients do not all retry at once. */
-function pauseAfter(rounds: number, response: AnyResponse | undefined): number {
-  const retryAfterMs = Number(response?.headers.get("retry-after") ?? 0) * 1000;
+function pauseAfter(rounds: number, retryAfter: string | undefined, clock: Clock): number {
+  // The header has either seconds or a date.
+  const retryAfterMs = retryAfter?.endsWith("GMT") ? Date.parse(retryAfter) - clock.now() : Number(retryAfter) * 1000;
   const backOffMs = Math.min(pauseMsMin * 2 ** (rounds - 1), pauseMsMax);
   const leastMs = Number.isFinite(retryAfterMs) ? Math.min(retryAfterMs, pauseMsMax) : 0;
   return Math.ceil(Math.max(backOffMs * (1 - Math.random() / 2), leastMs));

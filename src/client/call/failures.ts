@@ -61,9 +61,12 @@ export class Failures {
   }
 
   /** The error for the whole call. In order of preference: an unknown outcome, a node's error, a connection error. */
-  finalError(fallbackMessage: string): BalsaError {
+  finalError(isClosed: boolean): BalsaError {
     const error = this.uncertainError ?? this.#responseError ?? this.#connectionError;
-    return error ?? new BalsaError("UNREACHABLE", [...this.#unreachable].join("; ") || fallbackMessage);
+    if (error !== undefined) return error;
+    if (this.#unreachable.size > 0) return new BalsaError("UNREACHABLE", [...this.#unreachable].join("; "));
+    if (isClosed) return new BalsaError("UNREACHABLE", "this client is closed");
+    return new BalsaError("TIMEOUT", "timed out before the request was sent", "not-applied");
   }
 }
 

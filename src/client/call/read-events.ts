@@ -9,6 +9,7 @@ import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { EventStreamReader, type StreamEvent } from "../support/event-stream.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";
+import { BufferCheck } from "./buffer-check.ts";
 import { type Call, isTransient } from "./call.ts";
 import type { ClusterLink } from "./cluster-link.ts";
 import { interruptedError } from "./failures.ts";
@@ -42,11 +43,14 @@ const pauseMsMin = 50;
 export async function readEvents(link: ClusterLink, signal: AbortSignal, reader: EventReader): Promise<void> {
   const { clock } = link;
   const { silenceMs, pauseMsMax, patienceMs = Number.POSITIVE_INFINITY } = reader;
+  const bufferCheck = new BufferCheck(link);
   let failures = 0;
   let servedMs = clock.monotonic();
   while (!signal.aborted) {
     let wasServed = false;
     let isOpen = false;
+    let hasTimedOut = false;
+    const startedMs = clock.monotonic();
     try {
       const request = reader.request();
       const headers = { accept: "text/event-stream", ...request.headers };
@@ -75,7 +79,9 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
       if (!wasServed && clock.monotonic() - servedMs > patienceMs) throw interruptedError("the watch", cause);
       reader.onFailure?.(cause);
       if (!isOpen) reader.onShortage?.(cause);
+      hasTimedOut = cause instanceof BalsaError && cause.code === "TIMEOUT";
     }
+    bufferCheck.onEnd(!wasServed && (isOpen ? clock.monotonic() - startedMs >= silenceMs : hasTimedOut), signal);
     const pauseMs = Math.min(pauseMsMin * 2 ** failures, pauseMsMax) * (1 - Math.random() / 2);
     failures += 1;
     await sleep(pauseMs, signal, { clock, background: true });

@@ -6,7 +6,7 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import { keysIn, type RangeOperation } from "../api/transaction.ts";
-import { isObject, parseJson } from "../call/response.ts";
+import { isObject } from "../call/response.ts";
 import {
   deadOf,
   finishedAtOf,
@@ -22,6 +22,7 @@ import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
 import { oldestDueTime } from "../recipes/queue/wait-time.ts";
 import { bytesOf, textOf } from "../support/bytes.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
+import { parseJson } from "../support/parse-json.ts";
 import { afterPrefix, utf8Of } from "./key-bytes.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";
 import type { ValueStart, ValueStarts } from "./value-starts.ts";

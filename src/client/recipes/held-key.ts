@@ -13,6 +13,7 @@ import { itemOf } from "../api/item.ts";
 import { type Compare, transactionRequest, transactionResultOf } from "../api/transaction.ts";
 import { type Call, isTransient } from "../call/call.ts";
 import { type ClusterLink, expectJson, storeRevisionOf } from "../call/cluster-link.ts";
+import { hasCode } from "../call/response.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { keyPath } from "../support/bytes.ts";
 import { retryPauseMs } from "../tasks/requests.ts";
@@ -122,7 +123,7 @@ export class HeldKey {
     const { key, fence, cluster } = this.queueKey;
     const headers = { accept: "application/json" };
     const response = await this.#link.sendRead({ method: "GET", path: keyPath(key), headers, cluster, ...options });
-    if (response.status === 404) return undefined;
+    if (hasCode(response, "KEY_NOT_FOUND")) return undefined;
     return itemOf(expectJson(response)).createRevision === fence ? storeRevisionOf(response) : undefined;
   }
 

@@ -11,7 +11,8 @@ import { keysIn, transactionRequest, transactionResultOf } from "../api/transact
 import type { Call, CallOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { errorOf, revisionIn } from "../call/response.ts";
+import { BlockedRouteError } from "../call/optional-routes.ts";
+import { errorOf, hasCode, revisionIn } from "../call/response.ts";
 import { checkBytes, checkKey } from "../check/value.ts";
 import type { KeyLike } from "../support/bytes.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
@@ -43,7 +44,7 @@ const listingClusterVersion = 12;
 /** Writers wait for the range, so it is short. A longer queue takes longer than one more read in any case. */
 const listedKeysMax = 16;
 /** How a proxy that allows a plain put may reject the route of transactions, or their larger body. */
-const refusals: readonly number[] = [403, 404, 405, 413];
+const refusals: readonly number[] = [403, 405, 413];
 
 /** Creates a queue key. If the cluster allows it, the same request lists the queue. */
 export async function joinQueue(link: ClusterLink, own: NewKey, value: KeyLike, limits: CallOptions): Promise<Arrival> {
@@ -53,7 +54,7 @@ export async function joinQueue(link: ClusterLink, own: NewKey, value: KeyLike, 
   return { queueKey: { ...own, fence, usesTransactions: false }, queue: undefined };
 }
 
-/** Undefined if nothing was written, and a plain put may succeed or explain why not. */
+/** Undefined if a plain put may succeed, or explain why not. Its condition keeps it from writing the key twice. */
 async function putAndList(
   link: ClusterLink,
   own: NewKey,
@@ -69,8 +70,13 @@ async function putAndList(
   });
   // A repeat returns the first attempt's list. The key may have been deleted since.
   let mayBeOld = false;
-  const response = await write(link, own, { ...call, onDoubt: () => (mayBeOld = true) }, limits);
-  if (refusals.includes(response.status)) return undefined;
+  const response = await link.optionalRoutes
+    .call({ ...call, ...limits, onDoubt: () => (mayBeOld = true) }, prefix, (sent) => write(link, own, sent, limits))
+    .catch((cause: unknown) => {
+      if (!(cause instanceof BlockedRouteError)) throw cause;
+      return undefined;
+    });
+  if (response === undefined || refusals.includes(response.status)) return undefined;
   const { succeeded, revision, results } = transactionResultOf(expectJson(response));
   if (!succeeded) return undefined;
   const listed = results?.[1];
@@ -104,7 +110,7 @@ async function write(
 ): Promise<BufferedResponse> {
   try {
     const response = await link.write({ ...call, cluster }, limits);
-    if (response.status === 410) throw errorOf(response);
+    if (hasCode(response, "COMPACTED")) throw errorOf(response);
     return response;
   } catch (cause) {
     if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;

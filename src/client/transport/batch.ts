@@ -3,6 +3,7 @@
  * One `POST /batch`: sends its requests, and gives each its response or its error.
  */
 
+import { systemClock } from "../../base/async/clock.ts";
 import {
   batchPath,
   batchType,
@@ -13,14 +14,38 @@ import {
   sizeOf,
 } from "../../base/batch/frames.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { isTemporaryStatus, proxyRejections } from "../../base/http/proxy-response.ts";
 import { CompleteResponse, parseHeaderLines } from "./complete-response.ts";
+import { nodeErrorIn } from "./proxy-error.ts";
 import { Cancellation, TransportError, type TransportRequest, type TransportResponse } from "./transport.ts";
 
 export type Send = (request: TransportRequest) => Promise<TransportResponse>;
 
-/** With these, a node or a proxy rejects a batch before any of its requests has started. */
-const rejections: ReadonlySet<number> = new Set([301, 302, 307, 308, 400, 401, 403, 404, 405, 413, 415, 421, 429, 501]);
 const errorBytesMax = 1024 * 1024;
+const probeMsMax = 5_000;
+
+/**
+ * Whether batches reach the node, which rejects this empty one. A proxy may block the route, and its page would not
+ * show whether the writes of a real batch were applied. Never rejects.
+ */
+export async function reachesNode(send: Send, endpoint: URL, authorization: string | undefined): Promise<boolean> {
+  const cancellation = new Cancellation();
+  const timer = systemClock.setTimer(probeMsMax, () => cancellation.end(new Error("no response"))).unref();
+  try {
+    const response = await send({ ...requestOf(endpoint, authorization, []), background: true, cancellation });
+    const { status, headers } = response;
+    return nodeErrorIn({ status, headers, body: await response.whole(errorBytesMax) }) !== undefined;
+  } catch {
+    return false;
+  } finally {
+    timer.cancel();
+  }
+}
+
+function requestOf(endpoint: URL, authorization: string | undefined, frames: readonly Frame[]) {
+  const headers = { "content-type": batchType, ...(authorization === undefined ? {} : { authorization }) };
+  return { method: "POST", endpoint, path: batchPath, headers, body: encodeFrames(frames) } as const;
+}
 
 interface Entry {
   readonly request: TransportRequest;
@@ -89,16 +114,9 @@ export class Batch {
   }
 
   async #exchange(entries: readonly Entry[]): Promise<void> {
-    const { authorization } = this;
-    const response = await this.#send({
-      method: "POST",
-      endpoint: this.#endpoint,
-      path: batchPath,
-      headers: { "content-type": batchType, ...(authorization === undefined ? {} : { authorization }) },
-      body: encodeFrames(entries.map(({ frame }) => frame)),
-      background: false,
-      cancellation: this.#cancellation,
-    });
+    const frames = entries.map(({ frame }) => frame);
+    const request = requestOf(this.#endpoint, this.authorization, frames);
+    const response = await this.#send({ ...request, background: false, cancellation: this.#cancellation });
     this.#hasResponse = true;
     if (response.status !== 200) return await this.#onError(response);
     if (response.headers.get("content-type") !== batchType) throw new Error("the response to a batch is not a batch");
@@ -113,10 +131,12 @@ export class Batch {
   async #onError(response: TransportResponse): Promise<void> {
     const { status, headers } = response;
     const body = await response.whole(errorBytesMax);
-    // Callers would take it for the success of their own request.
-    if (status < 400 && !rejections.has(status)) throw new Error(`the response to a batch has the status ${status}`);
+    const isNodes = nodeErrorIn({ status, headers, body }) !== undefined;
+    const isRejected = isNodes ? status < 500 : status in proxyRejections;
+    // Callers would take such a page for the final response to their own request.
+    if (!isRejected && !isTemporaryStatus(status)) throw new Error(`the response to a batch has the status ${status}`);
     this.#onFailed();
-    if (rejections.has(status)) return this.#sendSingly();
+    if (isRejected) return this.#sendSingly();
     // A proxy may have forwarded the batch, so only the callers know which requests are safe to repeat.
     for (const { resolve } of this.#takeAll()) resolve(new CompleteResponse(status, headers, body));
   }

@@ -16,7 +16,7 @@ import {
   isBatchRoute,
   sizeOf,
 } from "../../base/batch/frames.ts";
-import { Batch, type Send } from "./batch.ts";
+import { Batch, reachesNode, type Send } from "./batch.ts";
 import type { TransportRequest, TransportResponse } from "./transport.ts";
 
 /** After a batch has failed, requests to its endpoint go singly for this long: a proxy may block the route. */
@@ -24,7 +24,7 @@ const pauseMs = 10_000;
 const noBody = new Uint8Array(0);
 
 interface EndpointState {
-  /** Whether a response has shown that the endpoint serves batches. */
+  /** Whether the node serves batches, and no proxy blocks them. */
   isSupported: boolean;
   pausedUntilMs: number;
   /** The requests that could be batched and have no response yet. */
@@ -65,11 +65,17 @@ export class Batcher {
       if (state.isSupported) return await this.#batchFor(state, request, frame).add(request, frame);
       if (performance.now() < state.pausedUntilMs) return await this.#send(request);
       const response = await this.#send({ ...request, headers: { ...request.headers, [batchHeader]: "1" } });
-      if (response.headers.has(batchHeader) && performance.now() >= state.pausedUntilMs) state.isSupported = true;
+      if (response.headers.has(batchHeader) && performance.now() >= state.pausedUntilMs)
+        void this.#probe(state, request);
       return response;
     } finally {
       state.inFlight -= 1;
     }
+  }
+
+  async #probe(state: EndpointState, { endpoint, headers }: TransportRequest): Promise<void> {
+    state.pausedUntilMs = performance.now() + pauseMs;
+    state.isSupported = await reachesNode(this.#send, endpoint, headers["authorization"]);
   }
 
   #stateOf({ href }: URL): EndpointState {

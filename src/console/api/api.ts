@@ -6,6 +6,7 @@
 import { joinSignals } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isErrorCode } from "../../base/errors/codes.ts";
+import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
 
 /** A node responds within 5 s by default, if only with an error. */
 const defaultTimeoutMs = 8_000;
@@ -74,10 +75,11 @@ function failConnection(signal: AbortSignal | undefined): never {
 
 /** The error in a response that is not `ok`. A proxy's response has no code. */
 export async function errorOf(response: Response): Promise<BalsaError> {
-  const problem: { code?: unknown; detail?: unknown } | null = await response.json().catch(() => null);
-  if (isErrorCode(problem?.code)) return new BalsaError(problem.code, String(problem.detail));
-  const isGateway = response.status >= 502 && response.status <= 504;
-  return new BalsaError(isGateway ? "CONNECTION_LOST" : "INTERNAL", `the response has the status ${response.status}`);
+  const problem: unknown = await response.json().catch(() => null);
+  if (isNodeError(problem, response.headers.get("content-type")) && isErrorCode(problem["code"]))
+    return new BalsaError(problem["code"], String(problem["detail"]));
+  const code = isTemporaryStatus(response.status) ? "CONNECTION_LOST" : "INTERNAL";
+  return new BalsaError(code, `the response has the status ${response.status}`);
 }
 
 export function codeOf(error: unknown): BalsaError["code"] | undefined {

@@ -17,8 +17,8 @@ import {
 import type { Item, KeyHead } from "../../../client/api/item.ts";
 import { keysIn } from "../../../client/api/transaction.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
-import { parseJson } from "../../../client/call/response.ts";
 import { decodeRecord, floorOf, type Times } from "../../../client/recipes/schedule/record.ts";
+import { parseJson } from "../../../client/support/parse-json.ts";
 import { type LoadedKey, quoteKey } from "../import/key-loader.ts";
 import { resolveProgress } from "./existing-repeats.ts";
 

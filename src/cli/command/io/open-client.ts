@@ -87,6 +87,7 @@ export async function runAndClose(
 
 /**
  * `roundsMax` limits a call's passes over the endpoints, so an interactive command fails quickly if none responds.
+ * Once a node has served one call, later calls are retried for their whole time.
  * `localEndpoint` is a node on this machine that replaces the endpoints.
  */
 export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: LocalEndpoint): Promise<BalsaClient> {
@@ -118,7 +119,7 @@ export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: Lo
   };
   const tokenSource = TokenFile.of(path, token);
   try {
-    return new BalsaClient(options, transport, { tokenSource });
+    return new BalsaClient(options, transport, { tokenSource, liftsRoundsMax: true });
   } catch (cause) {
     throw cause instanceof RangeError ? new UsageError(cause.message) : cause;
   }

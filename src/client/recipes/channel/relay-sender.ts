@@ -6,14 +6,16 @@
 import { idempotent } from "../../call/call.ts";
 import { type ClusterLink, expectStatus } from "../../call/cluster-link.ts";
 import type { KnownCluster } from "../../call/known-cluster.ts";
+import { BlockedRouteError } from "../../call/optional-routes.ts";
 import { queryOf } from "../../call/range.ts";
+import { hasCode } from "../../call/response.ts";
 import { bytesOf, queryPair } from "../../support/bytes.ts";
 import { warn } from "../../support/warn.ts";
 import { randomName } from "../queue/layout.ts";
 
-/** How an older cluster, or a proxy, responds to a route that it lacks. */
-const missingRouteStatuses: readonly number[] = [404, 405, 501];
-/** Such a cluster is tried again after this time. */
+/** How a proxy may reject a route that it lacks. */
+const missingRouteStatuses: readonly number[] = [405, 501];
+/** A cluster without the route is tried again after this time. */
 export const missingRouteMs = 5_000;
 const durableKeysMax = 1_000;
 
@@ -46,10 +48,16 @@ export class RelaySender {
     const isAfter = durable !== undefined && !durable.cluster.replaced.aborted;
     if (isAfter) pairs.push(`after=${durable.revision}`);
     const path = queryOf("/channel", pairs);
-    const response = await link.call({ method: "PUT", path, body: bytesOf(values), retryPolicy: idempotent });
-    if (!missingRouteStatuses.includes(response.status)) {
-      expectStatus(response, 204);
-      return true;
+    try {
+      const response = await link.optionalRoutes.call({ method: "PUT", path, body: bytesOf(values) }, key, (sent) =>
+        link.call({ ...sent, retryPolicy: idempotent }),
+      );
+      if (!hasCode(response, "ROUTE_NOT_FOUND") && !missingRouteStatuses.includes(response.status)) {
+        expectStatus(response, 204);
+        return true;
+      }
+    } catch (cause) {
+      if (!(cause instanceof BlockedRouteError)) throw cause;
     }
     if (this.#missingUntilMs === undefined)
       warn(

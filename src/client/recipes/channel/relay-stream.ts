@@ -40,15 +40,16 @@ export async function readStream(
   signal: AbortSignal,
   listener: StreamListener,
 ): Promise<void> {
-  const stream = await link.openRead({
+  const call = {
     method: "POST",
     path: "/channel",
     headers: { accept: "text/event-stream" },
     body: jsonBody(request),
     signal,
     background: true,
-    onPause: (cause) => listener.onPause(cause),
-  });
+    onPause: (cause: BalsaError) => listener.onPause(cause),
+  } as const;
+  const stream = await link.optionalRoutes.call(call, request.keys[0] ?? "", (sent) => link.openRead(sent));
   try {
     for await (const { event, data } of eventsOf(stream, silenceMs, link.clock)) {
       signal.throwIfAborted();

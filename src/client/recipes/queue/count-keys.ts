@@ -7,7 +7,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { numberIn } from "../../api/item.ts";
 import { isTransient } from "../../call/call.ts";
 import { expectJson } from "../../call/cluster-link.ts";
-import { type ReadOptions, rangePairs } from "../../call/range.ts";
+import { levelPairs, queryOf, type ReadOptions, rangePairs } from "../../call/range.ts";
 import type { KeyClient } from "../../key-client.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 
@@ -16,8 +16,11 @@ export async function countKeys(
   prefix: string,
   options: Pick<ReadOptions, "revision" | "signal">,
 ): Promise<{ readonly count: number; readonly revision: number }> {
+  const { link } = runtime;
   try {
-    const fields = expectJson(await runtime.link.read("/count", rangePairs({ prefix }), options));
+    const path = queryOf("/count", [...rangePairs({ prefix }), ...levelPairs(options)]);
+    const call = { method: "GET", path, signal: options.signal, ...link.freshness(options) } as const;
+    const fields = expectJson(await link.optionalRoutes.call(call, prefix, (sent) => link.sendRead(sent)));
     return { count: numberIn(fields, "count"), revision: numberIn(fields, "revision") };
   } catch (cause) {
     if (!isUnsupported(cause)) throw cause;
@@ -29,8 +32,8 @@ export async function countKeys(
 }
 
 /**
- * Whether a route may be unavailable: the cluster is too old for it, or a proxy blocks it with any response. If the
- * error has another reason, the fallback fails with it too.
+ * Whether a route may be unavailable: the cluster is too old for it, or a proxy blocks it. If the error has
+ * another reason, the fallback fails with it too.
  */
 export function isUnsupported(cause: unknown): boolean {
   return cause instanceof BalsaError && !isTransient(cause);

@@ -5,9 +5,10 @@
 
 import type { Item, KeyHead } from "../../api/item.ts";
 import { type Compare, itemIn, type Operation } from "../../api/transaction.ts";
-import { isObject, parseJson } from "../../call/response.ts";
+import { isObject } from "../../call/response.ts";
 import { textOf } from "../../support/bytes.ts";
 import { decodeJson } from "../../support/json-value.ts";
+import { parseJson } from "../../support/parse-json.ts";
 import {
   deadOf,
   exists,

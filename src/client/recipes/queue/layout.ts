@@ -7,7 +7,8 @@
 import { timeMsMax } from "../../../base/json/time.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
 import { type KeyRange } from "../../call/range.ts";
-import { isObject, parseJson } from "../../call/response.ts";
+import { isObject } from "../../call/response.ts";
+import { parseJson } from "../../support/parse-json.ts";
 
 /** The options of one item, which override those of the worker. Every record of the item has them, as `own`. */
 export interface OwnOptions {

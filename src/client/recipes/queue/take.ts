@@ -115,7 +115,9 @@ async function send({ context, lease, id }: Session, request: TakeRequest): Prom
   const queue = layout.prefix.split("/").at(-2);
   const body = jsonBody({ queue, worker: id, lease: lease.id, ...request });
   const call = { method: "POST", path: "/queue/take", body, cluster: lease.cluster } as const;
-  const response = await runtime.limit(() => runtime.send(call, "write"));
+  const response = await runtime.limit(() =>
+    runtime.link.optionalRoutes.call(call, layout.prefix, (sent) => runtime.send(sent, "write")),
+  );
   const fields = expectJson(response);
   lease.cluster.version = Math.max(lease.cluster.version, Number(response.headers.get("balsa-cluster-version")) || 0);
   return {

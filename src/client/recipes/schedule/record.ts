@@ -4,9 +4,10 @@
  */
 
 import type { Item } from "../../api/item.ts";
-import { isObject, type JsonObject, parseJson } from "../../call/response.ts";
+import { isObject, type JsonObject } from "../../call/response.ts";
 import { textOf } from "../../support/bytes.ts";
 import { badRequest } from "../../support/call-error.ts";
+import { parseJson } from "../../support/parse-json.ts";
 import { describeFailure, describeStack } from "../../support/thrown.ts";
 import type { Ticks } from "./ticks.ts";
 

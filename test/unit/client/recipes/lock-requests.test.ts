@@ -121,7 +121,8 @@ describe("the requests of a free lock", () => {
         path === "/txn" ? new CompleteResponse(status, new Map(), new Uint8Array(0)) : await forward(),
       );
       await client.lock("a", () => undefined);
-      expect(routes()).to.deep.equal(separately);
+      // Two reads show that a 404 is no outage.
+      expect(routes()).to.deep.equal(status === 404 ? separately.toSpliced(1, 0, "GET /key", "GET /key") : separately);
     });
   }
 });

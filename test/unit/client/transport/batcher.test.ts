@@ -18,11 +18,12 @@ import {
 
 /** An HTTP request that the batcher has sent. */
 interface Sent extends TransportRequest {
-  respond(status: number, headers?: Record<string, string>): PassThrough;
+  respond(status: number, headers?: Record<string, string>, body?: string): PassThrough;
   fail(error: Error): void;
 }
 
 const endpoint = new URL("http://node.test");
+const nodeError = '{"code":"BAD_REQUEST","outcome":"not-applied"}';
 const batchHeaders = { "content-type": batchType };
 
 function frame(index: number, status: number): Buffer {
@@ -48,12 +49,15 @@ describe("the client's batches", () => {
   const sizes = (): number[] => sent.map(({ body }) => [...new FrameReader().read(body ?? Buffer.alloc(0))].length);
 
   /** Leaves one request in flight, so that later ones are not alone. */
-  async function start(headers: Record<string, string> = { "balsa-batch": "1" }): Promise<void> {
+  async function start(headers: Record<string, string> = { "balsa-batch": "1" }, probed = 400): Promise<void> {
     void put("first");
     const second = put("second");
     expect(sent.map((request) => request.headers["balsa-batch"])).to.deep.equal([undefined, "1"]);
     sent[1]?.respond(204, headers);
     await second;
+    expect(sizes().slice(2)).to.deep.equal("balsa-batch" in headers ? [0] : []);
+    sent[2]?.respond(probed, {}, probed === 400 ? nodeError : "");
+    await nextIteration();
     sent = [];
   }
 
@@ -70,9 +74,9 @@ describe("the client's batches", () => {
     batcher = new Batcher(
       (request) =>
         new Promise((resolve, fail) => {
-          const respond: Sent["respond"] = (status, headers = {}) => {
+          const respond: Sent["respond"] = (status, headers = {}, body = "") => {
             const chunks = new PassThrough();
-            const whole = (): Promise<Uint8Array> => Promise.resolve(Buffer.alloc(0));
+            const whole = (): Promise<Uint8Array> => Promise.resolve(Buffer.from(body));
             resolve({ status, headers: new Map(Object.entries(headers)), chunks, whole });
             return chunks;
           };
@@ -87,6 +91,13 @@ describe("the client's batches", () => {
     expect(paths()).to.deep.equal(["/key/a", "/key/b"]);
   });
 
+  for (const status of [200, 302, 403, 404, 405, 429])
+    it(`are not sent through a proxy that responds ${status} to an empty one`, async () => {
+      await start(undefined, status);
+      for (const key of ["a", "b"]) void put(key);
+      expect(paths()).to.deep.equal(["/key/a", "/key/b"]);
+    });
+
   it("leave before a later request that is sent alone", async () => {
     await start();
     for (const key of ["a", "b"]) void put(key);
@@ -98,6 +109,8 @@ describe("the client's batches", () => {
     const both = [put("first"), put("second")];
     for (const request of sent.splice(0)) request.respond(204, { "balsa-batch": "1" });
     await Promise.all(both);
+    sent.pop()?.respond(400, {}, nodeError);
+    await nextIteration();
     void put("a");
     expect(paths()).to.deep.equal(["/key/a"]);
   });
@@ -151,7 +164,7 @@ describe("the client's batches", () => {
   for (const status of [403, 404, 413])
     it(`fall back to single requests after a ${status}`, async () => {
       const [batch, outcomes] = await sendTwo();
-      batch.respond(status);
+      batch.respond(status, {}, status === 404 ? nodeError : "");
       await nextIteration();
       for (const request of sent) request.respond(204, { "balsa-batch": "1" });
       expect(await Promise.all(outcomes)).to.deep.equal([204, 204]);
@@ -163,6 +176,9 @@ describe("the client's batches", () => {
     ["no connection", (batch) => batch.fail(new TransportError("refused", false)), ["unsent", "unsent"]],
     ["a lost connection", (batch) => batch.fail(new TransportError("reset", true)), ["sent", "sent"]],
     ["a proxy's 502", (batch) => batch.respond(502), [502, 502]],
+    ["a proxy's 404", (batch) => batch.respond(404), [404, 404]],
+    ["a proxy's 429", (batch) => batch.respond(429), [429, 429]],
+    ["a proxy's 400", (batch) => batch.respond(400), ["sent", "sent"]],
     ["a 204", (batch) => batch.respond(204), ["sent", "sent"]],
     ["a 200 of another type", (batch) => batch.respond(200), ["sent", "sent"]],
     ["a missing frame", (batch) => batch.respond(200, batchHeaders).end(frame(0, 204)), [204, "sent"]],

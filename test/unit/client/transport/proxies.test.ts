@@ -159,7 +159,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       }
     });
 
-    for (const status of [502, 503, 504]) {
+    for (const status of [404, 408, 425, 429, 499, 500, 502, 503, 504, 521, 530]) {
       it(`repeats reads and named writes at the next endpoint after a ${status}`, async () => {
         const [proxy, node] = [await start(page(status)), await start(accept)];
         const endpoints = [proxy.endpoint, node.endpoint];

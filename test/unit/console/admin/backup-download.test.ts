@@ -77,7 +77,9 @@ describe("the console's backup download", () => {
   it("rejects other content, and reports the node's error", async () => {
     await rejects(download("<html>Sign in</html>"), /not a backup/);
     await rejects(download(Uint8Array.of(...backup, 0)), /not a backup/);
-    await rejects(download(JSON.stringify({ code: "NO_LEADER", detail: "none" }), {}, 503), { code: "NO_LEADER" });
+    await rejects(download(JSON.stringify({ code: "NO_LEADER", detail: "none", outcome: "not-applied" }), {}, 503), {
+      code: "NO_LEADER",
+    });
   });
 
   it("ends when the node stalls, and when it is cancelled", async () => {

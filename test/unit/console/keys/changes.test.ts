@@ -31,7 +31,7 @@ function writerOf(outcome: boolean | BalsaError, status = 204): Parameters<typeo
   };
   const send = async (...request: unknown[]): Promise<Response> => {
     sent.push(request);
-    return new Response(null, { status });
+    return new Response(status === 412 ? '{"code":"PRECONDITION_FAILED","outcome":"not-applied"}' : null, { status });
   };
   return { sent, client: { txn }, api: { send } };
 }

@@ -13,7 +13,8 @@
  * In the order of keys, as a restore writes them, a rule follows its value and its progress, and precedes its entry.
  */
 
-import { isObject, parseJson } from "../../../call/response.ts";
+import { isObject } from "../../../call/response.ts";
+import { parseJson } from "../../../support/parse-json.ts";
 import type { OwnOptions } from "../layout.ts";
 
 /** What `repeat` was given, except the value. */

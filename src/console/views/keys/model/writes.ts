@@ -38,11 +38,12 @@ export async function saveKey(
 
 /** Naming a lease needs permission for all its keys. `keep-expiry` does not. */
 async function putKeepingLease(api: Writer["api"], base: KeyHead, bytes: Uint8Array): Promise<boolean> {
-  // Escaped slashes keep the browser from resolving dot segments.
-  const path = `/key/${keyPath(base.key, "").replaceAll("/", "%2F")}?keep-expiry`;
+  const path = `${keyPath(base.key)}?keep-expiry`;
   const response = await api.send("PUT", path, { bytes, headers: { "If-Match": `"${base.modRevision}"` } });
-  if (response.ok || response.status === 412) return response.ok;
-  throw await errorOf(response);
+  if (response.ok) return true;
+  const error = await errorOf(response);
+  if (error.code === "PRECONDITION_FAILED") return false;
+  throw error;
 }
 
 /** Throws `PRECONDITION_FAILED` if the key is no longer as `head`. */

@@ -1,0 +1,13 @@
+/**
+ * @module
+ * Parses a body that may be anything.
+ */
+
+/** Returns undefined if the bytes are not JSON; each caller reports its own error. */
+export function parseJson(body: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body));
+  } catch {
+    return undefined;
+  }
+}
