@@ -7,7 +7,7 @@
 import type { PeerAddress } from "../../actors/runtime/context.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { type Logger } from "../../base/logger.ts";
-import { detailOf, isRetryable } from "./http-exchange.ts";
+import { detailOf, isRetryable, isTemporaryPage } from "./http-exchange.ts";
 import { type MemberEndpoints, membersIn, type NodeCalls, type NodeEndpoint } from "./node-calls.ts";
 
 const pollMs = 200;
@@ -151,8 +151,9 @@ async function trySendAddresses(
       log.info(`told the cluster through ${response.url} that this node is at ${httpAddr} / ${raftAddr} now`);
       return null;
     }
+    const isRejected = typeof response === "object" && !isRetryable(response) && !isTemporaryPage(response);
     // A node before 0.7 rejects an address that another member is listed at, so only this node's own 409 is final.
-    if (typeof response === "object" && !isRetryable(response) && (response.status !== 409 || node === own)) {
+    if (isRejected && (response.status !== 409 || node === own)) {
       log.error(`the cluster rejects ${httpAddr} / ${raftAddr} for ${id}: ${detailOf(response)}`);
       return null;
     }

@@ -7,6 +7,7 @@ import { type Agent, request as startRequest } from "node:http";
 import { request as startSecureRequest } from "node:https";
 import { joinSignals } from "../../base/async/abort.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
+import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
 
 export interface JsonResponse {
@@ -71,4 +72,9 @@ export function detailOf({ status, body }: JsonResponse): string {
 /** Whether the same request may succeed later. Only a proxy responds 429. */
 export function isRetryable({ status, body }: JsonResponse): boolean {
   return status >= 500 || status === 408 || status === 429 || body["code"] === "CONFIG_CHANGE_PENDING";
+}
+
+/** Whether a proxy has responded in place of a node that may return. At an untried URL, its 404 may be a wrong URL. */
+export function isTemporaryPage({ status, body }: JsonResponse): boolean {
+  return isTemporaryStatus(status) && !isNodeError(body);
 }

@@ -9,7 +9,7 @@ import { StartError } from "../../base/errors/balsa-error.ts";
 import { codeOf, messageOf } from "../../base/errors/caught.ts";
 import type { Begin } from "../options/options.ts";
 import { type NodeLocation } from "./announce.ts";
-import { detailOf, isRetryable } from "./http-exchange.ts";
+import { detailOf, isRetryable, isTemporaryPage } from "./http-exchange.ts";
 import { authAdvice, type NodeCalls, TlsCallError } from "./node-calls.ts";
 
 const retryMs = 200;
@@ -163,6 +163,7 @@ async function tryToJoin(
   if (typeof response === "string") return response;
   if (response.status === 200) return null;
   if (isRetryable(response)) return detailOf(response);
+  if (isTemporaryPage(response)) return `a proxy responded ${response.status} to ${url}/join in place of the node`;
   const message = `${url} rejects this node: ${detailOf(response)}${authAdvice(response.status)}`;
   throw response.body["code"] === "MEMBER_EXISTS" ? new MemberExistsError(message) : new StartError(message);
 }

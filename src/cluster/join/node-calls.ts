@@ -16,7 +16,7 @@ import { TokenFile } from "../../base/tls/token-file.ts";
 import { tlsFailureOf, untrustedCaCodes } from "../../client/transport/tls-failure.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
 import { fieldsOf } from "../options/expectation.ts";
-import { exchangeJson, isRetryable, type JsonResponse, type Method } from "./http-exchange.ts";
+import { exchangeJson, isRetryable, isTemporaryPage, type JsonResponse, type Method } from "./http-exchange.ts";
 
 /** A node's URL as a user wrote it, or its `host:port` from the configuration. */
 export type NodeEndpoint = string;
@@ -127,17 +127,22 @@ export class NodeCalls {
   ): Promise<NodeResponse> {
     const agent = url.startsWith("https:") && (isOwn ? this.#ownAgent : this.#agents.agent);
     const options = { timeoutMs, signal, ...(agent && { agent }) };
-    let token = isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token);
-    if (token !== undefined && !isOwn) {
-      const get = (route: string) => exchangeJson("GET", `${url}${route}`, undefined, options);
+    const send = async (token?: string): Promise<NodeResponse> => ({
+      ...(await exchangeJson(method, `${url}${path}`, body, { ...options, clusterId, token })),
+      url,
+    });
+    const token = isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token);
+    if (token === undefined || isOwn) return await send(token);
+    const get = (route: string) => exchangeJson("GET", `${url}${route}`, undefined, options);
+    for (let isFirst = true; ; isFirst = false) {
       const probe = await probeServer(get, (response) => response.body);
-      if (!mayReceiveToken(probe.body, memberOf)) {
-        // A proxy's backend may be up by the next request, and would reject it for good without the token.
-        if (isRetryable(probe)) return { ...probe, url };
-        token = undefined;
-      }
+      if (mayReceiveToken(probe.body, memberOf)) return await send(token);
+      // A proxy's backend may be up by the next request, and would reject it for good without the token.
+      if (isRetryable(probe)) return { ...probe, url };
+      // After a 404, the proxy either blocks the probes or had no backend. A second probe shows which.
+      const response = await send();
+      if (!(isFirst && isTemporaryPage(probe) && response.status === 401)) return response;
     }
-    return { ...(await exchangeJson(method, `${url}${path}`, body, { ...options, clusterId, token })), url };
   }
 
   #urlsOf(node: NodeEndpoint, isOwn: boolean): readonly string[] {

@@ -73,6 +73,12 @@ describe("a node that has moved", () => {
     expect(await adviceAfter("MEMBER_EXISTS")).to.include("the cluster rejects");
   });
 
+  it("keeps trying after a proxy's 404, but not after a node's", async () => {
+    const adviceAfter = (body: object) => adviceOf({ id: "n2" }, [], {}, { status: 404, body });
+    expect(await adviceAfter({})).to.include("could not tell the cluster");
+    expect(await adviceAfter({ code: "MEMBER_NOT_FOUND", outcome: "not-applied" })).to.include("the cluster rejects");
+  });
+
   it("does not announce an address that a running member advertises, but one that the member has left", async () => {
     const n2 = { clusterId: "c", id: "n2", httpAddr: "n2:1" };
     expect(await adviceOf(n2, [], { ...n2, raftAddr: "new:2" })).to.include("new:2 is the address of n2, which runs");

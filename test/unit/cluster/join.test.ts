@@ -11,6 +11,7 @@ import { StartError } from "../../../src/base/errors/balsa-error.ts";
 import type { LogLine } from "../../../src/base/logger.ts";
 import { identify } from "../../../src/cluster/join/identify.ts";
 import { findSeed, type JoinRequest, join } from "../../../src/cluster/join/join.ts";
+import { NodeCalls } from "../../../src/cluster/join/node-calls.ts";
 import type { OptionSyntax } from "../../../src/cluster/options/option-names.ts";
 import type { NodeOptions } from "../../../src/cluster/options/options.ts";
 import { openDataDirectory } from "../../../src/storage/directory/data-directory.ts";
@@ -68,6 +69,38 @@ describe("joining", () => {
     await join(plainCalls, seeds(url), request, never, (why) => reasons.push(why));
     expect(requested).to.equal(6);
     expect(reasons).to.deep.equal(["another change", "no leader", "too slow", "status 429"]);
+  });
+
+  it("outlasts a proxy's temporary pages, but not a node's 404", async () => {
+    const pages = [404, 425, 499];
+    const url = await listen((_, response) => {
+      const status = pages.shift();
+      if (status !== undefined) response.writeHead(status).end("a page");
+      else response.writeHead(404).end(JSON.stringify({ outcome: "not-applied", detail: "no such route" }));
+    });
+    const expected = pages.map((status) => `a proxy responded ${status} to ${url}/join in place of the node`);
+    const reasons: string[] = [];
+    const failure = await failureOf(join(plainCalls, seeds(url), request, never, (why) => reasons.push(why)));
+    expect(reasons).to.deep.equal(expected);
+    expect(String(failure)).to.contain("rejects this node: no such route");
+  });
+
+  it("sends its token wherever a proxy's 404s end, but not if the proxy blocks the probes", async () => {
+    const calls = new NodeCalls({ of: () => ({ mode: "off" }) }, "token");
+    let pages = 0;
+    let blocksProbes = false;
+    const url = await listen(({ method, headers }, response) => {
+      if (pages-- > 0 || (blocksProbes && method === "GET")) response.writeHead(404).end();
+      else if (method === "GET") response.end(JSON.stringify({ kind: "anonymous", tokens: "required" }));
+      else response.writeHead(headers.authorization === "Bearer token" ? 200 : 401).end();
+    });
+    const tryToJoin = () => failureOf(join(calls, seeds(url), request, never, () => undefined));
+    for (const count of [1, 2, 3]) {
+      pages = count;
+      expect(await tryToJoin(), `after ${count} pages`).to.equal(null);
+    }
+    blocksProbes = true;
+    expect(String(await tryToJoin())).to.contain("rejects this node: status 401");
   });
 
   it("logs that it waits while no node responds", async function () {
