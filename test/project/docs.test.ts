@@ -25,6 +25,8 @@ const foreignFlags = [
   "--help",
   "--data-binary",
   "--cacert",
+  "--entrypoints",
+  "--providers",
   "--retry",
   "--retry-delay",
   "--retry-connrefused",
