@@ -75,6 +75,8 @@ export class Siblings {
       }
       await sleep(checkMs);
     }
+    // Another wait for a killed sibling would delay the final backup. One that is only blocked writes its file again.
+    for (const [name, count] of this.#readOffers()) if (count === before.get(name)) this.#remove(name);
     return false;
   }
 
