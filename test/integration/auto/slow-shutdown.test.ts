@@ -156,6 +156,30 @@ describe("an app that does not close within its grace period", () => {
     });
   }
 
+  it("saves the backup in close() if the early one has failed", async () => {
+    const app = startApp(
+      0,
+      1,
+      `const { directoryStore } = await import(${urlOf("auto/backups/destination.js")});
+      const working = directoryStore(options.backups.directory);
+      let isDown = false;
+      const store = { ...working, write: (...all) => (isDown ? Promise.reject(new Error("down")) : working.write(...all)) };
+      const { client, close } = await auto({ ...options, backups: { store, restore: true } });
+      process.on("SIGTERM", () => (isDown = true));
+      onLine = (message) => {
+        if (!message.includes("no final backup was saved")) return;
+        isDown = false;
+        setImmediate(() => close().then(() => process.exit(7)));
+      };
+      ${writer}`,
+    );
+    await untilWrites(app);
+    app.process.kill("SIGTERM");
+    expect((await app.exited).code, logOf(app)).to.equal(7);
+    expect(countIn(app, saved), logOf(app)).to.equal(1);
+    await expectAllRestored(1);
+  });
+
   it("starts its node again after the period, and saves another backup after the next signal", async () => {
     const app = startApp(
       0,
