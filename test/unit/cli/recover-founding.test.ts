@@ -10,6 +10,7 @@ import {
   foundingMsMax,
   originNotice,
 } from "../../../src/cli/command/admin/recover-founding.ts";
+import { problem, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
 import { failureOf } from "../../support/until.ts";
@@ -57,5 +58,22 @@ describe("balsa recover at an instance that rejects it", () => {
     const endpoint = `127.0.0.1:${(server.address() as AddressInfo).port}`;
     const result = await callCli(["recover", "--endpoints", endpoint]).finally(() => server.close());
     expect(result).to.include({ code: 1, stderr: `balsa: ${endpoint}: ${detail}\n` });
+  });
+});
+
+describe("balsa recover behind a proxy", () => {
+  it("says that the recovery may have started, unless the request was rejected", async () => {
+    for (const status of [404, 502, 403, "node"] as const) {
+      const proxy = await startFakeNode(({ method }, response) => {
+        if (method === "GET") respondJson(response, 200, peer(1, { stage: settled, processId: "a".repeat(32) }).status);
+        else if (status === "node") problem(response, 503, "NO_LEADER", "not-applied");
+        else response.writeHead(status).end();
+      });
+      const { stderr } = await callCli(["recover", "--yes", "--endpoints", proxy.endpoint]).finally(() =>
+        proxy.close(),
+      );
+      expect(proxy.requests.at(-1)?.method, stderr).to.equal("POST");
+      expect(stderr.includes("may have started"), stderr).to.equal(status === 404 || status === 502);
+    }
   });
 });

@@ -13,6 +13,7 @@ import { sleep } from "../../../base/async/timer.ts";
 import { StartError, StorageError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { shellWord } from "../../../base/errors/shell-word.ts";
+import { isNodeError, proxyRejections } from "../../../base/http/proxy-response.ts";
 import { parseJsonFields } from "../../../base/json/parse.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import { Cancellation, TransportError } from "../../../client/transport/transport.ts";
@@ -234,8 +235,15 @@ function senderTo(transport: NodeTransport, endpoint: URL, token: string | undef
       const response = await transport.request({ method, endpoint, path, headers, background: false, cancellation });
       const text = Buffer.from(await response.whole(responseBytesMax)).toString();
       if (response.status < 300) return text;
+      const body = parseJsonFields(text);
+      if (
+        method === "POST" &&
+        !(response.status in proxyRejections) &&
+        !isNodeError(body, response.headers.get("content-type"))
+      )
+        throw new TransportError(`a proxy responded ${response.status} in place of the node`, true);
       const advice = response.status === 401 ? ". A recovery needs the secret (--secret-file), or --data" : "";
-      throw new Error(`${reasonOf({ status: response.status, body: parseJsonFields(text) })}${advice}`);
+      throw new Error(`${reasonOf({ status: response.status, body })}${advice}`);
     } catch (cause) {
       const mayRun = method === "POST" && cause instanceof TransportError && cause.sent;
       const outcome = mayRun ? ". The recovery may have started: run this command again" : "";
