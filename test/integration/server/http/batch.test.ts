@@ -15,6 +15,7 @@ import { type Transport, TransportError } from "../../../../src/client/transport
 import { type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 import { addToken } from "../../../support/server/tokens.ts";
+import { untilTrue } from "../../../support/until.ts";
 
 function batchOf(...heads: string[]): Buffer {
   return encodeFrames(heads.map((head) => ({ head, body: Buffer.from(head.startsWith("PUT") ? "v" : "") })));
@@ -100,11 +101,13 @@ describe("POST /batch", () => {
   /** A client that has learned of batches. `onBatch` is called once the node has handled one. */
   async function connect(onBatch: () => void): Promise<BalsaClient> {
     const inner = new NodeTransport();
+    let isProbed = false;
     const batcher = new Batcher(async (request) => {
       const response = await inner.request({ ...request, waits: true });
       if (request.path !== "/batch") return response;
       const body = await response.whole(1e6);
-      onBatch();
+      if (isProbed) onBatch();
+      isProbed = true;
       return {
         status: response.status,
         headers: response.headers,
@@ -119,6 +122,7 @@ describe("POST /batch", () => {
     };
     client = new BalsaClient({ endpoints: [`http://127.0.0.1:${node.port}`] }, transport);
     await Promise.all([client.get("a"), client.get("a")]);
+    await untilTrue("the empty batch has a response", () => isProbed);
     return client;
   }
 
