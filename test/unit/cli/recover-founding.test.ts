@@ -69,9 +69,8 @@ describe("balsa recover behind a proxy", () => {
         else if (status === "node") problem(response, 503, "NO_LEADER", "not-applied");
         else response.writeHead(status).end();
       });
-      const { stderr } = await callCli(["recover", "--yes", "--endpoints", proxy.endpoint]).finally(() =>
-        proxy.close(),
-      );
+      const { stderr } = await callCli(["recover", "--yes", "--endpoints", proxy.endpoint]);
+      await proxy.close();
       expect(proxy.requests.at(-1)?.method, stderr).to.equal("POST");
       expect(stderr.includes("may have started"), stderr).to.equal(status === 404 || status === 502);
     }

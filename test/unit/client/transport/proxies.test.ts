@@ -191,6 +191,13 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       expect(await failureOf(clientOf([node.endpoint]).cache("g").get("a"))).to.include({ code: "SOURCE_FAILED" });
     });
 
+    it("reads the revision from an ETag that a compressing proxy has changed", async () => {
+      for (const etag of ['W/"7"', '"7-gzip"', 'W/"7-zstd"']) {
+        const proxy = await start((_, response) => response.writeHead(200, { etag, "balsa-revision": "9" }).end());
+        expect(await clientOf([proxy.endpoint]).get("a")).to.include({ modRevision: 7 });
+      }
+    });
+
     it("reports a 413 as VALUE_TOO_LARGE", async () => {
       const failure = await failureOf(clientOf([(await start(page(413))).endpoint]).put("a", "1"));
       expect(failure).to.include({ code: "VALUE_TOO_LARGE", outcome: "not-applied" });
