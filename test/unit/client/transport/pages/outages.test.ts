@@ -32,7 +32,8 @@ for (const page of pages) {
       const writes = [client.increment("a"), withoutIds.increment("b"), client.leases.revoke(id), queue.add(1)];
       const errors = await stage.finish(Promise.all([...writes, ...reads, ...listings].map(failureOf)), 5_100);
       for (const error of errors) expect(String(error)).to.contain(`a proxy responded ${page.status}`);
-      for (const error of errors.slice(0, writes.length)) expect(error).to.include({ outcome: "unknown" });
+      const code = page.status === 504 ? "TIMEOUT" : "CONNECTION_LOST";
+      for (const error of errors.slice(0, writes.length)) expect(error).to.include({ code, outcome: "unknown" });
       for (const key of ["a", "b"]) expect(await stage.direct.getText(key)).to.equal(page.forwards ? "1" : undefined);
       expect(await stage.direct.queue("q").count("waiting")).to.equal(page.forwards ? 1 : 0);
     });
@@ -70,21 +71,20 @@ for (const page of pages) {
       expect([(await change).value?.revision, ...followed.values()]).to.deep.equal([revision, 1]);
     });
 
-    it("lifts no rate, even if it starts with the first take and outlasts the worker's lease", async () => {
+    it("lifts no rate, even if it starts with the first take and outlasts several calls", async () => {
       await stage.direct.queue("q").addMany([1, 2, 3, 4, 5].map((value) => ({ value })));
       stage.rule = (line) => {
         if (line !== "POST /queue/take") return undefined;
-        stage.startOutage(page, 30_000);
+        stage.startOutage(page, 20_000);
         return page;
       };
       let runs = 0;
       stage
         .connect()
         .queue("q")
-        .work(() => ++runs, { ...patient, ttl: "15s", rate: { max: 2, per: "1h" } });
-      await stage.advance(60_000);
-      // A take whose response is lost counts against the rate.
-      expect(runs).to.be.within(page.forwards ? 1 : 2, 2);
+        .work(() => ++runs, { ...patient, rate: { max: 2, per: "1h" } });
+      await stage.advance(30_000);
+      expect(runs).to.equal(2);
     });
   });
 }
