@@ -13,6 +13,7 @@ import { BalsaClient, type Cluster, startCluster } from "../../../../src/index.t
 import { failuresOfCalls } from "../../../support/client/checked-calls.ts";
 import { firstAttempts, pages, type Rule, startPageProxy, titleOf } from "../../../support/client/proxy-pages.ts";
 import { callCli } from "../../../support/cluster/call-cli.ts";
+import { runCli } from "../../../support/cluster/run-cli.ts";
 
 /** The unit tests run the same calls with every page. */
 const samples = [{ status: 429 }, { status: 404, forwards: true }];
@@ -49,6 +50,19 @@ describe("a proxy's pages before a real node", () => {
   }
 
   for (const page of samples) {
+    it(`end neither balsa lock nor balsa watch: ${titleOf(page)}`, async () => {
+      const name = `command-${page.status}`;
+      const { revision } = await direct.put(name, "1");
+      for (const args of [
+        ["lock", name, "--ttl", "1m"],
+        ["watch", name, "--since", String(revision - 1)],
+      ]) {
+        const flags = ["--endpoints", await endpointWith(firstAttempts(page)), "--timeout-ms", String(timeoutMs)];
+        const { code, stderr } = await runCli([...args, ...flags, "--", process.execPath, "-e", "process.exit(7)"]);
+        expect(code, stderr).to.equal(7);
+      }
+    });
+
     it(`do not end bulk commands that have reached the node: ${titleOf(page)}`, async () => {
       let failed = 0;
       const run = async (...args: string[]): Promise<string> => {

@@ -5,6 +5,11 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { Server } from "socket.io";
+import { StoreCache } from "../../../../../src/adapters/cache/index.ts";
+import { rateLimitStore } from "../../../../../src/adapters/express-rate-limit.ts";
+import { flagProvider } from "../../../../../src/adapters/openfeature.ts";
+import { createAdapter } from "../../../../../src/adapters/socket-io/index.ts";
 import { failuresOfCalls } from "../../../../support/client/checked-calls.ts";
 import { firstAttempts, ProxyStage, pages, titleOf } from "../../../../support/client/proxy-pages.ts";
 import { failureOf } from "../../../../support/until.ts";
@@ -69,6 +74,33 @@ for (const page of pages) {
       await stage.finish(finished);
       expect(seen).to.have.members(["turn", "tick", "item", "message"]);
       expect([(await change).value?.revision, ...followed.values()]).to.deep.equal([revision, 1]);
+    });
+
+    it("ends no adapter that works in the background", async () => {
+      const [client, { direct }] = [stage.connect(), stage];
+      const flags = flagProvider(client);
+      const cache = new StoreCache({ client, prefix: "flags/" });
+      const [synced, exact] = [rateLimitStore(client, { syncEvery: "1s" }), rateLimitStore(direct)];
+      for (const store of [synced, exact]) store.init({ windowMs: 3_600_000 });
+      const [receiver, sender] = [client, direct].map((each) => new Server({ adapter: createAdapter(each) }));
+      const seen: unknown[] = [];
+      receiver?.on("news", (value: unknown) => seen.push(value));
+      await stage.finish(Promise.all([flags.initialize?.(), cache.get("a")]));
+      await stage.advance(1_000);
+      stage.startOutage(page, 4_000);
+      await direct.putJson("flags/a", true);
+      sender?.serverSideEmit("news", 1);
+      await warningsDuring(() => Promise.all([synced.increment("a"), stage.advance(10_000)]));
+      expect(seen).to.deep.equal([1]);
+      expect(await flags.resolveBooleanEvaluation("a", false, {}, console)).to.include({ value: true });
+      expect(await stage.finish(cache.get("a"))).not.to.equal(undefined);
+      expect(await exact.increment("a")).to.include({ totalHits: 2 });
+      await Promise.all([
+        cache.close(),
+        flags.onClose?.(),
+        receiver?.sockets.adapter.close(),
+        sender?.sockets.adapter.close(),
+      ]);
     });
 
     it("lifts no rate, even if it starts with the first take and outlasts several calls", async () => {
