@@ -10,6 +10,7 @@ import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { KeyvCleanups } from "./keyv-cleanups.ts";
 import { Keyv5Layout, Keyv6Layout, type KeyvLayout } from "./keyv-layout.ts";
+import { warnOfFailedCall } from "./keyv-warnings.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { warnOfFailure } from "./private-keys.ts";
 
@@ -23,6 +24,7 @@ const callsAtOnce = 64;
 
 /**
  * Returns a storage adapter for keyv 5 or 6. Nothing is evicted. The default prefix is `keyv/`.
+ * keyv can turn a failed read into a missing entry, so keep revocations in `client`. The store warns of failures.
  *
  * @example
  * const codes = new Keyv({ store: keyvStore(client), namespace: "codes" });
@@ -55,11 +57,17 @@ class BalsaKeyvStore implements KeyvStore {
   private readonly keyv5: Keyv5Layout;
   private readonly cleanups = new KeyvCleanups();
   private readonly now: () => number;
+  /** Warns of the error, and throws it. */
+  private readonly fail: (method: string, cause: unknown) => never;
 
   constructor(client: StoreClient, keyv5: Keyv5Layout) {
     this.layout = keyv5;
     this.keyv5 = keyv5;
     this.now = () => clockOf(client).now();
+    this.fail = (method, cause) => {
+      warnOfFailedCall(client, method, cause);
+      throw cause;
+    };
   }
 
   get namespace(): string | undefined {
@@ -73,7 +81,8 @@ class BalsaKeyvStore implements KeyvStore {
 
   async get<Value>(key: string): Promise<StoredData<Value> | undefined> {
     const { entries, name } = this.layout.locate(key);
-    return (await entries.get(name))?.value as StoredData<Value> | undefined;
+    const entry = await entries.get(name).catch((cause: unknown) => this.fail("get", cause));
+    return entry?.value as StoredData<Value> | undefined;
   }
 
   getMany<Value>(keys: string[]): Promise<StoredData<Value | undefined>[]> {
@@ -82,7 +91,7 @@ class BalsaKeyvStore implements KeyvStore {
 
   async has(key: string): Promise<boolean> {
     const { entries, name } = this.layout.locate(key);
-    return (await entries.get(name)) !== undefined;
+    return (await entries.get(name).catch((cause: unknown) => this.fail("has", cause))) !== undefined;
   }
 
   hasMany(keys: string[]): Promise<boolean[]> {
@@ -93,9 +102,10 @@ class BalsaKeyvStore implements KeyvStore {
   async set(key: string, value: unknown, ttl?: number | null): Promise<boolean> {
     const ttlMs = ttl ?? 0;
     if (typeof ttlMs !== "number" || Number.isNaN(ttlMs))
-      throw badRequest(`keyvStore: ttl is ${formatValue(ttl)}, and has to be a number of milliseconds`);
+      this.fail("set", badRequest(`keyvStore: ttl is ${formatValue(ttl)}, and has to be a number of milliseconds`));
     const { entries, name } = this.layout.locate(key);
-    await entries.put({ name, value, expiresAt: ttlMs === 0 ? undefined : this.now() + ttlMs });
+    const expiresAt = ttlMs === 0 ? undefined : this.now() + ttlMs;
+    await entries.put({ name, value, expiresAt }).catch((cause: unknown) => this.fail("set", cause));
     return true;
   }
 
@@ -107,8 +117,9 @@ class BalsaKeyvStore implements KeyvStore {
 
   async delete(key: string): Promise<boolean> {
     const { entries, name } = this.layout.locate(key);
-    if (!this.cleanups.includes(key)) return await entries.delete(name);
+    const isCleanup = this.cleanups.includes(key);
     return await entries.delete(name).catch((cause: unknown) => {
+      if (!isCleanup) this.fail("delete", cause);
       warnOfFailure("keyvStore: the deletion of an expired entry failed", cause);
       return false;
     });
@@ -122,17 +133,21 @@ class BalsaKeyvStore implements KeyvStore {
   }
 
   async clear(): Promise<void> {
-    await this.layout.clear();
+    await this.layout.clear().catch((cause: unknown) => this.fail("clear", cause));
   }
 
   async *iterator<Value>(namespace?: string): AsyncGenerator<(string | Awaited<Value>)[], void> {
-    for await (const [key, value] of this.layout.all(namespace)) {
-      const leave = this.layout === this.keyv5 ? this.cleanups.visit(namespace, key, value) : undefined;
-      try {
-        yield [key, value as Awaited<Value>];
-      } finally {
-        leave?.();
+    try {
+      for await (const [key, value] of this.layout.all(namespace)) {
+        const leave = this.layout === this.keyv5 ? this.cleanups.visit(namespace, key, value) : undefined;
+        try {
+          yield [key, value as Awaited<Value>];
+        } finally {
+          leave?.();
+        }
       }
+    } catch (cause) {
+      this.fail("iterator", cause);
     }
   }
 

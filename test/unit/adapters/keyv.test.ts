@@ -53,7 +53,45 @@ describe("keyvStore", () => {
     });
     expect(String(warnings)).to.include("the deletion of an expired entry failed");
     await entries.next();
-    for (const key of ["n:live", "n:expired"]) expect(await failureOf(store.delete(key))).to.equal(down);
+    await warningsDuring(async () => {
+      for (const key of ["n:live", "n:expired"]) expect(await failureOf(store.delete(key))).to.equal(down);
+    });
+  });
+
+  it("warns of an outage that keyv hides, once a minute for all stores of a client, and without keys", async () => {
+    const client = cluster.connect();
+    cluster.disconnect(client);
+    const counts: number[] = [];
+    for (const pause of ["15s", "1m", "15s"] as const) {
+      const warnings = await warningsDuring(async () => {
+        const keyv = new Keyv({ store: keyvStore(client) });
+        await Promise.all([keyv.get("login-1"), keyv.get("login-2"), cluster.advance(pause)]);
+      });
+      for (const warning of warnings)
+        expect(warning)
+          .to.match(/get failed with [A-Z]+\./)
+          .and.not.to.include("login");
+      counts.push(warnings.length);
+    }
+    expect(counts).to.deep.equal([1, 0, 1]);
+  });
+
+  it("warns and rejects in each method", async () => {
+    const client = cluster.connect();
+    const store = keyvStore(client);
+    client.close();
+    const calls: Record<string, () => Promise<unknown>> = {
+      get: () => store.getMany(["a"]),
+      has: () => store.hasMany(["a"]),
+      set: () => store.setMany([{ key: "a", value: 1 }]),
+      delete: () => store.deleteMany(["a"]),
+      clear: () => store.clear(),
+      iterator: () => store.iterator().next(),
+    };
+    for (const [method, call] of Object.entries(calls)) {
+      expect(String(await warningsDuring(() => failureOf(call())))).to.include(`keyvStore: ${method} failed`);
+      await cluster.advance("1m");
+    }
   });
 
   it("takes a life below a second, by the client's clock", async () => {
@@ -105,6 +143,9 @@ describe("keyvStore", () => {
   });
 
   it("rejects a life that is no number", async () => {
-    expect(await failureOf(keyvStore(cluster.client).set("a", "1", Number.NaN))).to.include({ code: "BAD_REQUEST" });
+    const warnings = await warningsDuring(async () => {
+      expect(await failureOf(keyvStore(cluster.client).set("a", "1", Number.NaN))).to.include({ code: "BAD_REQUEST" });
+    });
+    expect(String(warnings)).to.include("set failed with BAD_REQUEST");
   });
 });
