@@ -4,8 +4,6 @@
  * copied with a project, so the address in them may belong to another program or cluster.
  */
 
-import { once } from "node:events";
-import { connect } from "node:net";
 import { relative } from "node:path";
 import { InstanceDirectory } from "../../../auto/directory.ts";
 import { listProjectDirectories } from "../../../auto/setup/project-directory.ts";
@@ -16,8 +14,7 @@ import type { Transport } from "../../../client/transport/transport.ts";
 import { type LocalEndpoint, readLocalEndpoint } from "../../../cluster/host/local-access.ts";
 import type { Variables } from "../../../cluster/options/variables.ts";
 import { UsageError } from "../args/resolve.ts";
-
-const probeTimeoutMs = 5_000;
+import { listeningAmong, probeTimeoutMs } from "./listening.ts";
 
 /** Undefined if no app runs here, or if one of the default endpoints responds. Throws a UsageError if several run. */
 export async function findAloneNode(
@@ -26,7 +23,7 @@ export async function findAloneNode(
   defaults: readonly string[],
 ): Promise<AloneNode | undefined> {
   const directories = await listProjectDirectories(cwd, env);
-  if (directories.length === 0 || (await Promise.all(defaults.map(isListening))).includes(true)) return undefined;
+  if (directories.length === 0 || (await listeningAmong(defaults)).length > 0) return undefined;
   const found = await Promise.all(directories.map((directory) => runningNodeOf(directory).catch(() => undefined)));
   const nodes = found.filter((node) => node !== undefined);
   if (nodes.length <= 1) return nodes[0];
@@ -88,19 +85,4 @@ async function runningNodeOf(directory: string): Promise<AloneNode | undefined> 
   const node = new AloneNode(directory, endpoint, clusterId);
   await using client = node.connect({ timeoutMs: probeTimeoutMs, roundsMax: 1 });
   return (await client.status(new URL(node.url)))["clusterId"] === clusterId ? node : undefined;
-}
-
-/** A port that neither accepts nor refuses in time counts as listening. */
-async function isListening(address: string): Promise<boolean> {
-  const { hostname, port } = new URL(`http://${address}`);
-  const signal = AbortSignal.timeout(probeTimeoutMs);
-  const socket = connect({ host: hostname, port: Number(port) });
-  try {
-    await once(socket, "connect", { signal });
-    return true;
-  } catch {
-    return signal.aborted;
-  } finally {
-    socket.destroy();
-  }
 }

@@ -24,6 +24,7 @@ import { secretVariable, tokenVariable } from "../args/variables.ts";
 import { adviceOn } from "./advice.ts";
 import { findAloneNode } from "./alone-node.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
+import { findLocalPeers } from "./local-peers.ts";
 import type { OutputFormat } from "./print.ts";
 import { safeText } from "./terminal.ts";
 
@@ -103,14 +104,16 @@ export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: Lo
   if (secret !== undefined) rejectBesideSecret(settings, ["tls-ca", "tls-cert", "tls-key"]);
   const tls = await tlsOf(settings);
   const { token, path } = tokenOf(flags, settings);
-  const alone = settings.isListGiven("endpoints") ? undefined : await findAloneNode(".", process.env, endpoints);
+  const isGiven = settings.isListGiven("endpoints");
+  const alone = isGiven ? undefined : await findAloneNode(".", process.env, endpoints);
   if (alone !== undefined) printNotice(`using the node of ${alone.directory} at ${alone.url}`);
   if (alone !== undefined && [secret, tls, token].every((credential) => credential === undefined))
     return alone.connect({ timeoutMs, roundsMax });
+  const peers = isGiven || alone !== undefined ? undefined : await searchPeers(endpoints);
   const network = new NodeTransport({}, { ...tls, secret });
   const transport = alone?.restrict(network) ?? network;
   const options = {
-    endpoints: alone === undefined ? endpoints : [alone.url],
+    endpoints: alone === undefined ? (peers ?? endpoints) : [alone.url],
     tls,
     secret,
     token,
@@ -123,6 +126,14 @@ export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: Lo
   } catch (cause) {
     throw cause instanceof RangeError ? new UsageError(cause.message) : cause;
   }
+}
+
+async function searchPeers(defaults: readonly string[]): Promise<readonly string[] | undefined> {
+  const peers = await withProgressText("looking for this machine in BALSA_PEER", () =>
+    findLocalPeers(process.env, defaults),
+  );
+  if (peers !== undefined) printNotice(`using ${peers.join(", ")} from BALSA_PEER`);
+  return peers;
 }
 
 /** The environment for a child command, so that `balsa` in it uses the same cluster and credentials. */
