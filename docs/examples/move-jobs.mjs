@@ -73,6 +73,9 @@ async function moveSchedule(context, schedule, tick, stored) {
   // "0 0 */1 * 1" means Mondays in Bull, but every day in Balsa.
   if ([-3, -1].every((day) => /\w/.test(cron?.split(" ").at(day) ?? "")))
     throw new Unmovable("Balsa may combine a day of the month and a weekday differently; replace the schedule by hand");
+  // In Bull, the weekdays "1/2" and "2-7/2" include Sunday.
+  if (/(^|,)(?!0|sun)\w+(-7)?\//i.test(cron?.split(" ").at(-1) ?? ""))
+    throw new Unmovable("Balsa may omit Sunday from this step of weekdays; replace the schedule by hand");
   const timezone = rule.utc ? "UTC" : (rule.tz ?? Intl.DateTimeFormat().resolvedOptions().timeZone);
   if (stored && !isSameJson([stored.cron, stored.timezone, stored.value], [cron, timezone, value]))
     throw new Unmovable("Balsa has another repeat with this id");
@@ -115,11 +118,17 @@ async function copyJob(context, job) {
 /** Jobs can share a deduplication id, but only one item gets it. Redis keeps that choice for a repeated call. */
 async function itemIdOf({ old, redis, queue, ids }, job) {
   const shared = job.deduplicationId ?? job.debounceId;
-  if (!shared) return job.id;
+  if (!shared) return ownIdOf(job);
   const holder = await queue.get(shared);
   const isTaken = ids.has(shared) || (holder && holder.state !== "done");
-  await redis.hsetnx(old.toKey(job.id), "balsaId", isTaken ? job.id : shared);
+  await redis.hsetnx(old.toKey(job.id), "balsaId", isTaken ? ownIdOf(job) : shared);
   return await redis.hget(old.toKey(job.id), "balsaId");
+}
+
+/** Balsa's default ids start with a time. A number from Redis's counter would sort above them all, so it gets one too. */
+function ownIdOf({ id, opts, timestamp }) {
+  const isGenerated = /^\d+$/.test(id) && String(opts.jobId) !== id;
+  return isGenerated ? `${String(timestamp).padStart(15, "0")}-${id.padStart(16, "0")}` : id;
 }
 
 /** After a retry, only this score has the job's time. A job that is not delayed has none, and is due since 1970. */

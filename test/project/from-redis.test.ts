@@ -171,6 +171,31 @@ describe("the guide's move of a queue", () => {
         expect(names.slice(13)).to.deep.equal(["later", "later"]);
       });
 
+      it("sorts generated ids by age, below later items, and keeps the app's ids", async () => {
+        const names = Array.from({ length: 11 }, (_, index) => `old ${index}`);
+        for (const name of names) await from.add(name, {}, { timestamp: cluster.now.getTime() - hourMs });
+        const jobId = isBull ? 4711 : "04711"; // BullMQ rejects an integer.
+        await from.add("own", {}, { jobId });
+        await move(from, redis, client);
+        const queue = client.queue<{ name: string }>("mails");
+        expect((await queue.get(String(jobId)))?.value.name).to.equal("own");
+        await queue.add({ name: "new" });
+        queue.work(() => undefined, { keep: "1d" });
+        await cluster.advance("1s");
+        const listed: string[] = [];
+        for await (const { value } of queue.list("done", { reverse: true })) listed.push(value.name);
+        expect(listed).to.deep.equal(["own", "new", ...names.toReversed()]);
+      });
+
+      it("leaves a step of weekdays that may lose its Sunday", async () => {
+        const movable = ["0 0 * * */2", "0 0 * * 0/2", "0 0 * * 1-5/2", "0 1/2 * * 1"];
+        const others = ["0 0 * * 1/2", "0 0 0 * * MON/2", "0 0 * * 2,3/4", "0 0 * * 2-7/2"];
+        for (const [index, cron] of [...movable, ...others].entries()) await schedule(`step-${index}`, cron);
+        expect(String(await failureOf(move(from, redis, client))).match(/omit Sunday/g)).to.have.lengthOf(4);
+        expect((await repeatRules()).flat()).to.include.members(movable);
+        expect(await old.getJobSchedulersCount()).to.equal(4);
+      });
+
       it("keeps the data of schedules that share a tick", async () => {
         const names = ["backup", "mail:all"];
         for (const name of names) await schedule(name, newYear);
