@@ -32,16 +32,19 @@ export function prefixOf(
     readonly critical?: readonly string[];
   },
 ): string {
-  const { clientName = "the first argument" } = defaults;
   return runCallSync(defaults.adapter, undefined, () => {
-    if (typeof client !== "object" || client === null || !("txn" in client))
-      throw badRequest(`${clientName} has to be a Balsa client, such as the \`client\` of \`await auto(…)\``);
+    checkClient(client, defaults.clientName);
     const critical = ["prefix", ...(defaults.critical ?? [])];
     checkOptions("the adapter", options, { known: [...critical, ...(defaults.others ?? [])], critical });
     const { prefix = defaults.prefix } = options ?? {};
     checkPrefix("prefix", prefix);
     return prefix;
   });
+}
+
+export function checkClient(client: unknown, clientName = "the first argument"): void {
+  if (typeof client !== "object" || client === null || !("txn" in client))
+    throw badRequest(`${clientName} has to be a Balsa client, such as the \`client\` of \`await auto(…)\``);
 }
 
 /** `what` names the option in the error. */

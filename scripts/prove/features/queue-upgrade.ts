@@ -12,6 +12,7 @@ import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../
 import { type Check, check, noneOf, same } from "../experiment.ts";
 import { additionChecks } from "./queue-additions.ts";
 import { removalChecks } from "./queue-removal.ts";
+import { tracingCheck } from "./queue-tracing.ts";
 
 interface Value {
   /** The item must not run before this time. */
@@ -50,7 +51,7 @@ export async function queueUpgradeChecks(stage: Stage, old: Build, directory: st
     await Promise.all([during, replaceNodes(nodes)]);
     checks.push(await during, await shared.round(`at cluster version ${clusterVersionMax}`));
     checks.push(await changeCheck(oldClient, newClient, `at cluster version ${clusterVersionMax}`));
-    checks.push(...(await removalChecks(oldClient, newClient)));
+    checks.push(...(await removalChecks(oldClient, newClient)), await tracingCheck(oldClient, newClient));
     checks.push(...(await additions(true, `at cluster version ${clusterVersionMax}`)));
     return [...checks, ...(await shared.end()), ...(await storedChecks(newClient.queue("stored")))];
   } finally {

@@ -17,6 +17,7 @@ import { TaskRequests } from "./requests.ts";
 import { type LeaseShare, SharedLease } from "./shared-lease.ts";
 import { SharedWatch } from "./shared-watch.ts";
 import { type Task, TaskContext, type TaskOptions } from "./task.ts";
+import type { Tracer } from "./tracer.ts";
 import type { Subscriber, Target } from "./watch-stream.ts";
 
 type Attempt = (task: TaskContext) => Promise<void>;
@@ -25,6 +26,8 @@ type Attempt = (task: TaskContext) => Promise<void>;
 const replacedWarningMs = 5_000;
 
 export class TaskRuntime extends TaskRequests {
+  /** Set by `instrument` of `balsa/opentelemetry`. */
+  tracer: Tracer | undefined;
   /** By their time to live. */
   readonly #leases = new Map<number, SharedLease>();
   readonly #watch: SharedWatch;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The examples of the adapters in docs/guides/recipes.md, and of docs/guides/channels.md, word for word: a test
+ * The examples of the adapters in docs/guides/recipes.md, channels.md and tracing.md, word for word: a test
  * compares and runs them.
  */
 /* oxlint-disable no-console */
@@ -59,6 +59,11 @@ import { Server } from "socket.io";
 const io = new Server({ adapter: createAdapter(client, { durable: false }) });
 io.to("admins").emit("order", { id: 7 }); // Reaches the clients of all instances.
 
+import { instrument } from "balsa/opentelemetry";
+
+const endTracing = instrument(client);
+
+endTracing();
 await io.listen(createServer()).close();
 await shown;
 await subscription.stop();

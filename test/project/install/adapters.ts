@@ -47,6 +47,7 @@ require("balsa").startCluster({ nodes: 1 }).then(async (cluster) => {
     await new Keyv(require("balsa/keyv").keyvStore(client)).set("a", 1),
     await require("balsa/node-cron").runCoordinator(client).shouldRun("a:2020-01-01T00:00:00.000Z", 1000),
     typeof require("balsa/socket.io").createAdapter(client),
+    typeof require("balsa/opentelemetry").instrument(client),
   );
   await OpenFeature.close();
   await cluster.close();
@@ -152,6 +153,7 @@ await cluster.close();
 const oldestPackages = [
   ...["express@4", "express-rate-limit@6.0.0", "express-session@1.5.0", "keyv@5.2.3", "node-cron@4.4.1"],
   ...["@openfeature/server-sdk@1.13.0", "@aws-sdk/client-s3@3.521.0", "rate-limiter-flexible@2.4.2"],
+  "@opentelemetry/api@1.1.0",
 ];
 
 /** Each adapter works, and then its calls fail. An unhandled rejection ends the program with an error. */
@@ -165,6 +167,7 @@ import { sessionStore } from "balsa/express-session";
 import { keyvStore } from "balsa/keyv";
 import { runCoordinator } from "balsa/node-cron";
 import { flagProvider } from "balsa/openfeature";
+import { instrument } from "balsa/opentelemetry";
 import { RateLimiterBalsa } from "balsa/rate-limiter-flexible";
 import { s3Backups } from "balsa/s3";
 import { memoryCluster } from "balsa/testing";
@@ -203,6 +206,9 @@ client = cluster.connect();
 const flexible = new RateLimiterBalsa({ storeClient: client, points: 1, duration: 1, blockDuration: 5 });
 await flexible.consume("a");
 console.log("blocked", await flexible.consume("a").catch(({ msBeforeNext }) => String(msBeforeNext)));
+
+instrument(client);
+console.log("traced", await client.queue("mails").add(1, { id: "a" }));
 
 const store = keyvStore(client);
 const keyv = new Keyv({ store });
@@ -290,7 +296,7 @@ describe("the installed adapters", function () {
   it("work with require", async () => {
     await writeFile(join(cwd, "program.cjs"), commonProgram);
     const { stdout } = await run(process.execPath, ["program.cjs"], { cwd, timeoutMs: 60_000 });
-    expect(stdout).to.equal("true true 1 true true function\n");
+    expect(stdout).to.equal("true true 1 true true function function\n");
   });
 
   it("work with @fastify/session 11, with a window as text, and with a channel", async () => {
@@ -353,6 +359,7 @@ describe("the installed adapters", function () {
       "session 1 2",
       "rateLimitStore: decrement failed 500",
       "blocked 5000",
+      "traced a",
       "keyv a 1",
       "cron coordinator-error",
       "flag true false",

@@ -96,6 +96,7 @@ describe("a CommonJS project", function () {
     const peers = [
       "@aws-sdk/client-s3",
       "@openfeature/server-sdk",
+      "@opentelemetry/api",
       "express-session",
       "rate-limiter-flexible",
       "socket.io-adapter",

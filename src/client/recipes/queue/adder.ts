@@ -12,8 +12,9 @@ import { bytesOf } from "../../support/bytes.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
 import { encodeJson } from "../../support/json-value.ts";
 import { warnOnce } from "../../support/warn.ts";
+import { endAfter, type TraceFields } from "../../tasks/tracer.ts";
 import { clear, findSettled, type Settled, unchanged } from "./find.ts";
-import { deadOf, isAbsent, type Plan, uniqueName } from "./layout.ts";
+import { deadOf, isAbsent, type OwnOptions, type Plan, uniqueName } from "./layout.ts";
 import { warnIfOwnOptionsAreIgnored } from "./options/old-cluster.ts";
 import { type AddSettings, addSettingsOf, type ItemOptions } from "./options.ts";
 import type { QueueContext } from "./orphans.ts";
@@ -29,6 +30,7 @@ interface NewItem {
   readonly json: string;
   readonly name: string;
   readonly settings: AddSettings;
+  readonly trace?: TraceFields | undefined;
 }
 
 interface Addition {
@@ -63,7 +65,9 @@ export class Adder {
 
   async add(value: unknown, options: ItemOptions): Promise<string> {
     const item = this.#itemOf("add", value, options);
-    await this.#submit(item);
+    const traced = this.#context.runtime.tracer?.add(this.#context.layout.queueName, item.id);
+    if (traced === undefined) await this.#submit(item);
+    else await endAfter(traced, this.#submit({ ...item, trace: traced.fields() }));
     return item.id;
   }
 
@@ -76,6 +80,13 @@ export class Adder {
       const { value, ...options } = entry;
       return this.#itemOf("addMany", value, options);
     });
+    const traced = this.#context.runtime.tracer?.addMany(this.#context.layout.queueName, items.length);
+    if (traced === undefined) return await this.#submitAll(items);
+    const trace = traced.fields();
+    return await endAfter(traced, this.#submitAll(items.map((item) => ({ ...item, trace }))));
+  }
+
+  async #submitAll(items: readonly NewItem[]): Promise<AddedItem[]> {
     const results: AddedItem[] = [];
     for (const group of runsOf(items, batchesInFlightMax)) {
       const outcomes = await Promise.allSettled(group.map((item) => this.#submit(item)));
@@ -214,9 +225,11 @@ export class Adder {
   }
 
   /** The running item's keys stay as they are, so that a worker of any release can end its attempt. */
-  #putPending({ id, json, name, settings }: NewItem, { slot, pending }: Settled & { state: "running" }): Operation[] {
+  #putPending(item: NewItem, { slot, pending }: Settled & { state: "running" }): Operation[] {
     const { layout } = this.#context;
-    const { priority = (pending?.plan ?? slot.running).priority, isDelayed, own } = settings;
+    const { id, json, name, settings } = item;
+    const { priority = (pending?.plan ?? slot.running).priority, isDelayed } = settings;
+    const own = ownOf(item);
     return [
       { put: { key: layout.next + id, value: json } },
       { put: { key: layout.plans + id, value: JSON.stringify({ name, isDelayed, priority, own } satisfies Plan) } },
@@ -224,10 +237,15 @@ export class Adder {
     ];
   }
 
-  #put({ id, json, name, settings }: NewItem, priorityDefault = 0): Operation[] {
-    const { priority = priorityDefault, isDelayed, own } = settings;
-    return this.#context.layout.put(id, json, { name, isDelayed, priority, own });
+  #put(item: NewItem, priorityDefault = 0): Operation[] {
+    const { id, json, name, settings } = item;
+    const { priority = priorityDefault, isDelayed } = settings;
+    return this.#context.layout.put(id, json, { name, isDelayed, priority, own: ownOf(item) });
   }
+}
+
+function ownOf({ settings, trace }: NewItem): OwnOptions | undefined {
+  return trace === undefined ? settings.own : { ...settings.own, ...trace };
 }
 
 /** A replacement without a priority keeps the earlier one. */

@@ -21,6 +21,7 @@ import { decodeJson, encodeJson } from "../../support/json-value.ts";
 import { describeFailure, describeStack, hasCode } from "../../support/thrown.ts";
 import { abortError, isAbortOf } from "../../tasks/abort-error.ts";
 import type { Turn, TurnControl } from "../../tasks/task.ts";
+import type { TracedOperation } from "../../tasks/tracer.ts";
 import { isPermanent } from "./failure.ts";
 import { cancelledTtlMs, doneRecord, exists, isLastAttempt, shortReasonOf, wasPostponed, writtenAt } from "./layout.ts";
 import type { SlotCheck } from "./monitors/slot-check.ts";
@@ -123,7 +124,8 @@ export class Attempt {
     const detach = onAbort(lost, () => turn.abort(lost.reason));
     const { slot, fence } = this.#taken;
     const endCheck = this.#slots.check.add({ slot, fence, onChecked: (...result) => this.#onChecked(turn, ...result) });
-    let failure = await this.#call(run, turn.signal);
+    const traced = session.context.runtime.tracer?.attempt(session.context.layout.queueName, this.#taken.running);
+    let failure = await this.#call(run, turn.signal, traced);
     this.#isOver = true;
     detach();
     endCheck();
@@ -134,6 +136,7 @@ export class Attempt {
     // A `done` that `run` did not await must not be lost silently.
     const unawaited = this.#donesInFlight > 0 ? await this.#lastDone : undefined;
     if (this.#isAcknowledged || this.#isCancelled || session.isLost) {
+      traced?.end(isAborted && !session.isLost ? undefined : failure);
       const dead = !this.#isCancelled && isLastAttempt(this.#taken.running);
       if (failure !== undefined && !isAborted) this.#report(failure.cause, dead);
       return "empty";
@@ -142,7 +145,9 @@ export class Attempt {
     else if (failure === undefined) failure = unawaited ?? this.#undecided;
     else if (unawaited !== undefined) task.report(unawaited.cause, { subject: this.#subject });
 
-    if (isAborted && interrupt.aborted) await this.#giveBack();
+    const isStopped = isAborted && interrupt.aborted;
+    traced?.end(isStopped ? undefined : failure);
+    if (isStopped) await this.#giveBack();
     else if (failure !== undefined) await this.#fail(failure.cause);
     else if (this.#settings.keepMs === 0) return "finished";
     else await this.#finishAndKeep();
@@ -161,7 +166,7 @@ export class Attempt {
   }
 
   /** Resolves when `run` has ended or timed out. */
-  #call<T>(run: Run<T>, signal: AbortSignal): Promise<Failure> {
+  #call<T>(run: Run<T>, signal: AbortSignal, traced: TracedOperation | undefined): Promise<Failure> {
     const { task, context } = this.#session;
     const { running, fence, value } = this.#taken;
     const { id, attempt, attemptsMax } = running;
@@ -183,7 +188,7 @@ export class Attempt {
           timer.cancel();
         }
       };
-      void task.run(call, signal, { subject: `${this.#subject}, after its timeout` });
+      void task.run(traced ? () => traced.run(call) : call, signal, { subject: `${this.#subject}, after its timeout` });
     });
   }
 

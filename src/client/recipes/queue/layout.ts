@@ -9,9 +9,10 @@ import type { Compare, Operation } from "../../api/transaction.ts";
 import { type KeyRange } from "../../call/range.ts";
 import { isObject } from "../../call/response.ts";
 import { parseJson } from "../../support/parse-json.ts";
+import type { TraceFields } from "../../tasks/tracer.ts";
 
-/** The options of one item, which override those of the worker. Every record of the item has them, as `own`. */
-export interface OwnOptions {
+/** An item's trace context, and its options, which override the worker's. Every record of the item has them, as `own`. */
+export interface OwnOptions extends TraceFields {
   readonly attemptsMax?: number | undefined;
   readonly backoffMs?: number | undefined;
   /** Whether `backoffMs` stays the same after each attempt. */
@@ -142,6 +143,10 @@ export class QueueLayout {
     this.next = `${prefix}next/`;
     this.changed = `${this.index}changed`;
     this.cancelled = `${prefix}cancelled/`;
+  }
+
+  get queueName(): string {
+    return decodeURIComponent(this.prefix.split("/").at(-2) ?? "");
   }
 
   /** Stores a value, and puts it in line for its first attempt. */

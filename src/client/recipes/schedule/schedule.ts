@@ -19,6 +19,7 @@ import { prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { Failure, Task, TaskContext, Turn } from "../../tasks/task.ts";
+import type { TracedOperation } from "../../tasks/tracer.ts";
 import { heldCompare } from "../held-key.ts";
 import { describeStoredTick, isTooFarAhead, readWithTime, tooFarAhead } from "./cluster-time.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
@@ -42,6 +43,7 @@ export interface ScheduledTurn extends Turn {
 }
 
 interface Config extends ScheduleSettings {
+  readonly name: string;
   readonly prefix: string;
   readonly ticks: Ticks;
   readonly run: (turn: ScheduledTurn) => unknown;
@@ -91,7 +93,7 @@ export function schedule(
     const prefix = prefixOf("schedule", name);
     const settings = parseScheduleOptions(run, options);
     const ticks = new Ticks(cron, settings.timezone, runtime.link.clock.now());
-    const runner = new Runner(runtime, { ...settings, prefix, ticks, run });
+    const runner = new Runner(runtime, { ...settings, name, prefix, ticks, run });
     return runtime.start(`schedule(${formatValue(name)})`, options, (task) => runner.attempt(task));
   });
 }
@@ -303,6 +305,7 @@ class Runner {
     const name = `the run of ${given.tick.toISOString()}`;
     const blocksInMs = Math.max(0, ticks.after(tick) - this.#clock.now());
     const hang = task.reportHang(`${name} has blocked later ticks`, blocksInMs);
+    let traced: TracedOperation | undefined;
     const failure = await new Promise<Failure | undefined>((resolve) => {
       const onTimeout = (): void => {
         const cause = new BalsaError("TIMEOUT", `${name} exceeded its timeout of ${timeoutMs} ms`);
@@ -312,15 +315,17 @@ class Runner {
       const start = (): unknown => {
         const limit = timeoutMs === undefined ? undefined : this.#clock.setTimer(timeoutMs, onTimeout).unref();
         onAbort(ended.signal, () => limit?.cancel());
-        return run(given);
+        traced = this.#runtime.tracer?.tick(this.#config.name, given.tick);
+        return traced ? traced.run(() => run(given)) : run(given);
       };
       void task.runPaced(start, turn.signal, { subject: `tick ${given.tick.toISOString()}` }).then(resolve);
     });
     timer.cancel();
     hang.cancel();
     ended.abort();
+    const isAborted = failure !== undefined && isAbortOf(turn.signal, failure.cause);
+    traced?.end(isAborted && task.signal.aborted ? undefined : failure);
     if (failure === undefined) return turn.release();
-    const isAborted = isAbortOf(turn.signal, failure.cause);
     turn.abort(failure.cause);
     if (!isAborted) await this.#storeError(task, lease, given.held, { tick, ...failure });
   }

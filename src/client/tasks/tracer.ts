@@ -1,0 +1,46 @@
+/**
+ * @module
+ * What queues and schedules report to a tracer. `balsa/opentelemetry` implements it. None of its own errors escapes.
+ */
+
+import type { Failure } from "./task.ts";
+
+/** The headers of W3C Trace Context, as an item stores them. */
+export interface TraceFields {
+  readonly traceparent?: string | undefined;
+  readonly tracestate?: string | undefined;
+}
+
+export interface TracedOperation {
+  /** What an item stores so that its attempts continue this trace. */
+  fields(): TraceFields | undefined;
+  /** Calls `callback` once, with the operation's span active. */
+  run<T>(callback: () => T): T;
+  end(failure?: Failure): void;
+}
+
+export interface TracedAttempt {
+  readonly id: string;
+  readonly attempt: number;
+  readonly own?: TraceFields | undefined;
+}
+
+/** Each method starts a span, and returns undefined if that fails. */
+export interface Tracer {
+  add(queue: string, id: string): TracedOperation | undefined;
+  addMany(queue: string, count: number): TracedOperation | undefined;
+  attempt(queue: string, attempt: TracedAttempt): TracedOperation | undefined;
+  tick(schedule: string, tick: Date): TracedOperation | undefined;
+}
+
+/** Ends the operation when `work` settles. */
+export async function endAfter<T>(operation: TracedOperation, work: Promise<T>): Promise<T> {
+  try {
+    const result = await work;
+    operation.end();
+    return result;
+  } catch (cause) {
+    operation.end({ cause });
+    throw cause;
+  }
+}
