@@ -48,6 +48,7 @@ const layers: Readonly<Record<string, Layer>> = {
     except: /^node:http/,
   },
   "server/status": { code: belowServer, types: ["server/cache", "server/service"] },
+  "server/recipes": { code: ["base", "kv", "client", "server/status"], types: [] },
   "server/listener": { code: [...belowServer, "server/parse"], types: ["server/service"] },
   "server/http": {
     code: [...belowProtocols, "server/peers", "server/cache", "server/status"],

@@ -6,12 +6,12 @@
 
 import { type ServerClock, systemServerClock } from "../base/async/server-clock.ts";
 import type { KeyRange } from "../kv/rows/keys.ts";
-import { ReadViewClosedError, type StateView } from "../kv/state-view.ts";
+import type { StateView } from "../kv/state-view.ts";
 import { RangeCounts } from "./service/ranges/counts.ts";
 import { type Family, gauge } from "./status/family.ts";
+import { waitBriefly, waitMsMax } from "./status/scrape-wait.ts";
 
 const allKeys: KeyRange = { from: new Uint8Array(0), to: null };
-const waitMsMax = 250;
 /** After a slow count, the next waits this many times as long. That limits the load of frequent scrapes. */
 const restFactor = 10;
 
@@ -32,15 +32,7 @@ export class KeyCount {
   /** Resolves when the count is current, or has taken too long. `onError` receives a failure to read the state. */
   refresh(state: StateView | undefined, onError: (cause: unknown) => void): Promise<void> {
     if (state === undefined || this.#clock.monotonic() < this.#nextAtMs) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(waitMsMax, resolve);
-      this.#count(state)
-        .catch((cause: unknown) => cause instanceof ReadViewClosedError || onError(cause))
-        .finally(() => {
-          timer.cancel();
-          resolve();
-        });
-    });
+    return waitBriefly(this.#clock, this.#count(state), onError);
   }
 
   async #count(state: StateView): Promise<void> {

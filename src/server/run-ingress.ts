@@ -31,6 +31,7 @@ import type { Credentials } from "../base/tls/credentials.ts";
 import { hasSecret, type PortTls, type TlsPort } from "../base/tls/mode.ts";
 import { certificatesIn, NodeCallers } from "../base/tls/node-callers.ts";
 import { mayNameHost } from "../base/tls/node-identity.ts";
+import type { KeyRange } from "../kv/rows/keys.ts";
 import type { StateView } from "../kv/state-view.ts";
 import { LevelStateView } from "../storage/state/level-state-view.ts";
 import type { CacheMember } from "./cache/group.ts";
@@ -39,6 +40,7 @@ import { ClientPorts, type CreateListener } from "./client-ports.ts";
 import { caCertificatesOf, hostOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
 import { LocalSocket } from "./http/local/local-connection.ts";
 import { KeyCount } from "./key-count.ts";
+import { RecipeMetrics } from "./recipes/recipe-metrics.ts";
 import type { Backend } from "./service/backend.ts";
 import { Service } from "./service/service.ts";
 import { certificateFamily, describeTls } from "./status/certificates.ts";
@@ -86,6 +88,7 @@ class IngressThread implements RunningActor, Backend {
   readonly #main: Channel<MainToIngress, IngressToMain>;
   readonly #loads = new ProgramLoads((message) => this.#main.send([message]));
   readonly #keyCount = new KeyCount();
+  readonly #recipes = new RecipeMetrics();
   readonly #uptimeOffsetMs: number;
   #advertised: AdvertisedAddresses;
   readonly #nodes: NodeCallers;
@@ -400,13 +403,16 @@ class IngressThread implements RunningActor, Backend {
     return [...checks, { name: "instance", ok: waitsFor === null, detail: waitsFor ?? "auto has resolved" }];
   }
 
-  async metrics(): Promise<string> {
-    await this.#keyCount.refresh(this.#view, (cause) => this.fail(cause));
+  async metrics(mayRead: (range: KeyRange) => boolean): Promise<string> {
+    const isLeader = (): boolean => this.#ingress.node.leadership.role === "leader";
+    const sources = isLeader() ? [this.#keyCount, this.#recipes] : [this.#keyCount];
+    await Promise.all(sources.map((source) => source.refresh(this.#view, (cause) => this.fail(cause))));
     const stateBytes = await this.stateBytes();
     const families = metricFamilies({
       families: [
         ...this.#ports.etcdMetrics,
         this.#keyCount.family,
+        ...(isLeader() ? this.#recipes.families(mayRead) : []),
         alarmFamily(listAlarms(this.#ingress.node, this.#instance)),
         roundTripFamily(this.#ingress.node.roundTrips),
         certificateFamily(this.#tls),
@@ -414,7 +420,7 @@ class IngressThread implements RunningActor, Backend {
       ],
       counters: this.#context.counters,
       meter: this.#ports.http.meter,
-      isLeader: this.#ingress.node.leadership.role === "leader",
+      isLeader: isLeader(),
       members: this.#ingress.node.health,
       pendingRequests: this.#ingress.pending,
       commandsInFlight: this.#ingress.inFlight,

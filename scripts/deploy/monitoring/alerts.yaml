@@ -106,3 +106,43 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A token expires within 7 days. `balsa token list` shows which."
+  # Only the leader exports these series. The rules drop `instance` and look back 3 minutes, so that a change of the
+  # leader neither resolves an alert nor restarts its `for`.
+  - name: balsa-jobs
+    rules:
+      - alert: BalsaQueueWithoutWorker
+        expr: |
+          max by (job, queue) (last_over_time(balsa_queue_oldest_wait_seconds[3m])) > 0
+            and max by (job, queue) (last_over_time(balsa_queue_workers[3m])) == 0
+            unless max by (job, queue) (last_over_time(balsa_queue_paused[3m])) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The queue {{ $labels.queue }} has due items and no worker. Start one."
+      - alert: BalsaQueueWaitGrows
+        expr: |
+          max by (job, queue) (last_over_time(balsa_queue_oldest_wait_seconds[3m])) > 300
+            and max by (job, queue) (last_over_time(balsa_queue_oldest_wait_seconds[3m]))
+              > max by (job, queue) (last_over_time(balsa_queue_oldest_wait_seconds[3m] offset 5m))
+            unless max by (job, queue) (max_over_time(balsa_queue_paused[5m])) == 1
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "The wait in the queue {{ $labels.queue }} keeps growing. Look for a hung job, or add workers."
+      # A queue that an earlier, complete response lacked had no dead items then.
+      - alert: BalsaQueueNewDeadItems
+        expr: |
+          max by (job, queue) (last_over_time(balsa_queue_items{state="dead"}[3m])) > (
+            min by (job, queue) (min_over_time(balsa_queue_items{state="dead"}[5m] offset 10m))
+              or 0 * max by (job, queue) (last_over_time(balsa_queue_items{state="dead"}[3m]))
+                and on (job) min_over_time(balsa_recipes_omitted[5m] offset 10m) == 0
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: "The queue {{ $labels.queue }} has new dead items. Read their errors, and retry or remove them."
+      - alert: BalsaScheduleOverdue
+        expr: max by (job, schedule) (last_over_time(balsa_schedule_overdue_seconds[3m])) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The schedule {{ $labels.schedule }} has missed a tick. Start its process, or look for a hung run."

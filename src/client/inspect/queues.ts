@@ -17,13 +17,13 @@ import {
   runningOf,
   waitingOf,
 } from "../recipes/queue/layout.ts";
-import { countsOf, findOrphans, type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
+import { type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
-import { oldestDueTime } from "../recipes/queue/wait-time.ts";
 import { bytesOf, textOf } from "../support/bytes.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
 import { parseJson } from "../support/parse-json.ts";
 import { afterPrefix, utf8Of } from "./key-bytes.ts";
+import { queueFigures } from "./queue-figures.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";
 import type { ValueStart, ValueStarts } from "./value-starts.ts";
 
@@ -111,22 +111,16 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
   const alive = new Map(recipeItems(workers).map((worker) => [textOf(worker.key), worker]));
   const isAlive = (key: string): boolean => alive.has(key) || isCut(workers);
   const items = recipeItems(running.slice(0, countMax));
-  const found = findOrphans(layout, items, isAlive);
-  const pending = recipeItems(plans.slice(0, countMax)).map((record) => rowOfPending(layout, record));
-  // The recovery of an orphan that has a pending value leaves only that value.
-  const orphans = found.orphans.filter((orphan) => !pending.some(({ id }) => id === orphan.running.id));
-  const counts = countsOf(
-    { waiting: Math.min(waiting.length, countMax) + pending.length, dead: Math.min(dead.length, countMax) },
-    { held: found.held, orphans },
-  );
-  const unsettled = {
-    orphans,
-    plans: recipeItems(plans),
-    held: items.filter(({ key }) => isAlive(layout.workerOf(textOf(key)))),
-  };
-  const dueTime = await oldestDueTime(layout, unsettled, (range) =>
-    firstWaitingKey(reader, waiting, range.start, range.end),
-  );
+  const planned = recipeItems(plans.slice(0, countMax));
+  const pending = planned.map((record) => rowOfPending(layout, record));
+  const { counts, dueTime, orphans } = await queueFigures(layout, {
+    waiting: Math.min(waiting.length, countMax),
+    dead: Math.min(dead.length, countMax),
+    running: items,
+    plans: planned,
+    isAlive,
+    readFirst: ({ start, end }) => firstWaitingKey(reader, waiting, start, end),
+  });
   return {
     ...named,
     oldestWaitMs: Math.max(0, Date.now() - dueTime),

@@ -142,7 +142,7 @@ export async function readKeys({ client, signal }: Reader, keys: readonly KeyLik
 }
 
 /** Undefined for a prefix that no client would use. */
-function nameIn(recipe: Recipe, folder: Uint8Array | undefined): string | undefined {
+export function nameIn(recipe: Recipe, folder: Uint8Array | undefined): string | undefined {
   if (folder === undefined) return undefined;
   try {
     const prefix = textOf(folder);

@@ -10,6 +10,7 @@ import type { Relayed } from "../../actors/protocol/ingress-raft.ts";
 import type { LogFields, RecoveryOrder } from "../../actors/runtime/context.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import type { KeyRange } from "../../kv/rows/keys.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import type { CacheMember } from "../cache/group.ts";
 
@@ -74,7 +75,8 @@ export interface Backend {
   /** Publishes the oldest revision that readers need; null if there is none. */
   setNeededRevision?(revision: number | null): void;
   readiness(): readonly ReadinessCheck[];
-  metrics(): Promise<string>;
+  /** The body of `GET /metrics`. It names a queue or a schedule only if `mayRead` allows its keys. */
+  metrics(mayRead: (range: KeyRange) => boolean): Promise<string>;
   /** Logs a warning for the operator. */
   warn(message: string, fields: LogFields): void;
   /** Writes a line to the audit log. */

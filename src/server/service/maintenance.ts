@@ -158,10 +158,12 @@ export class MaintenanceService {
   metrics(call: Call, onMetrics: (text: string) => void): void {
     const { backend } = this.#dispatcher;
     this.#observe(call, () => {
-      backend.metrics().then(onMetrics, (error: unknown) => {
-        call.request.sendError("INTERNAL", "the metrics could not be gathered");
-        backend.fail(error);
-      });
+      backend
+        .metrics((range) => call.mayRead(range))
+        .then(onMetrics, (error: unknown) => {
+          call.request.sendError("INTERNAL", "the metrics could not be gathered");
+          backend.fail(error);
+        });
     });
   }
 

@@ -247,3 +247,150 @@ tests:
             exp_annotations:
               summary: "The cluster has the alarm unrestored-backup. `balsa status` says what to do."
               runbook: 'docs/operate/symptoms.md, "An alarm"'
+  # In the cases below, n1 leads first. Then two scrapes have no figures, and n2 leads.
+  - interval: 1m
+    input_series:
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n1",queue="mails"}'
+        values: 0+60x20 stale
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n2",queue="mails"}'
+        values: _x23 1380+60x20
+      - series: 'balsa_queue_workers{job="balsa",instance="n1",queue="mails"}'
+        values: 0x20 stale
+      - series: 'balsa_queue_workers{job="balsa",instance="n2",queue="mails"}'
+        values: _x23 0x4 1x9
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n1",queue="paused"}'
+        values: 0+60x20 stale
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n2",queue="paused"}'
+        values: _x23 1380+60x20
+      - series: 'balsa_queue_workers{job="balsa",instance="n1",queue="paused"}'
+        values: 0x20 stale
+      - series: 'balsa_queue_workers{job="balsa",instance="n2",queue="paused"}'
+        values: _x23 0x20
+      - series: 'balsa_queue_paused{job="balsa",instance="n1",queue="paused"}'
+        values: 1x20 stale
+      - series: 'balsa_queue_paused{job="balsa",instance="n2",queue="paused"}'
+        values: _x23 1x20
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n1",queue="empty"}'
+        values: 0x20 stale
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n2",queue="empty"}'
+        values: _x23 0x20
+      - series: 'balsa_queue_workers{job="balsa",instance="n1",queue="empty"}'
+        values: 0x20 stale
+      - series: 'balsa_queue_workers{job="balsa",instance="n2",queue="empty"}'
+        values: _x23 0x20
+    alert_rule_test:
+      - { eval_time: 4m, alertname: BalsaQueueWithoutWorker, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: BalsaQueueWithoutWorker
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: mails }
+            exp_annotations:
+              summary: "The queue mails has due items and no worker. Start one."
+      - eval_time: 25m
+        alertname: BalsaQueueWithoutWorker
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: mails }
+            exp_annotations:
+              summary: "The queue mails has due items and no worker. Start one."
+      - { eval_time: 29m, alertname: BalsaQueueWithoutWorker, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n1",queue="mails"}'
+        values: 0+60x20 stale
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n2",queue="mails"}'
+        values: _x23 1380+60x6 0x9
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n1",queue="paused"}'
+        values: 0+60x20 stale
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n2",queue="paused"}'
+        values: _x23 1380+60x20
+      - series: 'balsa_queue_paused{job="balsa",instance="n1",queue="paused"}'
+        values: 1x20 stale
+      - series: 'balsa_queue_paused{job="balsa",instance="n2",queue="paused"}'
+        values: _x23 1x20
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n1",queue="draining"}'
+        values: 3000-60x20 stale
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n2",queue="draining"}'
+        values: _x23 1620-60x20
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n1",queue="short"}'
+        values: 0+5x20 stale
+      - series: 'balsa_queue_oldest_wait_seconds{job="balsa",instance="n2",queue="short"}'
+        values: _x23 115+5x20
+    alert_rule_test:
+      - { eval_time: 7m, alertname: BalsaQueueWaitGrows, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: BalsaQueueWaitGrows
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: mails }
+            exp_annotations:
+              summary: "The wait in the queue mails keeps growing. Look for a hung job, or add workers."
+      - eval_time: 28m
+        alertname: BalsaQueueWaitGrows
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: mails }
+            exp_annotations:
+              summary: "The wait in the queue mails keeps growing. Look for a hung job, or add workers."
+      - { eval_time: 31m, alertname: BalsaQueueWaitGrows, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_queue_items{job="balsa",instance="n1",queue="mails",state="dead"}'
+        values: 2x18 3x1 stale
+      - series: 'balsa_queue_items{job="balsa",instance="n2",queue="mails",state="dead"}'
+        values: _x23 3x20
+      - series: 'balsa_queue_items{job="balsa",instance="n1",queue="unchanged",state="dead"}'
+        values: 7x20 stale
+      - series: 'balsa_queue_items{job="balsa",instance="n2",queue="unchanged",state="dead"}'
+        values: _x23 7x20
+      - series: 'balsa_queue_items{job="balsa",instance="n1",queue="retried",state="dead"}'
+        values: 7x20 stale
+      - series: 'balsa_queue_items{job="balsa",instance="n2",queue="retried",state="dead"}'
+        values: _x23 2x20
+      - series: 'balsa_queue_items{job="balsa",instance="n2",queue="new",state="dead"}'
+        values: _x23 1x20
+      - series: 'balsa_recipes_omitted{job="balsa",instance="n1"}'
+        values: 0x20 stale
+      - series: 'balsa_recipes_omitted{job="balsa",instance="n2"}'
+        values: _x23 0x20
+    alert_rule_test:
+      - { eval_time: 2m, alertname: BalsaQueueNewDeadItems, exp_alerts: [] }
+      - { eval_time: 18m, alertname: BalsaQueueNewDeadItems, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: BalsaQueueNewDeadItems
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: mails }
+            exp_annotations:
+              summary: "The queue mails has new dead items. Read their errors, and retry or remove them."
+      - eval_time: 32m
+        alertname: BalsaQueueNewDeadItems
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: mails }
+            exp_annotations:
+              summary: "The queue mails has new dead items. Read their errors, and retry or remove them."
+          - exp_labels: { job: balsa, severity: warning, queue: new }
+            exp_annotations:
+              summary: "The queue new has new dead items. Read their errors, and retry or remove them."
+      - { eval_time: 40m, alertname: BalsaQueueNewDeadItems, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_schedule_overdue_seconds{job="balsa",instance="n1",schedule="report"}'
+        values: 0+60x20 stale
+      - series: 'balsa_schedule_overdue_seconds{job="balsa",instance="n2",schedule="report"}'
+        values: _x23 1380+60x4 0x9
+      - series: 'balsa_schedule_overdue_seconds{job="balsa",instance="n1",schedule="punctual"}'
+        values: 1x20 stale
+      - series: 'balsa_schedule_overdue_seconds{job="balsa",instance="n2",schedule="punctual"}'
+        values: _x23 1x20
+    alert_rule_test:
+      - { eval_time: 5m, alertname: BalsaScheduleOverdue, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: BalsaScheduleOverdue
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, schedule: report }
+            exp_annotations:
+              summary: "The schedule report has missed a tick. Start its process, or look for a hung run."
+      - eval_time: 25m
+        alertname: BalsaScheduleOverdue
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, schedule: report }
+            exp_annotations:
+              summary: "The schedule report has missed a tick. Start its process, or look for a hung run."
+      - { eval_time: 29m, alertname: BalsaScheduleOverdue, exp_alerts: [] }

@@ -19,7 +19,8 @@ const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(patte
 
 describe("the alert rules", () => {
   it("each have a test case", () => {
-    expect(all(readFileSync(casesPath, "utf8"), /alertname: (\w+)/g)).to.have.members(all(alerts, /alert: (\w+)/g));
+    const tested = new Set(all(readFileSync(casesPath, "utf8"), /alertname: (\w+)/g));
+    expect([...tested]).to.have.members(all(alerts, /alert: (\w+)/g));
   });
 
   it("name runbooks that exist", () => {
@@ -44,13 +45,15 @@ describe("the alert rules", () => {
 });
 
 describe("the metrics of a cluster", () => {
+  const queues = ["mails", "mails2"];
   let cluster: Awaited<ReturnType<typeof startCluster>>;
   const scrape = async (): Promise<string> => (await fetch(`${(await cluster.leader()).httpUrl}/metrics`)).text();
   const valuesOf = async (name: string): Promise<number[]> =>
     all(await scrape(), new RegExp(`^${name}(?:\\{.*\\})? (.+)$`, "gm")).map(Number);
 
   before(async () => {
-    cluster = await startCluster({ nodes: 2 });
+    cluster = await startCluster({ nodes: 2, tokens: "accepted" });
+    for (const name of queues) await cluster.client.queue(name).pause();
   });
 
   after(() => cluster.close());
@@ -66,13 +69,37 @@ describe("the metrics of a cluster", () => {
 
   it("count the keys", async () => {
     const counts = (keys: number): Promise<true> =>
-      until(`${keys} keys`, async () => ((await valuesOf("balsa_keys"))[0] === keys ? true : undefined));
+      until(`${keys} keys`, async () =>
+        (await valuesOf("balsa_keys"))[0] === keys + queues.length ? true : undefined,
+      );
     const pairs = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`k/${at}`, "v"]));
     await fetch(`${cluster.nodes[0]?.httpUrl}/key`, { method: "POST", body: JSON.stringify(pairs) });
     await counts(300);
     await cluster.client.put("k/0", "replaced");
     await cluster.client.delete("k/1");
     await counts(299);
+  });
+
+  it("name a queue only on the leader, and only to a token that may read all its keys", async () => {
+    const cases = [
+      { read: ["balsa/queue/"], shown: queues },
+      { read: ["balsa/queue/mails/"], shown: ["mails"] },
+      { read: ["balsa/queue/mails/index/"], shown: [] },
+      { read: [], shown: [] },
+    ];
+    for (const [at, { read, shown }] of cases.entries()) {
+      const { token } = await cluster.client.tokens.create(`scraper${at}`, { observe: true, read });
+      const headers = { authorization: `Bearer ${token}` };
+      const text = await until("the leader's figures", async () => {
+        const texts = await Promise.all(
+          cluster.nodes.map(async ({ httpUrl }) => (await fetch(`${httpUrl}/metrics`, { headers })).text()),
+        );
+        expect(texts.filter((each) => /^balsa_is_leader 0/m.test(each)).join()).to.not.include("balsa_queue_");
+        return texts.find((each) => /^balsa_recipes_omitted /m.test(each));
+      });
+      expect([...new Set(all(text, /queue="(\w+)"/g))]).to.deep.equal(shown);
+      expect(text).to.include(`\nbalsa_recipes_omitted ${queues.length - shown.length}\n`);
+    }
   });
 
   it("have the size of the state on disk", async () => {

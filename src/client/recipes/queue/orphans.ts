@@ -21,6 +21,8 @@ export interface QueueContext {
   readonly layout: QueueLayout;
 }
 
+export type StoredRecord = Pick<Item, "key" | "value" | "modRevision">;
+
 export interface Orphan {
   readonly key: string;
   readonly modRevision: number;
@@ -82,7 +84,7 @@ async function readRunning(context: QueueContext, signal: AbortSignal | undefine
 /** Separates the running items by whether the key of their worker exists. */
 export function findOrphans(
   layout: QueueLayout,
-  items: readonly Item[],
+  items: readonly StoredRecord[],
   isAlive: (workerKey: string) => boolean,
 ): Omit<RunningItems, "revision"> {
   const orphans: Orphan[] = [];

@@ -15,10 +15,10 @@ import {
   startOfNextPriority,
   timeOf,
 } from "./layout.ts";
-import { listRunning, type Orphan, type QueueContext } from "./orphans.ts";
+import { listRunning, type Orphan, type QueueContext, type StoredRecord } from "./orphans.ts";
 
 /** Reads the first key of a range. */
-type ReadFirst = (range: { readonly start: string; readonly end: string }) => Promise<Uint8Array | undefined>;
+export type ReadFirst = (range: { readonly start: string; readonly end: string }) => Promise<Uint8Array | undefined>;
 
 export async function oldestWaitMs(context: QueueContext): Promise<number> {
   const { client, clock, layout } = context;
@@ -39,20 +39,20 @@ export async function oldestWaitMs(context: QueueContext): Promise<number> {
 /** Orphans, and the pending values whose attempt has ended, wait without a waiting key until a worker runs. */
 interface Unsettled {
   readonly orphans: readonly Orphan[];
-  readonly plans: readonly Item[];
+  readonly plans: readonly StoredRecord[];
   /** The running keys whose worker is alive. */
-  readonly held: readonly Item[];
+  readonly held: readonly StoredRecord[];
 }
 
 /** The earliest time from which a waiting item is due; Infinity if none waits. */
 export async function oldestDueTime(layout: QueueLayout, unsettled: Unsettled, readFirst: ReadFirst): Promise<number> {
   const { orphans, plans, held } = unsettled;
   const pending = new Map(plans.map(({ key, value }) => [textOf(key).slice(layout.plans.length), planOf(value)?.name]));
-  const names = orphans.flatMap(({ running }) =>
-    isLastAttempt(running) || pending.has(running.id) ? [] : running.from,
+  const names: (string | undefined)[] = orphans.flatMap(({ running }) =>
+    isLastAttempt(running) || pending.has(running.id) || typeof running.from !== "string" ? [] : running.from,
   );
   for (const { value } of held) pending.delete(runningOf(value)?.id ?? "");
-  names.push(...pending.values());
+  for (const name of pending.values()) names.push(name);
   const end = endOfFolder(layout.waiting);
   for (let key = await readFirst({ start: layout.waiting, end }); key !== undefined; ) {
     const name = textOf(key).slice(layout.waiting.length);

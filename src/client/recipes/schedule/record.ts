@@ -75,6 +75,14 @@ export function decodeRecord({ key, value }: Pick<Item, "key" | "value">): Sched
   throw badRequest(`the key ${textOf(key)} does not hold the state of a schedule; delete it to start again`);
 }
 
+/** The stored `next`: the first tick without a claim, or Infinity. Undefined for a value that no schedule wrote. */
+export function unclaimedTickOf(value: Uint8Array): number | undefined {
+  const fields = parseJson(value);
+  if (!isExpression(fields)) return undefined;
+  const tick = fields["next"] === null ? Number.POSITIVE_INFINITY : timeOf(fields["next"]);
+  return Number.isNaN(tick) ? undefined : tick;
+}
+
 /** `isShort`: as a nearly full disk takes it. */
 export function encodeFailedRun(tick: number, cause: unknown, isShort = false): string {
   const error = describeFailure(cause).slice(0, isShort ? shortErrorLengthMax : errorLengthMax);

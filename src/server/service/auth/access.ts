@@ -9,6 +9,7 @@ import { type ServerClock } from "../../../base/async/server-clock.ts";
 import { BalsaError, StartError } from "../../../base/errors/balsa-error.ts";
 import { hasSecret } from "../../../base/tls/mode.ts";
 import { type AccessRequest, isAllowed } from "../../../kv/permission.ts";
+import type { KeyRange } from "../../../kv/rows/keys.ts";
 import type { Backend } from "../backend.ts";
 import type { ServiceOptions } from "../options.ts";
 import type { ServiceRequest } from "../request.ts";
@@ -100,6 +101,13 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
     if (grant === undefined) return;
     if (!this.isValid) throw invalidToken();
     if (!isAllowed(action, grant.token.permissions)) throw new BalsaError("FORBIDDEN", forbiddenDetail(grant, action));
+  }
+
+  /** For a response that leaves out what the caller may not read, instead of being rejected. */
+  mayRead(range: KeyRange): boolean {
+    return (
+      this.isValid && (this.grant === undefined || isAllowed({ kind: "read", range }, this.grant.token.permissions))
+    );
   }
 
   /**

@@ -1,0 +1,116 @@
+/**
+ * @module
+ * Reads the figures of all queues. Only the first reading counts their keys. A later one passes once over the history:
+ * it adjusts the counts by the keys that were created and deleted, and skips each queue that has not changed.
+ */
+
+import { folderBelow, utf8Of } from "../../client/inspect/key-bytes.ts";
+import { queueFigures } from "../../client/inspect/queue-figures.ts";
+import type { Named } from "../../client/inspect/scan.ts";
+import { QueueLayout } from "../../client/recipes/queue/layout.ts";
+import type { QueueCounts } from "../../client/recipes/queue/orphans.ts";
+import { textOf } from "../../client/support/bytes.ts";
+import { kindPrefixOf } from "../../client/tasks/options.ts";
+import { afterRevision, keyName } from "../../kv/rows/keys.ts";
+import { type PacedReader, rangeBelow, stepBytesMax } from "./paced-reader.ts";
+
+const countedStates = ["waiting", "dead"] as const;
+type KeyCounts = Record<(typeof countedStates)[number], number>;
+
+export interface QueueReading extends Named {
+  readonly layout: QueueLayout;
+  readonly keys: Readonly<KeyCounts>;
+  readonly counts: QueueCounts;
+  /** The earliest time from which a waiting item is due; Infinity if none waits. */
+  readonly dueTime: number;
+  readonly workers: number;
+  readonly isPaused: boolean;
+}
+
+export interface QueueReadings {
+  readonly revision: number;
+  readonly byPrefix: ReadonlyMap<string, QueueReading>;
+  /** The number of queues, including those beyond the limit. */
+  readonly total: number;
+}
+
+interface Changes {
+  /** Whether any queue has changed, even one without a reading. */
+  hasAny: boolean;
+  /** The new key counts of each changed queue that has a reading. */
+  readonly keys: Map<QueueReading, KeyCounts>;
+}
+
+const allQueues = rangeBelow(kindPrefixOf("queue"));
+/** A step through the history costs about as much as counting this many keys. */
+const keysPerStep = 512;
+
+export async function readQueues(reader: PacedReader, limit: number, previous?: QueueReadings): Promise<QueueReadings> {
+  const { revision } = reader.view;
+  const changes = previous && (await changesSince(reader, previous));
+  if (previous !== undefined && changes?.hasAny === false) return { ...previous, revision };
+  const byPrefix = new Map<string, QueueReading>();
+  let total = 0;
+  for await (const named of reader.names("queue")) {
+    if (++total > limit) continue;
+    const cached = changes && previous?.byPrefix.get(named.prefix);
+    const keys = cached && changes?.keys.get(cached);
+    byPrefix.set(
+      named.prefix,
+      cached !== undefined && keys === undefined ? cached : await readQueue(reader, named, keys),
+    );
+  }
+  return { revision, byPrefix, total };
+}
+
+async function readQueue(reader: PacedReader, named: Named, counted: KeyCounts | undefined): Promise<QueueReading> {
+  const layout = new QueueLayout(named.prefix);
+  const keys = counted ?? { waiting: await reader.count(layout.waiting), dead: await reader.count(layout.dead) };
+  const workers = new Set((await reader.list(layout.workers)).map(({ key }) => textOf(key)));
+  const { counts, dueTime } = await queueFigures(layout, {
+    ...keys,
+    running: await reader.list(layout.running),
+    plans: await reader.list(layout.plans),
+    isAlive: (key) => workers.has(key),
+    readFirst: async ({ start, end }) => (keys.waiting === 0 ? undefined : reader.firstKey(start, end)),
+  });
+  const isPaused = (await reader.get(layout.paused)) !== undefined;
+  return { ...named, layout, keys, counts, dueTime, workers: workers.size, isPaused };
+}
+
+/** Undefined if the history no longer has the changes, or if counting again is cheaper. */
+async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueReadings): Promise<Changes | undefined> {
+  const { view } = reader;
+  if (revision < view.historyFrom || revision > view.revision) return undefined;
+  const changes: Changes = { hasAny: false, keys: new Map() };
+  /** Marks the key's queue as changed, and returns the count that includes the key, if any. */
+  const touch = (key: Uint8Array): readonly [KeyCounts, keyof KeyCounts] | undefined => {
+    changes.hasAny = true;
+    const folder = folderBelow(allQueues.from, key);
+    const queue = folder && byPrefix.get(utf8Of(folder) ?? "");
+    if (queue === undefined) return undefined;
+    const keys = changes.keys.get(queue) ?? { ...queue.keys };
+    changes.keys.set(queue, keys);
+    const name = keyName(key);
+    const state = countedStates.find((each) => name.startsWith(queue.layout[each]));
+    return state && [keys, state];
+  };
+  // The filter spares reading the items' values.
+  const query = {
+    ranges: [allQueues],
+    isWanted: (key: Uint8Array) => touch(key) !== undefined,
+    bytesMax: stepBytesMax,
+  };
+  let steps = [...byPrefix.values()].reduce((sum, { keys }) => sum + 1 + (keys.waiting + keys.dead) / keysPerStep, 0);
+  for (let after = afterRevision(revision); steps > 0; steps--) {
+    const read = await view.changes({ ...query, after });
+    for (const { key, record, previous } of read.changes) {
+      const [keys, state] = touch(key) ?? [];
+      if (keys !== undefined && state !== undefined) keys[state] += Number(record !== null) - Number(previous !== null);
+    }
+    if (!read.more) return changes;
+    after = read.through;
+    await reader.pause();
+  }
+  return undefined;
+}

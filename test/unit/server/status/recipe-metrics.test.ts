@@ -1,0 +1,207 @@
+/**
+ * @module
+ * The metrics of queues and schedules, read from an in-memory node that real recipes write to.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { BalsaClient } from "../../../../src/client/balsa-client.ts";
+import { ReadViewClosedError, type StateView } from "../../../../src/kv/state-view.ts";
+import { RecipeMetrics } from "../../../../src/server/recipes/recipe-metrics.ts";
+import { formatMetrics } from "../../../../src/server/status/family.ts";
+import { memoryAddress } from "../../../../src/testing/config.ts";
+import { ManualClock } from "../../../../src/testing/manual-clock.ts";
+import { MemoryNode } from "../../../../src/testing/memory-node.ts";
+import { MemoryTransport } from "../../../../src/testing/memory-transport.ts";
+
+const hang = (): Promise<never> => new Promise(() => undefined);
+const quiet = { onError: (): void => undefined };
+const items = (length: number): { value: number }[] => Array.from({ length }, (_, value) => ({ value }));
+
+describe("the metrics of queues and schedules", () => {
+  let clock: ManualClock;
+  let node: MemoryNode;
+  let client: BalsaClient;
+  let metrics: RecipeMetrics;
+  /** The calls of the read view during the last scrape. */
+  let calls: string[];
+  /** Replaces members of the read view. */
+  let overrides: object;
+
+  const state: StateView = {
+    read: (key) => node.view().read(key),
+    revision: () => node.view().revision(),
+    close: () => Promise.resolve(),
+    readView: () =>
+      new Proxy(node.view().readView(), {
+        get(view, name): unknown {
+          calls.push(String(name));
+          const member: unknown = Reflect.get(name in overrides ? overrides : view, name);
+          return typeof member === "function" ? member.bind(view) : member;
+        },
+      }),
+  };
+
+  const connect = (transport = new MemoryTransport(node, clock)): BalsaClient =>
+    new BalsaClient({ endpoints: [`http://${memoryAddress}`] }, transport);
+
+  function samples(): Record<string, number> {
+    const lines = formatMetrics(metrics.families(() => true)).matchAll(/^balsa_(.+) (\S+)$/gm);
+    return Object.fromEntries([...lines].map(([, name = "", value]) => [name, Number(value)]));
+  }
+
+  async function scrape(afterMs = 10_000): Promise<Record<string, number>> {
+    await clock.advance(afterMs);
+    calls = [];
+    const errors: unknown[] = [];
+    await metrics.refresh(state, (cause) => errors.push(cause));
+    expect(errors).to.deep.equal([]);
+    return samples();
+  }
+
+  async function expectCounts(waiting: number, running: number, dead: number): Promise<void> {
+    const scraped = await scrape();
+    const expected = { waiting, running, dead };
+    expect(await client.queue("a").counts()).to.deep.equal(expected);
+    for (const [name, count] of Object.entries(expected))
+      expect(scraped[`queue_items{queue="a",state="${name}"}`], name).to.equal(count);
+  }
+
+  beforeEach(async () => {
+    clock = new ManualClock(Date.UTC(2030, 0, 1, 0, 0, 30));
+    node = new MemoryNode(clock);
+    await node.start();
+    client = connect();
+    metrics = new RecipeMetrics(clock);
+    overrides = {};
+  });
+
+  afterEach(async () => {
+    client.close();
+    await clock.settle();
+    node.stop();
+    await clock.close();
+  });
+
+  it("agree with counts() while items run, are replaced, lose their worker, die and are retried", async () => {
+    const queue = client.queue("a");
+    for (const id of ["x", "y", "z"]) await queue.add(0, { id });
+    await expectCounts(3, 0, 0);
+    const transport = new MemoryTransport(node, clock);
+    const other = connect(transport);
+    other.queue("a").work(hang, { ...quiet, concurrency: 2, attempts: 1 });
+    await expectCounts(1, 2, 0);
+    expect(samples()).to.include({ 'queue_workers{queue="a"}': 1, 'queue_oldest_wait_seconds{queue="a"}': 20 });
+    await queue.add(1, { id: "x", replace: true });
+    await expectCounts(2, 2, 0);
+    transport.disconnect();
+    await clock.advance(60_000);
+    other.close();
+    await expectCounts(2, 0, 1);
+    expect(samples()).to.include({ 'queue_workers{queue="a"}': 0, 'queue_paused{queue="a"}': 0 });
+    queue.work(() => Promise.reject(new Error("failed")), { ...quiet, attempts: 1 });
+    await expectCounts(0, 0, 3);
+    await queue.pause();
+    await queue.retry("y");
+    await expectCounts(1, 0, 2);
+    expect(samples()).to.include({ 'queue_paused{queue="a"}': 1 });
+  });
+
+  it("count a wait from the due time, in whichever priority", async () => {
+    const wait = 'queue_oldest_wait_seconds{queue="a"}';
+    await client.queue("a").add(0, { delay: "15s" });
+    expect((await scrape())[wait]).to.equal(0);
+    expect((await scrape())[wait]).to.equal(5);
+    await client.queue("a").add(0, { priority: 9 });
+    expect((await scrape())[wait]).to.equal(15);
+  });
+
+  it("count the keys once, and then read only the queues that have changed", async () => {
+    await client.queue("a").addMany(items(1_100));
+    await client.queue("b").addMany(items(20));
+    await expectCounts(1_100, 0, 0);
+    await client.put("other", "value");
+    await expectCounts(1_100, 0, 0);
+    expect(calls).to.not.include("count").and.not.include("getAt");
+    await client.queue("a").add(0);
+    await expectCounts(1_101, 0, 0);
+    expect(calls.filter((name) => name === "count" || name === "getAt")).to.deep.equal(["getAt"]);
+  });
+
+  it("count again if the history is gone, or too long", async () => {
+    await client.queue("a").add(0);
+    await scrape();
+    await client.queue("a").add(0);
+    overrides = { historyFrom: state.revision() };
+    await expectCounts(2, 0, 0);
+    expect(calls).to.not.include("changes");
+    await client.queue("a").add(0);
+    overrides = { changes: () => Promise.resolve({ changes: [], more: true }) };
+    await expectCounts(3, 0, 0);
+  });
+
+  it("follow queues that appear and vanish, and escape their names", async () => {
+    await client.queue("a").add(0, { id: "x" });
+    await scrape();
+    await client.queue('é/"\\').add(0);
+    expect(await scrape()).to.include({ 'queue_items{queue="é/\\"\\\\",state="waiting"}': 1 });
+    await client.queue("a").remove("x");
+    expect(await scrape()).to.not.have.property('queue_workers{queue="a"}');
+  });
+
+  it("show how long a tick has been due while a hung run blocks it", async () => {
+    client.schedule("hung", "* * * * *", hang, quiet);
+    client.schedule("good", "* * * * *", () => undefined);
+    expect(await scrape(115_000)).to.deep.equal({
+      'schedule_overdue_seconds{schedule="good"}': 0,
+      'schedule_overdue_seconds{schedule="hung"}': 25,
+      recipes_omitted: 0,
+    });
+  });
+
+  it("stop at 200 queues and 200 schedules", async () => {
+    const record = JSON.stringify({ cron: "* * * * *", timezone: "UTC", next: null });
+    for (let at = 0; at < 202; at++) {
+      await client.queue(`q${at}`).pause();
+      await client.put(`balsa/schedule/s${at}/state`, record);
+    }
+    expect(await scrape()).to.include({ recipes_omitted: 4 });
+    expect(Object.keys(samples())).to.have.length(200 * 7 + 1);
+  });
+
+  it("tolerate keys and values that no recipe wrote", async () => {
+    for (const key of ["queue/x", "queue//x", "queue/%/x", "queue/a/plan/x", "schedule/a/state", "schedule/b/error"])
+      await client.put(`balsa/${key}`, "?");
+    await client.put(Buffer.from("balsa/queue/a/index/waiting/\xff", "latin1"), "?");
+    await client.putJson("balsa/queue/a/running/w/0", { id: "y", attempt: 1, attemptsMax: 2, backoffMs: 0, from: 7 });
+    expect(await scrape()).to.include({ 'queue_oldest_wait_seconds{queue="a"}': 0, recipes_omitted: 1 });
+  });
+
+  it("are read at most every 10 s", async () => {
+    await scrape();
+    await client.queue("a").add(0);
+    expect(await scrape(9_999)).to.deep.equal({ recipes_omitted: 0 });
+    expect(await scrape(1)).to.have.property('queue_workers{queue="a"}');
+  });
+
+  it("stay as they were during a slow reading, for up to two minutes", async () => {
+    await client.queue("a").add(0);
+    const previous = await scrape();
+    await clock.advance(10_000);
+    overrides = { changes: hang };
+    await Promise.all([metrics.refresh(state, quiet.onError), clock.advance(250)]);
+    expect(await scrape(109_750)).to.deep.equal(previous);
+    expect(calls).to.deep.equal([]);
+    expect(await scrape(1)).to.deep.equal({ recipes_omitted: 1 });
+  });
+
+  it("count a change once, although the state was closed during a reading", async () => {
+    await client.queue("a").add(0);
+    const previous = await scrape();
+    await client.queue("a").add(0);
+    overrides = { getAt: () => Promise.reject(new ReadViewClosedError()) };
+    expect(await scrape()).to.deep.equal(previous);
+    overrides = {};
+    await expectCounts(2, 0, 0);
+  });
+});
