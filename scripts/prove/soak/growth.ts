@@ -63,8 +63,8 @@ export function growthChecks(phase: Phase, samples: readonly Sample[]): readonly
 const anonymousGrowthMiBMax = 1;
 
 /**
- * Compares the medians of the run's quarters, since garbage and LevelDB's write buffer rise and fall within each. The
- * first quarter is a warm-up.
+ * Compares the medians of the run's quarters, since LevelDB's write buffer fills and empties within each. The first
+ * quarter is a warm-up.
  */
 export function nativeMemoryCheck(anonymousKiB: readonly number[]): Check {
   const length = Math.floor(anonymousKiB.length / 4);

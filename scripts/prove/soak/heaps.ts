@@ -26,6 +26,24 @@ const logEntryClasses = ["Object", "Uint8Array"];
 
 /** Returns the sum over the main thread and all workers. */
 export async function measureHeaps(): Promise<HeapUse> {
+  const objects: Record<string, number> = {};
+  let [bytes, listeners] = [0, 0];
+  await forEachThread(async (post, url) => {
+    const heap = await measureHeap(post);
+    bytes += heap.bytes;
+    listeners += heap.listeners;
+    for (const [name, count] of Object.entries(heap.objects)) {
+      if (!(url.endsWith("/raft.cjs") && logEntryClasses.includes(name))) objects[name] = (objects[name] ?? 0) + count;
+    }
+  });
+  return { bytes, objects, listeners };
+}
+
+export async function collectGarbage(): Promise<void> {
+  await forEachThread((post) => post("HeapProfiler.collectGarbage"));
+}
+
+async function forEachThread(visit: (post: Post, url: string) => Promise<unknown>): Promise<void> {
   const session = new Session();
   session.connect();
   try {
@@ -36,21 +54,11 @@ export async function measureHeaps(): Promise<HeapUse> {
       threads.push({ url: params.workerInfo.url, post: postToWorker(session, params.sessionId) });
     });
     await session.post("NodeWorker.enable", { waitForDebuggerOnStart: false });
-    const objects: Record<string, number> = {};
-    let [bytes, listeners] = [0, 0];
     for (const { url, post } of threads) {
-      const heap = await measureHeap(post).catch((cause: unknown): HeapUse => {
+      await visit(post, url).catch((cause: unknown) => {
         if (!(cause instanceof WorkerEnded)) throw cause;
-        return { bytes: 0, objects: {}, listeners: 0 };
       });
-      bytes += heap.bytes;
-      listeners += heap.listeners;
-      for (const [name, count] of Object.entries(heap.objects)) {
-        if (!(url.endsWith("/raft.cjs") && logEntryClasses.includes(name)))
-          objects[name] = (objects[name] ?? 0) + count;
-      }
     }
-    return { bytes, objects, listeners };
   } finally {
     session.disconnect();
   }

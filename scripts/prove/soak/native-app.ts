@@ -1,7 +1,7 @@
 /**
  * @module
  * The soak's app for native memory. It fills LevelDB's buffers and caches, then works at a steady pace, and reports
- * `RssAnon` after each step. It has its own process, because counting a heap's objects takes much memory itself.
+ * `RssAnon` once a minute. It has its own process, because counting a heap's objects takes much memory itself.
  */
 
 import { readFileSync } from "node:fs";
@@ -9,6 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { BalsaClient } from "../../../src/index.ts";
 import { stateDatabaseOptions } from "../../../src/storage/state/generation.ts";
 import { ignoreFailedCall } from "../../torture/mixed-values.ts";
+import { collectGarbage } from "./heaps.ts";
 import { readSettings, startInstance } from "./instance.ts";
 import { startWorkload } from "./workload.ts";
 
@@ -18,7 +19,7 @@ const keysPerGroup = 32;
 /** The groups together exceed the cache. */
 const groups = Math.ceil((1.25 * stateDatabaseOptions.cacheSize) / (keysPerGroup * value.length));
 const fillingPasses = 4;
-const lanes = 4;
+const lanes = 2;
 const stepMs = 2_000;
 const settings = readSettings();
 let rewritten = 0;
@@ -41,13 +42,14 @@ for (let pass = 1; pass <= fillingPasses; pass++) {
 }
 const minutes = Math.ceil(settings.seconds / 60);
 for (let minute = 1; minute <= minutes; minute++) {
-  let kibibytes = 0;
   for (let steps = 0; steps < 60_000 / stepMs; steps++) {
     const work = [rewriteGroup(), ...Array.from({ length: lanes }, (_, lane) => workload.step(lane))];
     await Promise.all([sleep(stepMs), ...work.map((each) => each.catch(ignoreFailedCall))]);
-    kibibytes = Number(/RssAnon:\s+(\d+)/.exec(readFileSync("/proc/self/status", "utf8"))?.[1]);
-    process.stderr.write(`anonymous ${kibibytes}\n`);
   }
+  // The threads gather tens of megabytes of garbage, for a quarter of an hour at this pace.
+  await collectGarbage();
+  const kibibytes = Number(/RssAnon:\s+(\d+)/.exec(readFileSync("/proc/self/status", "utf8"))?.[1]);
+  process.stderr.write(`anonymous ${kibibytes}\n`);
   process.stderr.write(`round ${minute} of ${minutes}: steady, at ${Math.round(kibibytes / 1024)} MiB\n`);
 }
 await instance.close();

@@ -55,7 +55,7 @@ describe("the soak's checks", () => {
 
   it("find native growth of 0.25 MiB a minute beneath a buffer that fills and empties", () => {
     const holds = (mebibytesAt: (minute: number) => number): boolean =>
-      nativeMemoryCheck(Array.from({ length: 600 }, (_, step) => 1024 * ((step % 10) + mebibytesAt(step / 30)))).holds;
+      nativeMemoryCheck(Array.from({ length: 20 }, (_, minute) => 1024 * ((minute % 5) + mebibytesAt(minute)))).holds;
     expect([holds((minute) => minute / 4), holds((minute) => Math.min(minute, 9))]).to.deep.equal([false, true]);
     expect(nativeMemoryCheck([]).holds).to.equal(false);
   });
