@@ -64,6 +64,8 @@ describe("a proxy's pages before a real node", () => {
     });
 
     it(`do not end bulk commands that have reached the node: ${titleOf(page)}`, async () => {
+      // A restore needs an empty cluster.
+      await direct.deleteRange({ start: "!" });
       let failed = 0;
       const run = async (...args: string[]): Promise<string> => {
         let count = 0;

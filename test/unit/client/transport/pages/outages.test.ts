@@ -95,12 +95,9 @@ for (const page of pages) {
       expect(await flags.resolveBooleanEvaluation("a", false, {}, console)).to.include({ value: true });
       expect(await stage.finish(cache.get("a"))).not.to.equal(undefined);
       expect(await exact.increment("a")).to.include({ totalHits: 2 });
-      await Promise.all([
-        cache.close(),
-        flags.onClose?.(),
-        receiver?.sockets.adapter.close(),
-        sender?.sockets.adapter.close(),
-      ]);
+      cache.close();
+      await flags.onClose?.();
+      for (const server of [receiver, sender]) await server?.sockets.adapter.close();
     });
 
     it("lifts no rate, even if it starts with the first take and outlasts several calls", async () => {
