@@ -17,7 +17,7 @@ import { detailOf, exchangeJson } from "../cluster/join/http-exchange.ts";
 import { quietHeader } from "../server/http/admin/status.ts";
 import { errorCode } from "../storage/disk/files.ts";
 import { parseStatus } from "./decide/format.ts";
-import type { Poll } from "./decide/types.ts";
+import { connectionRefused, type Poll } from "./decide/types.ts";
 import { newPollBook, type PollBook, recordResponse, recordSilence, silentMs, startRound } from "./loop/poll-book.ts";
 
 export const statusPath = "/cluster/instance";
@@ -27,7 +27,7 @@ const connectingMax = 4;
 const connectingMs = 500;
 
 const failureTexts: Readonly<Record<string, string>> = {
-  ECONNREFUSED: "refuses the connection",
+  ECONNREFUSED: connectionRefused,
   ECONNRESET: "closed the connection",
   ABORT_ERR: `does not respond within ${silentMs / 1_000} s`,
   EHOSTUNREACH: "is unreachable",

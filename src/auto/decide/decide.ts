@@ -179,7 +179,10 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
   }
   if (showsMajority(situation, stage)) return state;
   const advice = `${state}, and needs a majority of its voters to run on their directories`;
-  if (!outlastsRestart(situation, situation.leaderlessMs)) return advice;
+  if (!outlastsRestart(situation, situation.leaderlessMs)) {
+    const isNew = situation.foundedClusterId === stage.clusterId;
+    return isNew ? `${state} yet: it is new, and waits for its voters to start their nodes` : advice;
+  }
   return `${advice}. Only if a majority has lost its disks for good, run \`balsa recover --endpoints URL\` with the URL of a remaining instance`;
 }
 

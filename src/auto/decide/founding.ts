@@ -12,12 +12,14 @@ import {
   byId,
   candidatesOf,
   describePolls,
+  latestStatus,
   obstacleToFounding,
   outlastsRestart,
   peersOf,
 } from "./survey.ts";
 import {
   type Action,
+  connectionRefused,
   type Founding,
   type InstanceRecord,
   type InstanceStatus,
@@ -30,6 +32,14 @@ import {
 
 /** How long a voter keeps showing the outcome to the others before it starts its node. */
 const outcomeShownMs = 500;
+
+/** Instances that start together refuse connections for a while, which needs no advice. */
+const adviceDelayMs = 10_000;
+
+const firstDeployAdvice =
+  "A new cluster needs every listed peer, and one that refuses may be starting, stopped, listed with a wrong port, " +
+  "or running without Balsa. Only if this app has never run Balsa, list just the instances with Balsa, and start " +
+  'them together: see "The first deploy" in docs/operate/deploys.md';
 
 /** How long a voter waits for progress. It grows with each attempt, so that slow polls cannot prevent a founding. */
 function timeoutMs(attempt: number): number {
@@ -51,7 +61,10 @@ export function decideEmpty(situation: Situation): Action {
       offer.replaces === replacedClusterId(situation);
     return isAcceptable ? promise(record, offer) : nextRound(record);
   }
-  if (candidates === null) return { kind: "wait", reason: obstacleToFounding(situation) ?? describePolls(situation) };
+  if (candidates === null) {
+    const obstacle = obstacleToFounding(situation) ?? describePolls(situation);
+    return { kind: "wait", reason: mayBeFirstDeploy(situation) ? `${obstacle}. ${firstDeployAdvice}` : obstacle };
+  }
   for (const peer of peers) {
     const delay = delayBy(peer, candidates);
     if (delay !== null)
@@ -60,6 +73,16 @@ export function decideEmpty(situation: Situation): Action {
   const plan = situation.backups === undefined ? null : restorePlan(situation, peers);
   if ((plan?.holders[0] ?? candidates[0]?.id) === record.id) return promise(record, proposal(situation, peers, plan));
   return { kind: "wait", reason: `${describePolls(situation)}; one of them is about to propose a new cluster` };
+}
+
+/** Whether a peer may run without Balsa. Any sign of an earlier cluster rules it out: a shorter list could hide voters. */
+function mayBeFirstDeploy({ options, record, backups, polls, ageMs }: Situation): boolean {
+  const hadCluster =
+    record.forgot !== undefined ||
+    (backups?.names.length ?? 0) > 0 ||
+    polls.some((poll) => latestStatus(poll)?.stage.kind === "settled");
+  if (hadCluster || !options.found || ageMs < adviceDelayMs) return false;
+  return polls.some((poll) => "failure" in poll && poll.failure === connectionRefused && poll.last === undefined);
 }
 
 function delayBy(peer: InstanceStatus, candidates: readonly Participant[]): string | null {

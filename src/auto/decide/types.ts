@@ -276,6 +276,9 @@ export interface CopyProgress {
   readonly awaitsSnapshot: boolean;
 }
 
+/** The failure of a poll if nothing listens on the peer's port. */
+export const connectionRefused = "refuses the connection";
+
 /** The result of the latest request for a peer's status. */
 export type Poll =
   | { readonly address: string; readonly status: InstanceStatus }
@@ -331,6 +334,8 @@ export interface Situation {
   readonly recoveredFrom?: { readonly clusterId: string; readonly term: number; readonly index: number } | undefined;
   /** Whether the directory had no node when the process started. */
   readonly isNewcomer: boolean;
+  /** The cluster whose founding this process has completed, until the instance is ready. Only messages depend on it. */
+  readonly foundedClusterId?: string | null;
   /** The time since the cluster last rejected a join for lack of a free slot. Infinity if it has not. */
   readonly noSlotAgeMs: number;
   /** For how long another process has shown this node's identity; 0 if none does. */

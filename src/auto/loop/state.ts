@@ -99,6 +99,8 @@ export interface LoopState {
   server: "closed" | "open" | "published";
   readonly recovery: RecoveryState;
   isNewcomer: boolean;
+  /** The cluster whose founding this process has completed, as a voter or as a client. */
+  foundedClusterId: string | null;
   isReady: boolean;
   /** As of the last step; see `resting.ts`. */
   isResting: boolean;
@@ -167,6 +169,7 @@ export function newLoop(start: LoopStart, nowMs: number): LoopState {
     server: "closed",
     recovery: { request: null, outage: null, rejection: undefined, search: null, notes: [], isUnfinished: false },
     isNewcomer: true,
+    foundedClusterId: null,
     isReady: false,
     isResting: false,
     waitsFor: "the instance is starting",

@@ -144,6 +144,8 @@ function onFinished(step: Step, task: FinishedTask): void {
     case "writeRecord":
       if (task.record.id !== state.record.id) onForgotten(step, task.record);
       if (isInNewCluster(state.record, task.record)) state.atMs.led = nowMs;
+      if (state.record.stage.kind === "promised" && task.record.stage.kind === "settled")
+        state.foundedClusterId = task.record.stage.clusterId;
       state.record = task.record;
       state.atMs.record = nowMs;
       return onChange(step);

@@ -28,7 +28,7 @@ const ecs: Platform = {
     `most eight tasks. ${fewInstances}`,
 };
 
-/** docs/guides/auto.md has the source of each statement. */
+/** docs/operate/deploys.md has the source of each statement. */
 const platforms: readonly Platform[] = [
   {
     name: "Kubernetes",
@@ -74,7 +74,7 @@ export function requireMayRunAlone(setup: AutoSetup, env: Variables): void {
   throw new StartError(
     `auto has no peers (BALSA_PEER), and does not run alone because ${sign}. ` +
       (production === undefined ? "" : buildAdvice) +
-      `${detected?.platform.advice ?? generalAdvice}. See "Platforms" in docs/guides/auto.md`,
+      `${detected?.platform.advice ?? generalAdvice}. See "Platforms" in docs/operate/deploys.md`,
   );
 }
 
