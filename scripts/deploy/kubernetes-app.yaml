@@ -1,4 +1,5 @@
 # An app that embeds Balsa with auto(). README.md in this folder has the app, and explains this file's use.
+# For an app that already runs without Balsa, use kubernetes-running-app.yaml.
 
 # Lists all pods in DNS. They must find each other before they are ready.
 apiVersion: v1
@@ -8,6 +9,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
+  # Never narrow it while the app runs: new pods that see no voter create a second cluster.
   selector: { app: shop }
   ports:
     - { name: balsa, port: 8091 }
@@ -58,7 +60,7 @@ spec:
             # The same as terminationGracePeriodSeconds.
             - { name: BALSA_GRACE_PERIOD, value: "40s" }
             - { name: PORT, value: "3000" }
-          # For Balsa; add what the app needs. A CPU limit slows the hand-over: see "Small hosts" in docs/guides/auto.md.
+          # For Balsa; add what the app needs. A CPU limit slows the hand-over: see docs/operate/deploys.md.
           resources:
             requests: { cpu: 250m, memory: 384Mi }
           # The app listens only after auto() has resolved: the cluster could then lose any one voter.

@@ -34,6 +34,7 @@ spec:
   serviceName: balsa
   replicas: 3
   # After a full outage, no pod is ready until a majority is back, so pods must not wait for each other.
+  # A rollout then continues although a pod with a lower number is down: run `balsa health` first.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: balsa }

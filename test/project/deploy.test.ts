@@ -20,6 +20,7 @@ const names = [
   "balsa.service",
   "README.md",
   "kubernetes-app.yaml",
+  "kubernetes-running-app.yaml",
   "manual.compose.yaml",
   "manual.kubernetes.yaml",
   "manual.service",
@@ -191,12 +192,29 @@ describe("the deployment files with --auto", () => {
   });
 
   it("find their peers through a headless Service that lists pods before they are ready", () => {
-    for (const name of ["kubernetes.yaml", "kubernetes-app.yaml"] as const) {
+    for (const name of ["kubernetes.yaml", "kubernetes-app.yaml", "kubernetes-running-app.yaml"] as const) {
       const [, service = ""] = /"dns:([\w-]+):8091"/.exec(text(name)) ?? [];
       const headless = text(name)
         .split("\n---\n")
         .find((part) => part.includes("clusterIP: None"));
       expect(headless).to.include(`\n  name: ${service}\n`).and.to.include("publishNotReadyAddresses: true");
+    }
+  });
+
+  it("keep the released selector of the peers, because a narrower one would hide running voters", () => {
+    expect(text("kubernetes-app.yaml")).to.include("\n  selector: { app: shop }\n").and.include("dns:shop-peers:");
+  });
+
+  it("list only the new pods of a running app, and start three of them together", () => {
+    const [service, ...others] = text("kubernetes-running-app.yaml").split("\n---\n");
+    expect(service).to.include("selector: { balsa-cluster: shop }");
+    const deployments = others.filter((part) => part.includes("kind: Deployment"));
+    expect(deployments).to.have.length(2);
+    for (const deployment of deployments) {
+      expect(deployment).to.match(/ labels: .*balsa-cluster: shop /);
+      expect(deployment, "a Deployment's selector is immutable").to.not.match(/^ {4}matchLabels: .*balsa-cluster/m);
+      for (const part of ["maxSurge: 3, maxUnavailable: 0", "dns:shop-balsa:8091", "readinessProbe:"])
+        expect(deployment).to.include(part);
     }
   });
 

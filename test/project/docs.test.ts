@@ -189,3 +189,9 @@ describe("docs/operate/upgrade.md", () => {
     expect(read("docs/operate/upgrade.md")).to.match(/`balsa snapshot save`.*Replace one node/s);
   });
 });
+
+describe("docs/guides/auto.md", () => {
+  it("keeps the heading that a released message cites", () => {
+    expect(read("docs/guides/auto.md")).to.include("\n## Platforms\n");
+  });
+});

@@ -1,7 +1,7 @@
 /**
  * @module
- * Whether a deploy was within the promise (docs/guides/auto.md, "Deploying"). Only the plan and the platform's actions
- * count, never the state of the cluster.
+ * Whether a deploy was within the promise (docs/operate/deploys.md, "Deploying"). Only the plan and the platform's
+ * actions count, never the state of the cluster.
  */
 
 import { leaveMsMax } from "../../../../src/cluster/options/defaults.ts";
