@@ -91,11 +91,14 @@ describe("the Dockerfile", () => {
 describe("the Kubernetes files", () => {
   for (const name of names.filter((each) => each.includes("kubernetes"))) {
     it(`spread the pods over zones, and over machines even without zones: ${name}`, () => {
-      const text = files[name] ?? "";
-      expect(text).to.match(/podAffinityTerm:\n +topologyKey: kubernetes.io\/hostname\n/);
-      expect(text.match(/(?<=maxSkew: 1\n +topologyKey: ).*/g)).to.eql(["topology.kubernetes.io/zone"]);
-      const rulesForNewPods = text.match(/matchLabelKeys: \[pod-template-hash\]/g) ?? [];
-      expect(rulesForNewPods).to.have.lengthOf(text.includes("kind: Deployment") ? 2 : 0);
+      const workloads = (files[name] ?? "").split("\n---\n").filter((part) => part.includes("containers:"));
+      expect(workloads.length).to.be.above(0);
+      for (const text of workloads) {
+        expect(text).to.match(/podAffinityTerm:\n +topologyKey: kubernetes.io\/hostname\n/);
+        expect(text.match(/(?<=maxSkew: 1\n +topologyKey: ).*/g)).to.eql(["topology.kubernetes.io/zone"]);
+        const rulesForNewPods = text.match(/matchLabelKeys: \[pod-template-hash\]/g) ?? [];
+        expect(rulesForNewPods).to.have.lengthOf(text.includes("kind: Deployment") ? 2 : 0);
+      }
     });
   }
 });
