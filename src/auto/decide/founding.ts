@@ -76,12 +76,14 @@ export function decideEmpty(situation: Situation): Action {
 }
 
 /** Whether a peer may run without Balsa. Any sign of an earlier cluster rules it out: a shorter list could hide voters. */
-function mayBeFirstDeploy({ options, record, backups, polls, ageMs }: Situation): boolean {
+function mayBeFirstDeploy({ options, record, backups, destination, polls, ageMs }: Situation): boolean {
+  const instances = [record, ...polls.flatMap((poll) => latestStatus(poll) ?? [])];
   const hadCluster =
-    record.forgot !== undefined ||
+    instances.some(({ stage, forgot }) => stage.kind === "settled" || forgot !== undefined) ||
     (backups?.names.length ?? 0) > 0 ||
-    polls.some((poll) => latestStatus(poll)?.stage.kind === "settled");
-  if (hadCluster || !options.found || ageMs < adviceDelayMs) return false;
+    destination?.isInUse === true;
+  const mayStartEmpty = options.found && destination?.isBackupRequired !== true;
+  if (hadCluster || !mayStartEmpty || ageMs < adviceDelayMs) return false;
   return polls.some((poll) => "failure" in poll && poll.failure === connectionRefused && poll.last === undefined);
 }
 

@@ -17,11 +17,28 @@ describe("an empty instance whose peers refuse connections", () => {
   });
 
   const backups = { names: ["backup"], resumed: [], obstacle: null, verified: null, hasWaited: true };
+  const destination = {
+    location: "s3://bucket",
+    isBackupRequired: false,
+    highestRank: 0,
+    parentHasOrigin: false,
+    fingerprint: "",
+    isInUse: false,
+    check: null,
+  };
+
+  it("names the first deploy beside an empty destination too", () => {
+    expect(waitOf({ ...stuck, backups: { ...backups, names: [] }, destination })).to.include("first deploy");
+  });
+
   const exceptions: Record<string, Partial<Situation>> = {
     "it has just started": { ageMs: 9_999 },
     "it must not create a cluster": { options: { ...stuck.options, found: false } },
     "it has given up a cluster": { record: { ...stuck.record, forgot: ours } },
+    "a peer has given up a cluster": { polls: [{ ...peer(2), status: { ...peer(2).status, forgot: ours } }, down(3)] },
     "backups exist": { backups },
+    "a backup is required": { destination: { ...destination, isBackupRequired: true } },
+    "another cluster uses the destination": { destination: { ...destination, isInUse: true } },
     "the peer has responded before": { polls: [peer(1), { ...down(2), last: peer(2).status }] },
     "another peer had a cluster": { polls: [peer(1), down(2), { ...down(3), last: hosting(3, [3]).status }] },
     "the failure is another": { polls: [peer(1), { ...down(2), failure: "cannot be resolved" }] },
