@@ -182,7 +182,7 @@ describe("the options and arguments of a work queue", () => {
     const advice = "data belongs in the first argument";
     const ofOptions = await warningsDuring(async () => {
       await stage.queue.add("welcome", { jobId: "a", delay: "1s", to: undefined } as AddOptions);
-      await stage.queue.add({ to: "ada" }, { removeOnFail: true } as AddOptions);
+      await stage.queue.add({ to: "ada" }, { cc: "bob" } as AddOptions);
     });
     expect(ofOptions.join()).not.to.include(advice);
     const ofData = await warningsDuring(async () => {
