@@ -18,6 +18,7 @@ import type { Call } from "./auth/access.ts";
 import { type Dispatcher, type OnApplied, type WriteOptions } from "./dispatcher.ts";
 import { ageOf } from "./freshness.ts";
 import { RangeCounts } from "./ranges/counts.ts";
+import { FolderCursor, type Folders } from "./ranges/folders.ts";
 import { type BadRevision, Query, QueryPostponedError, type RangeListed, type TxnResults } from "./ranges/query.ts";
 import {
   barrierFor,
@@ -56,6 +57,8 @@ interface PendingGet<Request extends ServiceRequest = ServiceRequest, Options ex
 }
 
 export interface RangeOptions extends Omit<RangeQuery, "revision"> {
+  /** Reads only the first key of each folder. */
+  readonly folders?: Folders | undefined;
   readonly level: ReadLevel;
   /** Undefined for the current revision. */
   readonly revision: number | undefined;
@@ -279,12 +282,13 @@ export class KvService {
   }
 
   #range(call: Call, options: RangeOptions, streams: Semaphore | undefined, onRange: OnRange): void {
-    const { range, order, values, level } = options;
+    const { range, order, values, level, folders } = options;
     const read = { level, revision: options.revision, accessRequest: { kind: "read", range } as const, streams };
     this.#reads.submit(call, read, async (view, ageMs) => {
       const revision = readableRevision(view, options.revision);
       this.#needed.keep(revision, reconnectMs);
-      const cursor = view.range({ range, order, values, revision });
+      const query = { range, order, values, revision };
+      const cursor = folders === undefined ? view.range(query) : new FolderCursor(view, query, folders);
       try {
         await onRange({
           revision,

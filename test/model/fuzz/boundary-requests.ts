@@ -88,7 +88,11 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
     queried("/increment/n", { lease: "128" }),
   ],
   "POST /key": [(f) => ({ target: "/key", body: { [f("a")]: f("v"), [f("b")]: "v" } })],
-  "GET /keys": [queried("/keys", { prefix: "a", limit: 1, order: "asc" }), queried("/keys", { start: "a", end: "b" })],
+  "GET /keys": [
+    queried("/keys", { prefix: "a", limit: 1, order: "asc" }),
+    queried("/keys", { start: "a", end: "b" }),
+    queried("/keys", { prefix: "a", delimiter: "/" }),
+  ],
   "DELETE /keys": [
     queried("/keys", { prefix: "a" }),
     queried("/keys", { prefix: "a", "max-mod-revision": 1 }),

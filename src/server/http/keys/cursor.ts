@@ -5,18 +5,23 @@
  * The bytes inside the base64url: version (1), flags (1), revision (8), digest of the listing's parameters (8), length
  * of `from` (2), `from`, `to`, digest of all that (8). No node stores cursors, so any node accepts one. The last digest
  * detects accidental changes, not forged cursors.
+ *
+ * A listing with a delimiter has version 2, which nodes before 0.9 reject. Between `to` and the last digest, it has the
+ * delimiter, its length (1) and the length of the prefix (2).
  */
 
 import { createHash } from "node:crypto";
 import { type KeyRange, putUint64, uint64At } from "../../../kv/rows/keys.ts";
 import type { Order } from "../../../kv/rows/row.ts";
 import { badRequest } from "../../parse/fields.ts";
+import type { Folders } from "../../service/ranges/folders.ts";
 
 /** What is listed. */
 export interface Listing {
   readonly range: KeyRange;
   readonly order: Order;
   readonly values: boolean;
+  readonly folders?: Folders | undefined;
 }
 
 /** The remainder of a listing. */
@@ -26,16 +31,18 @@ export interface ListingRemainder extends Listing {
   readonly digest: Uint8Array;
 }
 
-const version = 1;
+export const delimiterBytesMax = 255;
+
+const version = { flat: 1, withFolders: 2 } as const;
 const flag = { descending: 1, withoutValues: 2, unbounded: 4 } as const;
 const digestBytes = 8;
 const fromAt = 12 + digestBytes;
 
-export function encodeCursor({ range, order, values, revision, digest }: ListingRemainder): string {
+export function encodeCursor({ range, order, values, folders, revision, digest }: ListingRemainder): string {
   const { from, to } = range;
-  const end = to ?? new Uint8Array(0);
+  const end = Buffer.concat([to ?? new Uint8Array(0), encodeFolders(folders)]);
   const bytes = Buffer.alloc(fromAt + from.length + end.length + digestBytes);
-  bytes[0] = version;
+  bytes[0] = folders === undefined ? version.flat : version.withFolders;
   bytes[1] =
     (order === "desc" ? flag.descending : 0) | (values ? 0 : flag.withoutValues) | (to === null ? flag.unbounded : 0);
   putUint64(bytes, 2, revision);
@@ -57,24 +64,38 @@ export function decodeCursor(text: string): ListingRemainder {
     // Re-encode and compare: base64 has spare trailing bits, and decoding skips invalid characters.
     bytes.toString("base64url") === text &&
     hashOf("cursor", content).equals(bytes.subarray(content.length)) &&
-    bytes[0] === version;
+    (bytes[0] === version.flat || bytes[0] === version.withFolders);
   if (!isValid) throw badRequest("the cursor was not issued by this store, or it was altered");
   const flags = bytes[1] ?? 0;
   const toAt = fromAt + bytes.readUInt16BE(10 + digestBytes);
+  const folders = bytes[0] === version.flat ? undefined : decodeFolders(content);
+  const to = content.subarray(toAt, content.length - encodeFolders(folders).length);
   return {
-    range: { from: content.subarray(fromAt, toAt), to: (flags & flag.unbounded) === 0 ? content.subarray(toAt) : null },
+    range: { from: content.subarray(fromAt, toAt), to: (flags & flag.unbounded) === 0 ? to : null },
     order: (flags & flag.descending) === 0 ? "asc" : "desc",
     values: (flags & flag.withoutValues) === 0,
+    folders,
     revision: uint64At(bytes, 2),
     digest: content.subarray(10, 10 + digestBytes),
   };
 }
 
+function encodeFolders(folders: Folders | undefined): Uint8Array {
+  if (folders === undefined) return new Uint8Array(0);
+  const { delimiter, prefixLength } = folders;
+  return Uint8Array.of(...delimiter, delimiter.length, prefixLength >> 8, prefixLength);
+}
+
+function decodeFolders(content: Buffer): Folders {
+  const at = content.length - 3;
+  return { delimiter: content.subarray(at - content.readUInt8(at), at), prefixLength: content.readUInt16BE(at + 1) };
+}
+
 /** A digest of the listing's parameters: equal listings have equal digests. */
-export function digestOf({ range, order, values }: Listing): Buffer {
+export function digestOf({ range, order, values, folders }: Listing): Buffer {
   const { from, to } = range;
   const shape = JSON.stringify([from.length, to?.length ?? null, order, values]);
-  return hashOf("listing", Buffer.from(shape), from, to ?? new Uint8Array(0));
+  return hashOf("listing", Buffer.from(shape), from, to ?? new Uint8Array(0), encodeFolders(folders));
 }
 
 function hashOf(what: string, ...parts: readonly Uint8Array[]): Buffer {

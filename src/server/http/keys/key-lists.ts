@@ -5,11 +5,12 @@
 
 import type { ByteBudget } from "../../../base/async/byte-budget.ts";
 import { endLine, namesEndLine, typeWithEndLine } from "../../../base/http/listing-end.ts";
-import { successorOf } from "../../../kv/rows/keys.ts";
 import type { KeyItem } from "../../../kv/rows/record.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
-import { itemText } from "../../parse/item-json.ts";
+import { itemText, textOrBase64 } from "../../parse/item-json.ts";
 import type { RangeReader } from "../../service/kv.ts";
+import { type Folders, folderOf, rangeAfter } from "../../service/ranges/folders.ts";
+import type { PageSink } from "../../service/reads.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
@@ -31,20 +32,37 @@ export function listKeys({ service, options, pages }: Context, call: ExchangeCal
   const query = parseListQuery(target.query, options.keyBytesMax);
   if (!wantsNdjson(headers.accept)) service.kv.range(call, query, (reader) => sendPage(exchange, pages, query, reader));
   else if (query.continues) throw badRequest("a stream has no pages: it takes no cursor");
+  else if (query.folders !== undefined) throw badRequest("a stream has no folders: it takes no delimiter");
   else service.kv.streamRange(call, query, (reader) => sendLines(exchange, query, reader));
   exchange.kind = "list";
 }
 
 async function sendPage(exchange: Exchange, pages: ByteBudget, query: ListQuery, reader: RangeReader): Promise<void> {
   const { revision, ageMs } = reader;
+  const { folders } = query;
   const page = new Page(exchange, pages, query.limit ?? pageItemsDefault, encodeItem);
   try {
-    const last = await reader.fill(page);
-    const rest = last === undefined ? undefined : encodeCursor({ ...restOf(query, last), revision });
-    page.respond({ revision, name: "items", rest }, ["Vary", "Accept", ...revisionHeaders(revision, ageMs)]);
+    const last = await reader.fill(folders === undefined ? page : withFolders(page, folders));
+    const rest = last && encodeCursor({ ...query, range: rangeAfter(last.key, query, folders), revision });
+    const envelope = { revision, name: "items", hasFolders: folders !== undefined, rest };
+    page.respond(envelope, ["Vary", "Accept", ...revisionHeaders(revision, ageMs)]);
   } finally {
     page.close();
   }
+}
+
+/** Adds a key's folder to the page in place of the key. */
+function withFolders(page: Page<KeyItem>, folders: Folders): PageSink<KeyItem> {
+  return {
+    get isFull() {
+      return page.isFull;
+    },
+    add(item) {
+      const folder = folderOf(item.key, folders);
+      if (folder === undefined) page.add(item);
+      else page.addFolder(JSON.stringify(textOrBase64("key", folder)));
+    },
+  };
 }
 
 /** Streams one item per line (NDJSON), with backpressure. */
@@ -68,13 +86,6 @@ async function* linesOf(batches: AsyncIterable<readonly KeyItem[]>, hasEndLine: 
 
 function encodeItem(item: KeyItem): string {
   return itemText(item.key, item);
-}
-
-/** The query for the rest of the listing, after the item `last`. */
-function restOf(query: ListQuery, last: KeyItem): ListQuery {
-  const { range, order } = query;
-  const rest = order === "asc" ? { ...range, from: successorOf(last.key) } : { ...range, to: last.key };
-  return { ...query, range: rest };
 }
 
 const countParameters: readonly string[] = [...levelParameters, ...rangeParameters, "revision"];

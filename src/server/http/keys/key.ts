@@ -43,16 +43,24 @@ export function hasRange(fields: Fields): boolean {
  * BAD_REQUEST.
  */
 export function parseKeyRange(fields: Fields, keyBytesMax: number): KeyRange {
-  const prefix = fields.bytes("prefix");
-  const from = fields.bytes("start");
-  const to = fields.bytes("end");
-  for (const bound of [prefix, from, to]) if (bound !== undefined) checkedKey(bound, keyBytesMax);
-  if (prefix !== undefined) {
-    if (from !== undefined || to !== undefined) throw badRequest(`${fields.what} has prefix beside start or end`);
-    return rangeOfPrefix(prefix);
-  }
-  const start = from ?? new Uint8Array(0);
-  if (to !== undefined && compareBytes(to, start) < 0)
+  const hasBound = (fields.bytes("start") ?? fields.bytes("end")) !== undefined;
+  if (hasBound && fields.bytes("prefix") !== undefined)
+    throw badRequest(`${fields.what} has prefix beside start or end`);
+  return parseBoundedPrefix(fields, keyBytesMax);
+}
+
+/** Like `parseKeyRange`, but `start` and `end` may narrow a prefix. */
+export function parseBoundedPrefix(fields: Fields, keyBytesMax: number): KeyRange {
+  const prefix = fields.bytes("prefix") ?? new Uint8Array(0);
+  const start = fields.bytes("start") ?? new Uint8Array(0);
+  const end = fields.bytes("end");
+  for (const bound of [prefix, start, end]) if (bound !== undefined) checkedKey(bound, keyBytesMax);
+  if (end !== undefined && compareBytes(end, start) < 0)
     throw badRequest(`the end in ${fields.what} lies before its start`);
-  return { from: start, to: to ?? null };
+  const { from, to } = rangeOfPrefix(prefix);
+  const clamped = (bound: Uint8Array): Uint8Array => {
+    if (compareBytes(bound, from) < 0) return from;
+    return to !== null && compareBytes(bound, to) > 0 ? to : bound;
+  };
+  return { from: clamped(start), to: end === undefined ? to : clamped(end) };
 }

@@ -5,10 +5,11 @@
 
 import { rangeLimitMax } from "../../../kv/limits.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
+import type { Folders } from "../../service/ranges/folders.ts";
 import type { ReadLevel } from "../../service/reads.ts";
 import { levelParameters, parseFlag, parseLevel, parseQuery, parseRevision } from "../exchange/query.ts";
-import { decodeCursor, digestOf, type Listing } from "./cursor.ts";
-import { parseKeyRange, rangeParameters } from "./key.ts";
+import { decodeCursor, delimiterBytesMax, digestOf, type Listing } from "./cursor.ts";
+import { parseBoundedPrefix, parseKeyRange, rangeParameters } from "./key.ts";
 
 export interface ListQuery extends Listing {
   readonly level: ReadLevel;
@@ -22,7 +23,7 @@ export interface ListQuery extends Listing {
   readonly continues: boolean;
 }
 
-const listingParameters: readonly string[] = [...rangeParameters, "order", "values"];
+const listingParameters: readonly string[] = [...rangeParameters, "order", "values", "delimiter", "delimiterBase64"];
 const listParameters: readonly string[] = [...levelParameters, ...listingParameters, "revision", "limit", "cursor"];
 const orders = ["asc", "desc"] as const;
 
@@ -33,8 +34,10 @@ export const pageItemsDefault = 1000;
 export function parseListQuery(text: string, keyBytesMax: number): ListQuery {
   const parameters = parseQuery(text, listParameters);
   const fields = Fields.ofQuery(parameters);
+  const folders = parseFolders(fields);
   const listing: Listing = {
-    range: parseKeyRange(fields, keyBytesMax),
+    range: folders === undefined ? parseKeyRange(fields, keyBytesMax) : parseBoundedPrefix(fields, keyBytesMax),
+    folders,
     order: fields.oneOf("order", orders) ?? "asc",
     values: !parameters.has("values") || parseFlag(parameters, "values"),
   };
@@ -50,6 +53,14 @@ export function parseListQuery(text: string, keyBytesMax: number): ListQuery {
   if (revision !== undefined && revision !== rest.revision)
     throw badRequest(`the cursor belongs to a listing of revision ${rest.revision}`);
   return { ...common, ...rest, continues: true };
+}
+
+function parseFolders(fields: Fields): Folders | undefined {
+  const delimiter = fields.bytes("delimiter");
+  if (delimiter === undefined) return undefined;
+  if (delimiter.length === 0 || delimiter.length > delimiterBytesMax)
+    throw badRequest(`delimiter takes 1 to ${delimiterBytesMax} bytes`);
+  return { delimiter, prefixLength: fields.bytes("prefix")?.length ?? 0 };
 }
 
 export function parseLimit(text: string | undefined): number | undefined {

@@ -17,8 +17,17 @@ interface PageEnvelope {
   readonly revision: number | undefined;
   /** The name of the JSON field that holds the items. */
   readonly name: string;
+  /** Whether the page has the field `folders`. */
+  readonly hasFolders?: boolean;
   /** The cursor of the next page; undefined on the last. */
   readonly rest: string | undefined;
+}
+
+/** The elements of a JSON array: `chunks`, followed by `text`. */
+interface Elements {
+  readonly chunks: Buffer[];
+  text: string;
+  count: number;
 }
 
 export class Page<Item> implements PageSink<Item> {
@@ -26,9 +35,8 @@ export class Page<Item> implements PageSink<Item> {
   readonly #budget: ByteBudget;
   readonly #itemsMax: number;
   readonly #encode: (item: Item) => string;
-  readonly #chunks: Buffer[] = [];
-  #text = "";
-  #items = 0;
+  readonly #items: Elements = { chunks: [], text: "", count: 0 };
+  readonly #folders: Elements = { chunks: [], text: "", count: 0 };
   #bytes = 0;
   #responded = false;
 
@@ -41,19 +49,24 @@ export class Page<Item> implements PageSink<Item> {
   }
 
   get isFull(): boolean {
-    return this.#items >= this.#itemsMax || this.#bytes + this.#text.length >= pageBytesMax;
+    const bytes = this.#bytes + this.#items.text.length + this.#folders.text.length;
+    return this.#items.count + this.#folders.count >= this.#itemsMax || bytes >= pageBytesMax;
   }
 
   /** Throws OVERLOADED. */
   add(item: Item): void {
-    const json = this.#encode(item);
-    this.#text += this.#items === 0 ? json : `,${json}`;
-    this.#items++;
-    if (this.#text.length >= chunkLength) this.#flushText();
+    this.#append(this.#items, this.#encode(item));
   }
 
-  respond({ revision, name, rest }: PageEnvelope, headers: string[]): void {
-    this.#flushText();
+  /** A folder counts as an item towards the limits. Throws OVERLOADED. */
+  addFolder(json: string): void {
+    this.#append(this.#folders, json);
+  }
+
+  respond({ revision, name, hasFolders = false, rest }: PageEnvelope, headers: string[]): void {
+    this.#flushText(this.#items);
+    if (hasFolders) this.#flushText(this.#folders);
+    const folders = hasFolders ? [Buffer.from('],"folders":['), ...this.#folders.chunks] : [];
     const before = `{${revision === undefined ? "" : `"revision":${revision},`}${JSON.stringify(name)}:[`;
     const after = rest === undefined ? "]}" : `],"cursor":${JSON.stringify(rest)}}`;
     headers.push("Content-Type", "application/json", "Cache-Control", "no-store");
@@ -62,21 +75,33 @@ export class Page<Item> implements PageSink<Item> {
     const { response } = this.#exchange;
     if (response.destroyed) this.#budget.release(reserved);
     else response.once("close", () => this.#budget.release(reserved));
-    this.#exchange.sendChunks(200, headers, [Buffer.from(before), ...this.#chunks, Buffer.from(after)]);
+    this.#exchange.sendChunks(200, headers, [
+      Buffer.from(before),
+      ...this.#items.chunks,
+      ...folders,
+      Buffer.from(after),
+    ]);
   }
 
   /** Releases the page's bytes from the budget, unless its response will. */
   close(): void {
     if (!this.#responded) this.#budget.release(this.#bytes);
-    this.#chunks.length = 0;
+    this.#items.chunks.length = 0;
+    this.#folders.chunks.length = 0;
   }
 
-  #flushText(): void {
-    const chunk = Buffer.from(this.#text);
+  #append(elements: Elements, json: string): void {
+    elements.text += elements.count === 0 ? json : `,${json}`;
+    elements.count++;
+    if (elements.text.length >= chunkLength) this.#flushText(elements);
+  }
+
+  #flushText(elements: Elements): void {
+    const chunk = Buffer.from(elements.text);
     if (!this.#budget.grow(this.#bytes, chunk.length))
       throw new BalsaError("OVERLOADED", "too many listings are being sent by this node");
-    this.#text = "";
+    elements.text = "";
     this.#bytes += chunk.length;
-    this.#chunks.push(chunk);
+    elements.chunks.push(chunk);
   }
 }

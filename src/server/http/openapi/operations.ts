@@ -74,7 +74,17 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "GET /keys": {
     summary: "List keys",
-    parameters: [...read, ...rangeParameters, "order", "values", "revision", "limit", "cursor"],
+    parameters: [
+      ...read,
+      ...rangeParameters,
+      "delimiter",
+      "delimiterBase64",
+      "order",
+      "values",
+      "revision",
+      "limit",
+      "cursor",
+    ],
     responses: { 200: { ...json(ref("Page")), "application/x-ndjson": text } },
   },
   "DELETE /keys": {

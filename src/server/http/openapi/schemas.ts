@@ -71,7 +71,12 @@ export const schemas: Readonly<Record<string, Schema>> = {
     lease: orNull(text),
     "expires?": time,
   }),
-  Page: object({ revision: integer, items: listOf(ref("Item")), "cursor?": text }),
+  Page: object({
+    revision: integer,
+    items: listOf(ref("Item")),
+    "folders?": listOf(object(bytes("key"))),
+    "cursor?": text,
+  }),
   Compare: object({
     ...bytes("key"),
     target: oneOf("value", "version", "createRevision", "modRevision"),
