@@ -4,12 +4,20 @@
  */
 
 import type { Change } from "./api/change.ts";
+import { countRange } from "./api/count.ts";
 import { counterIn, expiresOf, headOf, type Item, itemOf, type KeyHead, numberIn } from "./api/item.ts";
 import { type DeleteResult, getItem, type KeyValue, type PutResult, undefinedIfMissing } from "./api/key-values.ts";
 import { Leases } from "./api/leases.ts";
 import { Listings, type Page } from "./api/listing.ts";
 import { type DeleteRangeOptions, PagedDeletion } from "./api/paged-deletion.ts";
-import { conditionHeaders, type DeleteOptions, incrementCall, putCall, type TimedPutOptions } from "./api/put.ts";
+import {
+  conditionHeaders,
+  type DeleteOptions,
+  expiryPairs,
+  incrementCall,
+  putCall,
+  type TimedPutOptions,
+} from "./api/put.ts";
 import {
   isReadOnly,
   type TimedTransaction,
@@ -26,6 +34,7 @@ import { type KeyRange, levelPairs, queryOf, type ReadOptions, rangePairs } from
 import { errorOf, type JsonObject, revisionIn } from "./call/response.ts";
 import { checkArguments } from "./check/arguments.ts";
 import {
+  checkChangeOptions,
   checkDeleteOptions,
   checkDeleteRangeOptions,
   checkPutAllOptions,
@@ -135,7 +144,8 @@ export class KeyClient {
       checkKey(key);
       checkBytes("the value", value);
       checkPutOptions(options);
-      const call = putCall(key, value, withExpiryTime(options, this.#link.clock.now()));
+      const nowMs = this.#link.clock.now();
+      const call = putCall(key, value, withExpiryTime(options, nowMs), expiryPairs(options, nowMs));
       const response = expectStatus(await this.#link.write(call, options), 204);
       const lease = response.headers.get("balsa-lease");
       const result = { modRevision: revisionIn(response, "etag"), revision: storeRevisionOf(response) };
@@ -178,7 +188,7 @@ export class KeyClient {
     return await runCall("increment", key, async () => {
       checkKey(key);
       if (!Number.isSafeInteger(by)) throw badRequest(`by is ${formatValue(by)}, and has to be a safe integer`);
-      checkPutOptions(options);
+      checkChangeOptions(options);
       const call = incrementCall(key, by, withExpiryTime(options, this.#link.clock.now()));
       return counterIn(expectJson(await this.#link.write(call, options)));
     });
@@ -280,6 +290,21 @@ export class KeyClient {
   async keysPage(range: KeyRange, options: PageOptions = {}): Promise<Page<KeyHead>> {
     checkArguments(arguments, 2, "keysPage(range, options)");
     return await this.#listings.page(range, options, { call: "keysPage", values: false, parse: headOf });
+  }
+
+  /**
+   * Returns the number of keys in a range.
+   *
+   * @example
+   * const users = await client.count({ prefix: "users/" });
+   */
+  async count(range: KeyRange, options: ReadOptions = {}): Promise<number> {
+    checkArguments(arguments, 2, "count(range, options)");
+    return await runCall("count", range, async () => {
+      checkRange("count", range, { deletes: false });
+      checkReadOptions("count", options);
+      return (await countRange(this.#link, range, options)).count;
+    });
   }
 
   /**

@@ -5,6 +5,7 @@
 
 import type { Call, WriteOptions } from "../call/call.ts";
 import { queryOf } from "../call/range.ts";
+import { aliasedExpiryOf } from "../check/expiry-aliases.ts";
 import { expiresTextOf, ttlMsOfOptions } from "../check/value.ts";
 import { bytesOf, type KeyLike, keyPath } from "../support/bytes.ts";
 
@@ -28,6 +29,11 @@ export interface PutOptions extends WriteOptions {
   readonly lease?: string | undefined;
   /** Deletes the key at this time, by the leader's clock, unless it is put again. Excludes `ttl` and `lease`. */
   readonly expires?: Date | undefined;
+  /**
+   * For `put` and `putJson`: keeps the key's lease or expiry, which a put otherwise removes. Excludes `ttl`, `lease` and
+   * `expires`.
+   */
+  readonly keepExpiry?: boolean | undefined;
 }
 
 // Test doubles and wrappers of earlier releases read `expires` as a Date, which only `any` allows beside a string. So
@@ -76,6 +82,13 @@ export function lifetimePairs(options: PutOptions): readonly string[] {
   if (lease !== undefined) pairs.push(`lease=${encodeURIComponent(lease)}`);
   if (options.expires !== undefined) pairs.push(`expires=${expiresTextOf(options.expires)}`);
   return pairs;
+}
+
+/** The query parameters for `keepExpiry`, and for other stores' expiry options. */
+export function expiryPairs(options: PutOptions, nowMs: number): readonly string[] {
+  const aliased = aliasedExpiryOf(options);
+  if (aliased?.expiresInMs !== undefined) return lifetimePairs({ expires: new Date(nowMs + aliased.expiresInMs) });
+  return (options.keepExpiry ?? aliased?.keepExpiry) === true ? ["keep-expiry"] : [];
 }
 
 export function conditionHeaders(condition: Condition | undefined): Readonly<Record<string, string>> {

@@ -8,7 +8,7 @@ import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ClusterLink, expectStatus } from "../call/cluster-link.ts";
 import { hasCode } from "../call/response.ts";
-import { checkPutOptions } from "../check/call-options.ts";
+import { checkChangeOptions } from "../check/call-options.ts";
 import { checkKey, withExpiryTime } from "../check/value.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
 import { badRequest, formatValue, runCall, withCallName, withoutCall } from "../support/call-error.ts";
@@ -154,7 +154,7 @@ export class Updates {
 function checkUpdate(key: KeyLike, change: unknown, options: PutOptions): void {
   checkKey(key);
   if (typeof change !== "function") throw badRequest(`change is ${formatValue(change)}, and has to be a function`);
-  checkPutOptions(options);
+  checkChangeOptions(options);
   if (options.idempotencyKey !== undefined)
     throw badRequest("update does not take idempotencyKey, because each attempt is another write; increment does");
 }

@@ -8,7 +8,7 @@ import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { keyPath } from "../support/bytes.ts";
 import { ProxyError } from "../transport/proxy-error.ts";
-import { type Call, read } from "./call.ts";
+import { type Call, isTransient, read } from "./call.ts";
 import type { Caller } from "./caller.ts";
 
 type Request = Omit<Call, "retryPolicy">;
@@ -86,4 +86,12 @@ export class OptionalRoutes {
     }
     return false;
   }
+}
+
+/**
+ * Whether a route may be unavailable: the cluster is too old for it, or a proxy blocks it. If the error has
+ * another reason, the fallback fails with it too.
+ */
+export function isUnsupported(cause: unknown): boolean {
+  return cause instanceof BalsaError && !isTransient(cause);
 }

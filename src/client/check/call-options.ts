@@ -9,6 +9,7 @@ import type { CallOptions, WriteOptions } from "../call/call.ts";
 import type { Order, ReadOptions } from "../call/range.ts";
 import type { KeyLike } from "../support/bytes.ts";
 import { badRequest, formatValue } from "../support/call-error.ts";
+import { aliasedExpiryOf, hasLifetime } from "./expiry-aliases.ts";
 import { checkOptions, namesOf, type OptionNames } from "./options.ts";
 import {
   checkBytes,
@@ -31,10 +32,12 @@ export interface ListOptions extends ReadOptions {
 export interface PageOptions extends ReadOptions {
   /** The byte order of keys. Default `asc`. */
   readonly order?: Order | undefined;
-  /** The maximum number of items: 1 to 10 000, default 1000. */
+  /** The maximum number of items and folders: 1 to 10 000, default 1000. */
   readonly limit?: number | undefined;
   /** The previous page's cursor. It is tied to that listing and its revision. */
   readonly cursor?: string | undefined;
+  /** Lists one level: keys that contain this after the prefix are left out, and the page has their `folders`. */
+  readonly delimiter?: KeyLike | undefined;
 }
 
 export interface WatchOptions {
@@ -97,7 +100,7 @@ const write = namesOf<WriteOptions>({ ...callFields, idempotencyKey: true });
 const read = namesOf<ReadOptions>({ ...callFields, ...levelFields, revision: true });
 const snapshot = namesOf<SnapshotOptions>({ tokens: true, ...callFields, ...levelFields });
 const list = namesOf<ListOptions>({ ...callFields, ...levelFields, revision: true, order: true, limit: true });
-const page = [...list, ...namesOf<Pick<PageOptions, "cursor">>({ cursor: true })];
+const page = [...list, ...namesOf<Pick<PageOptions, "cursor" | "delimiter">>({ cursor: true, delimiter: true })];
 const transaction = namesOf<TransactionOptions>({ ...callFields, idempotencyKey: true, ...levelFields });
 const queue = namesOf<LockOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true, timeoutMs: true });
 
@@ -133,6 +136,7 @@ const putNames: OptionNames = {
       ttlMs: true,
       lease: true,
       expires: true,
+      keepExpiry: true,
     }),
   ],
   critical: ["condition", "ttl", "ttlMs", "lease", "expires", "idempotencyKey"],
@@ -194,7 +198,7 @@ const watchNames: OptionNames = {
   }),
   critical: ["since"],
   rejected: rejectedWith("use since", ["revision", "startRevision", "from", "after", "lastEventId"]),
-  spread: { fields: ["revision", "items", "cursor"], beside: "since" },
+  spread: { fields: ["revision", "items", "folders", "cursor"], beside: "since" },
 };
 
 export function checkCallOptions(what: string, options: unknown): void {
@@ -225,7 +229,16 @@ export function checkDeleteRangeOptions(options: WriteOptions & { readonly atomi
 }
 
 export function checkPutOptions(options: PutOptions): void {
-  checkWriteOptions("put", options, putNames);
+  const aliased = aliasedExpiryOf(options ?? {});
+  checkChangeOptions(options, aliased ? { ...putNames, known: [...putNames.known, ...aliased.names] } : putNames);
+  checkFlag("keepExpiry", options.keepExpiry);
+  if (options.keepExpiry === true && (hasLifetime(options) || aliased?.expiresInMs !== undefined))
+    throw badRequest("keepExpiry excludes a time to live, a lease and expires");
+}
+
+/** Validates the options that `put` shares with `update` and `increment`, which keep a key's expiry by default. */
+export function checkChangeOptions(options: PutOptions, names: OptionNames = putNames): void {
+  checkWriteOptions("put", options, names);
   checkCondition(options.condition, true);
   checkTtlOrLease(options);
 }
@@ -271,6 +284,8 @@ export function checkSnapshotOptions(options: SnapshotOptions): void {
 }
 
 export function checkListOptions(what: string, options: ListOptions): void {
+  if (delimiterOf(options ?? {}) !== undefined)
+    throw badRequest(`${what} does not take delimiter, because a stream has no folders; ${what}Page does`);
   checkOptions(what, options, { known: list });
   checkReadValues(options);
   checkOrder(options);
@@ -281,6 +296,12 @@ export function checkPageOptions(what: string, options: PageOptions): void {
   checkReadValues(options);
   checkOrder(options);
   if (options.cursor !== undefined) checkName("cursor", options.cursor);
+  if (delimiterOf(options) !== undefined) checkBytes("delimiter", options.delimiter);
+}
+
+/** Null and an empty delimiter mean none. */
+export function delimiterOf({ delimiter }: PageOptions): KeyLike | undefined {
+  return delimiter === null || delimiter?.length === 0 ? undefined : delimiter;
 }
 
 export function checkOrder({ order, limit }: ListOptions): void {

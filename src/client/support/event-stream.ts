@@ -82,9 +82,3 @@ export class LineSplitter {
     return bytes;
   }
 }
-
-/** Yields the lines as `LineSplitter` returns them, and passes on errors of `chunks`. */
-export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, void> {
-  const lines = new LineSplitter();
-  for await (const chunk of chunks) yield* lines.split(chunk);
-}

@@ -11,3 +11,12 @@ export function parseJson(body: Uint8Array): unknown {
     return undefined;
   }
 }
+
+/** Like `parseJson`, for a line that is already decoded. */
+export function parseJsonLine(line: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch {
+    return undefined;
+  }
+}

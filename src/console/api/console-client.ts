@@ -14,6 +14,7 @@ import { FetchTransport } from "../../client/transport/fetch-transport.ts";
 
 export class ConsoleClient extends KeyClient {
   readonly queue: (name: string) => QueueControls;
+  readonly read: ClusterLink["read"];
   readonly #caller: Caller;
 
   constructor(options: Pick<ClientOptions, "endpoints" | "token">) {
@@ -22,6 +23,7 @@ export class ConsoleClient extends KeyClient {
     const link = new ClusterLink(caller, { session: false, repeatWrites: true });
     super(link);
     this.#caller = caller;
+    this.read = link.read.bind(link);
     const tasks = new TaskRuntime(link);
     this.queue = (name) => queueControls(this, tasks, name);
   }

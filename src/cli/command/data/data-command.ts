@@ -30,6 +30,7 @@ import {
 import { printDone, printResult, printValue } from "../io/print.ts";
 import { ItemPrinter, printTransaction } from "../io/print-items.ts";
 import { runHealth, runStatus } from "../status/status-command.ts";
+import { RowPrinter, readRows } from "./list-folders.ts";
 
 export type DataCommandName = "get" | "put" | "increment" | "del" | "keys" | "txn" | "compact" | "status" | "health";
 
@@ -50,12 +51,7 @@ export async function runDataCommand(name: DataCommandName, args: readonly strin
       case "del":
         return await del(client, args, flags, progress);
       case "keys":
-        return await list(
-          client,
-          rangeOf(args[0] === undefined ? undefined : { prefix: args[0] }, flags) ?? { prefix: "" },
-          flags,
-          progress,
-        );
+        return await keys(client, args[0], flags, progress);
       case "txn":
         return await txn(client, args[0], flags, progress);
       case "compact":
@@ -132,12 +128,41 @@ async function del(client: BalsaClient, args: readonly string[], flags: Flags, p
   return 0;
 }
 
+async function keys(
+  client: BalsaClient,
+  prefix: string | undefined,
+  flags: Flags,
+  progress: Progress,
+): Promise<number> {
+  const range = rangeOf(prefix === undefined ? undefined : { prefix }, flags) ?? { prefix: "" };
+  if (flags["count"] !== true) return await list(client, range, flags, progress);
+  const count = await client.count(range, readOptionsOf(flags));
+  printResult(outputOf(flags), String(count), { count }, ["count"]);
+  if (count === 0 && prefix !== undefined) printNotice(adviceOnPattern(prefix));
+  return 0;
+}
+
 async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress: Progress): Promise<number> {
   const order = flags["reverse"] === true ? ("desc" as const) : undefined;
   const options = { ...readOptionsOf(flags), order, limit: numberFlag(flags, "limit") };
   const values = flags["values"] === true;
+  const output = listingOutputOf(flags);
+  const delimiter = textFlag(flags, "delimiter");
+  if (delimiter === "") throw new UsageError("--delimiter is empty");
+  if (delimiter !== undefined) {
+    const rows = readRows(client, range, { ...options, delimiter }, values);
+    return await printAll(range, rows, new RowPrinter(output, values), progress);
+  }
   const items = values ? client.list(range, options) : client.keys(range, options);
-  const printer = new ItemPrinter(listingOutputOf(flags), values);
+  return await printAll(range, items, new ItemPrinter(output, values), progress);
+}
+
+async function printAll<Listed>(
+  { prefix }: KeyRange,
+  items: AsyncIterable<Listed>,
+  printer: { print(item: Listed): Promise<boolean>; end(): Promise<void> | void },
+  progress: Progress,
+): Promise<number> {
   let count = 0;
   for await (const item of items) {
     if (!(await printer.print(item))) return 0;
@@ -145,7 +170,6 @@ async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress
     progress.text = `${count} keys so far`;
   }
   await printer.end();
-  const { prefix } = range;
   if (count === 0 && typeof prefix === "string") printNotice(adviceOnPattern(prefix));
   return 0;
 }

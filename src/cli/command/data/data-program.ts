@@ -90,9 +90,12 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
       new Option("--limit <n>", "print at most this many").argParser(limitOf),
       new Option("--reverse", "in descending order"),
       new Option("--values", "print each key on a line, then its value"),
+      new Option("--delimiter <text>", "list one level: keys with this text after the prefix appear as folders"),
+      new Option("--count", "print only the number of keys").conflicts(["limit", "reverse", "values", "delimiter"]),
       ...readOptions,
     ],
-    example: "balsa keys config/\nbalsa keys --start a --end n --values -o json   (one line per key)",
+    example:
+      "balsa keys config/\nbalsa keys --delimiter /\nbalsa keys users/ --count\nbalsa keys --start a --end n --values -o json   (one line per key)",
   },
   txn: {
     usage: "txn [json]",

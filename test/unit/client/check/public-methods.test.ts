@@ -38,7 +38,7 @@ describe("public methods", () => {
     await expectGuards(client.tokens, { create: 3, list: "warns", whoami: "warns", revoke: 2 });
     await expectGuards(client.caches, { list: 1, get: 2, put: 3, delete: 2 });
     await expectGuards(client, {
-      ...{ get: 2, getText: 2, getJson: 2, getItem: 2, list: 2, keys: 2, listPage: 2, keysPage: 2, watch: 2 },
+      ...{ get: 2, getText: 2, getJson: 2, getItem: 2, list: 2, keys: 2, listPage: 2, keysPage: 2, count: 2, watch: 2 },
       ...{ put: 3, putJson: 3, update: 3, increment: 3, putAll: 2, delete: 2, deleteRange: 2 },
       ...{ txn: 2, txnJson: 2, compact: 2, cache: 1, snapshot: 1, status: 2 },
       ...{ follow: 1, singleton: 3, schedule: 4, register: 3, discover: 1, queue: 1, channel: 2 },

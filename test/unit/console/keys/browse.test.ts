@@ -4,62 +4,34 @@
  */
 
 import { expect } from "chai";
-import { describe, it } from "mocha";
+import { afterEach, beforeEach, describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
-import type { KeyClient } from "../../../../src/client/key-client.ts";
+import { ConsoleClient } from "../../../../src/console/api/console-client.ts";
 import { parseRoute } from "../../../../src/console/ui/route.ts";
 import { pageRows, previousFrom, readPage } from "../../../../src/console/views/keys/model/browse.ts";
 import { type KeysRoute, keysHref, keysRouteOf } from "../../../../src/console/views/keys/model/keys-route.ts";
+import { bytes, KeyStage, latin1 } from "../../../support/server/key-stage.ts";
 
 const options = { level: "linearizable" } as const;
-const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
-const latin1 = (key: Uint8Array | string): string => Buffer.from(key).toString("latin1");
-
-/** Lists `count` keys, which `keyAt` returns in order. Each request sees a newer revision, unless it names one. */
-function storeOf(count: number, keyAt: (index: number) => string): Pick<KeyClient, "keysPage"> & { reads: number[] } {
-  const indexOf = (bound: Uint8Array | string): number => {
-    expect(bound.length).to.be.within(1, 4096);
-    let [low, high] = [0, count];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (keyAt(middle) < latin1(bound)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
-  const reads: number[] = [];
-  return {
-    reads,
-    async keysPage({ start, end }, { limit = 0, order, revision = reads.length + 1 } = {}) {
-      const [from, to] = [start === undefined ? 0 : indexOf(start), end === undefined ? count : indexOf(end)];
-      reads.push(revision);
-      const items = Array.from({ length: Math.min(limit, to - from) }, (_, at) => {
-        const key = bytes(keyAt(order === "desc" ? to - 1 - at : from + at));
-        return { key, createRevision: 1, modRevision: 1, version: 1, lease: null };
-      });
-      return { revision, items, ...(to - from > limit && { cursor: "more" }) };
-    },
-  };
-}
 
 describe("the console's pages of keys", () => {
-  it("lists a million keys in folders with one request per row, at one revision", async () => {
-    const store = storeOf(1_000_000, (index) => String(1_000_000 + index).replace(/^1(..)/, "$1/"));
-    const page = await readPage(store, { prefix: bytes(""), from: undefined, isFlat: false }, options);
-    expect(page.rows.map(({ name }) => latin1(name)).slice(0, 2)).to.deep.equal(["00/", "01/"]);
-    expect(page.next).to.deep.equal(bytes(`${pageRows}/`));
-    expect(store.reads).to.deep.equal(Array(pageRows + 1).fill(1));
+  const stage = new KeyStage();
+  let store: ConsoleClient;
+  beforeEach(() => {
+    store = new ConsoleClient({ endpoints: [stage.url] });
   });
+  afterEach(() => store.close());
 
-  it("reads a page in the middle of a million keys with one request", async () => {
-    const store = storeOf(1_000_000, (index) => `k${1_000_000 + index}`);
-    const page = await readPage(store, { prefix: bytes("k"), from: bytes("k1500000"), isFlat: false }, options);
-    expect([page.rows.length, page.next, store.reads.length]).to.deep.equal([pageRows, bytes("k1500050"), 1]);
+  it("reads a page in the middle of many folders without the keys in them", async () => {
+    stage.put(Array.from({ length: 2_000 }, (_, at) => `k/${100 + (at % 200)}/${at}`));
+    const page = await readPage(store, { prefix: bytes("k/"), from: bytes("k/200/"), isFlat: false }, options);
+    expect([page.rows[0], page.next]).to.deep.equal([{ kind: "folder", name: bytes("k/200/") }, bytes("k/250/")]);
+    expect(stage.node.view.scannedRows).to.be.below(2 * pageRows);
   });
 
   it("continues after a key of the greatest length", async () => {
     const keys = [...Array.from({ length: pageRows }, (_, at) => `a/${100 + at}`), "b".repeat(4096), "c"];
-    const store = storeOf(keys.length, (index) => keys[index] ?? "");
+    stage.put(keys);
     const { rows } = await readPage(store, { prefix: bytes(""), from: undefined, isFlat: false }, options);
     expect(rows.map(({ name }) => name.length)).to.deep.equal([2, 4096, 1]);
   });
@@ -71,7 +43,7 @@ describe("the console's pages of keys", () => {
       const randomKey = (): string =>
         random.pick(["", prefix]) + Array.from({ length: 1 + random.below(5) }, letter).join("");
       const keys = [...new Set(Array.from({ length: 600 }, randomKey))].sort();
-      const store = storeOf(keys.length, (index) => keys[index] ?? "");
+      stage.put(keys);
       for (const isFlat of [false, true]) {
         const rowOf = (key: string): string =>
           key.slice(0, (!isFlat && key.indexOf("/", prefix.length) + 1) || undefined);

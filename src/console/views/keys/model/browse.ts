@@ -1,17 +1,18 @@
 /**
  * @module
- * Pages of keys and folders. The store has no folders: a scan that meets one skips to its end. So the cost of a page
- * depends on its rows, not on the number of keys below them.
+ * Pages of keys and folders. Each takes one request.
  */
 
-import type { KeyHead } from "../../../../client/api/item.ts";
-import type { KeyRange, Order } from "../../../../client/call/range.ts";
-import { afterPrefix, folderBelow, isSame } from "../../../../client/inspect/key-bytes.ts";
-import type { KeyClient } from "../../../../client/key-client.ts";
+import { headOf } from "../../../../client/api/item.ts";
+import { pageOf } from "../../../../client/api/listing.ts";
+import { expectJson } from "../../../../client/call/cluster-link.ts";
+import type { Order } from "../../../../client/call/range.ts";
+import { type Row, rowsOf } from "../../../../client/inspect/folder-rows.ts";
+import { afterPrefix } from "../../../../client/inspect/key-bytes.ts";
+import { queryPair } from "../../../../client/support/bytes.ts";
+import type { ConsoleClient } from "../../../api/console-client.ts";
 
-export type Row =
-  | { readonly kind: "folder"; readonly name: Uint8Array }
-  | { readonly kind: "key"; readonly name: Uint8Array; readonly head: KeyHead };
+export type { Row };
 
 /** Names a page. It holds no cursor, so a link to it outlasts compaction. */
 export interface PagePosition {
@@ -35,12 +36,12 @@ export interface ScanOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-type Lister = Pick<KeyClient, "keysPage">;
+type Lister = Pick<ConsoleClient, "read">;
 
 export const pageRows = 50;
 
 export async function readPage(client: Lister, position: PagePosition, options: ScanOptions): Promise<RowPage> {
-  const bounds = { start: position.from ?? position.prefix, end: afterPrefix(position.prefix) };
+  const bounds = { start: position.from };
   const { rows, revision } = await scan(client, position, bounds, "asc", options);
   return { rows: rows.slice(0, pageRows), next: rows[pageRows]?.name, revision };
 }
@@ -51,59 +52,29 @@ export async function previousFrom(
   position: PagePosition,
   options: ScanOptions,
 ): Promise<Uint8Array | undefined> {
-  const bounds = { start: position.prefix, end: position.from ?? position.prefix };
+  const bounds = { end: position.from ?? position.prefix };
   const { rows } = await scan(client, position, bounds, "desc", options);
   return rows.length > pageRows ? rows[pageRows - 1]?.name : undefined;
 }
 
 interface Bounds {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array | undefined;
+  readonly start?: Uint8Array | undefined;
+  readonly end?: Uint8Array | undefined;
 }
 
-/** Reads a page and at least one more row, if there are as many. Each request adds a row. */
+/** Reads a page and one more row, if there are as many. `keysPage` takes no bounds beside a prefix. */
 async function scan(
   client: Lister,
-  position: PagePosition,
-  bounds: Bounds,
+  { prefix, isFlat }: PagePosition,
+  { start, end }: Bounds,
   order: Order,
   options: ScanOptions,
 ): Promise<{ rows: Row[]; revision: number }> {
-  const rows: Row[] = [];
-  let revision: number | undefined;
-  for (let rest: Bounds | undefined = bounds; rest !== undefined && !isEmpty(rest) && rows.length <= pageRows; ) {
-    // The node has applied the first response's revision, so later requests need no quorum.
-    const view = revision === undefined ? options : { ...options, level: "stale" as const, revision };
-    const page = await client.keysPage(rangeOf(rest), { ...view, order, limit: pageRows + 1 });
-    revision = page.revision;
-    for (const head of page.items) {
-      const row = rowOf(head, position);
-      const previous = rows.at(-1);
-      if (previous === undefined || !isSame(previous.name, row.name)) rows.push(row);
-    }
-    const last = rows.at(-1);
-    rest = page.cursor === undefined || last === undefined ? undefined : boundsAfter(last, rest, order);
-  }
-  return { rows, revision: revision ?? 0 };
-}
-
-function rowOf(head: KeyHead, { prefix, isFlat }: PagePosition): Row {
-  const folder = isFlat ? undefined : folderBelow(prefix, head.key);
-  return folder === undefined ? { kind: "key", name: head.key, head } : { kind: "folder", name: folder };
-}
-
-function boundsAfter(row: Row, { start, end }: Bounds, order: Order): Bounds | undefined {
-  if (order === "desc") return { start, end: row.name };
-  // A key is read again, because the bound after a key of the greatest length would be too long.
-  const next = row.kind === "folder" ? afterPrefix(row.name) : row.name;
-  return next && { start: next, end };
-}
-
-function isEmpty({ start, end }: Bounds): boolean {
-  return end !== undefined && isSame(start, end);
-}
-
-function rangeOf({ start, end }: Bounds): KeyRange {
-  if (start.length > 0) return { start, end };
-  return end === undefined ? { prefix: "" } : { end };
+  const pairs = ["values=false", `order=${order}`, `limit=${pageRows + 1}`];
+  if (!isFlat) pairs.push(queryPair("prefix", prefix), queryPair("delimiter", "/"));
+  // Bounds that repeat the prefix would make the URL of a long one too long.
+  const bounds = isFlat ? { start: start ?? prefix, end: end ?? afterPrefix(prefix) } : { start, end };
+  for (const [name, bound] of Object.entries(bounds)) if (bound !== undefined) pairs.push(queryPair(name, bound));
+  const page = pageOf(expectJson(await client.read("/keys", pairs, options)), headOf);
+  return { rows: rowsOf(page, order), revision: page.revision };
 }

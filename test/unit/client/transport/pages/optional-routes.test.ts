@@ -20,6 +20,18 @@ for (const status of statuses) {
       expect(await stage.finish(queue.counts(), 100)).to.include({ waiting: 1 });
     });
 
+    it("lets the client count any range by listing it", async () => {
+      block("/count");
+      const client = stage.connect();
+      const { revision } = await client.putAll({ a: "", b: "", c: "" });
+      await client.delete("b");
+      expect(await stage.finish(client.count({ prefix: "" }), fallbackMs)).to.equal(2);
+      const options = { revision, level: "stale", limit: 1 } as const;
+      await warningsDuring(async () =>
+        expect(await stage.finish(client.count({ end: "c" }, options), 100)).to.equal(2),
+      );
+    });
+
     it("lets a worker take by transaction, at once only after a 404", async () => {
       block("/queue/take");
       const queue = stage.connect().queue("q");
