@@ -12,8 +12,8 @@ import { type Family, gauge } from "./status/family.ts";
 import { waitBriefly, waitMsMax } from "./status/scrape-wait.ts";
 
 const allKeys: KeyRange = { from: new Uint8Array(0), to: null };
-/** After a slow count, the next waits this many times as long. That limits the load of frequent scrapes. */
-const restFactor = 10;
+/** After a slow count, the next waits this many times as long. So slow counts run for under 5 % of the time. */
+const restFactor = 20;
 
 export class KeyCount {
   readonly #counts = new RangeCounts();

@@ -14,7 +14,7 @@ import type { KeyItem } from "../../kv/rows/record.ts";
 import type { ReadView } from "../../kv/state-view.ts";
 import { rangeOfPrefix } from "../../kv/transaction.ts";
 
-export const stepBytesMax: number = 256 * 1024;
+const stepBytesMax = 256 * 1024;
 /** Most reads need only a few keys, so steps start at this size and double. */
 const stepRowsMin = 8;
 const stepRowsMax = 512;

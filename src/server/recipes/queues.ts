@@ -11,8 +11,10 @@ import { QueueLayout } from "../../client/recipes/queue/layout.ts";
 import type { QueueCounts } from "../../client/recipes/queue/orphans.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import { kindPrefixOf } from "../../client/tasks/options.ts";
-import { afterRevision, keyName } from "../../kv/rows/keys.ts";
-import { type PacedReader, rangeBelow, stepBytesMax } from "./paced-reader.ts";
+import { keyName } from "../../kv/rows/keys.ts";
+import { recountRowsOf } from "../../kv/state-view.ts";
+import { isInRange } from "../../kv/transaction.ts";
+import { type PacedReader, rangeBelow } from "./paced-reader.ts";
 
 const countedStates = ["waiting", "dead"] as const;
 type KeyCounts = Record<(typeof countedStates)[number], number>;
@@ -42,8 +44,6 @@ interface Changes {
 }
 
 const allQueues = rangeBelow(kindPrefixOf("queue"));
-/** A step through the history costs about as much as counting this many keys. */
-const keysPerStep = 512;
 
 export async function readQueues(reader: PacedReader, limit: number, previous?: QueueReadings): Promise<QueueReadings> {
   const { revision } = reader.view;
@@ -81,36 +81,21 @@ async function readQueue(reader: PacedReader, named: Named, counted: KeyCounts |
 /** Undefined if the history no longer has the changes, or if counting again is cheaper. */
 async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueReadings): Promise<Changes | undefined> {
   const { view } = reader;
-  if (revision < view.historyFrom || revision > view.revision) return undefined;
+  if (byPrefix.size === 0 || revision < view.historyFrom || revision > view.revision) return undefined;
   const changes: Changes = { hasAny: false, keys: new Map() };
-  /** Marks the key's queue as changed, and returns the count that includes the key, if any. */
-  const touch = (key: Uint8Array): readonly [KeyCounts, keyof KeyCounts] | undefined => {
+  const rowsMax = [...byPrefix.values()].reduce((sum, { keys }) => sum + recountRowsOf(keys.waiting + keys.dead), 0);
+  const query = { after: revision, through: view.revision, rowsMax, pause: () => reader.pause() };
+  const isComplete = await view.visitChanges(query, (key, growth) => {
+    if (!isInRange(key, allQueues)) return;
     changes.hasAny = true;
     const folder = folderBelow(allQueues.from, key);
     const queue = folder && byPrefix.get(utf8Of(folder) ?? "");
-    if (queue === undefined) return undefined;
+    if (queue === undefined) return;
     const keys = changes.keys.get(queue) ?? { ...queue.keys };
     changes.keys.set(queue, keys);
     const name = keyName(key);
     const state = countedStates.find((each) => name.startsWith(queue.layout[each]));
-    return state && [keys, state];
-  };
-  // The filter spares reading the items' values.
-  const query = {
-    ranges: [allQueues],
-    isWanted: (key: Uint8Array) => touch(key) !== undefined,
-    bytesMax: stepBytesMax,
-  };
-  let steps = [...byPrefix.values()].reduce((sum, { keys }) => sum + 1 + (keys.waiting + keys.dead) / keysPerStep, 0);
-  for (let after = afterRevision(revision); steps > 0; steps--) {
-    const read = await view.changes({ ...query, after });
-    for (const { key, record, previous } of read.changes) {
-      const [keys, state] = touch(key) ?? [];
-      if (keys !== undefined && state !== undefined) keys[state] += Number(record !== null) - Number(previous !== null);
-    }
-    if (!read.more) return changes;
-    after = read.through;
-    await reader.pause();
-  }
-  return undefined;
+    if (state !== undefined) keys[state] += growth;
+  });
+  return isComplete ? changes : undefined;
 }

@@ -46,6 +46,20 @@ describe("the metric balsa_keys", () => {
     expect(await scrape()).to.equal(598);
   });
 
+  it("reads only the history after the first count, until that is longer than a scan", async () => {
+    await scrape();
+    remove("k1");
+    remove("k2");
+    state.scannedRows = 0;
+    expect(await scrape()).to.equal(598);
+    expect(state.scannedRows).to.be.at.most(2);
+    const pairs = Array.from({ length: 100 }, (_, at) => ({ key: Buffer.from(`n${at}`), value: Buffer.alloc(200) }));
+    for (let round = 0; round < 30; round++) apply({ kind: "putAll", pairs });
+    remove("k3");
+    expect(await scrape()).to.equal(697);
+    expect(state.scannedRows).to.be.above(697);
+  });
+
   it("starts again if the state is replaced or closed during a count", async () => {
     onPause = () => state.cutScans();
     expect(await scrape()).to.equal(undefined);
@@ -55,15 +69,15 @@ describe("the metric balsa_keys", () => {
     expect(errors).to.deep.equal([]);
   });
 
-  it("waits ten times as long as a slow count took", async () => {
+  it("waits twenty times as long as a slow count took", async () => {
     onPause = () => {
       nowMs = 1_000;
     };
     expect(await scrape()).to.equal(600);
     remove("k1");
-    nowMs = 10_999;
+    nowMs = 20_999;
     expect(await scrape()).to.equal(600);
-    nowMs = 11_000;
+    nowMs = 21_000;
     expect(await scrape()).to.equal(599);
   });
 });

@@ -5,7 +5,7 @@ import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { afterRevision, metaKey, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
 import { ReadViewClosedError } from "../../../../src/kv/state-view.ts";
-import { isReadOnly } from "../../../../src/kv/transaction.ts";
+import { isInRange, isReadOnly } from "../../../../src/kv/transaction.ts";
 import { LevelRowView } from "../../../../src/storage/state/level-row-view.ts";
 import { LevelStateStorage, openStateDatabase } from "../../../../src/storage/state/level-state-storage.ts";
 import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts";
@@ -57,6 +57,12 @@ for (const [name, open] of [
               [...(items as unknown[])].reverse(),
             );
             expect(await view.count(requested, revision, () => Promise.resolve())).to.equal(found.length);
+            const after = Math.floor((model.compactedRevision + revision) / 2);
+            let count = within(model.states[after] ?? expect.fail("the model has it"), requested).length;
+            await view.visitChanges({ after, through: revision, rowsMax: 1e9 }, (key, growth) => {
+              if (isInRange(key, requested)) count += growth;
+            });
+            expect(count).to.equal(found.length);
             for (const key of ["a", "ab", "b", "c"]) {
               const record = (await view.getAt(bytes(key), revision, wanted)) ?? null;
               expect(recordOf(record)).to.deep.equal(state.get(key) ?? null);

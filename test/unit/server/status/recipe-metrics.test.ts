@@ -134,9 +134,9 @@ describe("the metrics of queues and schedules", () => {
     await client.queue("a").add(0);
     overrides = { historyFrom: state.revision() };
     await expectCounts(2, 0, 0);
-    expect(calls).to.not.include("changes");
+    expect(calls).to.not.include("visitChanges");
     await client.queue("a").add(0);
-    overrides = { changes: () => Promise.resolve({ changes: [], more: true }) };
+    overrides = { visitChanges: () => Promise.resolve(false) };
     await expectCounts(3, 0, 0);
   });
 
@@ -188,7 +188,7 @@ describe("the metrics of queues and schedules", () => {
     await client.queue("a").add(0);
     const previous = await scrape();
     await clock.advance(10_000);
-    overrides = { changes: hang };
+    overrides = { visitChanges: hang };
     await Promise.all([metrics.refresh(state, quiet.onError), clock.advance(250)]);
     expect(await scrape(109_750)).to.deep.equal(previous);
     expect(calls).to.deep.equal([]);

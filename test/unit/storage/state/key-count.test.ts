@@ -2,7 +2,7 @@ import { rejects } from "node:assert/strict";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { DamageError } from "../../../../src/base/errors/balsa-error.ts";
-import { currentKey } from "../../../../src/kv/rows/keys.ts";
+import { currentKey, historyKey } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
 import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts";
 import { CountingRowView, openLevel, openMemory } from "./read-views.ts";
@@ -41,6 +41,34 @@ for (const [name, open] of [
       expect(await count()).to.equal(1);
       await storage.write([{ key: currentKey(bytes("k2")), value: storage.get(currentKey(bytes("k0"))) ?? null }]);
       await rejects(count, DamageError);
+    });
+
+    it("ends a pass over the history at its limit, if the pause throws, or at a damaged chunk", async () => {
+      const { storage, view: openView } = await (await open())();
+      await apply(
+        storage,
+        emptyMeta,
+        Array.from({ length: 1_000 }, () => put("k", "v".repeat(200))),
+      );
+      const pass = async (rowsMax: number, pause = noPause): Promise<boolean> => {
+        const rows = new CountingRowView(openView());
+        const view = new RowReadView(rows);
+        try {
+          return await view.visitChanges({ after: 0, through: view.revision, rowsMax, pause }, () => undefined);
+        } finally {
+          expect(rows.openCursors).to.equal(0);
+          await view.close();
+        }
+      };
+      expect([await pass(10_000), await pass(100)]).to.deep.equal([true, false]);
+      await rejects(
+        pass(10_000, () => Promise.reject(new Error("unwanted"))),
+        /unwanted/,
+      );
+      const key = historyKey({ revision: 1, ordinal: 0 });
+      const chunk = storage.get(key) ?? expect.fail("the chunk exists");
+      await storage.write([{ key, value: chunk.map((byte, at) => (at === 50 ? byte ^ 1 : byte)) }]);
+      await rejects(pass(10_000), DamageError);
     });
 
     for (const [during, keys, revision] of [
