@@ -9,6 +9,7 @@ import { adoptLatch, TerminationLatch } from "../../base/async/termination-latch
 import { watchBuffers } from "./buffer-collection.ts";
 import { Channel, type MessageForms, plainForms } from "./channel.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
+import { endpointOf } from "./endpoint.ts";
 import { canCollect, collectWhenIdle } from "./idle-collection.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { SharedCounters } from "./shared-counters.ts";
@@ -23,11 +24,11 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
   for (const event of ["uncaughtException", "unhandledRejection"])
     process.on(event, (cause: unknown) => endThread(data, cause, true));
 
-  const main = wrap<SupervisorControl>(data.supervisor);
+  const main = wrap<SupervisorControl>(endpointOf(data.supervisor));
   const supervisor = supervisorOf(main, counters, fail);
   watchEventLoop(counters, `loopDelay:${data.name}`, (lateMs) => logStall(supervisor, data.name, lateMs));
   const started = start(contextOf<Config>(data, forms, { counters, supervisor, fail }));
-  expose(controlOf(started), data.control);
+  expose(controlOf(started), endpointOf(data.control));
   started.then(() => main.started()).catch(fail);
   // A collection on the raft thread would delay heartbeats.
   if (data.name !== "raft" && canCollect()) started.then((actor) => collectWhenIdle(actor)).catch(fail);

@@ -24,6 +24,7 @@ import {
   type PeerAddress,
   type RecoveryOrder,
 } from "./context.ts";
+import { endpointOf } from "./endpoint.ts";
 import { threadOptions, withPreloads } from "./preloads.ts";
 import { createCounterMemory, SharedCounters } from "./shared-counters.ts";
 import { registerThread, terminateThread, terminateThreadNow } from "./terminate.ts";
@@ -281,7 +282,7 @@ export class Threads {
     });
     registerThread(worker, latch);
     const started = new Promise<void>((resolve) => {
-      expose(supervisorFor(name, options.handlers, resolve), supervisor.port1);
+      expose(supervisorFor(name, options.handlers, resolve), endpointOf(supervisor.port1));
     });
     let hasStarted = false;
     void started.then(() => {
@@ -302,7 +303,7 @@ export class Threads {
         if (!this.#stopping) this.#onEnd(new ActorEndedError(name, failure ?? unexplained(unknown)));
       });
     });
-    const remote = wrap<ThreadControl>(control.port1);
+    const remote = wrap<ThreadControl>(endpointOf(control.port1));
     const ports = [control.port1, supervisor.port1];
     // Only the worker decides whether the process stays alive.
     for (const port of ports) port.unref();

@@ -1,0 +1,19 @@
+/**
+ * @module
+ * Gives Comlink a port without the port's `addEventListener`. Newer versions of Node.js create a `MessageEvent` for such
+ * a listener by loading undici, which costs each thread memory.
+ */
+
+import type { MessagePort } from "node:worker_threads";
+import type { Endpoint } from "comlink";
+
+type Listener = (event: { readonly data: unknown }) => void;
+
+/** For a port that has one `wrap` or `expose`, and no other listener. Nothing is transferred. */
+export function endpointOf(port: MessagePort): Endpoint {
+  return {
+    postMessage: (message: unknown) => port.postMessage(message),
+    addEventListener: (type, listener: unknown) => port.on(type, (data: unknown) => (listener as Listener)({ data })),
+    removeEventListener: (type) => port.removeAllListeners(type),
+  };
+}
