@@ -12,6 +12,7 @@ export type Part =
   | "tls"
   | "etcd3"
   | "listing"
+  | "scans"
   | "heavy"
   | "aged"
   | "sustained"
@@ -25,6 +26,7 @@ const parts: readonly Part[] = [
   "tls",
   "etcd3",
   "listing",
+  "scans",
   "heavy",
   "aged",
   "sustained",
@@ -42,7 +44,7 @@ export const usage: string = `npm run bench                        Balsa beside 
                              of the part redis: ${appWorkloadNames.join(", ")}
     --rounds N               slices of each store, for each workload (default 3)
     --seconds X              length of such a slice (default 1)
-    --keys N                 keys of the longest listing, and of heavy requests (default 100000); aged deletes a fifth
+    --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone

@@ -4,8 +4,8 @@
  */
 
 import { formatCount, median } from "../stage/table.ts";
-import type { Listing } from "./listing.ts";
 import type { Slice } from "./measure.ts";
+import type { Listing } from "./ranges/listing.ts";
 import type { NodeUsage, Sustained } from "./sustained.ts";
 import type { Workload } from "./workloads.ts";
 

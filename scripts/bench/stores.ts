@@ -11,10 +11,11 @@ import { benchAged } from "./aged/part.ts";
 import { startBalsa, startBalsaForEtcd3 } from "./balsa.ts";
 import type { Comparison } from "./comparison.ts";
 import { startEtcd } from "./etcd.ts";
-import { benchHeavyRequests } from "./heavy.ts";
-import { measureListings } from "./listing.ts";
 import { measureRounds, measureSlice, measureWorkload, type Run, startRun } from "./measure.ts";
 import type { Part, StoresOptions } from "./options.ts";
+import { benchHeavyRequests } from "./ranges/heavy.ts";
+import { measureListings } from "./ranges/listing.ts";
+import { benchScans } from "./ranges/scans.ts";
 import { benchQueues, benchRedis, benchSocketIo } from "./redis/part.ts";
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
 import type { Store } from "./store.ts";
@@ -37,6 +38,7 @@ const titles: Readonly<Record<Part, string>> = {
   tls: "With TLS on client and peer ports, and a token for Balsa",
   etcd3: "Both through npm's etcd3, without TLS",
   listing: "Listing in pages of 500 keys through npm's etcd3, without TLS",
+  scans: "Counting and listing many keys through npm's etcd3, without TLS",
   heavy: "Heavy requests through npm's etcd3, without TLS",
   aged: "CPU time of one node for a call among deleted keys, and for the same call on fresh keys",
   sustained: "Sustained puts, without TLS",
@@ -104,6 +106,10 @@ async function runPart(
     const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];
     const names = stores.map(({ name }) => name);
     return { stores, text: renderListings(names, await measureListings(stores, options, stage.log)), holds: true };
+  }
+  if (part === "scans") {
+    const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];
+    return { stores, text: await benchScans(stores, options, stage.log), holds: true };
   }
   if (part === "heavy") {
     const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];

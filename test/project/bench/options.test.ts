@@ -13,6 +13,7 @@ describe("the bench's command line", () => {
       "tls",
       "etcd3",
       "listing",
+      "scans",
       "heavy",
       "aged",
       "sustained",
@@ -79,7 +80,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
     [
       ["--parts", "open,closed"],
-      /some of open, tls, etcd3, listing, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, not "closed"/,
+      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, not "closed"/,
     ],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],

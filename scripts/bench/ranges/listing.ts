@@ -5,10 +5,10 @@
 
 import { randomBytes } from "node:crypto";
 import type { Etcd3 } from "etcd3";
-import type { LogProgress } from "../stage/progress-log.ts";
-import type { Etcd3Store } from "./etcd3-client.ts";
-import { orderOf } from "./measure.ts";
-import { settle } from "./settle.ts";
+import type { LogProgress } from "../../stage/progress-log.ts";
+import type { Etcd3Store } from "../etcd3-client.ts";
+import { orderOf } from "../measure.ts";
+import { settle } from "../settle.ts";
 
 const pageKeys = 500;
 const valueBytes = 256;
@@ -51,11 +51,11 @@ export async function measureListings(
   return listings;
 }
 
-function keyAt(index: number): Buffer {
+export function keyAt(index: number): Buffer {
   return Buffer.from(`/registry/pods/default/pod-${String(index).padStart(8, "0")}`);
 }
 
-async function fill(connection: Etcd3, keys: number): Promise<void> {
+export async function fill(connection: Etcd3, keys: number): Promise<void> {
   let next = 0;
   const write = async (): Promise<void> => {
     while (next < keys) {
@@ -69,10 +69,10 @@ async function fill(connection: Etcd3, keys: number): Promise<void> {
 }
 
 /** Lists the first `keys` keys. Throws if a page miscounts the remaining ones, or a key is missing. */
-async function list(connection: Etcd3, keys: number): Promise<void> {
+export async function list(connection: Etcd3, keys: number, limit: number = pageKeys): Promise<void> {
   let [key, revision, remaining] = [keyAt(0), 0, keys];
   while (remaining > 0) {
-    const page = await connection.kv.range({ key, range_end: keyAt(keys), limit: pageKeys, revision });
+    const page = await connection.kv.range({ key, range_end: keyAt(keys), limit, revision });
     const last = page.kvs.at(-1);
     if (last === undefined || Number(page.count) !== remaining) {
       throw new Error(`a page has ${page.kvs.length} of ${page.count} keys, but ${remaining} remain`);

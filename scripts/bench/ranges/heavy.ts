@@ -5,15 +5,14 @@
 
 import { randomBytes } from "node:crypto";
 import type { Etcd3 } from "etcd3";
-import { messageOf } from "../../src/base/errors/caught.ts";
-import { machineLimits } from "../../src/kv/limits.ts";
-import { connectWithoutRetries } from "../stage/etcd.ts";
-import type { Stage } from "../stage/stage.ts";
-import { formatCount, median } from "../stage/table.ts";
-import type { Etcd3Store } from "./etcd3-client.ts";
-import { orderOf } from "./measure.ts";
-import { markdown } from "./report.ts";
-import { processorMsOf, settle } from "./settle.ts";
+import { messageOf } from "../../../src/base/errors/caught.ts";
+import { machineLimits } from "../../../src/kv/limits.ts";
+import { connectWithoutRetries } from "../../stage/etcd.ts";
+import type { Stage } from "../../stage/stage.ts";
+import { formatCount } from "../../stage/table.ts";
+import type { Etcd3Store } from "../etcd3-client.ts";
+import { orderOf } from "../measure.ts";
+import { renderTimings, type Timing, timeRequest } from "./timings.ts";
 
 const valueBytes = 256;
 /** The most operations that etcd accepts in a transaction. */
@@ -23,15 +22,6 @@ const fillers = 4;
 const putsAfterDeletion = 100;
 const waitMsMax = 120_000;
 
-interface Timing {
-  readonly ms: number;
-  /** The CPU time of all nodes. */
-  readonly nodesMs: number;
-}
-
-/** For each store, one timing per round. */
-type Timings = readonly (readonly Timing[])[];
-
 /** Returns a Markdown table. The last store is the baseline. Each round has new keys, so that no count is cached. */
 export async function benchHeavyRequests(
   stage: Stage,
@@ -40,43 +30,21 @@ export async function benchHeavyRequests(
 ): Promise<string> {
   const deleted = Math.min(keys, machineLimits.deletedKeysMax);
   const runs = stores.map((store) => ({ store, counts: [] as Timing[], waits: [] as Timing[] }));
-  const measure = async ({ nodes }: Etcd3Store, request: () => Promise<number>): Promise<Timing> => {
-    await settle(stores.flatMap((store) => store.nodes.map(({ pid }) => pid)));
-    const pids = nodes.map(({ pid }) => pid);
-    const before = processorMsOf(pids);
-    const ms = await request();
-    return { ms, nodesMs: processorMsOf(pids) - before };
-  };
   for (let round = 0; round < rounds; round++) {
     for (const { store, counts, waits } of orderOf(runs, round)) {
       stage.log(`round ${round + 1} of ${rounds}: ${keys} keys in ${store.name}`);
       const connection = connectWithoutRetries(stage, store.url);
       await fill(connection, round, keys);
-      counts.push(await measure(store, () => countMs(connection, round, keys)));
-      waits.push(await measure(store, () => longestWaitMs(connection, round, deleted)));
+      counts.push(await timeRequest(stores, store, () => countMs(connection, round, keys)));
+      waits.push(await timeRequest(stores, store, () => longestWaitMs(connection, round, deleted)));
       const left = await count(connection, round, deleted);
       if (left > 0) throw new Error(`${left} of ${deleted} keys were not deleted`);
     }
   }
-  const names = stores.map(({ name }) => name);
-  const counts = runs.map((run) => run.counts);
-  const waits = runs.map((run) => run.waits);
-  return markdown([
-    ["request", `ms: ${names.join(", ")}`, ...names.slice(1).map((name) => `× ${name}'s time`), "node CPU in ms"],
-    [`count ${formatCount(keys)} keys`, ...cellsOf(counts)],
-    [`a writer's longest wait while ${formatCount(deleted)} keys are deleted`, ...cellsOf(waits)],
-  ]);
-}
-
-/** The medians, and with a baseline the median and range of the rounds' ratios. */
-function cellsOf(timings: Timings): readonly string[] {
-  const medians = (field: keyof Timing): string =>
-    timings.map((rounds) => formatCount(median(rounds.map((timing) => timing[field])))).join(", ");
-  const [ours = [], theirs] = timings;
-  if (theirs === undefined) return [medians("ms"), medians("nodesMs")];
-  const ratios = ours.map(({ ms }, round) => ms / (theirs[round]?.ms ?? Number.NaN));
-  const range = `${Math.min(...ratios).toFixed(1)}–${Math.max(...ratios).toFixed(1)}`;
-  return [medians("ms"), `${median(ratios).toFixed(1)} (${range})`, medians("nodesMs")];
+  return renderTimings(stores, {
+    [`count ${formatCount(keys)} keys`]: runs.map((run) => run.counts),
+    [`a writer's longest wait while ${formatCount(deleted)} keys are deleted`]: runs.map((run) => run.waits),
+  });
 }
 
 function keyAt(round: number, index: number): Buffer {
