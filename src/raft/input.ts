@@ -39,12 +39,13 @@ export type Input =
   | { readonly kind: "snapshotTaken"; readonly snapshot: SnapshotMetadata; readonly isLogTooLarge?: boolean }
   /** An attempt to take a snapshot has ended. If it succeeded, `snapshotTaken` came before. */
   | { readonly kind: "snapshotAttempted" }
-  /** Sets `snapshotCost`, `newestSnapshotCost` (default: the same) and `newcomersWait` of `RaftState`. */
+  /** Sets `snapshotCost`, `newestSnapshotCost` (default: the same), `newcomersWait` and `changesPerEntry` of `RaftState`. */
   | {
       readonly kind: "snapshotCost";
       readonly cost: number;
       readonly newestCost?: number;
       readonly newcomersWait?: boolean;
+      readonly changesPerEntry?: number;
     }
   /** `installSnapshot` is complete: log and state are both durably at the snapshot. */
   | { readonly kind: "snapshotInstalled"; readonly snapshot: SnapshotMetadata }

@@ -67,6 +67,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     snapshotCost: 0,
     newestSnapshotCost: 0,
     newcomersWait: false,
+    changesPerEntry: 0,
     reads: { local: [], confirming: [], round: 0, roundAtTick: 0, grantedIndex: 0, nextWireId },
     lease: createLease(options, currentTerm),
     forwarded: [],

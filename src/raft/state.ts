@@ -61,6 +61,8 @@ export interface RaftState {
   newestSnapshotCost: number;
   /** Whether the owner would compact the history before a newcomer gets the state. */
   newcomersWait: boolean;
+  /** The average number of keys changed by an entry that was applied before this process started. 0 if unknown. */
+  changesPerEntry: number;
 
   // Clients (§8).
   readonly reads: Reads;

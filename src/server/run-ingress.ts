@@ -36,6 +36,7 @@ import type { StateView } from "../kv/state-view.ts";
 import { LevelStateView } from "../storage/state/level-state-view.ts";
 import type { CacheMember } from "./cache/group.ts";
 import { ProgramLoads } from "./cache/program-loads.ts";
+import { sampleChangesPerEntry } from "./changes-per-entry.ts";
 import { ClientPorts, type CreateListener } from "./client-ports.ts";
 import { caCertificatesOf, hostOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
 import { LocalSocket } from "./http/local/local-connection.ts";
@@ -255,6 +256,8 @@ class IngressThread implements RunningActor, Backend {
         this.#stateSize = new DirectorySize(path);
         await before?.close();
         this.#mailbox.push({ kind: "viewOpened", generation });
+        // Only speed depends on it, so damage is left to the reads that need those rows.
+        this.#context.counters.set("changesPerEntry", await sampleChangesPerEntry(opened).catch(() => 0));
       } catch (cause) {
         this.#context.fail(cause);
       }

@@ -255,6 +255,7 @@ export class RaftRunner implements RunningActor {
         leases: counters.get("leases"),
         logAllowanceBytes: counters.get("logAllowanceBytes"),
         snapshotCost: counters.get("snapshotCost"),
+        changesPerEntry: counters.get("changesPerEntry"),
         history: config.shortensHistory === true && inputs.some(isTick) ? sampleHistory(counters) : undefined,
       };
       this.#executeEffects(stepRaftActor(this.#state, inputs, sample));

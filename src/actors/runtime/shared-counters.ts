@@ -83,6 +83,8 @@ export const counterCells = [
   "stateAwaited",
   /** The revision after the oldest one that a watch or a listing needs; 0 if there is none. */
   "changesNeededFrom",
+  /** The average number of keys that an entry had changed when the state was opened; 0 if unknown. */
+  "changesPerEntry",
   // main
   /** 1 if this node takes scheduled backups. */
   "backupsScheduled",

@@ -68,6 +68,7 @@ export function onSnapshotCost(state: RaftState, input: Extract<Input, { kind: "
   state.snapshotCost = input.cost;
   state.newestSnapshotCost = input.newestCost ?? input.cost;
   state.newcomersWait = input.newcomersWait ?? false;
+  state.changesPerEntry = input.changesPerEntry ?? 0;
   for (const progress of state.progress) {
     // A voter may start to leave while a snapshot with the long history is being made.
     if (progress.catchUp === "awaitsSnapshot") awaitCompaction(state, progress);
@@ -105,7 +106,10 @@ export function recordReplayCost({ log }: RaftState, index: LogIndex, changes: n
 }
 
 /** The cost of replaying the entries in (from, to]. */
-function replayCost({ log }: RaftState, from: LogIndex, to: LogIndex): number {
+function replayCost({ log, changesPerEntry }: RaftState, from: LogIndex, to: LogIndex): number {
   const entries = Math.max(0, to - from);
-  return entries * entryCost + bytesBetween(log.weight, from, to) + bytesBetween(log.changeCosts, from, to);
+  const unrecorded = Math.max(0, Math.min(to, log.changeCosts[0]?.index ?? 0) - from);
+  const ofChanges =
+    unrecorded * Math.max(0, changesPerEntry - 1) * changeCost + bytesBetween(log.changeCosts, from, to);
+  return entries * entryCost + bytesBetween(log.weight, from, to) + ofChanges;
 }

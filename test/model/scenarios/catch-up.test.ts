@@ -87,7 +87,25 @@ describe("a newcomer", () => {
     scenario.expectCaughtUp("d", { entries: 151, snapshots: 0 });
   });
 
-  it("gets a new snapshot instead of that log, if the log would rebuild what the state has dropped", () => {
+  for (const [restarts, changesPerEntry, isAwaited] of [
+    [true, 100, true],
+    [true, 1, false],
+    [false, 100, false],
+  ] as const)
+    it(`gets ${isAwaited ? "a snapshot" : "the log"} of a ${restarts ? "restarted" : "running"} leader that has sampled ${changesPerEntry} changes per entry`, () => {
+      const scenario = new Scenario(["d"]);
+      const { cluster } = scenario;
+      scenario.write(150);
+      if (restarts) {
+        for (const node of cluster.nodes) node.restart();
+        cluster.elect("a");
+      }
+      cluster.node("a").step({ kind: "snapshotCost", cost: snapshotCost, changesPerEntry });
+      scenario.connect("d");
+      expect(scenario.isSnapshotAwaited).to.equal(isAwaited);
+    });
+
+  it("gets a new snapshot instead of a short log, if the log would rebuild what the state has dropped", () => {
     const scenario = new Scenario(["d"]);
     scenario.write(150);
     scenario.cluster.node("a").step({ kind: "snapshotCost", cost: snapshotCost, newestCost: 4 * snapshotCost });

@@ -48,7 +48,7 @@ function timelyBytesAt(cpuShare: number, waitMs = usualWaitMs): number {
 }
 
 /** `estimate` is the store's. Reports no cost while a disk is too small: snapshots then go only where the log cannot. */
-export function onSnapshotCost(state: RaftActorState, estimate: number): void {
+export function onSnapshotCost(state: RaftActorState, estimate: number, changesPerEntry: number): void {
   const { core, space, spare, catchUp } = state;
   if (core === null) return;
   const { shortening } = catchUp;
@@ -57,8 +57,9 @@ export function onSnapshotCost(state: RaftActorState, estimate: number): void {
   const cost = space.own === "ample" && spare.leastBytes >= spareBytesPerCost * current ? current : 0;
   const { newestCost } = catchUp;
   const newcomersWait = mustNewcomersWait(state);
-  if (cost !== core.snapshotCost || newestCost !== core.newestSnapshotCost || newcomersWait !== core.newcomersWait)
-    step(core, { kind: "snapshotCost", cost, newestCost, newcomersWait });
+  const hasNewCost = cost !== core.snapshotCost || newestCost !== core.newestSnapshotCost;
+  if (hasNewCost || newcomersWait !== core.newcomersWait || changesPerEntry !== core.changesPerEntry)
+    step(core, { kind: "snapshotCost", cost, newestCost, newcomersWait, changesPerEntry });
 }
 
 /** The newest snapshot is at most as large as the state has been since that snapshot was started. */

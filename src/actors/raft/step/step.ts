@@ -66,7 +66,7 @@ export function stepRaftActor(
     if (hasHeartbeat) reportClock(state, state.core, effects, { nowMs, wallMs });
     if (ticked) tickWallClock(state, state.core, effects, { nowMs, wallMs });
     if (ticked && history !== undefined) tickHistory(state, state.core, history, effects);
-    onSnapshotCost(state, sample.snapshotCost ?? 0);
+    onSnapshotCost(state, sample.snapshotCost ?? 0, sample.changesPerEntry ?? 0);
     if (stateAwaited) sendAwaitNotice(state, state.core, effects, nowMs);
     // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
     const options = { deferrable: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
