@@ -53,6 +53,15 @@ describe("a listing of the client", () => {
     await node.close();
   });
 
+  it("explains that a node is too old for a delimiter", async () => {
+    await begin((_, response) => {
+      const detail = 'the query parameter "delimiter" is unknown here';
+      response.writeHead(400, { "content-type": "application/problem+json" });
+      response.end(JSON.stringify({ status: 400, code: "BAD_REQUEST", detail, outcome: "not-applied" }));
+    });
+    expect(await client.keysPage({ prefix: "" }, { delimiter: "/" }).catch(String)).to.contain("needs Balsa 0.9");
+  });
+
   it("comes in pages of one revision", async () => {
     await begin(({ path }, response) => {
       const first = !path.includes("cursor");
