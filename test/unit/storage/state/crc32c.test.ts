@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { crc32c } from "../../../../src/storage/state/verify/crc32c.ts";
@@ -15,4 +16,16 @@ describe("CRC-32C", () => {
     it(`matches the standard for ${what}`, () => {
       expect(crc32c(bytes)).to.equal(sum);
     });
+
+  it("matches the bitwise definition for long inputs, around each length at which the method changes", () => {
+    const bytes = createHash("shake128", { outputLength: 300_000 }).digest().subarray(3);
+    const edges = [4096, 65_536, 131_072, 131_072 + 4096, 262_144, 290_000];
+    let sum = -1;
+    for (const [length, byte] of bytes.entries()) {
+      if (edges.some((edge) => Math.abs(edge - length) <= 9))
+        expect(crc32c(bytes.subarray(0, length)), `${length} bytes`).to.equal(~sum >>> 0);
+      sum ^= byte;
+      for (let bit = 0; bit < 8; bit++) sum = (sum >>> 1) ^ ((sum & 1) * 0x82f63b78);
+    }
+  });
 });
