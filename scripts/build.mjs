@@ -9,7 +9,14 @@
  */
 
 import { execSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+
+const manifests = ["package.json", "tsconfig.base.json", "node_modules/.package-lock.json"];
+const bundleInputs = ["src", "workers", "scripts/bundle.mjs", ...manifests];
+/** The compiler also writes to `dist/src`, and may overwrite a bundle there. */
+const bundleOutputs = ["dist/src", "dist/threads", "dist/commonjs", "dist/console"];
+const stampPath = "dist/bundle.stamp";
 
 /** Prints to stderr, because `npm pack` prints its result to stdout. Exits if the command fails. */
 function run(command) {
@@ -20,9 +27,25 @@ function run(command) {
   }
 }
 
+/** A hash of the names, sizes and modification times of these files and folders. */
+function stampOf(roots) {
+  const hash = createHash("sha256");
+  const visit = (path) => {
+    const stats = statSync(path, { throwIfNoEntry: false });
+    if (stats?.isDirectory()) for (const name of readdirSync(path)) visit(`${path}/${name}`);
+    else if (!path.endsWith(".tsbuildinfo")) hash.update(`${path} ${stats?.size} ${stats?.mtimeMs}\n`);
+  };
+  for (const root of roots) visit(root);
+  return hash.digest("hex");
+}
+
 async function build(project) {
+  // Before the build, so that the next one sees a change that is made meanwhile.
+  const inputs = stampOf(bundleInputs);
   run(`node node_modules/typescript/bin/tsc -b ${project}`);
+  if (existsSync(stampPath) && readFileSync(stampPath, "utf8") === inputs + stampOf(bundleOutputs)) return;
   await import("./bundle.mjs");
+  writeFileSync(stampPath, inputs + stampOf(bundleOutputs));
 }
 
 const hasTools = existsSync("node_modules/typescript");

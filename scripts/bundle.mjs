@@ -144,8 +144,15 @@ function omitInternalTypes() {
   writeFileSync("dist/src/.npmignore", `${internal.join("\n")}\n`);
 }
 
+/** The package has no source maps, so the compiled files that it contains must not name one. */
+function omitSourceMaps() {
+  for (const path of manifest.files.filter((each) => /^dist\/[^*]+\.js$/.test(each)))
+    writeFileSync(path, readFileSync(path, "utf8").replace(/^\/\/# sourceMappingURL=.*/m, ""));
+}
+
 // The names of chunks change with their contents.
 rmSync(library.outdir, { recursive: true, force: true });
 await Promise.all([threads, library, commonJsLibrary, ...wrappers, webConsole].map(bundle));
 writeCommonJsEntries();
 omitInternalTypes();
+omitSourceMaps();

@@ -8,11 +8,10 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { existsSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { availableParallelism } from "node:os";
-import { join, normalize } from "node:path";
-import { listTests, suiteOf } from "./test-suites.ts";
+import { join } from "node:path";
+import { isTestPath, listTests, suiteOf, testsAt } from "./test-suites.ts";
 
 /**
  * Long files start first, so that the short ones keep all cores busy until the end. The checks of earlier releases take
@@ -40,16 +39,12 @@ if (files.every((file) => file.endsWith(".test.js"))) delete env["NODE_EXTRA_CA_
 const { status } = spawnSync(process.execPath, [mocha, ...parallel, ...forMocha, ...files], { stdio: "inherit", env });
 process.exitCode = status ?? 1;
 
-function isTestPath(argument: string): boolean {
-  return /^test(?:[/\\]|$)/.test(normalize(argument)) && existsSync(argument);
-}
-
 function rankOf(file: string): number {
   return startOrder.findIndex((folder) => file.startsWith(folder));
 }
 
 function selectSources(): string[] {
-  const named = paths.flatMap((path) => (statSync(path).isDirectory() ? listTests(path) : [path]));
+  const named = paths.flatMap(testsAt);
   const suite = args.includes("--slow") ? "slow" : "quick";
   if (suite === "quick" && paths.length > 0) return named;
   return [...named, ...listTests("test").filter((file) => suiteOf(file) === suite)];

@@ -3,8 +3,8 @@
  * Which test files `npm test` runs, and which `npm run test:slow` runs. Every file belongs to exactly one of them.
  */
 
-import { readdirSync } from "node:fs";
-import { join, sep } from "node:path";
+import { existsSync, readdirSync, statSync } from "node:fs";
+import { join, normalize, sep } from "node:path";
 
 export type Suite = "quick" | "slow";
 
@@ -43,4 +43,14 @@ export function listTests(folder: string): string[] {
     .filter((name) => name.endsWith(".test.ts"))
     .sort()
     .map((name) => join(folder, name));
+}
+
+/** Whether a command-line argument names a file or folder of `test`. */
+export function isTestPath(argument: string): boolean {
+  return /^test(?:[/\\]|$)/.test(normalize(argument)) && existsSync(argument);
+}
+
+/** The file itself, or the tests in a folder. */
+export function testsAt(path: string): readonly string[] {
+  return statSync(path).isDirectory() ? listTests(path) : [path];
 }
