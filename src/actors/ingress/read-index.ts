@@ -253,7 +253,7 @@ export class ConfirmedReads implements Holder {
     else if (read.behind) reject("TOO_STALE", behindDetail(read.minRevision, node.revision));
     else if (node.leadership.leaderId === null)
       reject("NO_LEADER", `no leader confirmed the read in time. ${seeSymptom.noLeader}`);
-    else reject("TIMEOUT", "the read was not confirmed, or not caught up with, in time");
+    else reject("TIMEOUT", "the read timed out: the leader did not confirm it, or this node is too far behind");
   }
 
   #respond(read: PendingRead): void {

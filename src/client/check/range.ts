@@ -31,7 +31,7 @@ export function checkRange(what: string, range: unknown, { deletes, extraFields 
       throw badRequest(`the range ${formatValue(range)} names no keys; ${allKeys}`);
     return warnOnce(`${what}({}) reads the whole store; make that explicit with { prefix: "" }`);
   }
-  if (given.length > 1 && given[0] === "prefix") throw badRequest("the range has prefix beside start or end");
+  if (given.length > 1 && given[0] === "prefix") throw badRequest("use either prefix, or start and end");
   const { start, end } = fields as Readonly<Record<string, KeyLike | undefined>>;
   if (start !== undefined && end !== undefined && compareBytes(bytesOf(end), bytesOf(start)) < 0)
     throw badRequest("the end of the range lies before its start");

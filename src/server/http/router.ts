@@ -159,7 +159,7 @@ function isPreflight(request: HttpRequest): boolean {
 /** The guard has already accepted the origin. Without an origin there is nothing to allow. */
 function respondToPreflight(exchange: Exchange): void {
   if (exchange.origin === "") {
-    exchange.reject("FORBIDDEN", "no origin is named that --cors-origin allows");
+    exchange.reject("FORBIDDEN", "an OPTIONS request needs an Origin header that --cors-origin allows");
     return;
   }
   const headers = ["Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, PATCH, DELETE"];

@@ -234,7 +234,7 @@ export class HttpServer {
   #onExpectation(request: IncomingMessage, response: ServerResponse): void {
     const exchange = new Exchange(request, response, performance.now(), this.#recorders);
     exchange.closing = true;
-    exchange.reject("BAD_REQUEST", "the only expectation met here is 100-continue");
+    exchange.reject("BAD_REQUEST", "the Expect header supports only 100-continue");
   }
 
   #onClientError(error: NodeJS.ErrnoException, socket: Socket): void {

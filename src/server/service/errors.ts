@@ -49,7 +49,7 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "idempotencyMismatch":
       return ["IDEMPOTENCY_MISMATCH", mismatchDetail(isInSession)];
     case "sessionsFull":
-      return ["OVERLOADED", "the cluster remembers the outcomes of as many writes as it can"];
+      return ["OVERLOADED", "the storage for idempotency keys and write sessions is full: retry later"];
     case "sessionForgotten":
       return ["SESSION_EXPIRED", sessionExpiredDetail];
     case "metadataRejected":
@@ -81,7 +81,7 @@ export function leaseNotFound(leaseId: LeaseId, revision: number): StateError {
 }
 
 export function compactedDetail(compactedRevision: number): string {
-  return `what was before revision ${compactedRevision} is compacted`;
+  return `the history before revision ${compactedRevision} is compacted`;
 }
 
 const leaseForbiddenDetail =
@@ -92,10 +92,10 @@ const notAnIntegerDetails = {
   sum: `the sum would not be a safe integer, from ${Number.MIN_SAFE_INTEGER} to ${Number.MAX_SAFE_INTEGER}`,
 } as const;
 
-const metadataFullDetail = "the cluster holds as many tokens or cache groups, or bytes of them, as it can";
+const metadataFullDetail = "the storage for tokens and cache groups is full: remove unused ones";
 
 const sessionExpiredDetail =
-  "the session is not known, or awaits no write of this number: this request was not executed, an earlier one may have been";
+  "the write session has expired, or no longer accepts this write's number. This request was not executed, but an earlier attempt may have been";
 
 function mismatchDetail(isInSession: boolean): string {
   return `this ${isInSession ? "number of the session" : "Idempotency-Key"} was sent with another request`;

@@ -123,7 +123,7 @@ function decodeMemberId(id: string): string {
   } catch {
     throw new BalsaError("BAD_REQUEST", "the member's id in the path is not percent-encoded UTF-8");
   }
-  if (!isNodeId(decoded)) throw new BalsaError("MEMBER_NOT_FOUND", "no member can be called as the path says");
+  if (!isNodeId(decoded)) throw new BalsaError("MEMBER_NOT_FOUND", "the path has an invalid member id");
   return decoded;
 }
 

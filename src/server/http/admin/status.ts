@@ -44,10 +44,12 @@ export function getStatus({ service }: Context, call: ExchangeCall, { query }: T
 /** Marks the poll of an instance that has nothing new to show. Any other poll wakes the instance that it reaches. */
 export const quietHeader = "balsa-quiet";
 
+const withoutAuto = "this route needs a node that was started by auto() or with --auto";
+
 export function getInstance({ service }: Context, call: ExchangeCall, { query }: Target): void {
   validate(call.request, query);
   service.maintenance.instance(call, call.request.headers[quietHeader] !== undefined, (status) => {
-    if (status === undefined) call.request.reject("ROUTE_NOT_FOUND", "this node is no instance of auto");
+    if (status === undefined) call.request.reject("ROUTE_NOT_FOUND", withoutAuto);
     else call.request.json(200, status);
   });
 }
@@ -58,7 +60,7 @@ export function requestRecovery({ service }: Context, call: ExchangeCall, { quer
   call.request.kind = "cluster";
   validateTimeout(call.request.headers);
   service.maintenance.recover(call, parseRecoveryOrder(query), (result) => {
-    if (result === "noInstance") call.request.reject("ROUTE_NOT_FOUND", "this node is no instance of auto");
+    if (result === "noInstance") call.request.reject("ROUTE_NOT_FOUND", withoutAuto);
     else if (result === "denied") call.request.reject("FORBIDDEN", recoveryDenied);
     else call.request.json(202, {});
   });

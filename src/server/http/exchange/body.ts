@@ -105,7 +105,7 @@ export function readBody(
   });
 }
 
-const overloadedDetail = "too many bytes of bodies wait at this node";
+const overloadedDetail = "this node's memory for pending requests is full: retry later";
 
 function tooLargeDetail(bytesMax: number): string {
   return `the body is larger than ${bytesMax} bytes`;

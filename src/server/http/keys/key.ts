@@ -45,7 +45,7 @@ export function hasRange(fields: Fields): boolean {
 export function parseKeyRange(fields: Fields, keyBytesMax: number): KeyRange {
   const hasBound = (fields.bytes("start") ?? fields.bytes("end")) !== undefined;
   if (hasBound && fields.bytes("prefix") !== undefined)
-    throw badRequest(`${fields.what} has prefix beside start or end`);
+    throw badRequest(`use either prefix, or start and end, in ${fields.what}`);
   return parseBoundedPrefix(fields, keyBytesMax);
 }
 

@@ -123,7 +123,7 @@ function parseWatchedKeys(fields: Fields, keyBytesMax: number): WatchedRange {
     return { key, range: { from: key, to: successorOf(key) } };
   }
   const range = parseKeyRange(fields, keyBytesMax);
-  if (isEmptyRange(range)) throw badRequest("no key can be between start and end, which are the same");
+  if (isEmptyRange(range)) throw badRequest("the range is empty, because start equals end: use key to watch one key");
   return { key: null, range };
 }
 

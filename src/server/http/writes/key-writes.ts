@@ -38,8 +38,7 @@ export function putKey(context: Context, call: ExchangeCall, { path, query }: Ta
   const condition = parseWriteCondition(headers, "PUT");
   const parameters = parseQuery(query, putParameters);
   const parsed = parseWriteOptions(call, query, parameters, unsupportedKeyHeaders);
-  if (headers["content-range"] !== undefined)
-    throw badRequest("a value is put whole: Content-Range, as of an upload that is resumed, is not supported");
+  if (headers["content-range"] !== undefined) throw badRequest("Content-Range is not supported: send the whole value");
   const lifetime = parseLifetime(parameters);
   const keepsExpiry = parseFlag(parameters, "keep-expiry");
   if (keepsExpiry && lifetimeParameters.some((name) => parameters.has(name)))

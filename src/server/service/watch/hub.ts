@@ -169,7 +169,10 @@ export class WatchHub {
     if (isStale(request)) call.requireCurrent();
     const { watchesBytesMax } = this.#dispatcher.options;
     if (this.#rangeBytes + rangeBytesOf(ranges) > rangeBytesFactor * watchesBytesMax)
-      throw new BalsaError("OVERLOADED", "the watches of this node have as many ranges as it can hold");
+      throw new BalsaError(
+        "OVERLOADED",
+        "this node's memory for watched ranges is full: watch fewer ranges, or use another node",
+      );
     this.slots.check();
   }
 

@@ -95,7 +95,7 @@ const mistakes: readonly Mistake[] = [
   ["list", [{ prefx: "tmp/" }], /has the field prefx/],
   ["list", [{ start: "a", ends: "b" }], /has the field ends/],
   ["keys", [undefined], /the range is undefined/],
-  ["listPage", [{ prefix: "a", end: "b" }], /prefix beside start or end/],
+  ["listPage", [{ prefix: "a", end: "b" }], /either prefix, or start and end/],
   ["keysPage", [{ start: "ab", end: "a" }], /the end of the range lies before its start/],
   ["deleteRange", [{ start: "b", end: "ab" }], /the end of the range lies before its start/],
   ["keysPage", [{ prefix: "a" }, { order: "down" }], /order is "down", and takes "asc", "desc"/],

@@ -50,7 +50,7 @@ describe("http: revisions", () => {
     const compacted = await sendRequest(node.port, "POST", "/compact", { body: '{"revision":3}' });
     expect([compacted.status, JSON.parse(compacted.body.toString())]).to.deep.equal([200, { compactedRevision: 3 }]);
     const gone = problemOf(await sendRequest(node.port, "GET", "/key/a?revision=2"));
-    expect(gone).to.include({ code: "COMPACTED", status: 410, detail: "what was before revision 3 is compacted" });
+    expect(gone).to.include({ code: "COMPACTED", status: 410, detail: "the history before revision 3 is compacted" });
     expect((await sendRequest(node.port, "GET", "/key/a?revision=3")).status).to.equal(404);
     expect((await sendRequest(node.port, "GET", "/key/a")).body.toString()).to.equal("four");
   });
