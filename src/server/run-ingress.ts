@@ -27,6 +27,8 @@ import type {
 import { Mailbox } from "../actors/runtime/mailbox.ts";
 import type { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { type HangLimits, Watchdog, type WatchedActor } from "../actors/runtime/watchdog.ts";
+import { StorageError } from "../base/errors/balsa-error.ts";
+import { messageOf } from "../base/errors/caught.ts";
 import type { Credentials } from "../base/tls/credentials.ts";
 import { hasSecret, type PortTls, type TlsPort } from "../base/tls/mode.ts";
 import { certificatesIn, NodeCallers } from "../base/tls/node-callers.ts";
@@ -408,8 +410,14 @@ class IngressThread implements RunningActor, Backend {
 
   async metrics(mayRead: (range: KeyRange) => boolean): Promise<string> {
     const isLeader = (): boolean => this.#ingress.node.leadership.role === "leader";
-    const sources = isLeader() ? [this.#keyCount, this.#recipes] : [this.#keyCount];
-    await Promise.all(sources.map((source) => source.refresh(this.#view, (cause) => this.fail(cause))));
+    // Clients can write any bytes below a recipe's prefix, and those must not end each leader in turn.
+    const onRecipeError = (cause: unknown): void => {
+      if (cause instanceof StorageError) this.fail(cause);
+      else this.#context.supervisor.log("error", `the metrics of queues and schedules failed: ${messageOf(cause)}`);
+    };
+    const counted = this.#keyCount.refresh(this.#view, (cause) => this.fail(cause));
+    if (isLeader()) await this.#recipes.refresh(this.#view, onRecipeError);
+    await counted;
     const stateBytes = await this.stateBytes();
     const families = metricFamilies({
       families: [
