@@ -3,7 +3,7 @@
  * The programs that the docs show are those in the folder examples, and these run.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -12,8 +12,10 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { run } from "../../scripts/stage/child.ts";
 import { type Cluster, startCluster } from "../../src/index.ts";
 import { makeCa, makeNodeCertificate } from "../support/certificates.ts";
+import { skip, skipOnWindows } from "../support/host/platform.ts";
 import { until } from "../support/until.ts";
 
 const root = new URL("../../../", import.meta.url);
@@ -113,6 +115,25 @@ describe("the examples of the docs", () => {
         await rm(runnable);
       }
     }).timeout(60_000); // Some start three nodes more, in a process of their own.
+  }
+
+  for (const page of ["README.md", "docs/reference/http.md"]) {
+    it(`print what their comments show: curl in ${page}`, async function () {
+      skipOnWindows(this, "POSIX shell");
+      if (spawnSync("curl", ["--version"]).status !== 0) skip(this, "curl is not on the PATH");
+      await cluster.client.deleteRange({ prefix: "config/" });
+      const blocks = readFileSync(new URL(page, root), "utf8").matchAll(/^```sh\n(.*?)^```/gms);
+      const script = [...blocks].map(([, text]) => text).join("");
+      const shown = [...script.matchAll(/^# (.*)/gm)].map(([, text = ""]) =>
+        text.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&").replaceAll("…", ".*"),
+      );
+      const commands = script
+        .replaceAll(/^# .*/gm, "echo")
+        .replaceAll(/127\.0\.0\.1:809([123])/g, (_, place) => cluster.nodes[Number(place) - 1]?.httpUrl ?? "");
+      const { stdout } = await run("sh", ["-ec", commands]);
+      expect(stdout).to.match(new RegExp(`^${shown.join("\\n+")}\\n+$`));
+      await cluster.client.deleteRange({ prefix: "config/" });
+    });
   }
 
   /** Replaces the ports of `npm start`, which the pages use, because other processes may hold them here. */
