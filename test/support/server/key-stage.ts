@@ -18,9 +18,9 @@ export class KeyStage {
   url = "";
   #sequence = 0;
 
-  constructor() {
+  constructor(...options: Parameters<typeof FakeNode.start>) {
     beforeEach(async () => {
-      this.node = await FakeNode.start();
+      this.node = await FakeNode.start(...options);
       this.url = `http://127.0.0.1:${this.node.port}`;
       this.client = new BalsaClient({ endpoints: [this.url] });
     });

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
@@ -26,13 +26,16 @@ const stateFile = (part: string): string => {
   return join(directory, readdirSync(directory).find((name) => name.includes(part)) ?? part);
 };
 
+/** The value of `v` is large enough for a value file. */
+const valueFor = (key: string): string => key.repeat(key === "v" ? 5000 : 1000);
+
 /** Appends a put of each key, from that index on. A segment holds two of them. */
 async function append(firstIndex: number, keys: string, term = 1): Promise<void> {
   const log = new SegmentLog(new DiskLogFiles(join(data, "log", "segments")), { firstBytes: 2900, bytesMax: 2900 });
   await log.open();
   for (const [at, key] of keys.split("").entries()) {
     const index = firstIndex + at;
-    const pair = { key: bytes(`key-${key}`), value: bytes(key.repeat(1000)) };
+    const pair = { key: bytes(`key-${key}`), value: bytes(valueFor(key)) };
     const operation = { kind: "put", ...pair, leaseId: 0, condition: { kind: "none" } } as const;
     const entries = [[term, 0, entryTypes.command, encodeCommand({ origin: 7, sequence: index, operation })]] as const;
     const hardState = { currentTerm: term, votedFor: null };
@@ -69,7 +72,7 @@ async function save(): Promise<{ keys: string; loss: string | null }> {
   await readBackup(path, (block) => {
     for (const { key, value } of block.kind === "keys" ? block.keys : []) {
       const letter = Buffer.from(key).toString().replace("key-", "");
-      expect(Buffer.from(value).toString()).to.equal(letter.repeat(1000));
+      expect(Buffer.from(value).toString()).to.equal(valueFor(letter));
       keys += letter;
     }
   });
@@ -156,6 +159,30 @@ describe("the backup of a stopped node whose state lags by several segments", fu
     expect(await save().catch(String)).to.include(segmentName(1));
     damage(segment(1), 20); // Flips the bit back.
     expect(await save()).to.eql(complete);
+  });
+
+  for (const [state, harm] of Object.entries({
+    damaged: (path: string) => damage(path, "vvvv"),
+    "cut off": (path: string) => truncateSync(path, 100),
+    missing: (path: string) => rmSync(path),
+  }))
+    it(`reads the whole log if a value file is ${state}`, async () => {
+      await append(13, "v");
+      await applyAll();
+      await append(14, "w");
+      await applyAll();
+      harm(stateFile(".values"));
+      expect(await save()).to.eql({ keys: `${complete.keys}vw`, loss: null });
+      damage(segment(1), "aaaa");
+      expect(await save().catch(String)).to.include(segmentName(1));
+    });
+
+  it("neither writes nor keeps a link to the segments", async () => {
+    const paths = [1, 2, 3, 4, 5, 6].map((number) => segment(number));
+    const describeAll = () => paths.map((path) => [statSync(path).nlink, statSync(path).mtimeMs, readFileSync(path)]);
+    const before = describeAll();
+    expect(await save()).to.eql(complete);
+    expect(describeAll()).to.eql(before);
   });
 
   it("applies again what LevelDB's journal has lost", async () => {

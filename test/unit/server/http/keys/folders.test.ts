@@ -5,6 +5,7 @@ import { rangeOfPrefix } from "../../../../../src/kv/transaction.ts";
 import { FolderCursor } from "../../../../../src/server/service/ranges/folders.ts";
 import { sendRequest } from "../../../../support/server/client.ts";
 import { bytes, KeyStage, latin1 } from "../../../../support/server/key-stage.ts";
+import { addToken } from "../../../../support/server/tokens.ts";
 
 const numbered = (count: number): string[] => Array.from({ length: count }, (_, at) => String(1000 + at));
 
@@ -143,4 +144,23 @@ describe("http: listings with a delimiter", () => {
     const options = { limit: 1, delimiter: "/" };
     expect(await stage.client.keys({ prefix: "" }, options).next().catch(String)).to.contain("keysPage does");
   });
+});
+
+describe("http: listings with a delimiter and a restricted token", () => {
+  const stage = new KeyStage({ tokens: "accepted" });
+
+  for (const order of ["asc", "desc"])
+    it(`show only folders with keys that the token may read (${order})`, async () => {
+      stage.put(["a/1", "p/a/1", "p/b/1", "p/c/1", "q/1"]);
+      const token = addToken(stage.node, "app", { read: ["p/b"] });
+      const level = `delimiter=/&order=${order}`;
+      const get = async (query: string, sender = token) =>
+        JSON.parse((await sendRequest(stage.node.port, "GET", `/keys?${query}`, sender)).body.toString());
+      const { cursor } = await get(`${level}&prefix=p/&limit=1`, {});
+      for (const range of ["prefix=p/b", "prefix=p/b&start=a&end=z", "prefix=p/&start=p/b&end=p/c"])
+        expect((await get(`${level}&${range}`)).folders, range).to.deep.equal([{ key: "p/b/" }]);
+      for (const range of ["prefix=", "prefix=p/", "prefix=q/", "prefix=p/&start=p/b", "prefix=p/&end=p/c"])
+        expect((await get(`${level}&${range}`)).status, range).to.equal(403);
+      expect((await get(`cursor=${cursor}`)).status, "another caller's cursor").to.equal(403);
+    });
 });
