@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ErrorCode, isErrorCode } from "../../base/errors/codes.ts";
-import { proxyRejections } from "../../base/http/proxy-response.ts";
+import { isNodeError, proxyRejections } from "../../base/http/proxy-response.ts";
 import { parseJson } from "../support/parse-json.ts";
 import type { AnyResponse, BufferedResponse } from "../transport/exchange.ts";
 import { nodeErrorIn } from "../transport/proxy-error.ts";
@@ -27,13 +27,14 @@ export function jsonObjectOf(response: BufferedResponse): JsonObject {
  */
 export function errorOf(response: BufferedResponse): BalsaError {
   const { status } = response;
-  const problem = nodeErrorIn(response);
-  if (problem === undefined) {
-    const why = status === 413 ? ": the request is larger than its limit" : " in place of the node";
-    return new BalsaError(proxyRejections[status] ?? "INTERNAL", `a proxy responded ${status}${why}`);
-  }
-  const { code, detail, title, outcome } = problem;
+  const parsed = parseJson(response.body);
+  const { code, detail, title, outcome }: JsonObject = isObject(parsed) ? parsed : {};
   const text = [detail, title].find((field) => typeof field === "string" && field !== "");
+  if (!isNodeError(parsed, response.headers.get("content-type"))) {
+    const why = status === 413 ? ": the request is larger than its limit" : " in place of the node";
+    const message = typeof text === "string" ? text : `a proxy responded ${status}${why}`;
+    return new BalsaError(proxyRejections[status] ?? "INTERNAL", message);
+  }
   const message = typeof text === "string" ? inClientTerms(text) : `the node responded ${status}`;
   if (!isErrorCode(code)) return new BalsaError("INTERNAL", message);
   return outcome === "unknown" ? new BalsaError(code, message, "unknown") : new BalsaError(code, message);

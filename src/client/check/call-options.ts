@@ -37,7 +37,7 @@ export interface PageOptions extends ReadOptions {
   /** The previous page's cursor. It is tied to that listing and its revision. */
   readonly cursor?: string | undefined;
   /** Lists one level: keys that contain this after the prefix are left out, and the page has their `folders`. */
-  readonly delimiter?: KeyLike | undefined;
+  readonly delimiter?: KeyLike | null | undefined;
 }
 
 export interface WatchOptions {

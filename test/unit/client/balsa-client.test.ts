@@ -65,7 +65,15 @@ describe("BalsaClient", () => {
   });
 
   it("sends any key as one path that no URL rule can change", async () => {
-    const paths = ["a%2F%2E%2E%2Fb", "%2Fa%2Fb", "a%2F%2Fb", "a%2F", "%2E%2Fa", "a/%2Eb/%2E%2E%2E/c"];
+    const paths = [
+      "a%2F%2E%2E%2Fb",
+      "%2Fa%2Fb",
+      "a%2F%2Fb",
+      "a%2F",
+      "t/http%3A%2F%2Fa%2Fb",
+      "%2E%2Fa",
+      "a/%2Eb/%2E%2E%2E/c",
+    ];
     for (const path of paths) expect(keyPath(decodeURIComponent(path))).to.equal(`/key/${path}`);
     expect(keyPath(Uint8Array.from([0, 255, 0x25]))).to.equal("/key/%00%FF%25");
     const fake = await node(acceptPut);

@@ -198,6 +198,12 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       }
     });
 
+    it("keeps the reason of a gateway's rejection", async () => {
+      const gateway = await start((_, response) => respondJson(response, 403, { detail: "not from this network" }));
+      const failure = await failureOf(clientOf([gateway.endpoint]).get("a"));
+      expect(failure).to.include({ code: "FORBIDDEN", message: 'get("a"): not from this network' });
+    });
+
     it("reports a 413 as VALUE_TOO_LARGE", async () => {
       const failure = await failureOf(clientOf([(await start(page(413))).endpoint]).put("a", "1"));
       expect(failure).to.include({ code: "VALUE_TOO_LARGE", outcome: "not-applied" });
