@@ -20,8 +20,8 @@ export const soak: Experiment = {
   name: "soak",
   claim:
     "In an app that uses every recipe and adapter, heaps, handles and disk use level off: idle, busy, and while its node restarts.",
-  does: "An app embeds one node with auto(). It idles, works with values of up to 1 MB, and restarts the node, and measures all threads three times in each phase. A second app fills its buffers and caches, and then works steadily for 20 minutes.",
-  async run(stage, { rounds = 4, seconds = 1_200 }) {
+  does: "An app embeds one node with auto(). It idles, works with values of up to 1 MB, and restarts the node, and measures all threads three times in each phase. A second app fills its buffers and caches, and then works steadily for 48 minutes.",
+  async run(stage, { rounds = 4, seconds = 48 * 60 }) {
     const lines = await runApp(stage, "app", { rounds, seconds });
     const reports = reportsIn<AppReport>(lines, "report");
     const anonymous = reportsIn<number>(await runApp(stage, "native-app", { rounds, seconds }), "anonymous");
