@@ -269,7 +269,7 @@ describe("the installed adapters", function () {
     cwd = await mkdtemp(join(tmpdir(), "balsa-adapters-"));
     const { peerDependencies, devDependencies } = await readManifest();
     const peers = Object.keys(peerDependencies);
-    expect(peers).to.have.length(14);
+    expect(peers).to.have.length(15);
     await writeFile(join(cwd, "package.json"), '{"type":"module"}');
     await packBuild(join(cwd, "balsa.tgz"));
     try {
