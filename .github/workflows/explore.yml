@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [suites, simulate, torture, prove]
+        part: [suites, simulate, torture, prove, soak]
     steps:
       - uses: actions/checkout@v6
         with:

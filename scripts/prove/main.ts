@@ -88,14 +88,15 @@ async function prove(args: readonly string[]): Promise<number> {
     process.stdout.write(usage());
     return 0;
   }
-  const { names, options } = parse(args);
+  const isExcept = args[0] === "--except";
+  const { names, options } = parse(isExcept ? args.slice(1) : args);
   const unknown = names.find((name) => !runnable.some((experiment) => experiment.name === name));
   if (unknown !== undefined) {
     const known = runnable.map((experiment) => experiment.name).join(", ");
     process.stderr.write(`there is no experiment ${JSON.stringify(unknown)}; there are ${known}\n`);
     return 2;
   }
-  const chosen = names.length === 0 ? experiments : runnable.filter(({ name }) => names.includes(name));
+  const chosen = choose(names, isExcept);
   process.stderr.write(`${await describeMachine()}\n`);
   const failed: string[] = [];
   const skipped: string[] = [];
@@ -111,12 +112,17 @@ async function prove(args: readonly string[]): Promise<number> {
   return failed.length === 0 ? 0 : 1;
 }
 
+export function choose(names: readonly string[], isExcept: boolean): readonly Experiment[] {
+  if (isExcept || names.length === 0) return experiments.filter(({ name }) => !names.includes(name));
+  return runnable.filter(({ name }) => names.includes(name));
+}
+
 function usage(): string {
   const rows = runnable.map(({ name, claim }) => [name, claim]);
   const options =
-    "--seconds N: how long faults are injected; --keys N: how many keys there are; " +
+    "--except: all experiments but the named ones; --seconds N: how long faults are injected; --keys N: how many keys there are; " +
     "--rounds N: how many deploys or samples; --mebibytes N: the memory of a container";
-  return `npm run prove [-- NAME… --seconds N --keys N --rounds N --mebibytes N]\n${renderTable(rows)}  ${options}\n`;
+  return `npm run prove [-- [--except] NAME… --seconds N --keys N --rounds N --mebibytes N]\n${renderTable(rows)}  ${options}\n`;
 }
 
 /** An invalid option stays among the names, and is then reported as an unknown experiment. */
