@@ -30,12 +30,15 @@ import {
   type CallHooks,
   expectationHeaders,
   isTransient,
+  mayRepeat,
   mayRetry,
   nextRetryPolicy,
+  read,
   requestIdHeaders,
 } from "./call.ts";
 import { type AttemptResult, Failures, finalResponse, foreignError, replacedError } from "./failures.ts";
 import { ClusterTracker, clusterIdHeader } from "./known-cluster.ts";
+import { PlainSlashes, type Probe } from "./plain-slashes.ts";
 import { type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
 import { errorOf, isRejectedToken } from "./response.ts";
 
@@ -87,6 +90,7 @@ export class Caller {
   readonly #credentials: Readonly<Record<string, string>>;
   /** The endpoints that serve requests only without their `user:password@`. */
   readonly #passwordless = new Set<string>();
+  readonly #slashes = new PlainSlashes();
   readonly #onEndpointFailure: (() => void) | undefined;
   readonly #closing = new AbortController();
   readonly #semaphore = new Semaphore(callsMax);
@@ -226,9 +230,12 @@ export class Caller {
         : remainingMs;
       if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.uncertainError);
       const sentTo = this.clusters.current;
+      const endpoint = rotation.current();
+      const path = this.#slashes.pathFor(endpoint, call.path);
+      const attemptEndMs = this.clock.monotonic() + attemptMs;
       const result = await this.#try(
-        rotation.current(),
-        { ...call, retryPolicy, cluster, memberOf: this.#endpoints.clusterId },
+        endpoint,
+        { ...call, path, retryPolicy, cluster, memberOf: this.#endpoints.clusterId },
         { attemptMs, remainingMs },
         send,
       );
@@ -253,7 +260,14 @@ export class Caller {
         pauseMs = 0;
         continue;
       }
-      if (error === undefined || !mayRetry(retryPolicy, error))
+      if (error === undefined) return finalResponse(result, retryPolicy, failures.uncertainError);
+      const fallsBack = await this.#slashes.fallBack(
+        endpoint,
+        path,
+        result,
+        this.#probeOf(endpoint, call, attemptEndMs),
+      );
+      if (!(fallsBack ? mayRepeat(retryPolicy, error) : mayRetry(retryPolicy, error)))
         return finalResponse(result, retryPolicy, failures.uncertainError);
       failures.add(error, { responded: response !== undefined, isWrite: retryPolicy.kind !== "read" });
       if (failures.uncertainError !== undefined) call.onDoubt?.();
@@ -262,9 +276,22 @@ export class Caller {
         cluster ??= response === undefined ? sentTo : this.clusters.of(response);
       retryPolicy = nextRetryPolicy(retryPolicy, error, failures.uncertainError !== undefined);
       const retryAfter = error instanceof ProxyError ? error.retryAfter : response?.headers.get("retry-after");
-      pauseMs = rotation.advance() ? pauseAfter(rotation.rounds, retryAfter, this.clock) : 0;
+      pauseMs = !fallsBack && rotation.advance() ? pauseAfter(rotation.rounds, retryAfter, this.clock) : 0;
     }
     throw failures.finalError(this.closed);
+  }
+
+  #probeOf(endpoint: URL, { signal, background }: Call, deadline: number): Probe {
+    return async (path) => {
+      const timeoutMs = Math.floor(deadline - this.clock.monotonic());
+      if (timeoutMs < 1) return undefined;
+      // `waits` keeps the request out of a batch, where the proxy would not see its path.
+      const call = { method: "GET", retryPolicy: read, waits: true, signal, background, timeoutMs } as const;
+      return await this.callAt(endpoint, { ...call, path: `${path}?level=stale` }).catch(() => {
+        signal?.throwIfAborted();
+        return undefined;
+      });
+    };
   }
 
   async #awaitPrerequisite(follows: Promise<unknown>, call: Call): Promise<void> {

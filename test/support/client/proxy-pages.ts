@@ -70,6 +70,8 @@ export class ProxyStage {
   /** Bypasses the proxy. */
   direct!: BalsaClient;
   rule: Rule | undefined;
+  /** Rewrites the path of each forwarded request. */
+  tidy: ((path: string) => string) | undefined;
   #proxied: SimulatedProcess[] = [];
 
   constructor() {
@@ -77,6 +79,7 @@ export class ProxyStage {
       this.processes = await SimulatedProcesses.start(Date.UTC(2030, 0));
       this.direct = this.processes.add().client;
       this.rule = undefined;
+      this.tidy = undefined;
       this.#proxied = [];
     });
     afterEach(() => this.processes.close());
@@ -88,7 +91,7 @@ export class ProxyStage {
     const forward = added.request.bind(added);
     added.request = async (sent: TransportRequest) => {
       const page = this.rule?.(`${sent.method} ${sent.path}`, sent.body);
-      if (page === undefined) return await forward(sent);
+      if (page === undefined) return await forward({ ...sent, path: sent.path.replace(/^[^?]*/, this.tidy ?? String) });
       const cancellation = new Cancellation();
       if (page.forwards === true) await forward({ ...sent, cancellation });
       cancellation.end(new Error("the proxy has dropped the response"));

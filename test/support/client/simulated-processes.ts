@@ -20,7 +20,7 @@ import { MemoryTransport } from "../../../src/testing/memory-transport.ts";
 
 /** `delay` breaks the connection, and holds the request until `deliverDelayed`. `outage` disconnects the process. */
 type Fault = "lose response" | "delay" | "outage";
-type Options = Pick<ClientOptions, "timeoutMs" | "repeatWrites" | "token">;
+type Options = Pick<ClientOptions, "timeoutMs" | "repeatWrites" | "roundsMax" | "token">;
 
 export class SimulatedProcess implements Transport {
   readonly protocols: readonly string[] = ["http:"];

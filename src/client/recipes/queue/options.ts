@@ -29,7 +29,7 @@ export type { Backoff, RetryOptions } from "./options/own-options.ts";
 
 /** A subset of an item's options. `add` and `addMany` take `ItemOptions`. */
 export interface AddOptions {
-  /** Adding an id that is waiting, running or dead changes nothing. Default: a random id. */
+  /** Adding an id that is waiting, running or dead changes nothing. Default: a new id that sorts by time. */
   readonly id?: string | undefined;
   /** How long the item waits before its first attempt, as `"10m"`. */
   readonly delay?: string | undefined;

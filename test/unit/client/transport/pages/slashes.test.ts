@@ -1,0 +1,74 @@
+/**
+ * @module
+ * Keys with empty or dot segments, behind a proxy that rejects escaped slashes.
+ */
+
+import { posix } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { textOf } from "../../../../../src/client/index.ts";
+import { type Page, ProxyStage } from "../../../../support/client/proxy-pages.ts";
+
+const [final, empty, dots] = [["a/"], ["/b", "http://c"], ["d/./e", "f/../g", "h/.."]];
+const proxies = [
+  { does: "keeps paths", tidy: undefined, passes: [...final, ...empty, ...dots] },
+  { does: "merges slashes", tidy: (path: string) => path.replace(/\/+/g, "/"), passes: [...final, ...dots] },
+  { does: "resolves dots", tidy: (path: string) => new URL(path, "http://x").pathname, passes: [...final, ...empty] },
+  { does: "does both", tidy: (path: string) => posix.normalize(path.replaceAll("%2E", ".")), passes: final },
+  { does: "removes a final slash", tidy: (path: string) => path.replace(/\/$/, ""), passes: [] },
+];
+
+describe("a proxy that rejects escaped slashes", () => {
+  const stage = new ProxyStage();
+
+  function rejectWith(page: Page): string[] {
+    const lines: string[] = [];
+    stage.rule = (line) => {
+      lines.push(line);
+      return /^[^?]*%2F/.test(line) ? page : undefined;
+    };
+    return lines;
+  }
+
+  for (const status of [400, 403, 404]) {
+    for (const { does, tidy, passes } of proxies) {
+      it(`with ${status}, and ${does}, gets only the keys that it passes unchanged`, async () => {
+        rejectWith({ status });
+        stage.tidy = tidy;
+        const client = stage.connect({ roundsMax: 1 });
+        for (const key of [...final, ...empty, ...dots]) {
+          const result = await stage.finish(client.put(key, key).then(() => client.getText(key), String));
+          if (passes.includes(key)) expect(result).to.equal(key);
+          else expect(result).to.contain(`a proxy responded ${status}`);
+        }
+        const { items } = await stage.direct.keysPage({ prefix: "" });
+        expect(items.map(({ key }) => textOf(key))).to.have.members(passes);
+      });
+    }
+  }
+
+  it("is probed only once", async () => {
+    const lines = rejectWith({ status: 404 });
+    const client = stage.connect();
+    await stage.finish(client.get("a//b"));
+    lines.length = 0;
+    await stage.finish(client.get("c//d"));
+    expect(lines).to.deep.equal(["GET /key/c//d?level=linearizable"]);
+  });
+
+  for (const repeatWrites of [true, false]) {
+    it(`applies a forwarded write once, with repeatWrites: ${repeatWrites}`, async () => {
+      rejectWith({ status: 404, forwards: true });
+      const put = stage.connect({ repeatWrites }).put("a/", "1");
+      expect(await stage.finish(put.catch((cause: unknown) => cause))).to.include({ outcome: "unknown" });
+      expect(await stage.direct.getItem("a/")).to.include({ version: 1 });
+    });
+  }
+
+  it("is not assumed after a temporary 404", async () => {
+    const lines: string[] = [];
+    stage.rule = (line) => (lines.push(line) === 1 ? { status: 404 } : undefined);
+    await stage.finish(stage.connect().get("a/"));
+    expect(lines.at(-1)).to.equal("GET /key/a%2F?level=linearizable");
+  });
+});
