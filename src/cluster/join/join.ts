@@ -157,13 +157,22 @@ async function tryToJoin(
   url: string,
   request: JoinRequest,
   signal: AbortSignal,
+  isRepeat = false,
 ): Promise<string | null> {
   const limits = { timeoutMs: joinTimeoutMs, signal };
   const response = await calls.request("POST", url, "/join", request, limits).catch(messageOf);
   if (typeof response === "string") return response;
   if (response.status === 200) return null;
   if (isRetryable(response)) return detailOf(response);
-  if (isTemporaryPage(response)) return `a proxy responded ${response.status} to ${url}/join in place of the node`;
+  if (isTemporaryPage(response)) {
+    const reason = `a proxy responded ${response.status} to ${url}/join in place of the node`;
+    if (response.status !== 404) return reason;
+    const probe = await calls.tryGet(url, "/status", { timeoutMs: statusTimeoutMs, signal });
+    if (typeof probe?.body["clusterId"] !== "string") return reason;
+    // The node may have returned just after the first request.
+    if (!isRepeat) return await tryToJoin(calls, url, request, signal, true);
+    throw new StartError(`${url} rejects this node: status 404. A proxy passes /status, but blocks /join`);
+  }
   const message = `${url} rejects this node: ${detailOf(response)}${authAdvice(response.status)}`;
   throw response.body["code"] === "MEMBER_EXISTS" ? new MemberExistsError(message) : new StartError(message);
 }

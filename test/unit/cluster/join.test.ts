@@ -73,8 +73,8 @@ describe("joining", () => {
 
   it("outlasts a proxy's temporary pages, but not a node's 404", async () => {
     const pages = [404, 425, 499];
-    const url = await listen((_, response) => {
-      const status = pages.shift();
+    const url = await listen(({ method }, response) => {
+      const status = method === "GET" ? 404 : pages.shift();
       if (status !== undefined) response.writeHead(status).end("a page");
       else response.writeHead(404).end(JSON.stringify({ outcome: "not-applied", detail: "no such route" }));
     });
@@ -83,6 +83,18 @@ describe("joining", () => {
     const failure = await failureOf(join(plainCalls, seeds(url), request, never, (why) => reasons.push(why)));
     expect(reasons).to.deep.equal(expected);
     expect(String(failure)).to.contain("rejects this node: no such route");
+  });
+
+  it("fails if a proxy's 404 recurs while the node serves its status", async () => {
+    let pages = 1;
+    const url = await listen(({ method }, response) => {
+      if (method === "POST" && pages-- > 0) response.writeHead(404).end("a page");
+      else response.end('{"clusterId":"c1"}');
+    });
+    const tryToJoin = () => failureOf(join(plainCalls, seeds(url), request, never, () => undefined));
+    expect(await tryToJoin()).to.equal(null);
+    pages = 2;
+    expect(String(await tryToJoin())).to.match(/rejects this node: status 404.*blocks \/join/);
   });
 
   it("sends its token wherever a proxy's 404s end, but not if the proxy blocks the probes", async () => {
