@@ -29,7 +29,6 @@ export interface CheckedOptions {
   readonly handOver: boolean;
   readonly reload?: boolean;
   readonly graceMs?: number | undefined;
-  readonly earlyBackup?: boolean | undefined;
   readonly backups?: CheckedBackups | undefined;
   readonly node: StartOptions;
 }
@@ -42,7 +41,6 @@ const ownNames = [
   "found",
   "standbys",
   "handOver",
-  "earlyBackup",
   "grace",
   "reload",
   "backups",
@@ -66,7 +64,6 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
     found = true,
     standbys = 5,
     handOver = true,
-    earlyBackup = false,
     grace,
     reload = false,
     secret,
@@ -80,7 +77,6 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
     rejectOption("name", name, 'a text of 1 to 128 characters, as "shop"');
   if (![1, 3, 5].includes(expect)) rejectOption("expect", expect, "1, 3 or 5");
   if (typeof found !== "boolean") rejectOption("found", found, "true or false");
-  if (typeof earlyBackup !== "boolean") rejectOption("earlyBackup", earlyBackup, "true or false");
   if (typeof handOver !== "boolean") rejectOption("handOver", handOver, "true or false");
   if (typeof reload !== "boolean") rejectOption("reload", reload, "true or false");
   if (typeof temporary !== "boolean") rejectOption("temporary", temporary, "true or false");
@@ -105,7 +101,6 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
     peers: source,
     handOver,
     ...(graceMs !== undefined && { graceMs }),
-    ...(earlyBackup && { earlyBackup }),
     ...(reload && { reload }),
     node,
   };

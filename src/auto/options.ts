@@ -31,15 +31,10 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   readonly handOver?: boolean | undefined;
   /**
    * The time between the platform's stop signal and its kill, as `"10s"` or in milliseconds. With `backups.restore`,
-   * waits then end early enough for the final backup, which is retried until the kill. A voter also waits
-   * beyond its 20 s while a successor runs or is listed. No default.
+   * waits then end early enough for the final backup, which is retried until the kill. After SIGTERM, it is saved even if
+   * the app does not close in time. A voter also waits beyond its 20 s while a successor runs or is listed. No default.
    */
   readonly grace?: string | number | undefined;
-  /**
-   * With `backups.restore` and `grace`: if the app has not closed in time after SIGTERM, a voter stops its node and
-   * saves the final backup. Calls in the second half of the grace period may then fail. Default: false.
-   */
-  readonly earlyBackup?: boolean | undefined;
   /**
    * For development servers that reload modules. Repeated calls return the same instance, and a task that a reloaded
    * module registers again replaces the earlier one. With peers, tasks are replaced only if `NODE_ENV` is

@@ -59,7 +59,7 @@ const probeAgent = new Agent({ rejectUnauthorized: false });
 export interface RunnerConfig
   extends Pick<
     CheckedOptions,
-    "cluster" | "peers" | "isAlone" | "isThrowaway" | "skipsBackups" | "backups" | "graceMs" | "earlyBackup"
+    "cluster" | "peers" | "isAlone" | "isThrowaway" | "skipsBackups" | "backups" | "graceMs"
   > {
   /** The addresses that the program has set. */
   readonly given: Partial<InstanceAddresses>;
@@ -136,7 +136,7 @@ export class InstanceRunner {
       this.#onReady = resolve;
     });
     this.#slowShutdown = new SlowShutdown({
-      graceMs: config.earlyBackup === true ? config.graceMs : undefined,
+      graceMs: config.graceMs,
       clock: systemClock,
       stopped: this.#stop.signal,
       backupMs: () => this.#lastInstance?.backupMs ?? 0,
@@ -204,7 +204,7 @@ export class InstanceRunner {
     this.#time = withStopRequest(this.#time, Date.now());
   }
 
-  /** Call it after a signal on which the instance leaves. */
+  /** After a signal on which the instance leaves: saves the final backup in time, even if the app does not close. */
   watchShutdown(): void {
     if (this.#config.backups?.restore === true) this.#slowShutdown.watch(msUntilKill(this.#time, Date.now()));
   }

@@ -1,14 +1,14 @@
 /**
  * @module
  * Watches the grace period of an app with `restore` that survives its stop signal. If the app does not close in time,
- * an instance with `earlyBackup` is suspended: its node stops, and the final backup is saved before the kill.
+ * the instance is suspended: its node stops, and the final backup is saved before the kill.
  */
 
 import type { Clock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 
 const checkMs = 100;
-/** When the warning comes without `graceMs`. */
+/** When the warning comes without `grace`. */
 const warningMs = 10_000;
 /** A kill may be late. A node that started just before it would outdate its final backup. */
 const lateKillMs = 2_000;
@@ -23,7 +23,6 @@ const namedTasksMax = 10;
 export type KillRisk = "voter" | "follower" | "none";
 
 export interface SlowShutdownDependencies {
-  /** Undefined if the node must keep running. The watch then only warns. */
   readonly graceMs: number | undefined;
   readonly clock: Clock;
   /** Aborts when the instance stops for good. */
@@ -65,7 +64,7 @@ export class SlowShutdown {
     this.#endAtMs = nowMs + graceMs;
     this.#killAtMs = nowMs + (msUntilKill ?? graceMs);
     // Only the program's `log` can throw.
-    (Number.isFinite(graceMs) ? this.#suspendBefore(this.#endAtMs) : this.#warnLater()).catch(() => undefined);
+    (msUntilKill === null ? this.#warnLater() : this.#suspendBefore(this.#endAtMs)).catch(() => undefined);
   }
 
   async #suspendBefore(endAtMs: number): Promise<void> {
@@ -88,7 +87,7 @@ export class SlowShutdown {
     const { clock, stopped, risk } = this.#dependencies;
     await sleep(warningMs, stopped, { clock, background: true });
     if (stopped.aborted || (await risk()) !== "voter") return;
-    const advice = "Set `grace` (BALSA_GRACE_PERIOD) and `earlyBackup`, so that it is saved in time";
+    const advice = "Set `grace` (BALSA_GRACE_PERIOD), so that it is saved in time";
     this.#warn(`${warningMs / 1_000} s after the stop signal, and a kill would prevent the final backup. ${advice}`);
   }
 

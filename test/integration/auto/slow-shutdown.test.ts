@@ -74,7 +74,7 @@ describe("an app that does not close within its grace period", () => {
       `import { auto, BalsaClient } from ${urlOf("index.js")};
       let onLine = () => {};
       const log = ({ message }) => { console.error(message); onLine(message); };
-      const options = { ...${JSON.stringify({ ...own, ...optionsOf(count) })}, earlyBackup: true, log };
+      const options = { ...${JSON.stringify({ ...own, ...optionsOf(count) })}, log };
       const never = new Promise(() => {});
       ${code}`,
     );
@@ -117,23 +117,6 @@ describe("an app that does not close within its grace period", () => {
       await expectAllRestored(kinds.length);
     });
   }
-
-  it("keeps its node until close() without earlyBackup", async () => {
-    const app = startApp(
-      0,
-      1,
-      `const { client, close } = await auto({ ...options, earlyBackup: undefined });
-      onLine = (message) => {
-        if (message.includes("had not closed")) client.put(options.http, "1").then(() => (console.log(1), close()));
-      };
-      process.on("SIGTERM", () => {}).kill(process.pid);`,
-    );
-    await untilLogged(app, saved);
-    expect(logOf(app)).to.include("`earlyBackup`").and.not.include("its node stops now");
-    await app.exited;
-    expect(lastWriteOf(app)).to.equal(1);
-    await expectAllRestored(1);
-  });
 
   it("writes through the other voters, and saves no second backup in close()", async () => {
     const app = startApp(

@@ -30,7 +30,6 @@ describe("the options of auto", () => {
     [{ id: "n1" }, "auto does not take id"],
     [{ begin: { kind: "bootstrap" } }, "auto does not take begin"],
     [{ standbys: 6 }, "standbys is 6"],
-    [{ earlyBackup: "no" }, "earlyBackup is"],
     [{ handOver: "no" }, "handOver is"],
     [{ name: "" }, "name is"],
     [{ name: undefined }, "name is undefined"],
