@@ -15,7 +15,7 @@ function runSeeds(count: number, options: RunOptions): RunResult[] {
 }
 
 function total(results: readonly RunResult[], name: keyof RunResult): number {
-  return results.reduce((sum, result) => sum + result[name], 0);
+  return results.reduce((sum, result) => sum + (result[name] ?? 0), 0);
 }
 
 describe("simulated instances of auto", function () {
@@ -29,8 +29,13 @@ describe("simulated instances of auto", function () {
 
   it("lose no acknowledged write, and are all ready once faults stop", () => {
     const results = runSeeds(20, {});
+    expect(results.map(({ recoveryMs }) => recoveryMs)).not.to.include(null);
     expect(total(results, "writes")).to.be.above(100);
     expect(total(results, "disksLost")).to.be.above(0);
+  });
+
+  it("wait, and found no second cluster, if a disk is lost just as the leader removes another voter", () => {
+    for (const seed of [201_335_307, 201_335_580]) expect(simulate(seed).recoveryMs).to.equal(null);
   });
 
   it("found a cluster of three within 0.7 s of simulated time after the list is stable", () => {

@@ -55,14 +55,15 @@ async function findAll(first: number, count: number): Promise<boolean> {
 
 function runAll(first: number, count: number): boolean {
   const options = { foundingOnly: values["founding-only"], ...(values.trace ? { log: print } : null) };
-  const totals = { failed: 0, writes: 0, abandoned: 0, disksLost: 0, recoveryMsMax: 0 };
+  const totals = { failed: 0, writes: 0, abandoned: 0, disksLost: 0, majoritiesLost: 0, recoveryMsMax: 0 };
   for (let seed = first; seed < first + count; seed++) {
     try {
       const { writes, abandoned, disksLost, recoveryMs } = simulate(seed, options);
       totals.writes += writes;
       totals.abandoned += abandoned;
       totals.disksLost += disksLost;
-      totals.recoveryMsMax = Math.max(totals.recoveryMsMax, recoveryMs);
+      if (recoveryMs === null) totals.majoritiesLost += 1;
+      else totals.recoveryMsMax = Math.max(totals.recoveryMsMax, recoveryMs);
     } catch (error) {
       totals.failed += 1;
       print(`seed ${seed}: ${String(error)}`);
@@ -70,7 +71,8 @@ function runAll(first: number, count: number): boolean {
   }
   print(
     `${count} seeds, ${totals.failed} failed; ${totals.writes} writes, ${totals.abandoned} abandoned foundings, ` +
-      `${totals.disksLost} lost disks; the longest recovery took ${totals.recoveryMsMax} ms`,
+      `${totals.disksLost} lost disks, ${totals.majoritiesLost} lost majorities; ` +
+      `the longest recovery took ${totals.recoveryMsMax} ms`,
   );
   return totals.failed === 0;
 }

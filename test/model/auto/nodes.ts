@@ -30,6 +30,14 @@ export interface SimNode {
 }
 
 export class Nodes {
+  /**
+   * Whether a leader has chosen voters whose majority needs a node that was lost too recently to be noticed. That is the
+   * same as a loss just after the change, which the guarantees exclude.
+   */
+  hasLostMajority = false;
+  /** For each deleted node, the last tick in which a leader may still count it as live. */
+  readonly #seemsLiveUntil = new Map<string, number>();
+  #ticks = 0;
   readonly #cores = new CoreCluster([]);
   readonly #nodes = new Map<string, SimNode>();
   readonly #checker: Checker;
@@ -73,6 +81,7 @@ export class Nodes {
   }
 
   delete({ core }: SimNode): void {
+    this.#seemsLiveUntil.set(core.id, this.#ticks + Math.ceil(optionsOf(core.id).electionTimeoutTicks / 2));
     core.crash();
     this.#nodes.delete(core.id);
     this.#cores.nodes.splice(this.#cores.nodes.indexOf(core), 1);
@@ -89,6 +98,8 @@ export class Nodes {
       this.#pending.push({ core: node.core, write });
     }
     this.#cores.tick(1);
+    this.#ticks += 1;
+    this.hasLostMajority ||= this.all.some(({ core }) => core.alive && this.#reliesOnLostNode(core));
     // A write that takes longer than a tick has timed out, and its outcome is unknown.
     for (const { core, write } of this.#pending) {
       if (core.commands.includes(write)) this.#checker.acknowledge(core, write);
@@ -122,6 +133,15 @@ export class Nodes {
     return this.all
       .flatMap(({ core }) => configurationsOf(core))
       .every(({ voters, learners }) => survives(voters) && survives([...voters, ...learners]));
+  }
+
+  #reliesOnLostNode(core: CoreNode): boolean {
+    if (core.state.role !== "leader") return false;
+    return configurationsOf(core).some(({ voters }) => {
+      const left = voters.filter((id) => this.#nodes.has(id)).length;
+      const unnoticed = voters.filter((id) => (this.#seemsLiveUntil.get(id) ?? 0) >= this.#ticks).length;
+      return !isMajority(left, voters) && isMajority(left + unnoticed, voters);
+    });
   }
 
   /** Joins, leaves, or learns of its removal. */

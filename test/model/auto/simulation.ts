@@ -27,8 +27,8 @@ export interface RunOptions {
 }
 
 export interface RunResult {
-  /** The time from the last fault until all instances were ready. */
-  readonly recoveryMs: number;
+  /** The time from the last fault until all instances were ready. Null if the cluster has lost its majority. */
+  readonly recoveryMs: number | null;
   readonly writes: number;
   readonly abandoned: number;
   readonly disksLost: number;
@@ -117,7 +117,7 @@ class Run {
     return { recoveryMs, writes: acknowledged.length, abandoned, disksLost: this.#disksLost };
   }
 
-  #recover(): number {
+  #recover(): number | null {
     const world = this.#world;
     const startMs = world.nowMs;
     world.log("faults stop");
@@ -132,6 +132,7 @@ class Run {
     const hasWritten = (): boolean => this.#options.foundingOnly === true || world.checker.acknowledged.length > writes;
     do {
       if (world.nowMs - startMs > recoveryMsMax) {
+        if (world.nodes.hasLostMajority) return null;
         const states = this.#hosts.map(({ index, action }) => `host ${index}: ${JSON.stringify(action)}`);
         world.checker.fail("forms when faults stop", states.join("\n"));
         break;
