@@ -36,7 +36,7 @@ import {
   read,
   requestIdHeaders,
 } from "./call.ts";
-import { type AttemptResult, Failures, finalResponse, foreignError, replacedError } from "./failures.ts";
+import { type AttemptResult, Failures, finalResponse, foreignError, replacedError, unsentDetail } from "./failures.ts";
 import { ClusterTracker, clusterIdHeader } from "./known-cluster.ts";
 import { PlainSlashes, type Probe } from "./plain-slashes.ts";
 import { type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
@@ -90,6 +90,8 @@ export class Caller {
   readonly #credentials: Readonly<Record<string, string>>;
   /** The endpoints that serve requests only without their `user:password@`. */
   readonly #passwordless = new Set<string>();
+  /** The last call that has tried the endpoints, and reached none. */
+  #outage: { readonly message: string; readonly atMs: number } | undefined;
   readonly #slashes = new PlainSlashes();
   readonly #onEndpointFailure: (() => void) | undefined;
   readonly #closing = new AbortController();
@@ -127,7 +129,7 @@ export class Caller {
     const semaphore = waits ? this.#waitingSemaphore : this.#semaphore;
     const { clock } = this;
     if (!semaphore.tryAcquire() && !(await semaphore.acquireWithin(deadline - clock.monotonic(), call.signal, clock))) {
-      const detail = `timed out before the request was sent: ${callsMax} other calls of this client were in flight`;
+      const detail = `${unsentDetail}: ${callsMax} other calls of this client were in flight`;
       throw new BalsaError("TIMEOUT", detail, "not-applied");
     }
     let hasPermit = true;
@@ -278,7 +280,16 @@ export class Caller {
       const retryAfter = error instanceof ProxyError ? error.retryAfter : response?.headers.get("retry-after");
       pauseMs = !fallsBack && rotation.advance() ? pauseAfter(rotation.rounds, retryAfter, this.clock) : 0;
     }
-    throw failures.finalError(this.closed);
+    throw this.#finalError(failures, deadline - this.timeoutMsOf(call));
+  }
+
+  /** In an outage, a queued call may have no time left for an attempt. It fails like the calls that were ahead of it. */
+  #finalError(failures: Failures, startMs: number): BalsaError {
+    const error = failures.finalError(this.closed);
+    if (error.code === "UNREACHABLE") this.#outage = { message: error.message, atMs: this.clock.monotonic() };
+    const outage = this.#outage;
+    const wasBehind = error.message === unsentDetail && outage !== undefined && outage.atMs > startMs;
+    return wasBehind ? new BalsaError("UNREACHABLE", outage.message) : error;
   }
 
   #probeOf(endpoint: URL, { signal, background }: Call, deadline: number): Probe {

@@ -10,6 +10,8 @@ import { type Call, isConclusive } from "./call.ts";
 import type { KnownCluster } from "./known-cluster.ts";
 import type { RetryPolicy } from "./request-ids.ts";
 
+export const unsentDetail = "timed out before the request was sent";
+
 /** The result of one attempt. `error` is that of an error response, or the reason why there is no response. */
 export type AttemptResult<A> =
   | { readonly kind: "responded"; readonly response: A; readonly error: BalsaError | undefined }
@@ -66,7 +68,7 @@ export class Failures {
     if (error !== undefined) return error;
     if (this.#unreachable.size > 0) return new BalsaError("UNREACHABLE", [...this.#unreachable].join("; "));
     if (isClosed) return new BalsaError("UNREACHABLE", "this client is closed");
-    return new BalsaError("TIMEOUT", "timed out before the request was sent", "not-applied");
+    return new BalsaError("TIMEOUT", unsentDetail, "not-applied");
   }
 }
 

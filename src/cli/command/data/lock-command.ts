@@ -9,6 +9,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { isTransient } from "../../../client/call/call.ts";
+import { unsentDetail } from "../../../client/call/failures.ts";
 import type { Lock } from "../../../client/recipes/lock.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { clientVariables, numberFlag, outputOf, withLongRunningClient, withProgressText } from "../io/open-client.ts";
@@ -79,7 +80,8 @@ async function acquire(
 }
 
 function acquireError(cause: BalsaError, name: string, waitMs: number): BalsaError {
-  if (cause.code !== "TIMEOUT" || cause.outcome !== "not-applied") return cause;
+  // A request that was never sent has the same code and outcome.
+  if (cause.code !== "TIMEOUT" || cause.outcome !== "not-applied" || cause.message.includes(unsentDetail)) return cause;
   const waited = waitMs === 0 ? "" : ` after ${waitMs} ms`;
   return new BalsaError("TIMEOUT", `the lock ${JSON.stringify(name)} is still held by another${waited}`);
 }

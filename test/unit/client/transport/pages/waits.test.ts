@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { sleep } from "../../../../../src/base/async/timer.ts";
 import { TransportError } from "../../../../../src/client/transport/transport.ts";
 import { ProxyStage } from "../../../../support/client/proxy-pages.ts";
 import { failureOf } from "../../../../support/until.ts";
@@ -32,6 +33,16 @@ describe("the client's waits", () => {
     blocked.block(200);
     expect(await stage.finish(put)).to.include({ code: "TIMEOUT", outcome: "not-applied" });
     expect(blocked.requests).not.to.contain("PUT /key/a");
+  });
+
+  it("end with UNREACHABLE behind calls that reach no node", async () => {
+    const cutOff = stage.processes.add();
+    cutOff.request = async () => {
+      await sleep(100, undefined, { clock: stage.processes.clock });
+      throw new TransportError("ECONNREFUSED", false);
+    };
+    const calls = Array.from({ length: 200 }, () => failureOf(cutOff.client.get("a", { timeoutMs: 100 })));
+    for (const failure of await stage.finish(Promise.all(calls))) expect(failure).to.include({ code: "UNREACHABLE" });
   });
 
   it("are blamed on a buffering proxy only if a watch is silent while reads work", async () => {
