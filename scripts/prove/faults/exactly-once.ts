@@ -41,10 +41,13 @@ export const exactlyOnce: Experiment = {
       clientsPerCounter,
     );
     let kills = 0;
-    for (const endAt = now() + seconds * 1_000; now() < endAt; kills += 1) await killLeader(nodes, now() + killEveryMs);
+    // A slow machine needs longer for the fewest kills that make the run meaningful.
+    const killsMin = Math.floor((seconds * 1_000) / killEveryMs / 3);
+    for (const endAt = now() + seconds * 1_000; now() < endAt || kills < killsMin; kills += 1)
+      await killLeader(nodes, now() + killEveryMs);
     await leaderOf(nodes);
     await clients.stop();
-    return [...workChecks(clients, kills, seconds), ...(await counterChecks(nodes, clients.counters))];
+    return [...workChecks(clients, kills), ...(await counterChecks(nodes, clients.counters))];
   },
 };
 
@@ -56,10 +59,9 @@ async function killLeader(nodes: readonly StagedNode[], until: number): Promise<
   await sleep(Math.max(0, until - now()));
 }
 
-function workChecks({ counts }: KeyedClients, kills: number, seconds: number): readonly Check[] {
-  const killsMin = Math.floor((seconds * 1_000) / killEveryMs / 3);
+function workChecks({ counts }: KeyedClients, kills: number): readonly Check[] {
   return [
-    atLeast("leaders killed", killsMin, kills),
+    note("leaders killed", String(kills)),
     note("requests sent", formatCount(counts.sent)),
     atLeast("retried after an unknown outcome", repeatedMin, counts.repeatedUnknown),
     atLeast("those of them in a session", repeatedMin / 4, counts.repeatedInSession),

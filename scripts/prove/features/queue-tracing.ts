@@ -6,14 +6,18 @@
 import { trace } from "@opentelemetry/api";
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
 import { instrument } from "../../../src/adapters/opentelemetry/index.ts";
+import { Semaphore } from "../../../src/base/async/semaphore.ts";
 import type { BalsaClient } from "../../../src/client/index.ts";
 import { eventually } from "../../stage/stage.ts";
 import { type Check, same } from "../experiment.ts";
 
 const giveUpMs = 60_000;
+/** Several releases are checked at once, and the process has only one tracer provider. */
+const provider = new Semaphore(1);
 
 /** The old worker fails the item until it is dead, the old client retries it, and a new worker finishes it. */
 export async function tracingCheck(oldClient: BalsaClient, newClient: BalsaClient): Promise<Check> {
+  await provider.acquire();
   const exporter = new InMemorySpanExporter();
   trace.setGlobalTracerProvider(new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
   const endTracing = instrument(newClient);
@@ -35,6 +39,7 @@ export async function tracingCheck(oldClient: BalsaClient, newClient: BalsaClien
   } finally {
     endTracing();
     trace.disable();
+    provider.release();
   }
   const traces = exporter.getFinishedSpans().map((span) => span.spanContext().traceId);
   // Release 0.7 brought both repeats and the field that holds the context.
