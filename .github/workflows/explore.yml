@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [suites, simulate, torture, prove, soak]
+        part: [suites, simulate, torture, prove, apps, soak]
     steps:
       - uses: actions/checkout@v6
         with:
@@ -29,7 +29,7 @@ jobs:
           node-version: 24
           cache: npm
       # The experiment on Windows gets node.exe with it.
-      - if: matrix.part == 'prove'
+      - if: matrix.part == 'apps'
         uses: mamba-org/setup-micromamba@v2
       - run: sudo apt-get update
       - run: npm ci
