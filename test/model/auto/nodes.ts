@@ -30,13 +30,10 @@ export interface SimNode {
 }
 
 export class Nodes {
-  /**
-   * Whether a leader has chosen voters whose majority needs a node that was lost too recently to be noticed. That is the
-   * same as a loss just after the change, which the guarantees exclude.
-   */
-  hasLostMajority = false;
-  /** For each deleted node, the last tick in which a leader may still count it as live. */
+  /** For each node whose disk a fault has taken, the last tick in which its leader may still count it as live. */
   readonly #seemsLiveUntil = new Map<string, number>();
+  /** Sets of voters that a leader has chosen, although only such nodes gave them a majority. */
+  readonly #doomedVoters = new Set<string>();
   #ticks = 0;
   readonly #cores = new CoreCluster([]);
   readonly #nodes = new Map<string, SimNode>();
@@ -81,7 +78,6 @@ export class Nodes {
   }
 
   delete({ core }: SimNode): void {
-    this.#seemsLiveUntil.set(core.id, this.#ticks + Math.ceil(optionsOf(core.id).electionTimeoutTicks / 2));
     core.crash();
     this.#nodes.delete(core.id);
     this.#cores.nodes.splice(this.#cores.nodes.indexOf(core), 1);
@@ -99,7 +95,7 @@ export class Nodes {
     }
     this.#cores.tick(1);
     this.#ticks += 1;
-    this.hasLostMajority ||= this.all.some(({ core }) => core.alive && this.#reliesOnLostNode(core));
+    for (const { core } of this.all) if (core.alive && core.state.role === "leader") this.#noteDoomedVoters(core);
     // A write that takes longer than a tick has timed out, and its outcome is unknown.
     for (const { core, write } of this.#pending) {
       if (core.commands.includes(write)) this.#checker.acknowledge(core, write);
@@ -135,13 +131,30 @@ export class Nodes {
       .every(({ voters, learners }) => survives(voters) && survives([...voters, ...learners]));
   }
 
-  #reliesOnLostNode(core: CoreNode): boolean {
-    if (core.state.role !== "leader") return false;
-    return configurationsOf(core).some(({ voters }) => {
+  /** Call it just before a fault takes the node's disk. */
+  noteLoss(node: SimNode | null): void {
+    if (node === null || !this.all.some((other) => other.core.state.role === "leader" && this.#connects(node, other)))
+      return;
+    const { id } = node.core;
+    this.#seemsLiveUntil.set(id, this.#ticks + Math.ceil(optionsOf(id).electionTimeoutTicks / 2));
+  }
+
+  /**
+   * Whether a change has taken effect that relied on a node whose loss the leader could not have noticed yet. The result
+   * is the same as that of a loss just after the change, which `survivesLossOf` excludes.
+   */
+  get hasLostMajority(): boolean {
+    return this.all.some(({ core }) => this.#doomedVoters.has(core.disk.configuration.voters.join()));
+  }
+
+  #noteDoomedVoters(leader: CoreNode): void {
+    const unnoticed = [...this.#seemsLiveUntil].filter(([, until]) => until >= this.#ticks).map(([id]) => id);
+    if (unnoticed.length === 0) return;
+    for (const { voters } of configurationsOf(leader)) {
       const left = voters.filter((id) => this.#nodes.has(id)).length;
-      const unnoticed = voters.filter((id) => (this.#seemsLiveUntil.get(id) ?? 0) >= this.#ticks).length;
-      return !isMajority(left, voters) && isMajority(left + unnoticed, voters);
-    });
+      const seeming = left + voters.filter((id) => unnoticed.includes(id)).length;
+      if (!isMajority(left, voters) && isMajority(seeming, voters)) this.#doomedVoters.add(voters.join());
+    }
   }
 
   /** Joins, leaves, or learns of its removal. */

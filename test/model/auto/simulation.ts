@@ -208,13 +208,16 @@ class Run {
       },
       (host) => {
         if (!this.#mayLoseDisk(host)) return;
+        this.#world.nodes.noteLoss(host.node);
         host.loseDisk();
         this.#amnesiacs.add(host);
         this.#disksLost += 1;
       },
       (host) => {
         const { stage } = host.record;
-        if (stage.kind === "settled" && stage.hadNode && this.#mayLoseDisk(host)) host.loseNode();
+        if (stage.kind !== "settled" || !stage.hadNode || !this.#mayLoseDisk(host)) return;
+        this.#world.nodes.noteLoss(host.node);
+        host.loseNode();
       },
       ({ node }) => {
         if (node !== null) node.isLeaving = true;
