@@ -28,8 +28,8 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      # The experiment on Windows gets node.exe with it.
-      - if: matrix.part == 'apps'
+      # It installs node.exe for the experiment on Windows, and servers for the tests.
+      - if: matrix.part == 'apps' || matrix.part == 'suites'
         uses: mamba-org/setup-micromamba@v2
       - run: sudo apt-get update
       - run: npm ci
