@@ -114,13 +114,8 @@ export function isRejected(cause: unknown): cause is BalsaError {
 }
 
 /** Whether the same request may be sent again without a risk of applying it twice. */
-export function mayRepeat({ kind }: RetryPolicy, error: BalsaError): boolean {
-  return kind !== "once" || error.outcome === "not-applied";
-}
-
-/** Whether a repeat is safe, and may succeed. */
-export function mayRetry(retryPolicy: RetryPolicy, error: BalsaError): boolean {
-  return isTransient(error) && mayRepeat(retryPolicy, error);
+export function mayRetry({ kind }: RetryPolicy, error: BalsaError): boolean {
+  return isTransient(error) && (kind !== "once" || error.outcome === "not-applied");
 }
 
 /**

@@ -30,7 +30,6 @@ import {
   type CallHooks,
   expectationHeaders,
   isTransient,
-  mayRepeat,
   mayRetry,
   nextRetryPolicy,
   read,
@@ -75,6 +74,12 @@ interface AuthorizedCall extends Call {
   readonly trustedEndpoint?: URL;
   /** The cluster that the endpoint was a member of. Its address may since have passed to another. */
   readonly memberOf?: string | undefined;
+}
+
+/** The path of the next attempt, which goes to the same endpoint. */
+interface Fallback {
+  readonly endpoint: URL;
+  readonly path: string;
 }
 
 type Send<A> = (transport: Transport, request: Exchange) => Promise<A>;
@@ -217,6 +222,7 @@ export class Caller {
     const rotation = new Rotation(this.#endpoints);
     const failures = new Failures();
     let { retryPolicy, cluster } = call;
+    let fallback: Fallback | undefined;
     let pauseMs = 0;
     while (rotation.rounds < this.#roundsMax) {
       const remainingMs = Math.ceil(deadline - this.clock.monotonic() - pauseMs);
@@ -233,14 +239,11 @@ export class Caller {
       if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.uncertainError);
       const sentTo = this.clusters.current;
       const endpoint = rotation.current();
-      const path = this.#slashes.pathFor(endpoint, call.path);
-      const attemptEndMs = this.clock.monotonic() + attemptMs;
-      const result = await this.#try(
-        endpoint,
-        { ...call, path, retryPolicy, cluster, memberOf: this.#endpoints.clusterId },
-        { attemptMs, remainingMs },
-        send,
-      );
+      const path = fallback?.endpoint === endpoint ? fallback.path : this.#slashes.pathFor(endpoint, call.path);
+      const sent = { ...call, path, retryPolicy, cluster, memberOf: this.#endpoints.clusterId };
+      let result = await this.#try(endpoint, sent, { attemptMs, remainingMs }, send);
+      if (result.error !== undefined)
+        ({ result, fallback } = await this.#findFallback(endpoint, sent, result, deadline));
       const { response, error } = result;
       if (response !== undefined && cluster?.isForeign(response) === true) {
         if ("close" in response) response.close();
@@ -262,14 +265,7 @@ export class Caller {
         pauseMs = 0;
         continue;
       }
-      if (error === undefined) return finalResponse(result, retryPolicy, failures.uncertainError);
-      const fallsBack = await this.#slashes.fallBack(
-        endpoint,
-        path,
-        result,
-        this.#probeOf(endpoint, call, attemptEndMs),
-      );
-      if (!(fallsBack ? mayRepeat(retryPolicy, error) : mayRetry(retryPolicy, error)))
+      if (error === undefined || (fallback === undefined && !mayRetry(retryPolicy, error)))
         return finalResponse(result, retryPolicy, failures.uncertainError);
       failures.add(error, { responded: response !== undefined, isWrite: retryPolicy.kind !== "read" });
       if (failures.uncertainError !== undefined) call.onDoubt?.();
@@ -278,7 +274,7 @@ export class Caller {
         cluster ??= response === undefined ? sentTo : this.clusters.of(response);
       retryPolicy = nextRetryPolicy(retryPolicy, error, failures.uncertainError !== undefined);
       const retryAfter = error instanceof ProxyError ? error.retryAfter : response?.headers.get("retry-after");
-      pauseMs = !fallsBack && rotation.advance() ? pauseAfter(rotation.rounds, retryAfter, this.clock) : 0;
+      pauseMs = fallback === undefined && rotation.advance() ? pauseAfter(rotation.rounds, retryAfter, this.clock) : 0;
     }
     throw this.#finalError(failures, deadline - this.timeoutMsOf(call));
   }
@@ -292,17 +288,29 @@ export class Caller {
     return wasBehind ? new BalsaError("UNREACHABLE", outage.message) : error;
   }
 
-  #probeOf(endpoint: URL, { signal, background }: Call, deadline: number): Probe {
-    return async (path) => {
-      const timeoutMs = Math.floor(deadline - this.clock.monotonic());
-      if (timeoutMs < 1) return undefined;
+  /** Whether plain slashes may help a failed attempt. If the probes meet an outage, that becomes the attempt's error. */
+  async #findFallback<A extends AnyResponse>(
+    endpoint: URL,
+    call: Call,
+    result: AttemptResult<A>,
+    deadline: number,
+  ): Promise<{ readonly result: AttemptResult<A>; readonly fallback?: Fallback }> {
+    const { signal, background, retryPolicy } = call;
+    const probe: Probe = (path) => {
+      const timeoutMs = Math.max(1, Math.floor((deadline - this.clock.monotonic()) / 2));
       // `waits` keeps the request out of a batch, where the proxy would not see its path.
-      const call = { method: "GET", retryPolicy: read, waits: true, signal, background, timeoutMs } as const;
-      return await this.callAt(endpoint, { ...call, path: `${path}?level=stale` }).catch(() => {
-        signal?.throwIfAborted();
-        return undefined;
-      });
+      const options = { retryPolicy: read, waits: true, signal, background, timeoutMs };
+      return this.callAt(endpoint, { ...options, method: "GET", path: `${path}?level=stale` });
     };
+    try {
+      const path = await this.#slashes.fallBack(endpoint, call.path, result, probe);
+      return path === undefined || retryPolicy.kind === "once" ? { result } : { result, fallback: { endpoint, path } };
+    } catch (cause) {
+      signal?.throwIfAborted();
+      if (!(cause instanceof BalsaError && isTransient(cause)) || result.kind === "failed") return { result };
+      const error = new BalsaError(cause.code, cause.message, result.error?.outcome);
+      return { result: { kind: "failed", response: undefined, error } };
+    }
   }
 
   async #awaitPrerequisite(follows: Promise<unknown>, call: Call): Promise<void> {

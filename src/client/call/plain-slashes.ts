@@ -7,10 +7,10 @@
 import type { AnyResponse, BufferedResponse } from "../transport/exchange.ts";
 import { nodeErrorIn, ProxyError } from "../transport/proxy-error.ts";
 import type { AttemptResult } from "./failures.ts";
-import { hasCode } from "./response.ts";
+import { errorOf, hasCode } from "./response.ts";
 
-/** Reads a path at one endpoint. Returns undefined after a failure or a proxy's temporary page. */
-export type Probe = (path: string) => Promise<BufferedResponse | undefined>;
+/** Reads a path at one endpoint, in a single attempt. */
+export type Probe = (path: string) => Promise<BufferedResponse>;
 
 const escapedKeyPath = /^(\/key\/|\/increment\/|\/_geecache\/[^/]+\/)([^?]*%2F[^?]*)(.*)$/;
 const rejectingStatuses: readonly number[] = [400, 403, 404];
@@ -35,15 +35,39 @@ export class PlainSlashes {
     return plain?.probePaths.every((each) => kept.includes(each)) === true ? plain.path : path;
   }
 
-  /** Examines a failed attempt. Returns whether `pathFor` now has another form of its path. */
-  async fallBack(endpoint: URL, path: string, result: AttemptResult<AnyResponse>, probe: Probe): Promise<boolean> {
+  /**
+   * Returns the path with which to repeat a failed attempt at this endpoint, if any. Throws a BalsaError if an outage
+   * prevents the decision.
+   */
+  async fallBack(
+    endpoint: URL,
+    path: string,
+    { response, error }: AttemptResult<AnyResponse>,
+    probe: Probe,
+  ): Promise<string | undefined> {
     const plain = plainFormOf(path);
-    if (plain === undefined || !isProxyRejection(result)) return false;
-    const empty = await probe(emptyKeyPath);
-    if (empty === undefined || !hasCode(empty, "BAD_REQUEST") || isValidKey(await probe("/key/%2F"))) return false;
-    for (const each of plain.probePaths) if (!isValidKey(await probe(each))) return false;
+    // A request id covers the path as it was sent, and clients before 0.9 always send plain slashes.
+    const isMismatch = error?.code === "IDEMPOTENCY_MISMATCH";
+    if (plain === undefined || !(isMismatch || isProxyRejection(response ?? error))) return undefined;
+    const empty = await readUnlessRejected(probe, emptyKeyPath);
+    if (empty === undefined || !hasCode(empty, "BAD_REQUEST")) return undefined;
+    for (const each of plain.probePaths) if (!isValidKey(await readUnlessRejected(probe, each))) return undefined;
+    if (isMismatch) return plain.path;
+    if ((await readUnlessRejected(probe, "/key/%2F")) !== undefined) return undefined;
     this.#kept.set(endpoint.href, [...new Set([...(this.#kept.get(endpoint.href) ?? []), ...plain.probePaths])]);
-    return true;
+    return plain.path;
+  }
+}
+
+/** Returns undefined if the proxy rejects the path. Throws any temporary error. */
+async function readUnlessRejected(probe: Probe, path: string): Promise<BufferedResponse | undefined> {
+  try {
+    const response = await probe(path);
+    if (response.status >= 500) throw errorOf(response);
+    return isProxyRejection(response) ? undefined : response;
+  } catch (cause) {
+    if (cause instanceof ProxyError && isProxyRejection(cause)) return undefined;
+    throw cause;
   }
 }
 
@@ -56,10 +80,9 @@ function plainFormOf(path: string): { readonly path: string; readonly probePaths
   return { path: `${route}${key}${query}`, probePaths };
 }
 
-function isProxyRejection({ response, error }: AttemptResult<AnyResponse>): boolean {
-  if (error instanceof ProxyError) return rejectingStatuses.includes(error.status);
-  if (response === undefined || !("body" in response)) return false;
-  return rejectingStatuses.includes(response.status) && nodeErrorIn(response) === undefined;
+function isProxyRejection(result: AnyResponse | Error): boolean {
+  if (result instanceof ProxyError) return rejectingStatuses.includes(result.status);
+  return "body" in result && rejectingStatuses.includes(result.status) && nodeErrorIn(result) === undefined;
 }
 
 /** Whether a node has parsed the key. It checks the permission for a key only after that. */

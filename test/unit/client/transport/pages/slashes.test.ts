@@ -65,6 +65,25 @@ describe("a proxy that rejects escaped slashes", () => {
     });
   }
 
+  it("is probed again after an outage", async () => {
+    let failures = 2;
+    stage.rule = (line) => {
+      if (line.includes("%2F")) return { status: 400 };
+      return failures-- > 0 ? { status: 502 } : undefined;
+    };
+    await stage.direct.put("a/", "1");
+    expect(await stage.finish(stage.connect().getText("a/"))).to.equal("1");
+  });
+
+  it("leaves an idempotency key that a client with escaped slashes can repeat", async () => {
+    rejectWith({ status: 404 });
+    const options = { idempotencyKey: "order-1" };
+    const first = await stage.finish(stage.connect().put("/a", "1", options));
+    expect(await stage.direct.put("/a", "1", options)).to.deep.equal(first);
+    const failure = await stage.direct.put("/a", "2", options).catch((cause: unknown) => cause);
+    expect(failure).to.include({ code: "IDEMPOTENCY_MISMATCH", outcome: "not-applied" });
+  });
+
   it("is not assumed after a temporary 404", async () => {
     const lines: string[] = [];
     stage.rule = (line) => (lines.push(line) === 1 ? { status: 404 } : undefined);
