@@ -117,7 +117,10 @@ export class Torture {
     let lost = 0;
     for (const report of this.#reports) {
       const results = await this.#withRestarts(() => verifyOn([first.staged], report));
-      for (const { wrong } of results) lost += wrong;
+      for (const { wrong, example } of results) {
+        lost += wrong;
+        if (wrong > 0) first.staged.log(`FAULT: ${wrong} writes are lost, such as ${example}`);
+      }
     }
     return lost;
   }

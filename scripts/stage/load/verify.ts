@@ -6,11 +6,12 @@
 import { Agent } from "node:http";
 import { inLanes, inThread } from "../concurrency.ts";
 import { call, describeResult } from "../http-call.ts";
-import { eventually, type StagedNode } from "../stage.ts";
+import { eventually, type StagedNode, until } from "../stage.ts";
 import { keyOf, type LoadReport, valueOf } from "./load-protocol.ts";
 
 const connections = 64;
 const timeoutMs = 8_000;
+const giveUpMs = 60_000;
 
 interface VerifyOptions {
   readonly url: string;
@@ -46,14 +47,19 @@ export async function verifyOn(
   return results;
 }
 
+/** A read without a response says nothing about its key, and is repeated. Throws if no response comes in a minute. */
 export async function verify({ url, prefix, writer, sequence }: VerifyOptions): Promise<VerifyResult> {
   const agent = new Agent({ keepAlive: true, maxSockets: connections });
   let wrong = 0;
   let example: string | null = null;
   await inLanes(connections, writer.length, async (at) => {
     const key = keyOf(prefix, writer[at] ?? 0, sequence[at] ?? 0);
-    const response = await call({ agent, method: "GET", url: `${url}/key/${key}?level=stale`, timeoutMs });
-    if (typeof response === "object" && response.status === 200 && response.body === valueOf(key)) return;
+    const response = await until(giveUpMs, async () => {
+      const result = await call({ agent, method: "GET", url: `${url}/key/${key}?level=stale`, timeoutMs });
+      return typeof result === "object" && result.status !== 504 ? result : undefined;
+    });
+    if (response === undefined) throw new Error(`${url} has not served ${key} within ${giveUpMs / 1_000} s`);
+    if (response.status === 200 && response.body === valueOf(key)) return;
     wrong += 1;
     example ??= `${key}: ${describeResult(response)}`;
   });
