@@ -50,7 +50,9 @@ async function forEachThread(visit: (post: Post, url: string) => Promise<unknown
     const threads: { url: string; post: Post }[] = [
       { url: "", post: (method, params) => session.post(method, params) },
     ];
+    const sessionIds: string[] = [];
     session.on("NodeWorker.attachedToWorker", ({ params }) => {
+      sessionIds.push(params.sessionId);
       threads.push({ url: params.workerInfo.url, post: postToWorker(session, params.sessionId) });
     });
     await session.post("NodeWorker.enable", { waitForDebuggerOnStart: false });
@@ -59,6 +61,8 @@ async function forEachThread(visit: (post: Post, url: string) => Promise<unknown
         if (!(cause instanceof WorkerEnded)) throw cause;
       });
     }
+    // `disconnect` leaves the workers' sessions open, and their memory would count as the app's leak.
+    for (const sessionId of sessionIds) await session.post("NodeWorker.detach", { sessionId });
   } finally {
     session.disconnect();
   }
