@@ -17,6 +17,7 @@ import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
 import { stateDatabaseOptions } from "./generation.ts";
 import { beforeWaiting, outlived, pinnedIterator } from "./pinned-iterator.ts";
+import { rowEncoding } from "./row-encoding.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
 import type { ReclaimableRows } from "./space-reclaimer.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "./state-storage.ts";
@@ -37,7 +38,7 @@ const largeRowBytes = 4096;
 
 /** `path` is a real path. The main thread must hold a handle on it that outlives this one. */
 export async function openStateDatabase(path: string): Promise<StateDatabase> {
-  const database: StateDatabase = new LatchedLevel(path, { ...stateDatabaseOptions });
+  const database: StateDatabase = new LatchedLevel(path, { ...stateDatabaseOptions, valueEncoding: rowEncoding });
   await orStorageError(`cannot open the state in ${path}`, () => database.open());
   return database;
 }
