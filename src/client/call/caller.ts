@@ -97,7 +97,7 @@ export class Caller {
   readonly #passwordless = new Set<string>();
   /** The last call that has tried the endpoints, and reached none. */
   #outage: { readonly message: string; readonly atMs: number } | undefined;
-  readonly #slashes = new PlainSlashes();
+  readonly #slashes: PlainSlashes;
   readonly #onEndpointFailure: (() => void) | undefined;
   readonly #closing = new AbortController();
   readonly #semaphore = new Semaphore(callsMax);
@@ -109,6 +109,7 @@ export class Caller {
     this.#transport = transport;
     this.#hooks = hooks;
     this.clock = transport.clock ?? systemClock;
+    this.#slashes = new PlainSlashes(this.clock);
     this.#endpoints = endpoints;
     this.#timeoutMs = checkedTimeout(timeoutMs);
     this.#roundsMax = roundsMax;
@@ -239,6 +240,12 @@ export class Caller {
       if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.uncertainError);
       const sentTo = this.clusters.current;
       const endpoint = rotation.current();
+      if (this.#slashes.needsRecheck(endpoint, call.path)) {
+        await this.#slashes.recheck(endpoint, this.#probeAt(endpoint, call, deadline));
+        call.signal?.throwIfAborted();
+        pauseMs = 0;
+        continue;
+      }
       const path = fallback?.endpoint === endpoint ? fallback.path : this.#slashes.pathFor(endpoint, call.path);
       const sent = { ...call, path, retryPolicy, cluster, memberOf: this.#endpoints.clusterId };
       let result = await this.#try(endpoint, sent, { attemptMs, remainingMs }, send);
@@ -295,15 +302,9 @@ export class Caller {
     result: AttemptResult<A>,
     deadline: number,
   ): Promise<{ readonly result: AttemptResult<A>; readonly fallback?: Fallback }> {
-    const { signal, background, retryPolicy } = call;
-    const probe: Probe = (path) => {
-      const timeoutMs = Math.max(1, Math.floor((deadline - this.clock.monotonic()) / 2));
-      // `waits` keeps the request out of a batch, where the proxy would not see its path.
-      const options = { retryPolicy: read, waits: true, signal, background, timeoutMs };
-      return this.callAt(endpoint, { ...options, method: "GET", path: `${path}?level=stale` });
-    };
+    const { signal, retryPolicy } = call;
     try {
-      const path = await this.#slashes.fallBack(endpoint, call.path, result, probe);
+      const path = await this.#slashes.fallBack(endpoint, call.path, result, this.#probeAt(endpoint, call, deadline));
       return path === undefined || retryPolicy.kind === "once" ? { result } : { result, fallback: { endpoint, path } };
     } catch (cause) {
       signal?.throwIfAborted();
@@ -311,6 +312,15 @@ export class Caller {
       const error = new BalsaError(cause.code, cause.message, result.error?.outcome);
       return { result: { kind: "failed", response: undefined, error } };
     }
+  }
+
+  #probeAt(endpoint: URL, { signal, background }: Call, deadline: number): Probe {
+    return (path) => {
+      const timeoutMs = Math.max(1, Math.floor((deadline - this.clock.monotonic()) / 2));
+      // `waits` keeps the request out of a batch, where the proxy would not see its path.
+      const options = { retryPolicy: read, waits: true, signal, background, timeoutMs };
+      return this.callAt(endpoint, { ...options, method: "GET", path: `${path}?level=stale` });
+    };
   }
 
   async #awaitPrerequisite(follows: Promise<unknown>, call: Call): Promise<void> {

@@ -4,6 +4,8 @@
  * after the node has shown that the proxy keeps such a path. A proxy that tidies the path would name another key.
  */
 
+import type { Clock } from "../../base/async/clock.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { AnyResponse, BufferedResponse } from "../transport/exchange.ts";
 import { nodeErrorIn, ProxyError } from "../transport/proxy-error.ts";
 import type { AttemptResult } from "./failures.ts";
@@ -23,16 +25,50 @@ const segmentPaths: readonly (readonly [segment: RegExp, path: string])[] = [
   [/(^|\/)%2E%2E(\/|$)/, "/key/a/%2E%2E/"],
 ];
 
+/** How long the probes' result is trusted. An operator may replace the proxy while the client runs. */
+const trustMs = 1_000;
+
+/** What is known of an endpoint that rejects `%2F`. */
+interface Finding {
+  /** The probes' paths that have reached the node unchanged. */
+  readonly kept: readonly string[];
+  readonly atMs: number;
+}
+
 export class PlainSlashes {
-  /** For each endpoint that rejects `%2F`, the probes' paths that have reached the node unchanged. */
-  readonly #kept = new Map<string, readonly string[]>();
+  readonly #clock: Clock;
+  readonly #findings = new Map<string, Finding>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** The form of `path` to send to this endpoint. */
   pathFor(endpoint: URL, path: string): string {
-    const kept = this.#kept.get(endpoint.href);
+    const kept = this.#findings.get(endpoint.href)?.kept;
     if (kept === undefined) return path;
     const plain = plainFormOf(path);
     return plain?.probePaths.every((each) => kept.includes(each)) === true ? plain.path : path;
+  }
+
+  /** Whether `recheck` has to precede `pathFor`. */
+  needsRecheck(endpoint: URL, path: string): boolean {
+    const atMs = this.#findings.get(endpoint.href)?.atMs;
+    return atMs !== undefined && this.#clock.monotonic() - atMs >= trustMs && this.pathFor(endpoint, path) !== path;
+  }
+
+  /** Repeats the probes. Unless they confirm the finding, slashes are escaped again, which never names another key. */
+  async recheck(endpoint: URL, probe: Probe): Promise<void> {
+    const kept = this.#findings.get(endpoint.href)?.kept ?? [];
+    try {
+      if ((await rejectsEscapes(probe)) && (await keepsPaths(probe, kept))) {
+        this.#findings.set(endpoint.href, { kept, atMs: this.#clock.monotonic() });
+        return;
+      }
+    } catch (cause) {
+      if (!(cause instanceof BalsaError)) throw cause;
+    }
+    this.#findings.delete(endpoint.href);
   }
 
   /**
@@ -49,14 +85,25 @@ export class PlainSlashes {
     // A request id covers the path as it was sent, and clients before 0.9 always send plain slashes.
     const isMismatch = error?.code === "IDEMPOTENCY_MISMATCH";
     if (plain === undefined || !(isMismatch || isProxyRejection(response ?? error))) return undefined;
-    const empty = await readUnlessRejected(probe, emptyKeyPath);
-    if (empty === undefined || !hasCode(empty, "BAD_REQUEST")) return undefined;
-    for (const each of plain.probePaths) if (!isValidKey(await readUnlessRejected(probe, each))) return undefined;
+    if (!(await keepsPaths(probe, plain.probePaths))) return undefined;
     if (isMismatch) return plain.path;
-    if ((await readUnlessRejected(probe, "/key/%2F")) !== undefined) return undefined;
-    this.#kept.set(endpoint.href, [...new Set([...(this.#kept.get(endpoint.href) ?? []), ...plain.probePaths])]);
+    if (!(await rejectsEscapes(probe))) return undefined;
+    const { kept, atMs } = this.#findings.get(endpoint.href) ?? { kept: [], atMs: this.#clock.monotonic() };
+    this.#findings.set(endpoint.href, { kept: [...new Set([...kept, ...plain.probePaths])], atMs });
     return plain.path;
   }
+}
+
+async function rejectsEscapes(probe: Probe): Promise<boolean> {
+  return (await readUnlessRejected(probe, "/key/%2F")) === undefined;
+}
+
+/** Whether a final slash, and each of these paths, reaches the node unchanged. */
+async function keepsPaths(probe: Probe, paths: readonly string[]): Promise<boolean> {
+  const empty = await readUnlessRejected(probe, emptyKeyPath);
+  if (empty === undefined || !hasCode(empty, "BAD_REQUEST")) return false;
+  for (const path of paths) if (!isValidKey(await readUnlessRejected(probe, path))) return false;
+  return true;
 }
 
 /** Returns undefined if the proxy rejects the path. Throws any temporary error. */

@@ -47,13 +47,54 @@ describe("a proxy that rejects escaped slashes", () => {
     }
   }
 
-  it("is probed only once", async () => {
+  it("is not probed for each call", async () => {
     const lines = rejectWith({ status: 404 });
     const client = stage.connect();
     await stage.finish(client.get("a//b"));
     lines.length = 0;
     await stage.finish(client.get("c//d"));
     expect(lines).to.deep.equal(["GET /key/c//d?level=linearizable"]);
+  });
+
+  for (const { does, tidy } of proxies) {
+    for (const accepts of [true, false]) {
+      it(`may be replaced by one that ${accepts ? "accepts" : "rejects"} them, and ${does}`, async () => {
+        const keys = [...final, ...empty, ...dots];
+        rejectWith({ status: 404 });
+        const client = stage.connect({ roundsMax: 1 });
+        for (const key of keys) await stage.finish(client.put(key, "old"));
+        if (accepts) stage.rule = undefined;
+        stage.tidy = tidy;
+        await stage.advance(1_000);
+        for (const key of keys) {
+          const isWritten = await stage.finish(client.put(key, "new").then(Boolean, () => false));
+          expect(await stage.direct.getText(key), key).to.equal(accepts || isWritten ? "new" : "old");
+        }
+        const { items } = await stage.direct.keysPage({ prefix: "" });
+        expect(items.map(({ key }) => textOf(key))).to.have.members(keys);
+      });
+    }
+  }
+
+  it("rejects no later write, although it is probed again", async () => {
+    rejectWith({ status: 404 });
+    const client = stage.connect({ repeatWrites: false });
+    await stage.finish(client.get("/a"));
+    await stage.advance(60_000);
+    await stage.finish(client.put("/a", "1"));
+    expect(await stage.direct.getText("/a")).to.equal("1");
+  });
+
+  it("may have an outage while it is probed again", async () => {
+    rejectWith({ status: 404 });
+    const client = stage.connect();
+    await stage.finish(client.get("/a"));
+    await stage.advance(60_000);
+    const { rule } = stage;
+    let failures = 2;
+    stage.rule = (line, body) => (failures-- > 0 ? { status: 502 } : rule?.(line, body));
+    await stage.finish(client.put("/a", "1"));
+    expect(await stage.direct.getItem("/a")).to.include({ version: 1 });
   });
 
   for (const repeatWrites of [true, false]) {
