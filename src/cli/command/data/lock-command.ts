@@ -79,7 +79,8 @@ async function acquire(
   }
 }
 
-function acquireError(cause: BalsaError, name: string, waitMs: number): BalsaError {
+/** The error for a call that has failed at the end of `--wait`. */
+export function acquireError(cause: BalsaError, name: string, waitMs: number): BalsaError {
   // A request that was never sent has the same code and outcome.
   if (cause.code !== "TIMEOUT" || cause.outcome !== "not-applied" || cause.message.includes(unsentDetail)) return cause;
   const waited = waitMs === 0 ? "" : ` after ${waitMs} ms`;
