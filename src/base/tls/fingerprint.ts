@@ -29,11 +29,11 @@ export async function probeServer<Response extends { readonly status: number }>(
   bodyOf: (response: Response) => Body,
 ): Promise<Response> {
   const response = await get(fingerprintPath);
-  const isBlocked = [403, 404, 405, 501].includes(response.status) && !isNodeError(bodyOf(response));
+  const isBlocked = [403, 404, 405, 501].includes(response.status) && !hasBalsaErrorType(bodyOf(response));
   return isBlocked ? await get("/whoami") : response;
 }
 
-export function isNodeError({ type }: Body): boolean {
+export function hasBalsaErrorType({ type }: Body): boolean {
   return String(type).startsWith("urn:balsa:error:");
 }
 

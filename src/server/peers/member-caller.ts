@@ -7,7 +7,7 @@
 import { parseAddress } from "../../base/address/address.ts";
 import { isPlainResponse } from "../../base/errors/plain-response.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
-import { isNodeError, mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
+import { hasBalsaErrorType, mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { NodeAgents } from "../../base/tls/node-agents.ts";
 import { CallError, type HttpCall, HttpCaller, type HttpCallResponse, keepAliveOptions } from "./http-call.ts";
@@ -35,7 +35,7 @@ export class MemberCaller {
     const body = parseJsonFields(Buffer.from(probe.body).toString());
     if (mayReceiveToken(body, this.#clusterId)) return await this.#send(httpAddr, options);
     // A node's error, such as for a plain request to a TLS port, applies to the request too.
-    if (isNodeError(body)) return probe;
+    if (hasBalsaErrorType(body)) return probe;
     throw new CallError("broken", `the server at ${httpAddr} is not a node of this cluster`);
   }
 

@@ -7,7 +7,7 @@
  * read only the keys of those rows.
  */
 
-/** Shorter than any other value of a row. */
+/** No row has this value: the only others that are as short are row keys, which start with a table's prefix. */
 const placeholder = Uint8Array.of(0xff, 0x00, 0xfe);
 
 function encode(value: Uint8Array): Uint8Array {
