@@ -61,7 +61,7 @@ export async function queueLengthChecks(nodes: readonly StagedNode[], count = 10
       ...compared(many, few, `${formatCount(count)} waiting`),
       ...compared(delayed, few, `${formatCount(count)} delayed`),
       noneOf("queue: items that ran twice without a fault", total("repeated"), total("items")),
-      // No lease is due for renewal this early. The reads of the metrics count too, but polling would be one per worker.
+      // The reads of the metrics count too, but polling would be one per worker.
       atMost(`queue: requests of ${workers} idle workers in ${idleMs / 1_000} s`, workers - 1, idleRequests),
     ];
   } finally {
@@ -152,13 +152,18 @@ class MeasuredQueue {
     if (isCounted) this.#slices.push({ perSecond, requests, nodeMs, workerMs });
   }
 
-  /** Resumes the queue, which has to be empty, and returns the requests of all clients in `idleMs`. */
+  /**
+   * Resumes the queue, which has to be empty, and returns the requests of all clients in the quieter of two periods of
+   * `idleMs`. Each client renews its lease once a minute, which may fall into one of them.
+   */
   async countIdleRequests(): Promise<number> {
     await this.#queue.resume();
     await sleep(idleMs / 2);
     const before = await requestsOf(this.#nodes);
     await sleep(idleMs);
-    return (await requestsOf(this.#nodes)) - before;
+    const between = await requestsOf(this.#nodes);
+    await sleep(idleMs);
+    return Math.min(between - before, (await requestsOf(this.#nodes)) - between);
   }
 
   /** Reads the counters once the nodes are idle. */
