@@ -122,9 +122,11 @@ class Shop {
   }
 
   /** Fills a cart on one instance and reads it on the next. Returns how often that worked. */
-  async #shop(signal: AbortSignal): Promise<number> {
+  async #shop(stopped: AbortSignal): Promise<number> {
     let carts = 0;
-    while (!signal.aborted) {
+    while (!stopped.aborted) {
+      // `fetch` leaves its listener on the signal until a garbage collection.
+      const signal = AbortSignal.any([stopped]);
       const ports = [...this.#ports.values()];
       const at = randomInt(ports.length);
       const [first, next] = [ports[at], ports[(at + 1) % ports.length]].map((port) => `http://127.0.0.1:${port}`);
