@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
+import { LastingWrites } from "../../../../src/actors/store/lasting-writes.ts";
 import { reportCompactionProgress, reportWriteProgress } from "../../../../src/actors/store/write-progress.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
@@ -50,5 +51,28 @@ describe("progress reports during the write of a large batch", () => {
     clock.tick(60_000);
     expect(counters.get("applySteps")).to.equal(1);
     expect(clock.countTimers()).to.equal(0);
+  });
+});
+
+describe("the watches of a write", () => {
+  const fakeClock = fakeClocks();
+
+  it("start only if it lasts, and end with it", () => {
+    const clock = fakeClock();
+    const events: string[] = [];
+    const writes = new LastingWrites(() => {
+      events.push("start");
+      return [() => events.push("stop")];
+    });
+    const write = (ms: number): string[] => {
+      writes.onStarted();
+      expect(clock.countTimers()).to.equal(1);
+      clock.tick(ms);
+      writes.onEnded();
+      return events.splice(0);
+    };
+    expect([1, 1, 100, 5_000, 1].map(write)).to.deep.equal([[], [], ["start", "stop"], ["start", "stop"], []]);
+    clock.tick(100);
+    expect([events, clock.countTimers()]).to.deep.equal([[], 0]);
   });
 });
