@@ -22,7 +22,7 @@ let used = 0;
  * Returns zeroed bytes that no other caller gets. They keep their entire block alive, so use them only for short-lived
  * data.
  */
-export function allocate(bytes: number): Uint8Array {
+export function allocate(bytes: number): Uint8Array<ArrayBuffer> {
   if (bytes > pieceBytesMax) return new Uint8Array(bytes);
   if (used + bytes > blockBytes) {
     block = new ArrayBuffer(blockBytes);

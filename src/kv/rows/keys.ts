@@ -264,6 +264,16 @@ export function compareBytes(one: Uint8Array, other: Uint8Array): number {
   return one.length - other.length;
 }
 
+/** Reads 2 bytes, big-endian. */
+export function uint16At(bytes: Uint8Array, offset: number): number {
+  return ((bytes[offset] ?? 0) << 8) | (bytes[offset + 1] ?? 0);
+}
+
+export function putUint16(bytes: Uint8Array, offset: number, value: number): void {
+  bytes[offset] = value >>> 8;
+  bytes[offset + 1] = value;
+}
+
 /** Reads 4 bytes, big-endian. For small rows, creating a `DataView` takes longer than all reads through it. */
 export function uint32At(bytes: Uint8Array, offset: number): number {
   const high = ((bytes[offset] ?? 0) << 8) | (bytes[offset + 1] ?? 0);
@@ -279,8 +289,15 @@ export function putUint32(bytes: Uint8Array, offset: number, value: number): voi
 
 /** Writes a non-negative integer below 2^53 as 8 bytes, big-endian. */
 export function putUint64(bytes: Uint8Array, offset: number, value: number): void {
-  putUint32(bytes, offset, Math.floor(value / 2 ** 32));
-  putUint32(bytes, offset + 4, value);
+  const high = Math.floor(value / 2 ** 32);
+  bytes[offset] = high >>> 24;
+  bytes[offset + 1] = high >>> 16;
+  bytes[offset + 2] = high >>> 8;
+  bytes[offset + 3] = high >>> 0;
+  bytes[offset + 4] = value >>> 24;
+  bytes[offset + 5] = value >>> 16;
+  bytes[offset + 6] = value >>> 8;
+  bytes[offset + 7] = value >>> 0;
 }
 
 /**

@@ -37,6 +37,14 @@ describe("recently written rows", () => {
     expect(get(rows, "kother-99")).to.equal("x".repeat(100));
   });
 
+  it("are not found once invalidated, unlike later ones", () => {
+    const rows = new RecentRows(ringBytes);
+    set(rows, "ka", "1");
+    rows.invalidate();
+    set(rows, "kb", "2");
+    expect([get(rows, "ka"), get(rows, "kb")]).to.deep.equal([undefined, "2"]);
+  });
+
   it("are not found once deleted, or if they are too large to cache", () => {
     const rows = new RecentRows(ringBytes);
     for (const after of [null, "x".repeat(5000)]) {

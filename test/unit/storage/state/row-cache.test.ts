@@ -1,7 +1,14 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { afterEach, describe, it } from "mocha";
-import { currentKey, idempotencyRecordKey, metaKey } from "../../../../src/kv/rows/keys.ts";
+import {
+  currentKey,
+  idempotencyRecordKey,
+  metaKey,
+  writeOutcomeKey,
+  writeSessionCountersKey,
+  writeSessionKey,
+} from "../../../../src/kv/rows/keys.ts";
 import type { RowChange, RowChanges } from "../../../../src/kv/rows/row.ts";
 import { RowCache, type RowCacheLimits } from "../../../../src/storage/state/cache/row-cache.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
@@ -84,6 +91,22 @@ describe("the row cache", () => {
     expect(rows.get(idempotencyRecordKey(bytes("s")))).to.deep.equal(bytes("2"));
     expect(rows.get(metaKey)).to.equal(undefined);
     expect(storage.requested).to.deep.equal(["kold", "ss", "m"]);
+  });
+
+  it("caches the rows of write sessions, and never rules one out", async () => {
+    const storage = new RecordingStorage();
+    const keys = [writeSessionCountersKey, writeSessionKey(bytes("id")), writeOutcomeKey(bytes("id"), 1)];
+    await storage.write(keys.map((key) => change(key, "old")));
+    const rows = known(storage);
+    await rows.filterBuilt();
+    for (const key of keys) {
+      expect(rows.get(key)).to.deep.equal(bytes("old"));
+      await rows.write([change(key, "new")]);
+      storage.requested.length = 0;
+      expect([rows.get(key), storage.requested]).to.deep.equal([bytes("new"), []]);
+      await rows.write([change(key, null)]);
+      expect(rows.get(key)).to.equal(undefined);
+    }
   });
 
   it("reads dropped rows from the disk, and caches later ones", async () => {
