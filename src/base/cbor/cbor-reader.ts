@@ -62,7 +62,7 @@ export class CborReader {
       throw new CodecError(additional === 27 ? "a 64-bit head" : "an indefinite length or a reserved head", start);
     }
     const width = 1 << (additional - 24);
-    if (this.remaining < 1 + width) throw new CodecError("ends within an item", start);
+    if (start + 1 + width > this.#end) throw new CodecError("ends within an item", start);
     let argument = 0;
     for (let at = start + 1; at <= start + width; at += 1) argument = argument * 256 + (this.bytes[at] ?? 0);
     this.argument = argument;
@@ -71,7 +71,7 @@ export class CborReader {
 
   #readSimple(additional: number, start: number): void {
     if (additional === simpleValues.float64) {
-      if (this.remaining < 9) throw new CodecError("ends within an item", start);
+      if (start + 9 > this.#end) throw new CodecError("ends within an item", start);
       this.offset = start + 9;
     } else if (additional >= simpleValues.false && additional <= simpleValues.null) {
       this.offset = start + 1;
@@ -94,7 +94,7 @@ export class CborReader {
     const start = this.offset;
     this.readHead();
     if (this.major !== majorTypes.array) return -1;
-    if (this.argument > this.remaining) throw new CodecError("an array longer than its bytes", start);
+    if (this.offset + this.argument > this.#end) throw new CodecError("an array longer than its bytes", start);
     return this.argument;
   }
 
@@ -150,12 +150,12 @@ export class CborReader {
 
   /** Throws if any bytes remain. */
   readEnd(): void {
-    if (this.remaining !== 0) throw new CodecError("bytes after the end", this.offset);
+    if (this.offset !== this.#end) throw new CodecError("bytes after the end", this.offset);
   }
 
   #skip(name: string, start: number): number {
     const content = this.offset;
-    if (this.argument > this.remaining) throw new CodecError(`${name} longer than its bytes`, start);
+    if (this.offset + this.argument > this.#end) throw new CodecError(`${name} longer than its bytes`, start);
     this.offset = content + this.argument;
     return content;
   }

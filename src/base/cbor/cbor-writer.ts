@@ -9,6 +9,7 @@ import { majorTypes, simpleValues } from "./cbor-reader.ts";
 import { writeFloat64 } from "./float64.ts";
 
 const simpleHead = majorTypes.simple << 5;
+const headBytesMax = 5;
 
 /** The size of an item's head for an argument below 2^32. */
 export function headSize(argument: number): number {
@@ -24,19 +25,20 @@ export function uintSize(value: number): number {
 
 /** A cursor over a buffer that grows as needed. */
 export class CborWriter {
-  #bytes: Uint8Array<ArrayBuffer>;
+  #bytes: Uint8Array;
   #offset: number;
   #end: number;
 
-  constructor(byteLength: number) {
-    this.#bytes = new Uint8Array(byteLength);
+  /** Writes into `bytes`, as long as the content fits. */
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
     this.#offset = 0;
-    this.#end = byteLength;
+    this.#end = bytes.length;
   }
 
-  /** The entire buffer. Useful only if the writer was created with the exact size of its content. */
-  get bytes(): Uint8Array<ArrayBuffer> {
-    return this.#bytes;
+  /** The size of the content. */
+  get offset(): number {
+    return this.#offset;
   }
 
   /** Copies the content into a pooled buffer: cheap, but never to be transferred. */
@@ -46,7 +48,7 @@ export class CborWriter {
     return own;
   }
 
-  /** Leaves the next bytes unchanged: zero, or their content from before `rewind`. */
+  /** Leaves the next bytes unchanged. */
   skip(byteLength: number): void {
     this.#reserve(byteLength);
     this.#offset += byteLength;
@@ -96,7 +98,7 @@ export class CborWriter {
   }
 
   #writeHead(major: number, argument: number): void {
-    this.#reserve(headSize(argument));
+    if (this.#offset + headBytesMax > this.#end) this.#reserve(headSize(argument));
     const bytes = this.#bytes;
     const initial = major << 5;
     if (argument < 24) {

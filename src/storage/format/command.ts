@@ -40,7 +40,7 @@ const numberedItems = 5;
 const originEnd = 2 ** 48;
 
 /** Reused for all commands. It grows to the longest one so far, which the request body limit bounds. */
-const writer = new CborWriter(4096);
+const writer = new CborWriter(new Uint8Array(4096));
 
 /** Encodes into a pooled buffer, which must never be transferred. */
 export function encodeCommand({ origin, sequence, principal, idempotency, operation }: Command): Uint8Array {

@@ -13,7 +13,8 @@
 
 import { randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { decode, encodePooled, encodeWithPrefix } from "../../../base/cbor/codec.ts";
+import { decode, encode, encodePooled, encodeWithPrefix } from "../../../base/cbor/codec.ts";
+import { putUint32 } from "../../../kv/rows/keys.ts";
 import type { HardState, SnapshotMetadata } from "../../../raft/types.ts";
 import { checksum, checksumBytes } from "../checksum.ts";
 import { type ChainLink } from "../record.ts";
@@ -126,25 +127,35 @@ export function sealWrite(
   metadata: WriteMetadata | null,
   records: readonly Buffer[],
 ): { readonly bytes: Buffer; readonly offsets: readonly number[] } {
-  const packed = metadata === null ? null : encodePooled(packMetadata(metadata));
-  const write = Buffer.allocUnsafe(writeBytesOf(packed?.length ?? 0, records));
+  const packed = encodeMetadata(metadata);
+  const write = Buffer.allocUnsafe(writeBytesOf(packed.length, records));
   const offsets: number[] = [];
-  let at = write.writeUInt32BE(packed?.length ?? 0, writeHeadBytes);
-  if (packed !== null) {
-    write.set(packed, at);
-    at += packed.length;
-  }
+  let at = putWithLength(write, writeHeadBytes, packed);
   for (const record of records) {
     offsets.push(at);
-    at = write.writeUInt32BE(record.length, at);
-    write.set(record, at);
-    at += record.length;
+    at = putWithLength(write, at, record);
   }
   write.set(marker);
-  write.writeUInt32BE(write.length - writeHeadBytes, markerBytes);
-  write.writeUInt32BE(crc32(write.subarray(writeHeadBytes)), bodyCrcOffset);
-  write.writeUInt32BE(headCrc(write, position), headCrcOffset);
+  putUint32(write, markerBytes, write.length - writeHeadBytes);
+  putUint32(write, bodyCrcOffset, crc32(write.subarray(writeHeadBytes)));
+  putUint32(write, headCrcOffset, headCrc(write, position));
   return { bytes: write, offsets };
+}
+
+/** The metadata of nearly every write. */
+const unchangedMetadata = encode(packMetadata({ hardState: null, start: null, after: null }));
+
+function encodeMetadata(metadata: WriteMetadata | null): Uint8Array {
+  if (metadata === null) return new Uint8Array(0);
+  const { hardState, start, after } = metadata;
+  return (hardState ?? start ?? after) === null ? unchangedMetadata : encodePooled(packMetadata(metadata));
+}
+
+/** Returns the offset after `part`. */
+function putWithLength(write: Buffer, offset: number, part: Uint8Array): number {
+  putUint32(write, offset, part.length);
+  write.set(part, offset + lengthBytes);
+  return offset + lengthBytes + part.length;
 }
 
 function writeBytesOf(metadataBytes: number, records: readonly Buffer[]): number {
