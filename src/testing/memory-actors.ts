@@ -181,7 +181,7 @@ export class MemoryActors {
     this.#log.onApplied(appliedIndex);
     this.#log.receive(effects.toLog);
     for (const message of effects.toStore) this.#toStore.push({ kind: "raft", message });
-    publishCounters(this.#raft, this.counters, 0);
+    publishCounters(this.#raft, this.counters);
     if (effects.toIngress.length > 0) this.#toIngress.push({ kind: "raft", messages: effects.toIngress });
   }
 

@@ -64,7 +64,8 @@ export function isApplyBehind(state: RaftState): boolean {
 }
 
 export function progressOfMember(state: RaftState, nodeId: NodeId): Progress | undefined {
-  return state.progress.find((progress) => progress.id === nodeId);
+  for (const progress of state.progress) if (progress.id === nodeId) return progress;
+  return undefined;
 }
 
 /** The recently active voter with the highest `matchIndex`, other than this node. */

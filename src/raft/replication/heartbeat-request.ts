@@ -45,6 +45,7 @@ export function broadcastHeartbeat(state: RaftState): void {
 
 /** Sends the current read round to the followers that lack it. If `thrifty`, spares may be skipped. */
 export function sendDueRound(state: RaftState, thrifty: boolean): void {
+  if (state.reads.confirming.length === 0) return;
   for (const progress of state.progress) {
     if (lacksRound(state, progress) && !(thrifty && mayDeferRound(state, progress))) sendHeartbeat(state, progress);
   }

@@ -176,7 +176,7 @@ export class SteppedNode {
   /** The counters that its raft actor would publish now. */
   get counters(): SharedCounters {
     const counters = new SharedCounters(createCounterMemory());
-    publishCounters(this.#raft, counters, 0);
+    publishCounters(this.#raft, counters);
     return counters;
   }
 

@@ -88,7 +88,7 @@ describe("a voter that waits for a newcomer", () => {
     const raft = await SteppedRaft.start({ ...snapshotAt(0), lastIncludedTerm: 0, configuration: emptyConfiguration });
     const counters = new SharedCounters(createCounterMemory());
     const isAwaiting = (): boolean => {
-      publishCounters(raft.state, counters, 0);
+      publishCounters(raft.state, counters);
       return awaitsSnapshot(counters);
     };
     expect(isAwaiting()).to.equal(false);
