@@ -3,13 +3,15 @@
  * Requests over node:http: what counts as sent, and errors that arrive after the caller has stopped waiting.
  */
 
-import { getEventListeners } from "node:events";
-import { Agent, type IncomingMessage } from "node:http";
+import { getEventListeners, once } from "node:events";
+import { Agent, createServer as createHttpServer, type IncomingMessage } from "node:http";
+import { type AddressInfo, createServer } from "node:net";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { StoreClient } from "../../../../src/client/store-client.ts";
 import { NodeTransport, send } from "../../../../src/client/transport/node-transport.ts";
 import { Cancellation, TransportError, type TransportRequest } from "../../../../src/client/transport/transport.ts";
+import { openFastPath } from "../../../../src/server/http/fast-path/fast-path.ts";
 import { type FakeNode, startFakeNode } from "../../../support/client/fake-node.ts";
 import { startProgram } from "../../../support/client/program.ts";
 import { failureOf, untilTrue } from "../../../support/until.ts";
@@ -23,7 +25,7 @@ describe("the transport over node:http", () => {
     return node;
   }
 
-  function requestTo(node: FakeNode, more: Partial<TransportRequest> = {}): TransportRequest {
+  function requestTo(node: Pick<FakeNode, "endpoint">, more: Partial<TransportRequest> = {}): TransportRequest {
     const endpoint = new URL(node.endpoint);
     const cancellation = new Cancellation();
     return { method: "PUT", endpoint, path: "/key/a", headers: {}, background: false, cancellation, ...more };
@@ -100,6 +102,54 @@ describe("the transport over node:http", () => {
       expect(await failureOf(read)).to.be.instanceOf(Error);
     });
   }
+
+  it("keeps small key requests on the node's fast path, whatever else it sends", async () => {
+    const served: string[] = [];
+    const http = createHttpServer((request, response) => request.resume().on("end", () => response.end()));
+    const server = createServer((socket) =>
+      openFastPath(socket, {
+        headerBytesMax: 16_384,
+        serveHttp: () => http.emit("connection", socket),
+        onRequest({ method }, response) {
+          served.push(method);
+          response.writeHead(204, []);
+          response.end();
+        },
+      }),
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const node = { endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+    const transport = new NodeTransport();
+    open.push(transport, server);
+    for (const request of [
+      { method: "POST", path: "/session" },
+      { method: "PUT", body: new Uint8Array(256) },
+      { method: "POST", path: "/batch" },
+      { method: "GET" },
+      { method: "PUT", body: new Uint8Array(100_000) },
+      { method: "DELETE" },
+      { method: "POST", path: "/increment/a?by=1" },
+      { method: "GET" },
+    ] as const)
+      await (await transport.request(requestTo(node, request))).whole(0);
+    expect(served).to.deep.equal(["PUT", "GET", "DELETE", "POST", "GET"]);
+  });
+
+  it("closes the idle connections of both pools", async () => {
+    const sockets = new Set<unknown>();
+    const node = await startFakeNode((_, response) => {
+      sockets.add(response.socket);
+      response.end();
+    });
+    const transport = new NodeTransport();
+    open.push(node, transport);
+    for (const connections of [2, 4]) {
+      for (const path of ["/key/a", "/txn", "/key/b", "/lease"])
+        await (await transport.request(requestTo(node, { path }))).whole(0);
+      expect(sockets.size).to.equal(connections);
+      transport.closeIdle(new URL(node.endpoint));
+    }
+  });
 
   it("fails if the server switches to another protocol", async () => {
     const node = await startFakeNode((_, response) => {

@@ -129,6 +129,8 @@ describe("a client with silent connections", () => {
     const host = await startHost();
     const client = clientOf([host]);
     await fillPool(client, 3);
+    // Key requests have a pool of their own. The host's response lacks a revision.
+    await failureOf(client.get("a"));
     host.vanish();
     const failure = failureOf(client.put("a", "1"));
     await host.untilHeld(1);
