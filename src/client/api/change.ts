@@ -5,9 +5,9 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type JsonObject } from "../call/response.ts";
-import { bytesOf, requiredBytesIn } from "../support/bytes.ts";
+import { requiredBytesIn } from "../support/bytes.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
-import { parseJson } from "../support/parse-json.ts";
+import { parseJsonLine } from "../support/parse-json.ts";
 import { anyItemOf, type Item, itemOf, type KeyHead, objectOf } from "./item.ts";
 import { positionOf } from "./watch-position.ts";
 
@@ -29,11 +29,11 @@ export type Change =
 
 /** Throws a BalsaError `INTERNAL` for an unknown event kind: it may be a change, which must not be skipped. */
 export function changeOf({ id, event }: StreamEvent, data: string): Change {
-  const fields = objectOf(parseJson(bytesOf(data)), "event");
+  const fields = objectOf(parseJsonLine(data), "event");
   const revision = positionOf(id)?.revision ?? 0;
-  const common = { revision, id, key: requiredBytesIn(fields, "key"), ...previousOf(fields) };
-  if (event === "delete") return { ...common, kind: "delete" };
-  if (event === "put") return { ...common, kind: "put", item: itemOf(fields) };
+  const key = requiredBytesIn(fields, "key");
+  if (event === "delete") return { revision, id, key, ...previousOf(fields), kind: "delete" };
+  if (event === "put") return { revision, id, key, ...previousOf(fields), kind: "put", item: itemOf(fields) };
   throw new BalsaError("INTERNAL", `the node sends events of an unknown kind: ${event}`);
 }
 

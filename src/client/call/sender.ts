@@ -150,9 +150,10 @@ export class Sender {
     let endpoint = at;
     let { path } = call;
     for (let redirects = 0; ; redirects++) {
+      const sent = path === call.path ? call : { ...call, path };
       const response = await (hasCredentials(endpoint)
-        ? this.#sendWithPassword(endpoint, { ...call, path }, timeouts, send)
-        : this.#sendRequest(endpoint, { ...call, path }, this.#credentialsFor(endpoint, call), timeouts, send));
+        ? this.#sendWithPassword(endpoint, sent, timeouts, send)
+        : this.#sendRequest(endpoint, sent, this.#credentialsFor(endpoint, call), timeouts, send));
       if ("body" in response && isTemporaryProxyPage(response)) throw new ProxyError(response, endpoint);
       const location =
         response.status === 307 || response.status === 308 ? response.headers.get("location") : undefined;
@@ -289,11 +290,11 @@ export class Sender {
       endpoint,
       path,
       headers: {
+        "balsa-timeout": `${attemptMs}ms`,
         ...headers,
         ...credentials,
         ...expected,
         ...requestIdHeaders(retryPolicy),
-        "balsa-timeout": `${attemptMs}ms`,
       },
       body,
       timeoutMs: remainingMs + graceMs,

@@ -10,6 +10,7 @@ import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { backgroundLookup } from "../../base/dns/lookup.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
+import { merged } from "../support/merged.ts";
 import { portOf, prefixOf } from "./endpoints.ts";
 import type { TransportRequest } from "./transport.ts";
 
@@ -18,7 +19,6 @@ const connectMsMax = 1_000;
 
 /** Calls `onConnected` once the request can reach the node. The caller handles its errors, and ends it. */
 export function openRequest(options: TransportRequest, agent: Agent, onConnected: () => void): ClientRequest {
-  const isSecure = options.endpoint.protocol === "https:";
   let isResolving = false;
   // Unless the call is in the background, its timer keeps the process alive.
   const request = start(options, agent, (host, query, callback) => {
@@ -28,35 +28,37 @@ export function openRequest(options: TransportRequest, agent: Agent, onConnected
       callback(...result);
     });
   });
+  request.on("socket", (socket) => {
+    if (options.background) socket.unref();
+    // With TLS, no part of the request is sent before the node's certificate is verified.
+    if (socket.connecting)
+      socket.once(options.endpoint.protocol === "https:" ? "secureConnect" : "connect", onConnected);
+    // A socket that failed immediately, for example without a network, was never connected.
+    else if (!socket.destroyed) onConnected();
+  });
+  if (!request.reusedSocket) watchConnecting(request, options, () => isResolving);
+  return request;
+}
+
+function watchConnecting(request: ClientRequest, options: TransportRequest, isResolving: () => boolean): void {
   let connecting = limitConnecting(request, options);
   request.once("error", (error) => {
-    if (isResolving) error.message += ", while waiting for DNS";
+    if (isResolving()) error.message += ", while waiting for DNS";
   });
   request.on("close", () => connecting.cancel());
   request.on("socket", (socket) => {
-    if (options.background) socket.unref();
-    const connected = (): void => {
-      onConnected();
-      connecting.cancel();
-    };
-    if (socket.connecting) {
-      if (isResolving) {
-        if (options.limitsLookup !== true) connecting.cancel();
-        socket.once("lookup", () => {
-          connecting.cancel();
-          if (!socket.destroyed) connecting = limitConnecting(request, options);
-        });
-      }
-      // The machine is up, so the connect timeout ends: a handshake takes several round trips, and the node may be
-      // busy.
-      socket.once("connect", () => connecting.cancel());
-      // With TLS, no part of the request is sent before the node's certificate is verified.
-      socket.once(isSecure ? "secureConnect" : "connect", connected);
+    if (socket.destroyed) return;
+    if (!socket.connecting) return connecting.cancel();
+    if (isResolving()) {
+      if (options.limitsLookup !== true) connecting.cancel();
+      socket.once("lookup", () => {
+        connecting.cancel();
+        if (!socket.destroyed) connecting = limitConnecting(request, options);
+      });
     }
-    // A socket that failed immediately, for example without a network, was never connected.
-    else if (!socket.destroyed) connected();
+    // The machine is up, so the connect timeout ends: a handshake takes several round trips, and the node may be busy.
+    socket.once("connect", () => connecting.cancel());
   });
-  return request;
 }
 
 function limitConnecting(request: ClientRequest, { background }: TransportRequest): ClockTimer {
@@ -71,16 +73,23 @@ function start(
   agent: Agent,
   lookup: LookupFunction,
 ): ClientRequest {
-  const { protocol } = endpoint;
-  const length = body === undefined ? {} : { "content-length": String(body.byteLength) };
-  const to = { protocol, host: hostOf(endpoint), port: portOf(endpoint), path: `${prefixOf(endpoint)}${path}` };
+  const options = {
+    agent,
+    lookup,
+    protocol: endpoint.protocol,
+    host: hostOf(endpoint),
+    port: portOf(endpoint),
+    path: `${prefixOf(endpoint)}${path}`,
+    method,
+    headers: merged(headers, body === undefined ? {} : { "content-length": String(body.byteLength) }),
+  };
   try {
-    return guardRequest(startRequest({ agent, lookup, ...to, method, headers: { ...headers, ...length } }));
+    return guardRequest(startRequest(options));
   } catch (cause) {
     throw new BalsaError("BAD_REQUEST", `the request cannot be sent: ${String(cause)}`);
   }
 }
 
 export function hostOf({ hostname }: URL): string {
-  return hostname.replace(/^\[|\]$/g, "");
+  return hostname.startsWith("[") ? hostname.slice(1, -1) : hostname;
 }
