@@ -140,7 +140,7 @@ export class Dispatcher {
     onApplied: OnApplied<Request>,
   ): void {
     const write = authorizedWrite(call, operation, redirect);
-    const submission = idempotency === undefined ? write : { ...write, idempotency: scopedTo(call.grant, idempotency) };
+    const submission = idempotency === undefined ? write : { idempotency: scopedTo(call.grant, idempotency), ...write };
     const timeoutMs = this.timeoutMsOf(call);
     if (!this.#gate?.delays(operation)) return this.submit(call, submission, timeoutMs, deliverApplied, onApplied);
     const { request } = call;

@@ -6,7 +6,7 @@
 
 import { type Clock, type ClockTimer, systemClock } from "../../../base/async/clock.ts";
 import type { KeyChange } from "../../../kv/state-view.ts";
-import { itemObject, textOrBase64 } from "../../parse/item-json.ts";
+import { itemObject, itemText, textOrBase64 } from "../../parse/item-json.ts";
 import { type ChangeEncoder, type ChangeEvent, type WatchSink } from "../../service/watch/sink.ts";
 
 /** Milliseconds after which an EventSource reconnects when its stream ends. */
@@ -134,10 +134,15 @@ function createEncoders(withPrevious: boolean): Encoders {
   };
 }
 
-function encodeChange({ revision, key, record, previous }: KeyChange, id: string, withPrevious: boolean): Buffer {
+function encodeChange(change: KeyChange, id: string, withPrevious: boolean): Buffer {
+  const data = dataOf(change, withPrevious ? change.previous : null);
+  return Buffer.from(`id: ${id}\nevent: ${change.record === null ? "delete" : "put"}\ndata: ${data}\n\n`);
+}
+
+function dataOf({ revision, key, record }: KeyChange, previous: KeyChange["previous"]): string {
+  if (record !== null && previous === null) return itemText(key, record);
   const item = record === null ? { ...textOrBase64("key", key), modRevision: revision } : itemObject(key, record);
-  const data = withPrevious && previous !== null ? { ...item, prev: itemObject(key, previous) } : item;
-  return Buffer.from(`id: ${id}\nevent: ${record === null ? "delete" : "put"}\ndata: ${JSON.stringify(data)}\n\n`);
+  return JSON.stringify(previous === null ? item : { ...item, prev: itemObject(key, previous) });
 }
 
 /**
