@@ -11,7 +11,7 @@ type Stop = () => void;
 /** For one write at a time. */
 export class LastingWrites {
   readonly #startWatches: () => readonly Stop[];
-  #timer: NodeJS.Timeout | null = null;
+  #isCheckScheduled = false;
   #isWriting = false;
   #stops: readonly Stop[] = [];
 
@@ -22,8 +22,10 @@ export class LastingWrites {
 
   onStarted(): void {
     this.#isWriting = true;
-    this.#timer ??= setTimeout(() => {
-      this.#timer = null;
+    if (this.#isCheckScheduled) return;
+    this.#isCheckScheduled = true;
+    setTimeout(() => {
+      this.#isCheckScheduled = false;
       if (this.#isWriting) this.#stops = this.#startWatches();
     }, checkMs).unref();
   }
