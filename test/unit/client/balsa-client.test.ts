@@ -75,6 +75,8 @@ describe("BalsaClient", () => {
       "a/%2Eb/%2E%2E%2E/c",
     ];
     for (const path of paths) expect(keyPath(decodeURIComponent(path))).to.equal(`/key/${path}`);
+    for (const key of ["a", "a/b-c_~", "/", "/a", "a/", "a//b", "a\n", "é"])
+      expect(keyPath(key)).to.equal(keyPath(Buffer.from(key)));
     expect(keyPath(Uint8Array.from([0, 255, 0x25]))).to.equal("/key/%00%FF%25");
     const fake = await node(acceptPut);
     await clientOf([fake.endpoint]).put("..", "x");
