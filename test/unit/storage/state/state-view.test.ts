@@ -61,6 +61,31 @@ describe("the view of the state", () => {
     expect(rowsRead).to.equal(2);
   });
 
+  it("allocates no new cache for a read after a write", async () => {
+    const storage = new MemoryStateStorage();
+    const cells = new Cells();
+    const original = SharedArrayBuffer;
+    let caches = 0;
+    globalThis.SharedArrayBuffer = new Proxy(original, {
+      construct(target, parameters) {
+        caches += 1;
+        return Reflect.construct(target, parameters);
+      },
+    });
+    try {
+      const view = viewOn(storage, cells);
+      let meta = emptyMeta;
+      for (const value of ["1", "2", "3"]) {
+        ({ meta } = await apply(storage, meta, [put("a", value)]));
+        cells.revisionApplied = meta.revision;
+        expect(read(view, "a").value).to.equal(value);
+      }
+    } finally {
+      globalThis.SharedArrayBuffer = original;
+    }
+    expect(caches).to.equal(1);
+  });
+
   it("returns each value with a revision at which it was current, and never goes back", async () => {
     const storage = new MemoryStateStorage();
     const cells = new Cells();
