@@ -41,6 +41,9 @@ export class MemoryView implements StateView {
   openViews = 0;
   /** The rows that the cursors of read views have returned. */
   scannedRows = 0;
+  /** The cursors that read views have opened, and how many of them are still open. */
+  seeks = 0;
+  openCursors = 0;
 
   constructor() {
     this.#view = new RowStateView(
@@ -117,6 +120,8 @@ export class MemoryView implements StateView {
         }
         const generation = this.#generation;
         const cursor = view.scan(scan);
+        this.seeks++;
+        this.openCursors++;
         return {
           next: async (rowsMax) => {
             if (generation !== this.#generation) throw new ReadViewClosedError();
@@ -124,7 +129,10 @@ export class MemoryView implements StateView {
             this.scannedRows += rows.length;
             return rows;
           },
-          close: () => cursor.close(),
+          close: () => {
+            this.openCursors--;
+            return cursor.close();
+          },
         };
       },
       close: async () => {

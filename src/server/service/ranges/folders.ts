@@ -1,6 +1,7 @@
 /**
  * @module
- * Lists one level of a prefix. The store has no folders: a scan that meets one continues at its end.
+ * Lists one level of a prefix. The store has no folders: a scan that meets one continues at its end. Small folders
+ * are read through instead, because a seek costs as much as several rows.
  */
 
 import { compareBytes, type KeyRange, successorOf } from "../../../kv/rows/keys.ts";
@@ -17,6 +18,10 @@ export interface Folders {
 
 /** Starting a scan counts as this many rows of a step. */
 const rowsPerSeek = 16;
+/** A scan reads through folders while it reads at most this much per item that it returns. */
+const smallFolder = { rows: 8, bytes: 8192 };
+/** A seek hides the folder's size. So a longer read samples the sizes after this many seeks, and at each doubling. */
+const seeksBeforeSample = 8;
 
 /** The key up to and including its first delimiter after the prefix; undefined if it has none there. */
 export function folderOf(key: Uint8Array, folders: Folders | undefined): Uint8Array | undefined {
@@ -44,8 +49,12 @@ export class FolderCursor implements RangeCursor {
   readonly #query: RangeQuery;
   readonly #folders: Folders;
   #cursor: RangeCursor;
-  /** Doubles until the next seek, so a scan reads no more rows in vain than it has used. */
+  /** Doubles until the next seek, so the rows read in vain are in proportion to those used. */
   #rowsPerRead = 1;
+  /** The folder of the last item read, until the scan has left it. */
+  #openFolder: Uint8Array | undefined;
+  /** The seeks since the scan has last read through small folders. */
+  #seeks = 0;
 
   constructor(view: ReadView, query: RangeQuery, folders: Folders) {
     this.#view = view;
@@ -56,17 +65,27 @@ export class FolderCursor implements RangeCursor {
 
   async next({ rowsMax, bytesMax }: StepBounds): Promise<RangeStep> {
     const items: KeyItem[] = [];
-    for (let rows = 0, bytes = 0; rows < rowsMax && bytes < bytesMax; ) {
-      const wanted = Math.min(this.#rowsPerRead, rowsMax - rows);
+    for (let rows = 0, bytes = 0; bytes < bytesMax; ) {
+      const wanted = Math.min(this.#rowsPerRead, rowsMax);
+      if (rows + wanted > rowsMax) break;
       const step = await this.#cursor.next({ rowsMax: wanted, bytesMax: bytesMax - bytes });
-      const openFolder = this.#collect(step.items, items);
+      const found = step.items.filter(({ key }) => this.#enter(key));
+      items.push(...found);
       if (step.done) return { items, done: true };
-      if (openFolder === undefined) this.#rowsPerRead += wanted;
-      else await this.#seekPast(openFolder);
+      const readBytes = step.items.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+      rows += wanted;
+      bytes += readBytes;
+      // The last folder may be of any size.
+      const passed = found.length - 1;
+      const areSmall = wanted <= passed * smallFolder.rows && readBytes <= passed * smallFolder.bytes;
+      if (areSmall) this.#seeks = 0;
+      if (this.#openFolder === undefined || areSmall) this.#rowsPerRead = 2 * wanted;
+      else {
+        await this.#seekPast(this.#openFolder);
+        rows += rowsPerSeek;
+      }
       // A short read may have used up the step on rows that produce no item.
       if (step.items.length < wanted) break;
-      rows += wanted + (openFolder === undefined ? 0 : rowsPerSeek);
-      for (const { key, value } of step.items) bytes += key.length + (value?.length ?? 0);
     }
     return { items, done: false };
   }
@@ -75,21 +94,20 @@ export class FolderCursor implements RangeCursor {
     return this.#cursor.close();
   }
 
-  /** Returns the folder of the last item read, if it has one. */
-  #collect(read: readonly KeyItem[], items: KeyItem[]): Uint8Array | undefined {
-    let previous: Uint8Array | undefined;
-    for (const item of read) {
-      const folder = folderOf(item.key, this.#folders);
-      if (folder === undefined || previous === undefined || compareBytes(folder, previous) !== 0) items.push(item);
-      previous = folder;
-    }
-    return previous;
+  /** Moves to the key. Returns false if it is in the same folder as the previous one. */
+  #enter(key: Uint8Array): boolean {
+    const previous = this.#openFolder;
+    this.#openFolder = folderOf(key, this.#folders);
+    return this.#openFolder === undefined || previous === undefined || compareBytes(this.#openFolder, previous) !== 0;
   }
 
   async #seekPast(folder: Uint8Array): Promise<void> {
     const passed = this.#cursor;
     this.#cursor = this.#view.range({ ...this.#query, range: rangeAfter(folder, this.#query, this.#folders) });
-    this.#rowsPerRead = 1;
+    this.#openFolder = undefined;
+    this.#seeks++;
+    const isSample = this.#seeks >= seeksBeforeSample && Number.isInteger(Math.log2(this.#seeks));
+    this.#rowsPerRead = isSample ? 2 * smallFolder.rows : 1;
     await passed.close();
   }
 }

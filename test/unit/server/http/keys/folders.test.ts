@@ -94,14 +94,30 @@ describe("http: listings with a delimiter", () => {
         }
         return stage.node.view.scannedRows - before;
       };
-      const few = await rowsReadWith(4);
+      const few = await rowsReadWith(20);
       expect(few).to.be.within(200, 400);
       expect(await rowsReadWith(100)).to.be.at.most(few);
     });
 
+  for (const order of ["asc", "desc"] as const)
+    for (const [name, folders, sizeOf, rowsMax, seeksMax] of [
+      ["read through small folders", 600, () => 2, 1200, 9],
+      ["skip large folders", 100, () => 20, 180, 101],
+      ["skip a large folder among small ones", 600, (at: number) => (at === 300 ? 2000 : 1 + (at % 3)), 1500, 18],
+    ] as const)
+      it(`${name} (${order})`, async () => {
+        const names = numbered(folders).map((each) => `${each}/`);
+        stage.put(names.flatMap((folder, at) => numbered(sizeOf(at)).map((key) => folder + key)));
+        const view = Object.assign(stage.node.view, { scannedRows: 0, seeks: 0 });
+        const page = await stage.client.keysPage({ prefix: "" }, { delimiter: "/", order, limit: 1000 });
+        expect(page.folders?.map(latin1)).to.deep.equal(order === "asc" ? names : names.reverse());
+        expect(view.scannedRows).to.be.at.most(rowsMax);
+        expect(view.seeks).to.be.at.most(seeksMax);
+      });
+
   it("keep each step small, and its view fixed while writes go on", async () => {
     const names = numbered(40).map((name) => `${name}/a`);
-    const revision = stage.put(names);
+    const revision = stage.put(names.flatMap((name) => [name, ...numbered(20).map((key) => name + key)]));
     const view = stage.node.view.readView();
     const query = { range: rangeOfPrefix(bytes("")), order: "asc", values: false, revision } as const;
     const cursor = new FolderCursor(view, query, { delimiter: bytes("/"), prefixLength: 0 });
