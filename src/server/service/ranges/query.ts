@@ -19,6 +19,11 @@ import { type Listed, PackedSelector } from "./packed-selector.ts";
 const scanStep = { rowsMax: 256, bytesMax: 128 * 1024 };
 /** Reading a little beyond a small limit often reaches the end of the range, which saves counting it. */
 const scanRowsMin = 16;
+/**
+ * A page's range usually lacks only the few pages that other nodes have served since this node's last count. So its
+ * count first spends up to this many times the page's own steps on those.
+ */
+const leadPages = 8;
 /** What an item counts beyond `itemBytes`: its object while it is not packed, and its share of the encoded response. */
 const itemOverheadBytes = 192;
 
@@ -96,19 +101,21 @@ export class Query implements SteppedView {
     const heldBytes = (): number => this.#resultBytes + selector.bytes + selector.size * itemOverheadBytes;
     const query: RangeQuery = { range, revision, order: isByKey ? read.order : "asc", values: needsValues(read) };
     let visited = 0;
+    let steps = 0;
     let last: KeyItem | undefined;
     // One item beyond the page shows that more follow.
     const isComplete = await this.#scan(query, isPage ? limit + 1 : Infinity, async (items) => {
       for (const item of items) selector.add(item);
       last ??= items[limit - 1 - visited];
       visited += items.length;
+      steps++;
       this.#hold(heldBytes());
       if (selector.needsTrim) await selector.trim(() => this.pause());
       return true;
     });
     const { items, more, count: scanned } = selector.finish();
     this.#resultBytes = heldBytes();
-    const count = isComplete ? scanned : await counts.count(this, range, revision);
+    const count = isComplete ? scanned : await counts.count(this, range, revision, leadPages * steps);
     if (isPage && more && last !== undefined) counts.remember(rangeAfter(read, last.key), revision, count - limit);
     return { items, count, more };
   }

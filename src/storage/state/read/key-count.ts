@@ -4,8 +4,9 @@
  */
 
 import { crc32 } from "node:zlib";
-import { keyOfCurrent } from "../../../kv/rows/keys.ts";
+import { keyOfCurrent, successorOf } from "../../../kv/rows/keys.ts";
 import { isDeletedRow, modRevisionOfRow, recordOfRow, verifyRecord } from "../../../kv/rows/record.ts";
+import type { CountPause } from "../../../kv/state-view.ts";
 import type { Row, RowCursor } from "../state-storage.ts";
 import type { HistoryReader } from "./history-reader.ts";
 import { PastSearch } from "./past-search.ts";
@@ -17,15 +18,16 @@ const searchStepsMax = 64;
 export interface CountOptions {
   readonly history: HistoryReader;
   readonly revision: number;
-  readonly pause: () => Promise<void>;
+  readonly pause: CountPause;
 }
 
-/** `cursor` returns current rows, which may have gaps. Throws `RecordFormatError`. */
+/** `cursor` returns current rows in ascending order, which may have gaps. Throws `RecordFormatError`. */
 export async function countKeys(cursor: RowCursor, options: CountOptions): Promise<number> {
   let count = 0;
   for (let isFirst = true; ; isFirst = false) {
     const rows = await cursor.next(rowsPerStep);
-    if (rows.length === 0) return count;
+    const last = rows.at(-1);
+    if (last === undefined) return count;
     const changed: Row[] = [];
     for (const row of rows) {
       verifyRecord(keyOfCurrent(row.key), row.value, crc32, row.gaps);
@@ -34,7 +36,8 @@ export async function countKeys(cursor: RowCursor, options: CountOptions): Promi
     }
     count += await countChanged(changed, options);
     // A small range needs no pause.
-    if (!isFirst || rows.length === rowsPerStep) await options.pause();
+    if (!isFirst || rows.length === rowsPerStep)
+      await options.pause({ to: successorOf(keyOfCurrent(last.key)), count });
   }
 }
 

@@ -46,10 +46,10 @@ async function select(node: TestNode, read: RangeRead): Promise<Selected> {
 /** Lists `k/` page by page, and checks the count of each page. `nodeFor` chooses the node of a page. */
 async function listAll(changes: Partial<RangeRead>, nodeFor: (page: number) => TestNode): Promise<void> {
   let read = rangeRead("k/", { limit: pageKeys, ...changes });
-  for (let page = 0; page < keys / pageKeys; page++) {
+  for (let page = 0; page < keys / read.limit; page++) {
     const { items, count, more } = await select(nodeFor(page), read);
-    const remaining = keys - page * pageKeys;
-    expect([items.length, count, more]).to.deep.equal([pageKeys, remaining, remaining > pageKeys]);
+    const remaining = keys - page * read.limit;
+    expect([items.length, count, more]).to.deep.equal([read.limit, remaining, remaining > read.limit]);
     const last = items.at(-1)?.key ?? read.range.from;
     read = {
       ...read,
@@ -71,6 +71,12 @@ describe("service: range queries", () => {
       const nodes = [filledNode(keys), filledNode(keys), filledNode(keys)] as const;
       await listAll({ revision: 1 }, (page) => nodes[page % 3] ?? nodes[0]);
       for (const node of nodes) expect(node.state.scannedRows).to.be.within(keys, 2.2 * keys);
+    });
+
+    it("in large pages on three nodes in turn", async () => {
+      const nodes = [filledNode(keys), filledNode(keys), filledNode(keys)] as const;
+      await listAll({ revision: 1, limit: 500 }, (page) => nodes[page % 3] ?? nodes[0]);
+      for (const node of nodes) expect(node.state.scannedRows).to.be.within(keys, 2 * keys);
     });
 
     it("while another listing is far ahead", async () => {
