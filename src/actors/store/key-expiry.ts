@@ -17,9 +17,11 @@ import { encodeCommand } from "../../storage/format/command.ts";
 import type { StoreProposalResponse, WallTime } from "../protocol/raft-store.ts";
 import { createKeyExpiry, isInstalling, type KeyExpiry, type StoreState } from "./state.ts";
 
-/** The limits of one read, and so of one proposal. Most scans find few keys, and read the rest in vain. */
+/** The limits of one read, and so of one proposal. */
 const rowsMax = 1024;
 const bytesMax = 256 * 1024;
+/** The limit of a scan's first read. Most scans find few due keys, and read the rest in vain. */
+const firstRowsMax = 32;
 const firstKey = new Uint8Array(0);
 
 /** Called when the leadership changes: an earlier proposal may be lost. */
@@ -54,7 +56,8 @@ export function startKeyExpiry(state: StoreState): void {
   const { nextScanTime, nextKey, now } = keyExpiry;
   if (now !== null && now >= nextScanTime) {
     keyExpiry.waitsFor = "read";
-    const range = { from: expiryKey(nextScanTime, nextKey), to: rangeOf(rowPrefixes.expiry).to, rowsMax, bytesMax };
+    const limits = { rowsMax: isFirstRead(keyExpiry) ? firstRowsMax : rowsMax, bytesMax };
+    const range = { from: expiryKey(nextScanTime, nextKey), to: rangeOf(rowPrefixes.expiry).to, ...limits };
     outbox.tasks.push({ kind: "readExpiring", range });
     return;
   }
@@ -64,10 +67,21 @@ export function startKeyExpiry(state: StoreState): void {
   outbox.toRaft.push({ kind: "nextKeyExpiry", time: nextScanTime });
 }
 
+/** A scan starts at the time that was published to raft. */
+function isFirstRead({ published, nextScanTime }: KeyExpiry): boolean {
+  return published === nextScanTime;
+}
+
 export function onExpiringRead({ keyExpiry, outbox }: StoreState, rows: readonly Row[]): void {
   const { waitsFor, now } = keyExpiry;
   keyExpiry.waitsFor = null;
   if (waitsFor !== "read" || now === null) return;
+  const last = rows[firstRowsMax - 1];
+  if (isFirstRead(keyExpiry) && last !== undefined && decodeExpiryRow(last).expiresAt <= now) {
+    // More may be due. The read is repeated in full, so that they share one command.
+    keyExpiry.published = null;
+    return;
+  }
   const keys = takeDue(keyExpiry, rows, now);
   if (keys.length === 0) return;
   const command = encodeCommand({ origin: 0, sequence: 1, operation: { kind: "keysExpire", wallTime: now, keys } });
