@@ -40,7 +40,7 @@ const titles: Readonly<Record<Part, string>> = {
   listing: "Listing in pages of 500 keys through npm's etcd3, without TLS",
   scans: "Counting and listing many keys through npm's etcd3, without TLS",
   heavy: "Heavy requests through npm's etcd3, without TLS",
-  aged: "CPU time of one node for a call among deleted keys, and for the same call on fresh keys",
+  aged: "CPU time of one node for a call among deleted keys or with an old history, and for the same call without",
   sustained: "Sustained puts, without TLS",
   "sustained-128k": "Sustained puts of 128 KiB while Balsa drops history, without TLS",
   redis: "One Express app as three instances, on `auto` with a secret and on Redis",

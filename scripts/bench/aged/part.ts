@@ -1,7 +1,7 @@
 /**
  * @module
- * The part `aged`: whether a call costs more on a store with many deleted keys. The node runs in this process, whose CPU
- * time is exact to the microsecond.
+ * The part `aged`: whether a call costs more on a store with many deleted keys, or with an old history. The node runs
+ * in this process, whose CPU time is exact to the microsecond.
  */
 
 import { mkdtempSync } from "node:fs";
@@ -13,6 +13,7 @@ import type { Comparison } from "../comparison.ts";
 import { markdown } from "../report.ts";
 import { settle } from "../settle.ts";
 import { type AgedCase, type Scenario, type Side, scenarios } from "./cases.ts";
+import { startOldHistory } from "./old-history.ts";
 
 /** A call takes milliseconds, so each round has several. */
 const callsPerRound = 3;
@@ -27,6 +28,8 @@ export async function benchAged(stage: Stage, options: { keys: number; rounds: n
   const results: AgedResult[] = [];
   for (const scenario of scenarios)
     results.push(...(await measureScenario(stage, scenario, Math.ceil(options.keys / 5), options.rounds)));
+  const calls = options.rounds * callsPerRound;
+  results.push(await measureCase(await startOldHistory(stage, calls), calls));
   return renderAged(results);
 }
 
