@@ -11,6 +11,7 @@ export { BalsaError, StartError } from "./base/errors/balsa-error.ts";
 export type { LogFields, LogLine } from "./base/logger.ts";
 export { BalsaClient } from "./client/balsa-client.ts";
 export type * from "./client/index.ts";
+export { addOperation } from "./client/recipes/queue/adding/add-operation.ts";
 export { PermanentError } from "./client/recipes/queue/failure.ts";
 export { textOf } from "./client/support/bytes.ts";
 export type { Cluster, ClusterOptions } from "./cluster/options/cluster-options.ts";

@@ -10,6 +10,8 @@ export const reservedPrefix = "balsa/";
 export const cronPrefix = "cron/";
 /** Follows the key of a job's last tick, for the hash of the job. No encoded name ends with a bracket. */
 export const cronJobSuffix = "[job]";
+/** Starts the position of an item behind the front of its line. As a time, it is never due. */
+export const behindPrefix = "999999999999999-";
 
 /**
  * | kind | on a nearly full disk | a restore into a cluster that has the key |
@@ -45,6 +47,8 @@ const queueKeyKinds = new Map<string, QueueKeyKind>([
   ["held/", "record"],
   ["at/", "record"],
   ["timer/", "record"],
+  ["line/", "record"],
+  ["lead/", "record"],
   ["dead/", "record"],
   ["cancelled/", "record"],
   ["gate", "record"],

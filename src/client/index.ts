@@ -61,7 +61,8 @@ export type { Channel, ChannelOptions, SubscribeOptions } from "./recipes/channe
 export type { Leader, Leadership } from "./recipes/election.ts";
 export type { Followed } from "./recipes/follow.ts";
 export type { Lock } from "./recipes/lock.ts";
-export type { AddedItem } from "./recipes/queue/adder.ts";
+export { addOperation } from "./recipes/queue/adding/add-operation.ts";
+export type { AddedItem } from "./recipes/queue/adding/adder.ts";
 export type { Job } from "./recipes/queue/attempt.ts";
 export type { DeadItem } from "./recipes/queue/dead-items.ts";
 export { PermanentError } from "./recipes/queue/failure.ts";

@@ -71,7 +71,8 @@ export type Operation =
   | { readonly kind: "putAll"; readonly pairs: readonly KeyValue[] }
   /** All keys in the range, in one revision. Keys that changed after `modRevisionMax` stay: since cluster version 14. */
   | { readonly kind: "deleteRange"; readonly range: KeyRange; readonly modRevisionMax?: number | undefined }
-  | { readonly kind: "txn"; readonly transaction: Transaction }
+  /** `now`, since cluster version 15, is the proposer's wall clock. It dates the items that reach the front of a line. */
+  | { readonly kind: "txn"; readonly transaction: Transaction; readonly now?: number }
   /** Its result is never saved, so its command has no `idempotency`. Since cluster version 8. */
   | { readonly kind: "rangeTxn"; readonly transaction: RangeTransaction }
   /** Acknowledges and takes items of a work queue. Since cluster version 10. */

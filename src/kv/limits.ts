@@ -115,3 +115,6 @@ export const lastingTtlClusterVersion = 12;
 
 /** The first cluster version in which a queue's take copies an item's own options, and keeps a rate. */
 export const queueOptionsClusterVersion = 13;
+
+/** The first cluster version in which takes and transactions keep the lines of queues. */
+export const linesClusterVersion = 15;

@@ -9,7 +9,7 @@
  */
 
 import type { Operation } from "./command.ts";
-import { prefixOfQueue } from "./queue/take.ts";
+import { prefixOfQueue, queuePrefixOfKey } from "./queue/take.ts";
 import type { RangeCompare } from "./ranges/compare.ts";
 import { isSingleKey, operationsIn, type RangeOperation, type RangeTransaction } from "./ranges/transaction.ts";
 import { compareBytes, type KeyRange, successorOf } from "./rows/keys.ts";
@@ -109,6 +109,7 @@ function mayOperate(operation: Operation | TransactionOperation, permissions: Pe
   const { write } = permissions;
   switch (operation.kind) {
     case "put":
+      return "joinsLine" in operation ? covers(write, rangeOfJoin(operation.key)) : isCovered(write, operation.key);
     case "delete":
       return isCovered(write, operation.key);
     case "increment":
@@ -190,6 +191,11 @@ export function mayRunRangePart(operation: RangeOperation, permissions: Permissi
     case "txn":
       return mayTransactRanges(operation.transaction, permissions);
   }
+}
+
+/** The keys that a put with `joinsLine` may change: those of its queue. */
+export function rangeOfJoin(key: Uint8Array): KeyRange {
+  return rangeOfPrefix(queuePrefixOfKey(key) ?? key);
 }
 
 /** The range of one key. */

@@ -38,6 +38,8 @@ export type TransactionOperation =
       readonly ttlMs: number;
       /** Excludes a lease and `ttlMs`. Since cluster version 7. */
       readonly expiresAt?: number | undefined;
+      /** Appends a queue's waiting key to its item's line. Excludes a lease and an expiry. Since cluster version 15. */
+      readonly joinsLine?: true;
     }
   | { readonly kind: "get"; readonly key: Uint8Array }
   /** The items include their values only if `values` is true. */

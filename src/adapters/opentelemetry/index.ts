@@ -37,14 +37,15 @@ function createTracer(): Tracer {
   const operations = new Operations();
   // The app may register its provider later.
   const tracer = () => trace.getTracer("balsa");
-  const send = (queue: string, details: Attributes) =>
+  const produce = (operation: "send" | "create", queue: string, details: Attributes) =>
     operations.start(() => {
-      const attributes = { ...messagingAttributes("send", queue), ...details };
-      return tracer().startSpan(`send ${queue}`, { kind: SpanKind.PRODUCER, attributes });
+      const attributes = { ...messagingAttributes(operation, queue), ...details };
+      return tracer().startSpan(`${operation} ${queue}`, { kind: SpanKind.PRODUCER, attributes });
     });
   return {
-    add: (queue, id) => send(queue, { "messaging.message.id": id }),
-    addMany: (queue, count) => send(queue, { "messaging.batch.message_count": count }),
+    add: (queue, id) => produce("send", queue, { "messaging.message.id": id }),
+    create: (queue, id) => produce("create", queue, { "messaging.message.id": id }),
+    addMany: (queue, count) => produce("send", queue, { "messaging.batch.message_count": count }),
     attempt: (queue, { id, attempt, own }) =>
       operations.start(() => {
         const details = { "messaging.message.id": id, "messaging.balsa.message.attempt": attempt };
@@ -62,7 +63,7 @@ function createTracer(): Tracer {
   };
 }
 
-function messagingAttributes(operation: "send" | "process", queue: string): Attributes {
+function messagingAttributes(operation: "send" | "create" | "process", queue: string): Attributes {
   return {
     "messaging.system.name": "balsa",
     // The same attribute in earlier versions of the conventions.

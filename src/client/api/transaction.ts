@@ -46,6 +46,8 @@ export interface PutOperation {
   readonly lease?: string | undefined;
   /** Deletes the key at this time, by the leader's clock. Excludes `ttl` and `lease`. */
   readonly expires?: Date | undefined;
+  /** `addOperation` sets this for an item with an `orderingKey`. */
+  readonly joinsLine?: boolean | undefined;
 }
 
 export type RangeOperation = KeyRange & {
@@ -188,10 +190,17 @@ function operationToWire(operation: Operation): JsonObject {
   return { delete: "key" in target ? jsonField("key", target.key) : rangeFields(target) };
 }
 
-function putToWire({ key, value, lease, expires, ...ttlOptions }: PutOperation): JsonObject {
+function putToWire({ key, value, lease, expires, joinsLine, ...ttlOptions }: PutOperation): JsonObject {
   const ttlMs = ttlMsOfOptions(ttlOptions);
   const ttl = ttlMs === undefined ? undefined : `${ttlMs}ms`;
-  return { ...jsonField("key", key), ...valueField("value", value), ttl, lease, expires: expiresTextOf(expires) };
+  const fields = {
+    ...jsonField("key", key),
+    ...valueField("value", value),
+    ttl,
+    lease,
+    expires: expiresTextOf(expires),
+  };
+  return joinsLine === true ? { ...fields, joinsLine } : fields;
 }
 
 /** Throws a BalsaError `INTERNAL` for a malformed result. */

@@ -145,7 +145,7 @@ const putNames: OptionNames = {
 };
 /** The fields of a put in a transaction. Those of a listed item are allowed too, so that it can be passed unchanged. */
 export const putOperationNames: OptionNames = {
-  known: ["key", "value", "ttl", "ttlMs", "lease", "expires", "createRevision", "modRevision", "version"],
+  known: ["key", "value", "ttl", "ttlMs", "lease", "expires", "createRevision", "modRevision", "version", "joinsLine"],
   critical: ["key", "value", "ttl", "ttlMs", "lease", "expires"],
   rejected: { ...ttlAliases, condition: "conditions are in the transaction's if" },
 };

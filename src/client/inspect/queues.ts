@@ -213,7 +213,7 @@ export async function loadWaiting(
     if (waiting === undefined) return [];
     const { id, attempts, priority, error } = waiting;
     const text = typeof error === "string" ? error : undefined;
-    return { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.dueTimeOf(key) };
+    return { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
   });
   return { rows, next: page.next };
 }

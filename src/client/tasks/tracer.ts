@@ -28,6 +28,8 @@ export interface TracedAttempt {
 /** Each method starts a span, and returns undefined if that fails. */
 export interface Tracer {
   add(queue: string, id: string): TracedOperation | undefined;
+  /** For an item that the caller's transaction sends. */
+  create(queue: string, id: string): TracedOperation | undefined;
   addMany(queue: string, count: number): TracedOperation | undefined;
   attempt(queue: string, attempt: TracedAttempt): TracedOperation | undefined;
   tick(schedule: string, tick: Date): TracedOperation | undefined;

@@ -8,9 +8,10 @@
 
 import type { Condition, KeyValue, Operation } from "../command.ts";
 import { decodeCount, encodeCount } from "../count.ts";
-import { operationsMax } from "../limits.ts";
+import { linesClusterVersion, operationsMax } from "../limits.ts";
 import type { MetadataChange } from "../metadata.ts";
 import { draftTake } from "../queue/draft.ts";
+import { draftLineChanges } from "../queue/line-steps.ts";
 import { draftRangeTransaction } from "../ranges/draft.ts";
 import type { Rejection, Result } from "../result.ts";
 import { attachmentScan, currentScan, type KeyRange } from "../rows/keys.ts";
@@ -138,7 +139,7 @@ export function* prepare(execution: Execution, operation: Operation): Steps<Stag
       };
     }
     case "txn":
-      return yield* prepareTransaction(execution, operation.transaction);
+      return yield* prepareTransaction(execution, operation.transaction, operation.now);
     case "rangeTxn": {
       const draft = yield* draftRangeTransaction(execution, operation.transaction);
       if (draft.kind !== "draft") return unchanged(draft);
@@ -266,13 +267,18 @@ function newLeaseId({ batch, index }: Execution, position: number): LeaseId {
   return batch.leases.unusedId(index * operationsMax + position);
 }
 
-function* prepareTransaction(execution: Execution, transaction: Transaction): Steps<Staging> {
+/** A node that has not applied cluster version 15 yet gives no `now`. A new front then precedes the other due items. */
+function* prepareTransaction(execution: Execution, transaction: Transaction, now = 0): Steps<Staging> {
   const { batch, limits, itemsPerStep, revision } = execution;
   if (changesKeyTwice(transaction)) return unchanged({ kind: "keyChangedTwice" });
   const options = { limits, revision, newLeaseId: (position: number) => newLeaseId(execution, position), itemsPerStep };
   const draft = yield* draftTransaction(transaction, batch, options);
   if (draft.kind !== "draft") return unchanged(draft);
-  return stagingOf(execution, draft, { kind: "txn", succeeded: draft.succeeded, results: draft.results });
+  const hasLines = execution.clusterVersion >= linesClusterVersion;
+  const moves = hasLines ? yield* draftLineChanges(execution, transaction, draft, now) : [];
+  if (moves === null) return unchanged({ kind: "keyChangedTwice" });
+  const whole = { changes: [...draft.changes, ...moves], changedKeys: draft.changedKeys + moves.length };
+  return stagingOf(execution, whole, { kind: "txn", succeeded: draft.succeeded, results: draft.results });
 }
 
 function* preparePageDeletion(execution: Execution, range: KeyRange, modRevisionMax: number): Steps<Staging> {

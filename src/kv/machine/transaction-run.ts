@@ -45,6 +45,13 @@ export type DraftedChange =
   /** The keys with their current rows, or null for a row that must be read again. They can be iterated only once. */
   | { readonly kind: "delete"; readonly rows: Iterable<RowChange> };
 
+/** The state after a draft's changes. */
+export interface DraftedState {
+  present(key: Uint8Array): KeyRecord | undefined;
+  /** Also true for an absent key in a deleted range. */
+  hasChanged(key: Uint8Array): boolean;
+}
+
 export interface Draft {
   readonly kind: "draft";
   readonly succeeded: boolean;
@@ -53,6 +60,7 @@ export interface Draft {
   readonly changes: readonly DraftedChange[];
   /** How many keys they change. */
   readonly changedKeys: number;
+  readonly state: DraftedState;
 }
 
 export interface DraftOptions {
@@ -78,7 +86,7 @@ export function* draftTransaction(
   const done = yield* builder.run(transaction);
   if (builder.tooLarge !== null) return { kind: "tooLarge", what: builder.tooLarge };
   const { changes, changedKeys } = builder;
-  return { kind: "draft", ...done, changes, changedKeys };
+  return { kind: "draft", ...done, changes, changedKeys, state: builder };
 }
 
 /** Converts a record to the item that listings and transactions return. */
@@ -88,7 +96,7 @@ export function itemOf(key: Uint8Array, record: KeyRecord, values: boolean): Key
   return expiresAt === undefined ? item : { ...item, expiresAt };
 }
 
-class DraftBuilder {
+class DraftBuilder implements DraftedState {
   readonly changes: DraftedChange[] = [];
   changedKeys = 0;
   /** Set once a limit is exceeded. Everything after that is discarded. */
@@ -110,7 +118,7 @@ class DraftBuilder {
   }
 
   *run({ compares, success, failure }: Transaction): Steps<{ succeeded: boolean; results: TransactionResult[] }> {
-    const succeeded = compares.every((compare) => holdsFor(compare, this.#present(compare.key)));
+    const succeeded = compares.every((compare) => holdsFor(compare, this.present(compare.key)));
     const results: TransactionResult[] = [];
     for (const operation of succeeded ? success : failure) {
       results.push(yield* this.#execute(operation));
@@ -122,9 +130,11 @@ class DraftBuilder {
   *#execute(operation: TransactionOperation): Steps<TransactionResult> {
     switch (operation.kind) {
       case "put":
+        // `draftLineChanges` chooses the key of an item that joins a line.
+        if (operation.joinsLine) return { kind: "put", modRevision: this.#options.revision, leaseId: 0 };
         return this.#put(operation);
       case "get": {
-        const record = this.#present(operation.key);
+        const record = this.present(operation.key);
         return { kind: "get", item: record === undefined ? null : this.#item(operation.key, record, true) };
       }
       case "range":
@@ -140,7 +150,7 @@ class DraftBuilder {
 
   #put({ key, value, leaseId, ttlMs, expiresAt }: Extract<TransactionOperation, { kind: "put" }>): TransactionResult {
     const { revision } = this.#options;
-    const old = this.#present(key);
+    const old = this.present(key);
     const granted = ttlMs > 0 ? this.#options.newLeaseId(this.#grantedLeases++) : 0;
     const record: KeyRecord = {
       value,
@@ -226,10 +236,14 @@ class DraftBuilder {
     return this.#deletedBytes > (this.#source.draftBytesMax ?? 0) ? null : record.row;
   }
 
-  #present(key: Uint8Array): KeyRecord | undefined {
+  present(key: Uint8Array): KeyRecord | undefined {
     const drafted = this.#drafted.get(keyName(key));
     if (drafted !== undefined) return drafted.value ?? undefined;
     return this.#isDeleted(key) ? undefined : this.#source.present(key);
+  }
+
+  hasChanged(key: Uint8Array): boolean {
+    return this.#drafted.has(keyName(key)) || this.#isDeleted(key);
   }
 
   #isDeleted(key: Uint8Array): boolean {

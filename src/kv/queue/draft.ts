@@ -7,23 +7,28 @@
  * the name that it gets when it is due.
  */
 
-import { queueOptionsClusterVersion } from "../limits.ts";
+import { linesClusterVersion, queueOptionsClusterVersion } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
 import type { DraftedChange } from "../machine/transaction-run.ts";
 import type { Rejection } from "../result.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { NameRange } from "./heads.ts";
-import { itemRecordOf, ownFieldsOf, QueueKeys } from "./keys.ts";
+import { itemRecordOf, ownFieldsOf, QueueKeys, waiting } from "./keys.ts";
+import { behindPrefix, Lines } from "./lines.ts";
 import { RateWindow } from "./rate.ts";
 import { prefixOfQueue, type Take, type TakenItem, type TakeResult } from "./take.ts";
 
-const waiting = "index/waiting/";
 const timer = "timer/";
 /** "0" follows "/". Lowered priorities start with "~", behind any number of delayed items. */
 const waitingRanges: readonly NameRange[] = [
   [waiting, `${waiting}~`],
   [`${waiting}~`, "index/waiting0"],
+];
+/** Since cluster version 15, a take does not read the items behind the fronts of lines. "." follows "-". */
+const rangesAroundLines: readonly NameRange[] = [
+  [waiting, waiting + behindPrefix],
+  [waiting + behindPrefix.replace("-", "."), "index/waiting0"],
 ];
 const timerRange: NameRange = [timer, "timer0"];
 const heldRange: NameRange = ["held/", "held0"];
@@ -60,6 +65,7 @@ class TakeRun {
   readonly #revision: number;
   readonly #copiesOwn: boolean;
   readonly #window: RateWindow | undefined;
+  readonly #lines: Lines | undefined;
   readonly #worker: string;
   readonly #items: TakenItem[] = [];
   /** The empty slots, the next one last. */
@@ -78,6 +84,8 @@ class TakeRun {
     this.#revision = execution.revision;
     this.#copiesOwn = execution.clusterVersion >= queueOptionsClusterVersion;
     this.#window = take.rate && new RateWindow(keys, take.rate, execution);
+    const hasLines = execution.clusterVersion >= linesClusterVersion;
+    this.#lines = hasLines ? new Lines(keys, take.now, execution.revision) : undefined;
     this.#worker = keyName(take.worker);
     this.#acceptsSuspect = take.acceptsSuspect;
   }
@@ -85,8 +93,9 @@ class TakeRun {
   *run(): Steps<TakeResult> {
     for (const { slot, finished } of this.#take.slots) {
       if (this.#deletedBytes >= deletedBytesMax) return { end: "bound", nextTime: 0, items: this.#items };
-      this.#vacate(slot, finished);
+      yield* this.#vacate(slot, finished);
     }
+    this.#renamed.push(...(this.#lines?.advanced ?? []));
     this.#free.reverse();
     // The items so far are those of an earlier command, which has counted them.
     const repeated = this.#items.length;
@@ -100,7 +109,7 @@ class TakeRun {
   }
 
   /** Acknowledges the slot's item if that is the finished one, and returns any other to the worker again. */
-  #vacate(slot: number, finished: number): void {
+  *#vacate(slot: number, finished: number): Steps<void> {
     const keys = this.#keys;
     const name = `${this.#worker}/${slot}`;
     const record = keys.get(`running/${name}`);
@@ -115,6 +124,7 @@ class TakeRun {
       keys.delete(`item/${running.id}`);
       keys.delete(`running/${name}`);
       if (keys.delete(`held/${name}`)) this.#released++;
+      if (this.#lines !== undefined) yield* this.#lines.leave(running.id);
     }
     this.#free.push(slot);
   }
@@ -128,7 +138,7 @@ class TakeRun {
     if (!(yield* this.#renameDueItems())) return "bound";
     const isLimited = allowed < this.#free.length;
     if (isLimited) this.#free.splice(0, this.#free.length - allowed);
-    for (const range of waitingRanges) {
+    for (const range of this.#lines === undefined ? waitingRanges : rangesAroundLines) {
       yield* this.#fillFrom(range);
       if (this.#free.length === 0) return isLimited ? "limit" : "full";
       if (this.#isResultFull) return "bound";

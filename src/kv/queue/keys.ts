@@ -1,18 +1,20 @@
 /**
  * @module
- * The keys of one queue as a take sees them: the state, overlaid with the changes that it has drafted so far.
+ * The keys of one queue as a command sees them: the state, overlaid with the changes that it has drafted so far.
  *
  * Keys and values are handled as `keyName` strings, one character per byte. JSON's syntax is ASCII, so text in it
  * passes through without being decoded.
  */
 
 import type { Execution } from "../machine/execution.ts";
-import { type DraftedChange, forEachRecord } from "../machine/transaction-run.ts";
+import { type DraftedChange, type DraftedState, forEachRecord } from "../machine/transaction-run.ts";
 import { bytesOfName, type KeyRange, keyName } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Head, NameRange } from "./heads.ts";
+
+export const waiting = "index/waiting/";
 
 /** The keys by which a head grows at a time. */
 const loadedKeys = 500;
@@ -20,24 +22,34 @@ const loadedKeys = 500;
 export class QueueKeys {
   readonly #execution: Execution;
   readonly #prefix: string;
+  readonly #state: Pick<DraftedState, "present">;
   readonly #keys = new Map<string, Uint8Array>();
   /** The last change of each key, so that the command changes none twice. Null deletes it. */
   readonly #drafted = new Map<string, KeyRecord | null>();
 
-  constructor(execution: Execution, prefix: Uint8Array) {
+  /** `state` includes the changes that the command has drafted elsewhere. */
+  constructor(execution: Execution, prefix: Uint8Array, state: Pick<DraftedState, "present"> = execution.batch) {
+    this.#state = state;
     this.#execution = execution;
     this.#prefix = keyName(prefix);
   }
 
   get(name: string): KeyRecord | undefined {
     const drafted = this.#drafted.get(name);
-    return drafted === undefined ? this.#execution.batch.present(this.#keyOf(name)) : (drafted ?? undefined);
+    return drafted === undefined ? this.#state.present(this.#keyOf(name)) : (drafted ?? undefined);
   }
 
   /** Creates the key again if it exists, so that its `createRevision` is the command's. */
   put(name: string, value: Uint8Array, leaseId: LeaseId = 0): void {
     const { revision } = this.#execution;
     this.#drafted.set(name, { value, createRevision: revision, modRevision: revision, version: 1, leaseId });
+  }
+
+  /** Keeps the `createRevision` that the key had before the command. */
+  update(name: string, value: Uint8Array): void {
+    const { revision } = this.#execution;
+    const { createRevision = revision, version = 0 } = this.#state.present(this.#keyOf(name)) ?? {};
+    this.#drafted.set(name, { value, createRevision, modRevision: revision, version: version + 1, leaseId: 0 });
   }
 
   /** Returns whether the key existed. */
@@ -55,14 +67,32 @@ export class QueueKeys {
   /** Extends the head until it has `count` names, or all of its range. */
   *load(head: Head, count: number): Steps<void> {
     if (head.names.length >= count || head.isComplete) return;
-    const { batch, itemsPerStep } = this.#execution;
     const target = count + loadedKeys;
-    const source = { records: (range: KeyRange) => batch.uncachedRecords(range) };
-    yield* forEachRecord({ itemsPerStep, range: head.rest, order: "asc", source }, ({ key }) => {
+    yield* this.#scan(head.rest, (key) => {
       head.extend(key);
       return head.names.length < target;
     });
     if (head.names.length < target) head.extend(null);
+  }
+
+  /** The first result that `select` gives for a name of the range. The names are without the drafted changes. */
+  *find<Found>([from, to]: NameRange, select: (name: string) => Found | undefined): Steps<Found | undefined> {
+    let found: Found | undefined;
+    yield* this.#scan({ from: this.#keyOf(from), to: this.#keyOf(to) }, (key) => {
+      found = select(keyName(key.subarray(this.#prefix.length)));
+      return found === undefined;
+    });
+    return found;
+  }
+
+  #scan(range: KeyRange, visit: (key: Uint8Array) => boolean): Steps<void> {
+    const { batch, itemsPerStep } = this.#execution;
+    const source = { records: (rest: KeyRange) => batch.uncachedRecords(rest) };
+    return forEachRecord({ itemsPerStep, range, order: "asc", source }, ({ key }) => visit(key));
+  }
+
+  changedKeys(): Uint8Array[] {
+    return Array.from(this.#drafted.keys(), (name) => this.#keyOf(name));
   }
 
   changes(): DraftedChange[] {
@@ -70,7 +100,7 @@ export class QueueKeys {
     for (const [name, record] of this.#drafted) {
       const key = this.#keyOf(name);
       const row = this.#execution.batch.present(key)?.row;
-      if (record !== null) changes.push({ kind: "put", key, record, ttlMs: 0, isRecreated: true });
+      if (record !== null) changes.push({ kind: "put", key, record, ttlMs: 0, isRecreated: record.version === 1 });
       else if (row !== undefined) changes.push({ kind: "delete", rows: [{ key, value: row }] });
     }
     return changes;
@@ -96,7 +126,7 @@ export interface ItemRecord {
 const recordBytesMax = 64 * 1024;
 
 /** Undefined for a value that no queue wrote. */
-export function itemRecordOf(record: KeyRecord | undefined): ItemRecord | undefined {
+export function itemRecordOf(record: Pick<KeyRecord, "value"> | undefined): ItemRecord | undefined {
   if (record === undefined || record.value.length > recordBytesMax) return undefined;
   try {
     const fields = JSON.parse(keyName(record.value)) as Partial<ItemRecord> | null;

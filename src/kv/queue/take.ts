@@ -86,3 +86,13 @@ export interface TakeResult {
 export function prefixOfQueue({ queue }: Pick<Take, "queue">): Uint8Array {
   return bytesOfName(`${queuesPrefix}${keyName(queue)}/`);
 }
+
+const queuesPrefixBytes = bytesOfName(queuesPrefix);
+const slash = 0x2f;
+
+/** The prefix of the key's queue. Undefined for a key outside every queue. */
+export function queuePrefixOfKey(key: Uint8Array): Uint8Array | undefined {
+  for (let at = 0; at < queuesPrefixBytes.length; at++) if (key[at] !== queuesPrefixBytes[at]) return undefined;
+  const end = key.indexOf(slash, queuesPrefixBytes.length);
+  return end < 0 ? undefined : key.subarray(0, end + 1);
+}

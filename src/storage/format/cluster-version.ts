@@ -5,7 +5,7 @@
  */
 
 import type { Command, Operation } from "../../kv/command.ts";
-import { queueOptionsClusterVersion } from "../../kv/limits.ts";
+import { linesClusterVersion, queueOptionsClusterVersion } from "../../kv/limits.ts";
 import { leasesUsed } from "../../kv/permission.ts";
 import type { MetadataSpace } from "../../kv/rows/keys.ts";
 import { isWideLeaseId } from "../../kv/rows/lease-id.ts";
@@ -18,7 +18,7 @@ export { lastingTtlClusterVersion } from "../../kv/limits.ts";
  * adds write sessions and commands that expire many leases. Version 4 adds cluster metadata and commands that name
  * their token. docs/reference/formats.md lists what later versions add.
  */
-export const clusterVersionMax = 14;
+export const clusterVersionMax = 15;
 
 /**
  * The first cluster version in which the log may hold each operation. A node stops on an operation that it does not
@@ -74,6 +74,7 @@ export function metadataClusterVersion({
 
 /** The cluster version that an operation needs, given its content. */
 export function operationClusterVersion(operation: Operation): number {
+  if (operation.kind === "txn" && (operation.now !== undefined || joinsLine(operation))) return linesClusterVersion;
   if (readsWholeRange(operation)) return wholeRangeClusterVersion;
   if (isPageDeletion(operation)) return pageDeletionClusterVersion;
   if (operation.kind === "take" && operation.take.rate !== undefined) return queueOptionsClusterVersion;
@@ -91,6 +92,11 @@ export function isPageDeletion(operation: Operation): boolean {
 function usesChosenLeaseId(operation: Operation): boolean {
   if (operation.kind === "leaseGrant") return operation.leaseId !== undefined;
   return leasesUsed(operation).some(({ leaseId }) => isWideLeaseId(leaseId));
+}
+
+function joinsLine(operation: TransactionOperation): boolean {
+  if (operation.kind !== "txn") return operation.kind === "put" && operation.joinsLine === true;
+  return operation.transaction.success.some(joinsLine) || operation.transaction.failure.some(joinsLine);
 }
 
 function readsWholeRange(operation: Operation | TransactionOperation): boolean {

@@ -255,6 +255,16 @@ const pageDeletion: OperationFormat<OperationOf<"deleteRange">> = {
   read: (items) => ({ kind: "deleteRange", range: readRange(items), modRevisionMax: items.uint() }),
 };
 
+const datedTransaction: OperationFormat<OperationOf<"txn">> = {
+  opcode: 24,
+  length: 3,
+  write(writer, { transaction, now = 0 }) {
+    writeTransaction(writer, transaction);
+    writer.writeUint(now);
+  },
+  read: (items) => ({ kind: "txn", transaction: readTransaction(items), now: items.uint() }),
+};
+
 const byOpcode = new Map<number, OperationFormat>();
 for (const format of [
   ...Object.values(formats),
@@ -264,6 +274,7 @@ for (const format of [
   grantWithId,
   takeWithRate,
   pageDeletion,
+  datedTransaction,
 ]) {
   assert(format.opcode < 32 && !byOpcode.has(format.opcode), "an opcode has one meaning");
   byOpcode.set(format.opcode, format);
@@ -274,6 +285,7 @@ export function formatOf(operation: Operation): OperationFormat {
   if (operation.kind === "put" && operation.expiresAt !== undefined) return expiringPut;
   if (operation.kind === "leaseGrant" && operation.leaseId !== undefined) return grantWithId;
   if (operation.kind === "take" && operation.take.rate !== undefined) return takeWithRate;
+  if (operation.kind === "txn" && operation.now !== undefined) return datedTransaction;
   if (isPageDeletion(operation)) return pageDeletion;
   return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : formats[operation.kind];
 }

@@ -18,10 +18,20 @@ import {
 } from "../../kv/transaction.ts";
 import { CommandFormatError, type CommandReader, expectLength, writeLeaseId } from "./command-reader.ts";
 
-const opcodes = { put: 1, get: 2, range: 3, delete: 4, deleteRange: 5, txn: 6, expiringPut: 7, wholeRange: 8 } as const;
+const opcodes = {
+  put: 1,
+  get: 2,
+  range: 3,
+  delete: 4,
+  deleteRange: 5,
+  txn: 6,
+  expiringPut: 7,
+  wholeRange: 8,
+  join: 9,
+} as const;
 type Opcode = (typeof opcodes)[keyof typeof opcodes];
 /** The length of each operation's list, including the opcode. Indexed by opcode. */
-const lengths = [undefined, 5, 2, 6, 2, 3, 2, 4, 5] as const;
+const lengths = [undefined, 5, 2, 6, 2, 3, 2, 4, 5, 3] as const;
 const targets = ["value", ...numberTargets] as const;
 
 export function writeTransaction(writer: CborWriter, { compares, success, failure }: Transaction): void {
@@ -83,6 +93,7 @@ function readCompare(items: CommandReader): Compare {
 }
 
 function opcodeOf(operation: TransactionOperation): Opcode {
+  if (operation.kind === "put" && operation.joinsLine) return opcodes.join;
   if (operation.kind === "put" && operation.expiresAt !== undefined) return opcodes.expiringPut;
   return operation.kind === "range" && operation.limit === wholeRange ? opcodes.wholeRange : opcodes[operation.kind];
 }
@@ -95,6 +106,7 @@ function writeOperation(writer: CborWriter, operation: TransactionOperation): vo
     case "put":
       writer.writeBytes(operation.key);
       writer.writeBytes(operation.value);
+      if (opcode === opcodes.join) return;
       if (operation.expiresAt !== undefined) return writer.writeUint(operation.expiresAt);
       writeLeaseId(writer, operation.leaseId);
       writer.writeUint(operation.ttlMs);
@@ -141,6 +153,8 @@ function readOperation(items: CommandReader, depth: number): TransactionOperatio
         ttlMs: 0,
         expiresAt: items.expiresAt(),
       };
+    case opcodes.join:
+      return { kind: "put", key: items.key(), value: items.content(), leaseId: 0, ttlMs: 0, joinsLine: true };
     case opcodes.get:
       return { kind: "get", key: items.key() };
     case opcodes.wholeRange:

@@ -4,7 +4,7 @@
  */
 
 import type { Command } from "../../../kv/command.ts";
-import { queueOptionsClusterVersion } from "../../../kv/limits.ts";
+import { linesClusterVersion, queueOptionsClusterVersion } from "../../../kv/limits.ts";
 import { wholeRangeClusterVersion } from "../../../kv/transaction.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import type { Configuration } from "../../../raft/types.ts";
@@ -26,6 +26,7 @@ const features: Readonly<Record<number, string>> = {
   [queueOptionsClusterVersion]: "takes with a rate",
   [wholeRangeClusterVersion]:
     "deletions with max-mod-revision, and transactions that read a large range without a limit, and then delete it,",
+  [linesClusterVersion]: "items with an orderingKey",
 };
 
 /** Returns null if the cluster version allows the command. `configuration` is the one applied here. */

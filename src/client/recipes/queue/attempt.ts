@@ -26,6 +26,7 @@ import { isPermanent } from "./failure.ts";
 import { cancelledTtlMs, doneRecord, exists, isLastAttempt, shortReasonOf, wasPostponed, writtenAt } from "./layout.ts";
 import type { SlotCheck } from "./monitors/slot-check.ts";
 import type { SpaceWatch } from "./monitors/space-watch.ts";
+import { orderingKeyIn } from "./options/ordering-key.ts";
 import type { FailedAttempt, WorkSettings } from "./options.ts";
 import type { Decision, Session } from "./session.ts";
 import type { Taken } from "./take.ts";
@@ -36,6 +37,8 @@ export interface Job extends Turn {
   readonly attempt: number;
   /** The limit of attempts for this item: its own, or else the worker's. A worker always sets it. */
   readonly attemptsMax?: number;
+  /** Present if the item was added with one. */
+  readonly orderingKey?: string;
   /**
    * Acknowledges the item now, in one transaction with `operations`, which so happen exactly once. A former holder gets
    * `PRECONDITION_FAILED`. On a full disk, it waits for space until the item's `timeout` or `stop()`.
@@ -171,7 +174,7 @@ export class Attempt {
     const { running, fence, value } = this.#taken;
     const { id, attempt, attemptsMax } = running;
     const done: Job["done"] = (...given) => this.#done(given);
-    const job: Job = { id, attempt, attemptsMax, fence, held: this.#held, signal, done };
+    const job: Job = { id, attempt, attemptsMax, fence, held: this.#held, signal, done, ...orderingKeyIn(running.own) };
     return new Promise((resolve) => {
       const timer = context.clock.setTimer(this.#settings.timeoutMs, () => resolve(this.#timedOut()));
       timer.unref();
@@ -309,8 +312,9 @@ export class Attempt {
     const { running, value = "null" } = this.#taken;
     const now = clock.now();
     const expires = new Date(now + this.#settings.keepMs);
+    const record = doneRecord(now, running.attempt, result, running.own?.line);
     return [
-      { put: { key: layout.done + running.id, value: doneRecord(now, running.attempt, result), expires } },
+      { put: { key: layout.done + running.id, value: record, expires } },
       { put: { key: layout.kept + running.id, value, expires } },
     ];
   }

@@ -54,8 +54,7 @@ export async function retryItem(context: QueueContext, id: string): Promise<void
   const revive = async (): Promise<boolean> => {
     for (let dead = await client.getItem(key); dead !== undefined; dead = await client.getItem(key)) {
       const { priority, own } = deadOf(dead.value);
-      const waiting = { id, attempts: 0, priority, own };
-      const then = [{ delete: { key } }, ...layout.enqueue(waiting, { name: uniqueName(clock.now()) })];
+      const then = [{ delete: { key } }, ...layout.start(id, { name: uniqueName(clock.now()), priority, own })];
       if ((await client.txn({ if: [writtenAt(key, dead.modRevision)], then })).succeeded) return true;
     }
     return false;

@@ -21,6 +21,7 @@ import {
   waitingOf,
   writtenAt,
 } from "./layout.ts";
+import { orderingKeyIn } from "./options/ordering-key.ts";
 import { despiteCompaction, type Orphan, type QueueContext, recover, silenceError } from "./orphans.ts";
 
 export interface QueueItem<T> {
@@ -32,6 +33,8 @@ export interface QueueItem<T> {
   readonly error?: string;
   /** What `run` returned for a done item. */
   readonly result?: unknown;
+  /** Present if the item was added with one. */
+  readonly orderingKey?: string;
 }
 
 /** `item` is the key with the value. */
@@ -202,15 +205,26 @@ export function itemOf<T>({ found, pending }: View): QueueItem<T> | undefined {
   const value = decodeJson<T>(found.item.value);
   switch (found.state) {
     case "waiting": {
-      const { attempts, error } = found.waiting;
-      return { state: "waiting", value, attempts, ...(typeof error === "string" ? { error } : null) };
+      const { attempts, error, own } = found.waiting;
+      return {
+        state: "waiting",
+        value,
+        attempts,
+        ...(typeof error === "string" ? { error } : null),
+        ...orderingKeyIn(own),
+      };
     }
     case "running":
-      return { state: "running", value, attempts: found.slot.running.attempt };
+      return {
+        state: "running",
+        value,
+        attempts: found.slot.running.attempt,
+        ...orderingKeyIn(found.slot.running.own),
+      };
     case "orphan": {
       const { running } = found.slot;
       const state = isLastAttempt(running) ? "dead" : "waiting";
-      return { state, value, attempts: running.attempt, error: silenceError };
+      return { state, value, attempts: running.attempt, error: silenceError, ...orderingKeyIn(running.own) };
     }
     case "dead":
     case "done": {
@@ -224,12 +238,17 @@ export function itemOf<T>({ found, pending }: View): QueueItem<T> | undefined {
 export function outcomeOf(state: "dead" | "done", record: Item): Omit<QueueItem<unknown>, "value"> {
   if (state === "dead") {
     // Release 0.3 does not record the number.
-    const { attempts = 1, error } = deadOf(record.value);
-    return { state, attempts, error };
+    const { attempts = 1, error, own } = deadOf(record.value);
+    return { state, attempts, error, ...orderingKeyIn(own) };
   }
   const fields = parseJson(record.value);
-  const { attempts, result } = isObject(fields) ? fields : { attempts: 1, result: undefined };
-  return { state, attempts: Number(attempts ?? 1), ...(result === undefined ? null : { result }) };
+  const { attempts, result, line } = isObject(fields) ? fields : {};
+  return {
+    state,
+    attempts: Number(attempts ?? 1),
+    ...(result === undefined ? null : { result }),
+    ...orderingKeyIn({ line }),
+  };
 }
 
 /** Whether the key of a done item still counts. The cluster deletes it a little later. */

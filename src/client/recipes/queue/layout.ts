@@ -5,6 +5,7 @@
  */
 
 import { timeMsMax } from "../../../base/json/time.ts";
+import { behindPrefix } from "../../../base/recipe-keys.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
 import { type KeyRange } from "../../call/range.ts";
 import { isObject } from "../../call/response.ts";
@@ -17,6 +18,8 @@ export interface OwnOptions extends TraceFields {
   readonly backoffMs?: number | undefined;
   /** Whether `backoffMs` stays the same after each attempt. */
   readonly isFixed?: true | undefined;
+  /** The name of the item's line, from `lineOf`. */
+  readonly line?: string | undefined;
 }
 
 /** The value of a waiting item's key. */
@@ -100,6 +103,8 @@ export class QueueLayout {
   readonly index: string;
   /** The prefix of the waiting items, in the order in which they are taken. */
   readonly waiting: string;
+  /** The part of `waiting` with the items behind the fronts of their lines. */
+  readonly behind: string;
   /** The prefix of the workers' leased keys. */
   readonly workers: string;
   /** The key that exists while the queue is paused. */
@@ -130,6 +135,7 @@ export class QueueLayout {
     this.items = `${prefix}item/`;
     this.index = `${prefix}index/`;
     this.waiting = `${this.index}waiting/`;
+    this.behind = this.waiting + behindPrefix;
     this.workers = `${this.index}worker/`;
     this.paused = `${this.index}paused`;
     this.pointers = `${prefix}at/`;
@@ -149,13 +155,20 @@ export class QueueLayout {
     return decodeURIComponent(this.prefix.split("/").at(-2) ?? "");
   }
 
-  /** Stores a value, and puts it in line for its first attempt. */
+  /** Stores a value, and lets it wait for its first attempt. */
   put(id: string, value: string | Uint8Array, plan: Plan): Operation[] {
-    const enqueue = this.enqueue({ id, attempts: 0, priority: plan.priority, own: plan.own }, plan);
-    return [{ put: { key: this.items + id, value } }, ...enqueue];
+    return [{ put: { key: this.items + id, value } }, ...this.start(id, plan)];
   }
 
-  /** Puts an item in line, with at most three operations. Its key is unique, so no attempt is taken twice. */
+  /** Lets an item wait for its first attempt, at the end of its line if it has one. */
+  start(id: string, plan: Plan): Operation[] {
+    const { name, priority, own } = plan;
+    if (own?.line === undefined) return this.enqueue({ id, attempts: 0, priority, own }, plan);
+    const value = JSON.stringify({ id, attempts: 0, own } satisfies Waiting);
+    return [{ put: { key: this.waiting + name, value, joinsLine: true } }];
+  }
+
+  /** Gives an item a position, with at most three operations. Its key is unique, so no attempt is taken twice. */
   enqueue(waiting: Waiting, position: Position): Operation[] {
     const { id, priority = 0 } = waiting;
     const { isDelayed = false, isSuspect = false, wasPostponed = false, lane = priority } = position;
@@ -188,12 +201,18 @@ export class QueueLayout {
 
   /** The time from which a waiting key may be taken. Without a delay that is always, whatever the adder's clock. */
   dueTimeOf(key: string): number {
+    return key.startsWith(this.behind) ? Number.POSITIVE_INFINITY : this.delayEndOf(key);
+  }
+
+  /** When a waiting key's delay or backoff ends. Negative infinity if it has none, as behind the front of a line. */
+  delayEndOf(key: string): number {
+    if (key.startsWith(this.behind)) return Number.NEGATIVE_INFINITY;
     return key.endsWith(delayedSuffix) ? timeOf(key.slice(this.waiting.length)) : Number.NEGATIVE_INFINITY;
   }
 
-  /** The range with all items that are delayed beyond `time`. Their names start with digits, which ":" follows. */
+  /** The range with all items that are delayed beyond `time`. */
   waitingAfter(time: number): KeyRange {
-    return { start: this.waiting + digitsOf(time + 1), end: `${this.waiting}:` };
+    return { start: this.waiting + digitsOf(time + 1), end: this.behind };
   }
 
   /** Records a failed attempt: the item waits for its backoff, or is dead. */
@@ -363,8 +382,9 @@ export function deadOf(value: Uint8Array): Dead {
 }
 
 /** The value of a done item's key. `result` is JSON. The time goes first, so that it can be read without the result. */
-export function doneRecord(now: number, attempts: number, result?: string): string {
-  return `{"doneAt":${Math.floor(now)},"attempts":${attempts}${result === undefined ? "" : `,"result":${result}`}}`;
+export function doneRecord(now: number, attempts: number, result?: string, line?: string): string {
+  const fields = JSON.stringify({ doneAt: Math.floor(now), attempts, line });
+  return result === undefined ? fields : `${fields.slice(0, -1)},"result":${result}}`;
 }
 
 /** The start of a done record that contains its time. */

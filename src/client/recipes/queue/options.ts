@@ -12,6 +12,7 @@ import type { Widened } from "../../support/widened.ts";
 import { checkFunction, checkTaskOptions } from "../../tasks/options.ts";
 import type { TaskOptions } from "../../tasks/task.ts";
 import { type OwnOptions, priorityMax } from "./layout.ts";
+import { lineOf } from "./options/ordering-key.ts";
 import {
   checkDeduplication,
   checkTiming,
@@ -42,7 +43,13 @@ export interface AddOptions {
 }
 
 /** The options of `add` and `addMany`. It is a type of its own, so that types that extend `AddOptions` stay valid. */
-export interface ItemOptions extends AddOptions, RetryOptions {}
+export interface ItemOptions extends AddOptions, RetryOptions {
+  /**
+   * Items with the same key run one at a time, in the order in which they were added. It has 1 to 256 bytes, and
+   * excludes `delay`, `at`, `priority` and `replace`.
+   */
+  readonly orderingKey?: string | undefined;
+}
 
 /** The second argument of a worker's `onError`. */
 export interface FailedAttempt {
@@ -95,6 +102,7 @@ export interface AddSettings {
   readonly isDelayed: boolean;
   readonly priority: number | undefined;
   readonly own: OwnOptions | undefined;
+  readonly line: string | undefined;
   readonly replace: boolean;
   /** Without `replace`: whether a dead item leaves its id free. */
   readonly replacesDead: boolean;
@@ -120,7 +128,7 @@ export interface WorkSettings {
 const concurrencyMax = 1_000;
 const globalConcurrencyMax = 10_000;
 
-const addNames = ["id", "delay", "at", "priority", "replace", "attempts", "backoff"];
+const addNames = ["id", "delay", "at", "priority", "replace", "attempts", "backoff", "orderingKey"];
 /** The names that BullMQ, pg-boss and graphile-worker have for an item's id and time. */
 const idNames = ["id", "jobId", "deduplication", "singletonKey", "jobKey"];
 const timeNames = ["delay", "at", "runAt", "startAfter"];
@@ -156,7 +164,16 @@ export function addSettingsOf(call: string, options: ItemOptions, now: number): 
   const replacesDead = freesDeadId(call, given, id) && !replace;
   const own = ownOptionsOf(call, options);
   const wouldMerge = replace && replacesByKey;
-  return { id, time, isDelayed: time > now, priority, own, replace, replacesDead, wouldMerge };
+  const line = lineIn(given, replace);
+  return { id, time, isDelayed: time > now, priority, own, line, replace, replacesDead, wouldMerge };
+}
+
+function lineIn(options: GivenOptions, replaces: boolean): string | undefined {
+  if (options["orderingKey"] === undefined) return undefined;
+  const other = [...timeNames, "delayMs", "priority"].find((name) => isGiven(options[name]));
+  if (other === undefined && !replaces) return lineOf(options["orderingKey"]);
+  const name = other ?? (options["replace"] === true ? "replace" : "jobKey");
+  throw badRequest(`orderingKey and ${name} exclude each other: a line runs in the order in which it was added`);
 }
 
 /** The one of these options that is given. Other libraries take null for none. */

@@ -5,7 +5,7 @@
 
 import type { AddedOptions } from "../../support/widened.ts";
 import type { Task } from "../../tasks/task.ts";
-import type { AddedItem } from "./adder.ts";
+import type { AddedItem } from "./adding/adder.ts";
 import type { Job } from "./attempt.ts";
 import type { DeadItem } from "./dead-items.ts";
 import type { QueueItem } from "./find.ts";

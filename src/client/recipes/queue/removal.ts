@@ -116,14 +116,22 @@ async function* removalsOf(context: QueueContext, state: ClearedState, revision:
     const items = await Promise.all(keys.map((key) => client.getItem(key)));
     yield items.flatMap((item) => removalOfWaiting(layout, item));
   }
+  // For the same reason, the items behind the fronts of lines go before the fronts.
+  for await (const page of pagesOf(context, layout.behind, true))
+    yield page.filter(isOld).flatMap((item) => removalOfWaiting(layout, item));
   for await (const page of pagesOf(context, layout.waiting, true)) {
-    const hasWaited = await Promise.all(page.map(async (item) => isOld(item) || wasDelayed(context, item, revision)));
+    const hasWaited = await Promise.all(page.map(async (item) => isOld(item) || wasMoved(context, item, revision)));
     yield page.filter((_, at) => hasWaited[at]).flatMap((item) => removalOfWaiting(layout, item));
   }
 }
 
-/** Whether a take has moved the item to this key since `revision`. Without the history, the item counts as new. */
-async function wasDelayed({ client, layout }: QueueContext, { key }: KeyHead, revision: number): Promise<boolean> {
+/** Whether the item has waited under another key since `revision`. Without the history, a delayed item counts as new. */
+async function wasMoved({ client, layout }: QueueContext, { key, value }: Item, revision: number): Promise<boolean> {
+  const waiting = waitingOf(value);
+  if (waiting?.own?.line !== undefined) {
+    const pointer = await client.getItem(layout.pointers + waiting.id);
+    return pointer !== undefined && pointer.createRevision <= revision;
+  }
   const timer = layout.formerTimerOf(textOf(key));
   try {
     return timer !== undefined && (await client.getItem(timer, { revision })) !== undefined;

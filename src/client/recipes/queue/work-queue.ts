@@ -10,7 +10,8 @@ import { badRequest, formatValue, runCall, runCallSync, withCallName } from "../
 import { warnOnce } from "../../support/warn.ts";
 import { prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
-import { Adder } from "./adder.ts";
+import { contextOfQueue } from "./adding/add-operation.ts";
+import { Adder } from "./adding/adder.ts";
 import { countKeys } from "./count-keys.ts";
 import { listDead, retryItem } from "./dead-items.ts";
 import { getItem, type QueueItem } from "./find.ts";
@@ -118,6 +119,7 @@ export function workQueue<T>(client: KeyClient, runtime: TaskRuntime, name: stri
       return runtime.start(`${label}.work`, options, (task) => new Worker(context, settings, run).work(task));
     },
   };
+  contextOfQueue.set(queue, context);
   return Object.assign(queue, others);
 }
 

@@ -86,7 +86,15 @@ export const schemas: Readonly<Record<string, Schema>> = {
   }),
   Operation: {
     oneOf: [
-      object({ put: object({ ...bytes("key", "value"), "ttl?": duration, "lease?": text, "expires?": time }) }),
+      object({
+        put: object({
+          ...bytes("key", "value"),
+          "ttl?": duration,
+          "lease?": text,
+          "expires?": time,
+          "joinsLine?": flag,
+        }),
+      }),
       object({ get: object(bytes("key")) }),
       object({ range: object({ ...range, "limit?": integer, "order?": oneOf("asc", "desc"), "values?": flag }) }),
       object({ delete: keyOrRange }),

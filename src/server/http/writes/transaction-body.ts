@@ -4,6 +4,8 @@
  */
 
 import { comparesMax, operationsMax, rangeLimitMax } from "../../../kv/limits.ts";
+import { lineStepOf } from "../../../kv/queue/line-steps.ts";
+import { nameBytesOf } from "../../../kv/queue/lines.ts";
 import {
   type Compare,
   changesKeyTwice,
@@ -18,6 +20,8 @@ import { parseJsonObject } from "../../parse/json-text.ts";
 import { hasRange, parseKeyRange, rangeParameters } from "../keys/key.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
 import type { PairLimits } from "./pairs-body.ts";
+
+type Put = Extract<TransactionOperation, { kind: "put" }>;
 
 const nestedMax = 16;
 const targets = ["value", ...numberTargets] as const;
@@ -102,12 +106,20 @@ class TransactionParser {
   }
 
   #put(value: unknown, what: string): TransactionOperation {
-    const fields = Fields.of(value, what, [...keyFields, "value", "valueBase64", "ttl", "lease", "expires"]);
+    const fields = Fields.of(value, what, [
+      ...keyFields,
+      "value",
+      "valueBase64",
+      "ttl",
+      "lease",
+      "expires",
+      "joinsLine",
+    ]);
     const ttlMs = fields.ttl("ttl");
     const lease = fields.text("lease");
     if (ttlMs !== undefined && lease !== undefined) throw badRequest(`${what} has both ttl and lease`);
     const expiresAt = fields.expiresAt();
-    return {
+    const put: Put = {
       kind: "put",
       key: fields.key("key", this.#limits.keyBytesMax),
       value: fields.value("value", this.#limits.valueBytesMax),
@@ -115,6 +127,17 @@ class TransactionParser {
       ttlMs: ttlMs ?? 0,
       ...(expiresAt === undefined ? null : { expiresAt }),
     };
+    return fields.flag("joinsLine") ? this.#checkedJoin({ ...put, joinsLine: true }, what) : put;
+  }
+
+  #checkedJoin(put: Put, what: string): Put {
+    const step = lineStepOf(put);
+    if (step?.kind !== "join" || put.leaseId !== 0 || put.ttlMs > 0 || put.expiresAt !== undefined)
+      throw badRequest(`joinsLine of ${what} is for a queue's waiting key that names a line, and does not expire`);
+    const { keyBytesMax } = this.#limits;
+    if (step.prefix.length + nameBytesOf(step.item) > keyBytesMax)
+      throw badRequest(`${what} needs a key above ${keyBytesMax} bytes; shorten the queue's name, id or orderingKey`);
+    return put;
   }
 
   #range(value: unknown, what: string): TransactionOperation {

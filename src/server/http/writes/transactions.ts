@@ -3,7 +3,8 @@
  * `POST /txn`: runs as a command if it may change something, and otherwise as a read.
  */
 
-import { rangeLimitMax } from "../../../kv/limits.ts";
+import { linesClusterVersion, rangeLimitMax } from "../../../kv/limits.ts";
+import { mayChangeLines } from "../../../kv/queue/line-steps.ts";
 import type { Result, TransactionResult } from "../../../kv/result.ts";
 import {
   isReadOnly,
@@ -57,8 +58,10 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
     if (readParameter !== undefined)
       throw badRequest(`${readParameter} belongs to reads, and this transaction can change something`);
     const writeOptions = writeOptionsOf(call, parseWriteOptions(call, query, parameters), body);
+    const isDated = service.clusterVersion >= linesClusterVersion && mayChangeLines(transaction);
+    const time = isDated ? { now: Math.max(0, Math.floor(service.clock.now())) } : null;
     const write = (limited: Transaction): void =>
-      service.kv.write(call, { kind: "txn", transaction: limited }, writeOptions, (_, revision, result) =>
+      service.kv.write(call, { kind: "txn", transaction: limited, ...time }, writeOptions, (_, revision, result) =>
         sendTransactionResult(exchange, transaction, revision, result),
       );
     const read: Read = (reads, onResult) => {

@@ -13,6 +13,7 @@ import {
   mayCompareRange,
   mayRunRangePart,
   type Permissions,
+  rangeOfJoin,
   rangeOfKey,
 } from "../../../kv/permission.ts";
 import { prefixOfQueue } from "../../../kv/queue/take.ts";
@@ -50,7 +51,7 @@ function missingForOperation(operation: Operation | TransactionOperation, permis
       return on("read", operation.range);
     case "put":
     case "delete":
-      return on("write", rangeOfKey(operation.key));
+      return on("write", "joinsLine" in operation ? rangeOfJoin(operation.key) : rangeOfKey(operation.key));
     case "increment":
       return on("read and write", rangeOfKey(operation.key));
     case "deleteRange":

@@ -249,5 +249,5 @@ function isIn(context: QueueContext, state: ListedState, view: View): boolean {
 function dueTimeOf({ layout }: QueueContext, { found, pending }: View): number {
   if (pending !== undefined && found?.state !== "running")
     return pending.plan.isDelayed === true ? timeOf(pending.plan.name) : Number.NEGATIVE_INFINITY;
-  return found?.state === "waiting" ? layout.dueTimeOf(found.key) : Number.NEGATIVE_INFINITY;
+  return found?.state === "waiting" ? layout.delayEndOf(found.key) : Number.NEGATIVE_INFINITY;
 }

@@ -3,34 +3,23 @@
  * Adds items to a queue. Those that are added together, by `addMany` or by concurrent calls, share a transaction.
  */
 
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { keyBytesMax } from "../../api/listing.ts";
-import { hasSucceeded, type Operation } from "../../api/transaction.ts";
-import { isNotApplied, isRejected } from "../../call/call.ts";
-import { isObject } from "../../call/response.ts";
-import { bytesOf } from "../../support/bytes.ts";
-import { badRequest, formatValue } from "../../support/call-error.ts";
-import { encodeJson } from "../../support/json-value.ts";
-import { warnOnce } from "../../support/warn.ts";
-import { endAfter, type TraceFields } from "../../tasks/tracer.ts";
-import { clear, findSettled, type Settled, unchanged } from "./find.ts";
-import { deadOf, isAbsent, type OwnOptions, type Plan, uniqueName } from "./layout.ts";
-import { warnIfOwnOptionsAreIgnored } from "./options/old-cluster.ts";
-import { type AddSettings, addSettingsOf, type ItemOptions } from "./options.ts";
-import type { QueueContext } from "./orphans.ts";
+import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { hasSucceeded, type Operation } from "../../../api/transaction.ts";
+import { isNotApplied, isRejected } from "../../../call/call.ts";
+import { isObject } from "../../../call/response.ts";
+import { badRequest, formatValue } from "../../../support/call-error.ts";
+import { endAfter } from "../../../tasks/tracer.ts";
+import { clear, findSettled, type Settled, unchanged } from "../find.ts";
+import { deadOf, type Plan } from "../layout.ts";
+import { warnIfOwnOptionsAreIgnored } from "../options/old-cluster.ts";
+import type { ItemOptions } from "../options.ts";
+import type { QueueContext } from "../orphans.ts";
+import { mayReplace, type NewItem, newItem, ownOf, putIfNew, putItem } from "./new-item.ts";
 
 export interface AddedItem {
   readonly id: string;
   /** False if the queue already had an item of this id, also if `replace` has changed that item. */
   readonly added: boolean;
-}
-
-interface NewItem {
-  readonly id: string;
-  readonly json: string;
-  readonly name: string;
-  readonly settings: AddSettings;
-  readonly trace?: TraceFields | undefined;
 }
 
 interface Addition {
@@ -64,7 +53,7 @@ export class Adder {
   }
 
   async add(value: unknown, options: ItemOptions): Promise<string> {
-    const item = this.#itemOf("add", value, options);
+    const item = newItem(this.#context, "add", value, options);
     const traced = this.#context.runtime.tracer?.add(this.#context.layout.queueName, item.id);
     if (traced === undefined) await this.#submit(item);
     else await endAfter(traced, this.#submit({ ...item, trace: traced.fields() }));
@@ -78,7 +67,7 @@ export class Adder {
     const items = Array.from(entries, (entry) => {
       if (!isObject(entry)) throw badRequest(`an item is ${formatValue(entry)}, and has to be like { value, id }`);
       const { value, ...options } = entry;
-      return this.#itemOf("addMany", value, options);
+      return newItem(this.#context, "addMany", value, options);
     });
     const traced = this.#context.runtime.tracer?.addMany(this.#context.layout.queueName, items.length);
     if (traced === undefined) return await this.#submitAll(items);
@@ -87,6 +76,7 @@ export class Adder {
   }
 
   async #submitAll(items: readonly NewItem[]): Promise<AddedItem[]> {
+    if (items.some(({ settings }) => settings.line !== undefined)) return await this.#submitInOrder(items);
     const results: AddedItem[] = [];
     for (const group of runsOf(items, batchesInFlightMax)) {
       const outcomes = await Promise.allSettled(group.map((item) => this.#submit(item)));
@@ -100,21 +90,20 @@ export class Adder {
     return results;
   }
 
-  #itemOf(call: string, value: unknown, options: ItemOptions): NewItem {
-    const settings = addSettingsOf(call, options, Math.floor(this.#context.clock.now()));
-    if (settings.id !== undefined) this.#checkLength(settings.id);
-    if (settings.wouldMerge && Array.isArray(value))
-      warnOnce("jobKey replaces an array, and does not merge it with the earlier one; add each element as an item");
-    const name = uniqueName(settings.time);
-    return { id: settings.id ?? name, json: encodeJson(value), name, settings };
-  }
-
-  /** The node would reject it too, but after earlier items of the call are written. */
-  #checkLength(id: string): void {
-    // The prefix is ASCII.
-    const bytesMax = keyBytesMax - this.#context.layout.items.length;
-    if (id.length * 3 > bytesMax && bytesOf(id).length > bytesMax)
-      throw badRequest(`the id has ${bytesOf(id).length} bytes, at most ${bytesMax} are allowed in this queue`);
+  /** Sends one transaction at a time, so that no item overtakes another, or follows one that has failed. */
+  async #submitInOrder(items: readonly NewItem[]): Promise<AddedItem[]> {
+    const results: AddedItem[] = [];
+    const note = (run: readonly NewItem[], added: readonly boolean[]): unknown =>
+      results.push(...run.map(({ id }, at) => ({ id, added: added[at] === true })));
+    try {
+      for (const run of runsOf(items, 1)) {
+        if (!run.some(mayReplace)) note(run, await this.#insert(run));
+        else for (const item of run) note([item], [await this.#submit(item)]);
+      }
+      return results;
+    } catch (cause) {
+      throw results.length === 0 ? cause : partlyAdded(cause, results.length);
+    }
   }
 
   /** Resolves to whether the item is new. */
@@ -165,7 +154,8 @@ export class Adder {
       for (const [at, { resolve }] of batch.entries()) resolve(added[at] === true);
     } catch (cause) {
       // One item that the node rejects must not fail the others.
-      if (isRejected(cause) && batch.length > 1) for (const each of batch) void this.#send([each]);
+      if (isRejected(cause) && batch.length > 1)
+        for (const each of batch) void this.#send([each]);
       else for (const { reject } of batch) reject(cause);
     }
   }
@@ -173,23 +163,18 @@ export class Adder {
   /** Returns for each item whether it is new. No id may appear twice. */
   async #insert(items: readonly NewItem[]): Promise<boolean[]> {
     const { client, layout } = this.#context;
-    const named = items.filter(({ settings }) => settings.id !== undefined);
-    const then = [
-      ...named.map((item) => ({
-        txn: {
-          if: [isAbsent(layout.items + item.id), isAbsent(layout.plans + item.id)],
-          then: [...this.#put(item), ...layout.forget(item.id)],
-        },
-      })),
-      ...items.flatMap((item) => (item.settings.id === undefined ? this.#put(item) : [])),
-    ];
-    const { results, revision } = await client.txn({ then });
-    const present = new Set<NewItem>();
-    for (const [at, item] of named.entries()) {
-      const isNew = results === null ? await this.#wasAdded(item, revision) : hasSucceeded(results[at]);
-      if (!isNew) present.add(item);
+    const operations = items.map((item) =>
+      item.settings.id === undefined ? putItem(layout, item) : [putIfNew(layout, item)],
+    );
+    const { results, revision } = await client.txn({ then: operations.flat() }).catch(explainOldNode);
+    const added: boolean[] = [];
+    let resultAt = 0;
+    for (const [at, item] of items.entries()) {
+      if (item.settings.id === undefined) added.push(true);
+      else added.push(results === null ? await this.#wasAdded(item, revision) : hasSucceeded(results[resultAt]));
+      resultAt += operations[at]?.length ?? 0;
     }
-    return items.map((item) => !present.has(item));
+    return added;
   }
 
   /** For a transaction whose results were lost. */
@@ -213,6 +198,7 @@ export class Adder {
         continue;
       }
       if (!settings.replace && (found.state === "waiting" || found.state === "running")) return false;
+      if (isInLine(found)) throw badRequest(`the item ${formatValue(id)} has an orderingKey, and cannot be replaced`);
       const then = found.state === "running" ? this.#putPending(item, found) : this.#putOver(item, found);
       if ((await client.txn({ if: unchanged(layout, id, found), then })).succeeded) return !settings.replace;
     }
@@ -221,7 +207,8 @@ export class Adder {
   #putOver(item: NewItem, found: Settled): Operation[] {
     const replaced = found.state === "dead" ? deadOf(found.record.value) : undefined;
     const priority = found.state === "waiting" ? found.waiting.priority : replaced?.priority;
-    return [...clear(this.#context.layout, item.id, found), ...this.#put(item, item.settings.replace ? priority : 0)];
+    const { layout } = this.#context;
+    return [...clear(layout, item.id, found), ...putItem(layout, item, item.settings.replace ? priority : 0)];
   }
 
   /** The running item's keys stay as they are, so that a worker of any release can end its attempt. */
@@ -236,16 +223,18 @@ export class Adder {
       ...(pending === undefined ? [{ put: { key: layout.changed, value: "" } }] : []),
     ];
   }
-
-  #put(item: NewItem, priorityDefault = 0): Operation[] {
-    const { id, json, name, settings } = item;
-    const { priority = priorityDefault, isDelayed } = settings;
-    return this.#context.layout.put(id, json, { name, isDelayed, priority, own: ownOf(item) });
-  }
 }
 
-function ownOf({ settings, trace }: NewItem): OwnOptions | undefined {
-  return trace === undefined ? settings.own : { ...settings.own, ...trace };
+function isInLine(found: Settled): boolean {
+  if (found.state === "running") return found.slot.running.own?.line !== undefined;
+  return found.state === "waiting" && found.waiting.own?.line !== undefined;
+}
+
+/** A node before 0.10 only says that it does not know a field. */
+function explainOldNode(cause: unknown): never {
+  if (!isRejected(cause) || !/joinsLine.*unknown/.test(cause.message)) throw cause;
+  const message = "items with an orderingKey need cluster version 15, so all nodes on 0.10 or later";
+  throw new BalsaError("ROUTE_NOT_FOUND", message, "not-applied");
 }
 
 /** A replacement without a priority keeps the earlier one. */

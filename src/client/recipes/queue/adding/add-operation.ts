@@ -1,0 +1,46 @@
+/**
+ * @module
+ * Adds an item as a part of the caller's transaction.
+ */
+
+import type { Operation } from "../../../api/transaction.ts";
+import { checkArguments } from "../../../check/arguments.ts";
+import { badRequest, formatValue, runCallSync } from "../../../support/call-error.ts";
+import type { AddOptions, ItemOptions } from "../options.ts";
+import type { QueueContext } from "../orphans.ts";
+import type { WorkQueue } from "../queue-types.ts";
+import { mayReplace, newItem, putIfNew } from "./new-item.ts";
+
+/** The context of each queue that `client.queue` has returned. */
+export const contextOfQueue: WeakMap<object, QueueContext> = new WeakMap();
+
+/**
+ * Returns an operation for `client.txn` or `job.done`, which adds the item if its branch commits. It sends nothing, and
+ * takes the options of `add`, except `replace`. The item's id and due time are fixed now. A transaction holds 18 such
+ * operations.
+ *
+ * @example
+ * await client.txn({ then: [{ put: { key: "orders/1", value: "paid" } }, addOperation(mails, { order: 1 })] });
+ */
+export function addOperation<T, Value extends T = T>(
+  queue: WorkQueue<T>,
+  value: Value,
+  options: ItemOptions | AddOptions = {},
+): Operation {
+  const given = arguments;
+  return runCallSync("addOperation", undefined, () => {
+    checkArguments(given, 3, "addOperation(queue, value, options)");
+    const context = contextOfQueue.get(queue);
+    if (context === undefined)
+      throw badRequest(`the queue is ${formatValue(queue)}, and has to be from client.queue of the same copy of Balsa`);
+    const item = newItem(context, "addOperation", value, options);
+    if (mayReplace(item))
+      throw badRequest(
+        "an operation cannot replace an item, as replace, jobKey, singletonKey, deduplication and removeOnFail do; use id",
+      );
+    const traced = context.runtime.tracer?.create(context.layout.queueName, item.id);
+    const trace = traced?.fields();
+    traced?.end();
+    return putIfNew(context.layout, { ...item, trace });
+  });
+}

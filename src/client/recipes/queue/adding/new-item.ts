@@ -1,0 +1,61 @@
+/**
+ * @module
+ * An item that is about to be added: its checks, and the operations that store it.
+ */
+
+import { keyBytesMax } from "../../../api/listing.ts";
+import type { Operation } from "../../../api/transaction.ts";
+import { bytesOf } from "../../../support/bytes.ts";
+import { badRequest } from "../../../support/call-error.ts";
+import { encodeJson } from "../../../support/json-value.ts";
+import { warnOnce } from "../../../support/warn.ts";
+import type { TraceFields } from "../../../tasks/tracer.ts";
+import { isAbsent, type OwnOptions, type QueueLayout, uniqueName } from "../layout.ts";
+import { type AddSettings, addSettingsOf, type ItemOptions } from "../options.ts";
+import type { QueueContext } from "../orphans.ts";
+
+export interface NewItem {
+  readonly id: string;
+  readonly json: string;
+  readonly name: string;
+  readonly settings: AddSettings;
+  readonly trace?: TraceFields | undefined;
+}
+
+export function newItem({ clock, layout }: QueueContext, call: string, value: unknown, options: ItemOptions): NewItem {
+  const settings = addSettingsOf(call, options, Math.floor(clock.now()));
+  if (settings.id !== undefined) checkLength(layout, settings.id);
+  if (settings.wouldMerge && Array.isArray(value))
+    warnOnce("jobKey replaces an array, and does not merge it with the earlier one; add each element as an item");
+  const name = uniqueName(settings.time);
+  return { id: settings.id ?? name, json: encodeJson(value), name, settings };
+}
+
+/** The node would reject it too, but after earlier items of the call are written. */
+function checkLength(layout: QueueLayout, id: string): void {
+  // The prefix is ASCII.
+  const bytesMax = keyBytesMax - layout.items.length;
+  if (id.length * 3 > bytesMax && bytesOf(id).length > bytesMax)
+    throw badRequest(`the id has ${bytesOf(id).length} bytes, at most ${bytesMax} are allowed in this queue`);
+}
+
+/** Whether the item may take the place of another one, which has to be read first. */
+export function mayReplace({ settings }: NewItem): boolean {
+  return settings.replace || settings.replacesDead;
+}
+
+export function putItem(layout: QueueLayout, item: NewItem, priorityDefault = 0): Operation[] {
+  const { id, json, name, settings } = item;
+  const { priority = priorityDefault, isDelayed } = settings;
+  return layout.put(id, json, { name, isDelayed, priority, own: ownOf(item) });
+}
+
+/** Changes nothing if an item of this id is waiting, running or dead. It counts as up to seven operations. */
+export function putIfNew(layout: QueueLayout, item: NewItem): Operation {
+  const isNew = [isAbsent(layout.items + item.id), isAbsent(layout.plans + item.id)];
+  return { txn: { if: isNew, then: [...putItem(layout, item), ...layout.forget(item.id)] } };
+}
+
+export function ownOf({ settings: { own, line }, trace }: NewItem): OwnOptions | undefined {
+  return trace === undefined && line === undefined ? own : { ...own, ...trace, line };
+}
