@@ -154,8 +154,7 @@ export class Adder {
       for (const [at, { resolve }] of batch.entries()) resolve(added[at] === true);
     } catch (cause) {
       // One item that the node rejects must not fail the others.
-      if (isRejected(cause) && batch.length > 1)
-        for (const each of batch) void this.#send([each]);
+      if (isRejected(cause) && batch.length > 1) for (const each of batch) void this.#send([each]);
       else for (const { reject } of batch) reject(cause);
     }
   }

@@ -163,11 +163,14 @@ describe("the lines of a queue", () => {
     await add("a1", "a2");
     const wrongKeys = ["", 7, null, "ü".repeat(129), "\ud800"].map((orderingKey) => ({ orderingKey }));
     const times = [{ delay: "0s" }, { at: new Date() }, { delayMs: 5 }, { runAt: new Date() }, { priority: 0 }];
-    const beside = [...times, { id: "x", replace: true }, { jobKey: "x" }].map((each) => ({ ...each, orderingKey: "a" }));
+    const beside = [...times, { id: "x", replace: true }, { jobKey: "x" }].map((each) => ({
+      ...each,
+      orderingKey: "a",
+    }));
     for (const options of [...wrongKeys, ...beside, { id: "a1", replace: true }, { id: "a2", replace: true }]) {
       const error = await failureOf(queue().add("x", options as never));
       expect(error).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
-      expect(error.message).to.include("orderingKey");
+      expect(String(error)).to.include("orderingKey");
     }
     expect(await drain()).to.deep.equal(["a1", "a2"]);
   });
