@@ -191,6 +191,21 @@ function testRecipes(): void {
     await Promise.all(workers.map((worker) => worker.stop()));
     expect(sent.map(({ version }) => version)).to.deep.equal([1, 1, 1]);
   });
+
+  it("queues: a line keeps its order across a failure and a removal", async () => {
+    const queue = first.queue<string>("webhooks");
+    await queue.addMany(["1", "2", "3", "4"].map((id) => ({ id, value: id, orderingKey: "ada", backoff: 1 })));
+    await queue.remove("2");
+    const ran: string[] = [];
+    const run = (value: string): void => {
+      if (ran.push(value) === 1) throw new Error("once");
+    };
+    const options = { concurrency: 4, onError: () => undefined };
+    const workers = [second, third].map((each) => each.queue<string>("webhooks").work(run, options));
+    await until("the last item has run", () => (ran.includes("4") ? true : undefined));
+    await Promise.all(workers.map((worker) => worker.stop()));
+    expect(ran).to.deep.equal(["1", "1", "3", "4"]);
+  });
 }
 
 function testInterfaces(): void {

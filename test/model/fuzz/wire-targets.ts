@@ -61,6 +61,15 @@ const operations: readonly Operation[] = [
     },
   },
   {
+    kind: "txn",
+    transaction: {
+      compares: [],
+      success: [{ kind: "put", key, value, leaseId: 0, ttlMs: 0, joinsLine: true }],
+      failure: [],
+    },
+    now: 7,
+  },
+  {
     kind: "rangeTxn",
     transaction: {
       compares: [

@@ -82,6 +82,7 @@ function wireOfOperation(operation: Operation): unknown[] {
       return modRevisionMax === undefined ? [5, range.from, range.to] : [23, range.from, range.to, modRevisionMax];
     }
     case "txn":
+      if (operation.now !== undefined) return [24, wireOfTransaction(operation.transaction), operation.now];
       return [6, wireOfTransaction(operation.transaction)];
     case "rangeTxn":
       return [20, wireOfRangeTransaction(operation.transaction)];
@@ -132,6 +133,7 @@ function wireOfTransaction({ compares, success, failure }: Transaction): unknown
 function wireOfStep(operation: TransactionOperation): unknown[] {
   switch (operation.kind) {
     case "put":
+      if (operation.joinsLine) return [9, operation.key, operation.value];
       if (operation.expiresAt !== undefined) return [7, operation.key, operation.value, operation.expiresAt];
       return [1, operation.key, operation.value, operation.leaseId, operation.ttlMs];
     case "get":
@@ -222,6 +224,9 @@ const { transaction } = fc.letrec<{ readonly transaction: Transaction; readonly 
         ttlMs: fc.constant(0),
         expiresAt,
       }),
+      fc
+        .record({ key, value: content })
+        .map((pair): TransactionOperation => ({ kind: "put", ...pair, leaseId: 0, ttlMs: 0, joinsLine: true })),
       fc.record({ kind: fc.constant("get" as const), key }),
       fc.record({
         kind: fc.constant("range" as const),
@@ -270,6 +275,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   fc.record({ kind: fc.constant("deleteRange" as const), range }),
   fc.record({ kind: fc.constant("deleteRange" as const), range, modRevisionMax: fc.constantFrom(...boundaries) }),
   fc.record({ kind: fc.constant("txn" as const), transaction: transaction.filter(isWithinBounds) }),
+  fc.record({ kind: fc.constant("txn" as const), transaction: transaction.filter(isWithinBounds), now: wholeNumber }),
   fc.record({ kind: fc.constant("leaseGrant" as const), ttlMs }),
   fc.record({ kind: fc.constant("leaseGrant" as const), ttlMs, leaseId: anyLeaseId }),
   fc.record({

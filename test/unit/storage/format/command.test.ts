@@ -312,7 +312,7 @@ describe("bytes that are not a command", () => {
     ["a transaction of two branches", [2, 5, 1, 6, [[], []]], "it has 2 items instead of 3"],
     ["a compare of an unknown target", [2, 5, 1, 6, [[[bytes("k"), 4, 0, 1]], [], []]], "a compare of an unknown kind"],
     ["a compare of a value with a number", [2, 5, 1, 6, [[[bytes("k"), 0, 0, 1]], [], []]], "item 3 is not bytes"],
-    ["an unknown step", [2, 5, 1, 6, [[], [[9]], []]], "an operation 9 in its transaction"],
+    ["an unknown step", [2, 5, 1, 6, [[], [[99]], []]], "an operation 99 in its transaction"],
     ["a step of more items", [2, 5, 1, 6, [[], [[2, bytes("k"), 0]], []]], "it has 3 items instead of 2"],
     ["a range of no items", [2, 5, 1, 6, [[], [[3, bytes("a"), null, false, 0, true]], []]], "a range of 0 items"],
     [
