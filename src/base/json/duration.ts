@@ -17,6 +17,7 @@ const units: readonly (readonly [names: RegExp, ns: bigint])[] = [
 ];
 const partPattern = /(\d{1,12})(?:\.(\d{1,24}))? ?([A-Za-z\u00b5\u03bc]+)(?:(?:,? and |, | )(?=\d))?/gy;
 const plainPattern = /^(?:[\d.]+(?:[mu\u00b5\u03bcn]s|[smhd]))+$/;
+const wholeMsPattern = /^\d{1,12}ms$/;
 /** Nodes of every version read this form. */
 const oneUnitPattern = /^\d{1,12}(ms|s|m|h|d)$/;
 
@@ -45,6 +46,8 @@ function divideUp(dividend: bigint, divisor: bigint): bigint {
 
 /** Accepts only units from `ns` to `d`, without spaces: `30s`, or as Go prints durations, `1m0s` and `1.5s`. */
 export function parsePlainDurationMs(text: string): number | undefined {
+  // Each request of Balsa's client has its timeout in this form.
+  if (wholeMsPattern.test(text)) return Number.parseInt(text, 10);
   return plainPattern.test(text) ? parseDurationMs(text) : undefined;
 }
 

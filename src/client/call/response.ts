@@ -67,8 +67,8 @@ export function successOf(response: BufferedResponse): JsonObject {
 /** The revision in a header. Throws a BalsaError `INTERNAL` if it is missing. */
 export function revisionIn(response: Pick<BufferedResponse, "status" | "headers">, header: string): number {
   // A proxy that compresses a value weakens its ETag (nginx), or appends the encoding (Apache, Caddy).
-  const text = response.headers.get(header)?.replace(/^(?:W\/)?"(\d+)(?:-[a-z]+)?"$/, "$1");
-  if (text !== undefined && /^\d{1,15}$/.test(text)) return Number(text);
+  const match = /^(?:(\d{1,15})|(?:W\/)?"(\d{1,15})(?:-[a-z]+)?")$/.exec(response.headers.get(header) ?? "");
+  if (match !== null) return Number(match[1] ?? match[2]);
   throw new BalsaError("INTERNAL", `the response (status ${response.status}) has no ${header}`);
 }
 
