@@ -12,7 +12,9 @@ import type { ClientRequest } from "node:http";
 export function guardRequest(request: ClientRequest): ClientRequest {
   // A socket has no error listener while it moves to or from its agent's pool. An error is emitted right then if a
   // request is destroyed between the last chunk of its response and the `end` event.
-  request.on("socket", (socket) => socket.off("error", ignore).on("error", ignore));
+  request.on("socket", (socket) => {
+    if (socket.listenerCount("error", ignore) === 0) socket.on("error", ignore);
+  });
   // Without this listener, a 101 response closes the request with neither event.
   request.on("upgrade", (_, socket) => {
     socket.destroy();

@@ -31,7 +31,8 @@ export class FastPathResponse implements HttpResponse {
   writeHead(status: number, headers: readonly string[]): void {
     let head = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "unknown"}\r\n`;
     for (let at = 0; at < headers.length; at += 2) {
-      const [name = "", value = ""] = [headers[at], headers[at + 1]];
+      const name = headers[at] ?? "";
+      const value = headers[at + 1] ?? "";
       assert(!forbidden.test(value), "a header value is text of one line");
       if (name === "Connection") this.#isLast = value === "close";
       head += `${name}: ${value}\r\n`;
