@@ -146,3 +146,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The schedule {{ $labels.schedule }} has missed a tick. Start its process, or look for a hung run."
+      - alert: BalsaScheduleFailing
+        expr: max by (job, schedule) (last_over_time(balsa_schedule_failing[3m])) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last run of the schedule {{ $labels.schedule }} failed. Read its error in the console."
+      - alert: BalsaQueueRepeatOverdue
+        expr: |
+          max by (job, queue) (last_over_time(balsa_queue_repeat_overdue_seconds[3m])) > 60
+            unless max by (job, queue) (last_over_time(balsa_queue_paused[3m])) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A repeat of the queue {{ $labels.queue }} has missed a tick. Start a worker, or end its last item."
+      - alert: BalsaRecipesOmitted
+        expr: max by (job) (last_over_time(balsa_recipes_omitted[3m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Some queues or schedules have no metrics, and raise no alerts. Check the token's permissions."

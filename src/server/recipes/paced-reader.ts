@@ -10,7 +10,7 @@ import type { StoredRecord } from "../../client/recipes/queue/orphans.ts";
 import { bytesOf } from "../../client/support/bytes.ts";
 import { kindPrefixOf } from "../../client/tasks/options.ts";
 import type { KeyRange } from "../../kv/rows/keys.ts";
-import type { KeyItem } from "../../kv/rows/record.ts";
+import type { KeyItem, KeyRecord } from "../../kv/rows/record.ts";
 import type { ReadView } from "../../kv/state-view.ts";
 import { rangeOfPrefix } from "../../kv/transaction.ts";
 
@@ -45,8 +45,12 @@ export class PacedReader {
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {
+    return (await this.record(key))?.value;
+  }
+
+  async record(key: string): Promise<KeyRecord | undefined> {
     await this.pause();
-    return (await this.view.getAt(bytesOf(key), this.view.revision, () => true))?.value;
+    return this.view.getAt(bytesOf(key), this.view.revision, () => true);
   }
 
   count(prefix: string): Promise<number> {
@@ -55,9 +59,13 @@ export class PacedReader {
 
   async list(prefix: string): Promise<StoredRecord[]> {
     const records: StoredRecord[] = [];
-    for await (const { key, value, modRevision } of this.#items(rangeBelow(prefix), true))
-      records.push({ key, value: value ?? noBytes, modRevision });
+    for await (const record of this.records(prefix)) records.push(record);
     return records;
+  }
+
+  async *records(prefix: string): AsyncGenerator<StoredRecord> {
+    for await (const { key, value, modRevision } of this.#items(rangeBelow(prefix), true))
+      yield { key, value: value ?? noBytes, modRevision };
   }
 
   async firstKey(start: string, end: string): Promise<Uint8Array | undefined> {

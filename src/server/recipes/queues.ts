@@ -15,6 +15,7 @@ import { keyName } from "../../kv/rows/keys.ts";
 import { recountRowsOf } from "../../kv/state-view.ts";
 import { isInRange } from "../../kv/transaction.ts";
 import { type PacedReader, rangeBelow } from "./paced-reader.ts";
+import { readRepeatTick } from "./repeats.ts";
 
 const countedStates = ["waiting", "dead"] as const;
 type KeyCounts = Record<(typeof countedStates)[number], number>;
@@ -25,6 +26,8 @@ export interface QueueReading extends Named {
   readonly counts: QueueCounts;
   /** The earliest time from which a waiting item is due; Infinity if none waits. */
   readonly dueTime: number;
+  /** The earliest tick for which a repeat lacks its item; Infinity if there is none. */
+  readonly repeatTick: number;
   readonly workers: number;
   readonly isPaused: boolean;
 }
@@ -75,7 +78,8 @@ async function readQueue(reader: PacedReader, named: Named, counted: KeyCounts |
     readFirst: async ({ start, end }) => (keys.waiting === 0 ? undefined : reader.firstKey(start, end)),
   });
   const isPaused = (await reader.get(layout.paused)) !== undefined;
-  return { ...named, layout, keys, counts, dueTime, workers: workers.size, isPaused };
+  const repeatTick = await readRepeatTick(reader, layout);
+  return { ...named, layout, keys, counts, dueTime, repeatTick, workers: workers.size, isPaused };
 }
 
 /** Undefined if the history no longer has the changes, or if counting again is cheaper. */

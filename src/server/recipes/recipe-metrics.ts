@@ -11,7 +11,7 @@ import { type Family, gauge, type Sample } from "../status/family.ts";
 import { waitBriefly } from "../status/scrape-wait.ts";
 import { PacedReader, rangeBelow } from "./paced-reader.ts";
 import { type QueueReading, type QueueReadings, readQueues } from "./queues.ts";
-import { readSchedules, type ScheduleReadings } from "./schedules.ts";
+import { readSchedules, type ScheduleReading, type ScheduleReadings } from "./schedules.ts";
 
 /** For queues and schedules each. */
 const namesMax = 200;
@@ -56,6 +56,8 @@ export class RecipeMetrics {
     const secondsSince = (dueTime: number): number => Math.max(0, Math.floor((reading?.time ?? 0) - dueTime)) / 1_000;
     const byQueue = (figure: (queue: QueueReading) => number): Sample[] =>
       queues.map((queue) => ({ labels: { queue: queue.name }, value: figure(queue) }));
+    const bySchedule = (figure: (schedule: ScheduleReading) => number): Sample[] =>
+      schedules.map((schedule) => ({ labels: { schedule: schedule.name }, value: figure(schedule) }));
     const items = queues.flatMap(({ name, counts }) =>
       (["waiting", "running", "dead"] as const).map((state) => ({
         labels: { queue: name, state },
@@ -65,17 +67,18 @@ export class RecipeMetrics {
     const waits = byQueue(({ dueTime }) => secondsSince(dueTime));
     const workers = byQueue((queue) => queue.workers);
     const paused = byQueue(({ isPaused }) => Number(isPaused));
-    const overdue = schedules.map(({ name, dueTime }) => ({
-      labels: { schedule: name },
-      value: secondsSince(dueTime),
-    }));
+    const repeats = byQueue(({ repeatTick }) => secondsSince(repeatTick));
+    const overdue = bySchedule(({ dueTime }) => secondsSince(dueTime));
+    const failing = bySchedule(({ isFailing }) => Number(isFailing));
     const omitted = reading && reading.queues.total + reading.schedules.total - queues.length - schedules.length;
     return [
       gauge("balsa_queue_items", "Items of the queue in that state; waiting includes delayed items", items),
       gauge("balsa_queue_oldest_wait_seconds", "How long the item that has been due longest has waited", waits),
       gauge("balsa_queue_workers", "Live workers of the queue", workers),
       gauge("balsa_queue_paused", "1 while the queue is paused", paused),
+      gauge("balsa_queue_repeat_overdue_seconds", "How long a repeat has lacked the item of a due tick", repeats),
       gauge("balsa_schedule_overdue_seconds", "How long the next tick has been due without a claim", overdue),
+      gauge("balsa_schedule_failing", "1 if the last finished run failed or timed out", failing),
       gauge(
         "balsa_recipes_omitted",
         `Queues and schedules left out: the caller may not read their keys, they exceed ${namesMax}, or their figures are old`,

@@ -1,15 +1,17 @@
 /**
  * @module
- * Reads the next tick of all schedules.
+ * Reads the next tick and the last outcome of all schedules.
  */
 
 import type { Named } from "../../client/inspect/scan.ts";
-import { scheduleKeysOf, unclaimedTickOf } from "../../client/recipes/schedule/record.ts";
+import { isFailing } from "../../client/recipes/schedule/failing.ts";
+import { recordOf, scheduleKeysOf, unclaimedTickOf } from "../../client/recipes/schedule/record.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
-interface ScheduleReading extends Named {
+export interface ScheduleReading extends Named {
   /** The first tick without a claim; Infinity if there is none. */
   readonly dueTime: number;
+  readonly isFailing: boolean;
 }
 
 export interface ScheduleReadings {
@@ -27,7 +29,17 @@ export async function readSchedules(reader: PacedReader, limit: number): Promise
     if (state === undefined) continue;
     total += 1;
     const dueTime = rows.length < limit ? unclaimedTickOf(state) : undefined;
-    if (dueTime !== undefined) rows.push({ ...named, dueTime });
+    if (dueTime !== undefined) rows.push({ ...named, dueTime, isFailing: await readFailing(reader, named, state) });
   }
   return { rows, total };
+}
+
+async function readFailing(reader: PacedReader, { prefix }: Named, state: Uint8Array): Promise<boolean> {
+  const keys = scheduleKeysOf(prefix);
+  const record = recordOf(state);
+  const stored = await reader.record(keys.error);
+  if (record === undefined || stored === undefined) return false;
+  const { value, expiresAt } = stored;
+  const error = expiresAt === undefined ? { value } : { value, expires: new Date(expiresAt) };
+  return isFailing(record, error, (await reader.get(keys.running)) !== undefined);
 }

@@ -394,3 +394,84 @@ tests:
             exp_annotations:
               summary: "The schedule report has missed a tick. Start its process, or look for a hung run."
       - { eval_time: 29m, alertname: BalsaScheduleOverdue, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_schedule_failing{job="balsa",schedule="report",instance="n1"}'
+        values: 1x20 stale
+      - series: 'balsa_schedule_failing{job="balsa",schedule="report",instance="n2"}'
+        values: _x23 1x4 0x9
+      - series: 'balsa_schedule_failing{job="balsa",schedule="recovered",instance="n1"}'
+        values: 0x20 1x2 0x9
+    alert_rule_test:
+      - { eval_time: 4m, alertname: BalsaScheduleFailing, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: BalsaScheduleFailing
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, schedule: report }
+            exp_annotations:
+              summary: "The last run of the schedule report failed. Read its error in the console."
+      - eval_time: 25m
+        alertname: BalsaScheduleFailing
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, schedule: report }
+            exp_annotations:
+              summary: "The last run of the schedule report failed. Read its error in the console."
+      - { eval_time: 29m, alertname: BalsaScheduleFailing, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_queue_repeat_overdue_seconds{job="balsa",queue="mails",instance="n1"}'
+        values: 0+60x20 stale
+      - series: 'balsa_queue_repeat_overdue_seconds{job="balsa",queue="mails",instance="n2"}'
+        values: _x23 1380+60x4 0x9
+      - series: 'balsa_queue_repeat_overdue_seconds{job="balsa",queue="punctual",instance="n1"}'
+        values: 1x30
+      - series: 'balsa_queue_repeat_overdue_seconds{job="balsa",queue="paused",instance="n1"}'
+        values: 0+60x20 stale
+      - series: 'balsa_queue_repeat_overdue_seconds{job="balsa",queue="paused",instance="n2"}'
+        values: _x23 1380+60x9
+      - series: 'balsa_queue_paused{job="balsa",queue="paused",instance="n1"}'
+        values: 1x20 stale
+      - series: 'balsa_queue_paused{job="balsa",queue="paused",instance="n2"}'
+        values: _x23 1x9
+      - series: 'balsa_queue_repeat_overdue_seconds{job="balsa",queue="resumed",instance="n1"}'
+        values: 0+60x23 0x9
+      - series: 'balsa_queue_paused{job="balsa",queue="resumed",instance="n1"}'
+        values: 1x20 0x9
+    alert_rule_test:
+      - { eval_time: 5m, alertname: BalsaQueueRepeatOverdue, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: BalsaQueueRepeatOverdue
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: mails }
+            exp_annotations:
+              summary: "A repeat of the queue mails has missed a tick. Start a worker, or end its last item."
+      - eval_time: 25m
+        alertname: BalsaQueueRepeatOverdue
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: mails }
+            exp_annotations:
+              summary: "A repeat of the queue mails has missed a tick. Start a worker, or end its last item."
+      - { eval_time: 29m, alertname: BalsaQueueRepeatOverdue, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_recipes_omitted{job="balsa",instance="n1"}'
+        values: 2x20 stale
+      - series: 'balsa_recipes_omitted{job="balsa",instance="n2"}'
+        values: _x23 2x4 0x9
+      - series: 'balsa_recipes_omitted{job="balsa-good",instance="n1"}'
+        values: 0x19 3x5 0x9
+    alert_rule_test:
+      - { eval_time: 14m, alertname: BalsaRecipesOmitted, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: BalsaRecipesOmitted
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning }
+            exp_annotations:
+              summary: "Some queues or schedules have no metrics, and raise no alerts. Check the token's permissions."
+      - eval_time: 25m
+        alertname: BalsaRecipesOmitted
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning }
+            exp_annotations:
+              summary: "Some queues or schedules have no metrics, and raise no alerts. Check the token's permissions."
+      - { eval_time: 29m, alertname: BalsaRecipesOmitted, exp_alerts: [] }

@@ -27,6 +27,8 @@ export interface Expression {
 export interface ScheduleRecord extends Times, Expression {
   /** The expression that was started last, if an older process has claimed a tick of another one since. */
   readonly started?: Expression | undefined;
+  /** Set by a claim that follows a failed run, and kept until a run succeeds. */
+  readonly failing?: boolean | undefined;
 }
 
 /** The last run that failed. */
@@ -36,6 +38,8 @@ export interface FailedRun {
   readonly stack: string;
 }
 
+/** The last error expires, so that a removed schedule leaves none behind. */
+export const errorKeptMs: number = 90 * 86_400_000;
 const errorLengthMax = 4_096;
 const shortErrorLengthMax = 512;
 
@@ -54,25 +58,39 @@ export function floorOf({ since, last = since }: Times): number {
 }
 
 /** Adds `next`, which is only for operators and tools. `newest` is the expression that was started last. */
-export function encodeRecord(ticks: Ticks, times: Times, newest: Expression = ticks): string {
+export function encodeRecord(
+  ticks: Ticks,
+  times: Times & Pick<ScheduleRecord, "failing">,
+  newest: Expression = ticks,
+): string {
   const { cron, timezone } = ticks;
   const next = ticks.after(floorOf(times));
   const started = isSameExpression(ticks, newest) ? undefined : { cron: newest.cron, timezone: newest.timezone };
   const dates = { since: dateOf(times.since), last: dateOf(times.last), next: dateOf(next) };
-  return JSON.stringify({ cron, timezone, ...dates, started });
+  return JSON.stringify({ cron, timezone, ...dates, started, failing: times.failing || undefined });
+}
+
+/** A stored record after a run has succeeded. */
+export function withoutFailing(value: Uint8Array): string {
+  return JSON.stringify(parseJson(value), (name, field: unknown) => (name === "failing" ? undefined : field));
 }
 
 /** Throws `BAD_REQUEST` if the key holds something else. Replacing it could repeat a tick. */
 export function decodeRecord({ key, value }: Pick<Item, "key" | "value">): ScheduleRecord {
-  const fields = parseJson(value);
-  if (isExpression(fields)) {
-    const { cron, timezone, started } = fields;
-    const since = timeOf(fields["since"]);
-    const last = fields["last"] === null ? undefined : timeOf(fields["last"]);
-    if (!Number.isNaN(floorOf({ since, last })))
-      return { cron, timezone, since, last, ...(isExpression(started) ? { started } : {}) };
-  }
+  const record = recordOf(value);
+  if (record !== undefined) return record;
   throw badRequest(`the key ${textOf(key)} does not hold the state of a schedule; delete it to start again`);
+}
+
+/** Undefined for a value that no schedule wrote. */
+export function recordOf(value: Uint8Array): ScheduleRecord | undefined {
+  const fields = parseJson(value);
+  if (!isExpression(fields)) return undefined;
+  const { cron, timezone, started, failing } = fields;
+  const since = timeOf(fields["since"]);
+  const last = fields["last"] === null ? undefined : timeOf(fields["last"]);
+  if (Number.isNaN(floorOf({ since, last }))) return undefined;
+  return { cron, timezone, since, last, failing: failing === true, ...(isExpression(started) ? { started } : {}) };
 }
 
 /** The stored `next`: the first tick without a claim, or Infinity. Undefined for a value that no schedule wrote. */

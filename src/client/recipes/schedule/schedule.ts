@@ -22,16 +22,19 @@ import type { Failure, Task, TaskContext, Turn } from "../../tasks/task.ts";
 import type { TracedOperation } from "../../tasks/tracer.ts";
 import { heldCompare } from "../held-key.ts";
 import { describeStoredTick, isTooFarAhead, readWithTime, tooFarAhead } from "./cluster-time.ts";
+import { isFailing } from "./failing.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
 import {
   decodeRecord,
   encodeFailedRun,
   encodeRecord,
+  errorKeptMs,
   floorOf,
   isSameExpression,
   type ScheduleRecord,
   scheduleKeysOf,
   type Times,
+  withoutFailing,
 } from "./record.ts";
 import { Ticks } from "./ticks.ts";
 
@@ -56,6 +59,7 @@ interface View {
   readonly unchanged: Compare;
   readonly state: Item | undefined;
   readonly running: Item | undefined;
+  readonly error: Item | undefined;
   readonly clusterMs: number;
 }
 
@@ -71,6 +75,8 @@ interface Claim {
   readonly fence: number;
   /** Whether the request waited out an outage, after which the tick is too old or no longer the newest. */
   readonly isStale: boolean;
+  /** Whether the last finished run failed. */
+  readonly failing: boolean;
 }
 
 /** How long timers and requests may take before a tick counts as missed. */
@@ -79,8 +85,6 @@ const onTimeMs = 1_000;
 const unwatchedMs = 1_000;
 /** How soon a jump of the wall clock is noticed: within the default of `catchUp`. */
 const sleepMsMax = 30_000;
-/** The last error expires, so that a removed schedule leaves none behind. */
-const errorKeptMs = 90 * 86_400_000;
 
 export function schedule(
   runtime: TaskRuntime,
@@ -105,6 +109,7 @@ class Runner {
   readonly #config: Config;
   readonly #stateKey: string;
   readonly #runningKey: string;
+  readonly #errorKey: string;
   /** When `schedule` was called; undefined once the cluster has had this expression. */
   #startedAt: number | undefined;
   /**
@@ -124,6 +129,7 @@ class Runner {
     const keys = scheduleKeysOf(config.prefix);
     this.#stateKey = keys.state;
     this.#runningKey = keys.running;
+    this.#errorKey = keys.error;
     this.#startedAt = this.#clock.now();
   }
 
@@ -155,12 +161,12 @@ class Runner {
   async #read(signal: AbortSignal): Promise<View> {
     const key = this.#stateKey;
     const runtime = this.#runtime;
-    const { items, clusterMs } = await readWithTime([key, this.#runningKey], (request) =>
+    const { items, clusterMs } = await readWithTime([key, this.#runningKey, this.#errorKey], (request) =>
       runtime.limit(() => runtime.send({ ...request, signal }, "read"), signal),
     );
-    const [state, running] = items;
+    const [state, running, error] = items;
     const unchanged: Compare = { key, target: "modRevision", op: "=", operand: state?.modRevision ?? 0 };
-    return { record: state && decodeRecord(state), unchanged, state, running, clusterMs };
+    return { record: state && decodeRecord(state), unchanged, state, running, error, clusterMs };
   }
 
   /** Reports the awaited tick as missed if the stored one is too far ahead. */
@@ -187,7 +193,7 @@ class Runner {
     const since = isTooFarAhead(startedAt, clusterMs) ? clusterMs : startedAt;
     const { ticks } = this.#config;
     const times = { since: record ? ticks.startAfter(record, floorOf(record), since) : since, last: record?.last };
-    const put = { key: this.#stateKey, value: encodeRecord(ticks, times) };
+    const put = { key: this.#stateKey, value: encodeRecord(ticks, { ...times, failing: record?.failing }) };
     const { succeeded } = await this.#runtime.txn({ if: [unchanged], then: [{ put }] }, { signal: task.signal });
     if (!succeeded) return;
     this.#startedAt = undefined;
@@ -261,7 +267,8 @@ class Runner {
     const tick = this.#dueTick(record, this.#clock.now());
     if (tick === undefined || isTooFarAhead(tick, view.clusterMs)) return undefined;
     const key = this.#runningKey;
-    const state = encodeRecord(this.#config.ticks, { since: record.since, last: tick }, record.started ?? record);
+    const failing = isFailing(record, view.error, false);
+    const state = encodeRecord(this.#config.ticks, { ...record, last: tick, failing }, record.started ?? record);
     const request = transactionRequest({
       if: [view.unchanged, { key, target: "version", op: "=", operand: 0 }],
       then: [{ put: { key: this.#stateKey, value: state } }, { put: { key, value: id, lease: lease.id } }],
@@ -271,7 +278,7 @@ class Runner {
     const { succeeded, revision: fence } = transactionResultOf(expectJson(response));
     // A prompt claim runs even if the next tick has come, or a busy process might never run a frequent schedule.
     const isStale = this.#clock.monotonic() - sentAt > onTimeMs && this.#dueTick(record, this.#clock.now()) !== tick;
-    return succeeded ? { tick, fence, isStale } : undefined;
+    return succeeded ? { tick, fence, isStale, failing } : undefined;
   }
 
   /**
@@ -287,7 +294,7 @@ class Runner {
     };
   }
 
-  async #run(task: TaskContext, { tick, fence }: Claim, lease: LeaseShare): Promise<void> {
+  async #run(task: TaskContext, { tick, fence, failing }: Claim, lease: LeaseShare): Promise<void> {
     this.#lastRun = tick;
     const key = this.#runningKey;
     const turn = task.turn(lease);
@@ -325,19 +332,37 @@ class Runner {
     ended.abort();
     const isAborted = failure !== undefined && isAbortOf(turn.signal, failure.cause);
     traced?.end(isAborted && task.signal.aborted ? undefined : failure);
-    if (failure === undefined) return turn.release();
+    if (failure === undefined) {
+      turn.release();
+      if (failing) await this.#storeRecovery(task, lease, given.held);
+      return;
+    }
     turn.abort(failure.cause);
     if (!isAborted) await this.#storeError(task, lease, given.held, { tick, ...failure });
   }
 
-  /** For the console. The error is already reported, so the schedule goes on if this fails. */
+  /** Reads `state` again, since a deploy may have changed it. If this fails, the next successful run repeats it. */
+  async #storeRecovery(task: TaskContext, lease: LeaseShare, held: Compare): Promise<void> {
+    const ended = joinSignals([task.signal, lease.lost]);
+    const { signal } = ended;
+    const store = ({ state, unchanged }: View): unknown => {
+      const then = state === undefined ? [] : [{ put: { key: state.key, value: withoutFailing(state.value) } }];
+      return this.#runtime.txn({ if: [held, unchanged], then }, { signal, cluster: lease.cluster });
+    };
+    await this.#read(signal)
+      .then(store)
+      .catch(() => undefined);
+    ended.release();
+  }
+
+  /** For the console and the metrics. The error is already reported, so the schedule goes on if this fails. */
   async #storeError(
     task: TaskContext,
     lease: LeaseShare,
     held: Compare,
     { tick, cause }: Failure & { readonly tick: number },
   ): Promise<void> {
-    const key = scheduleKeysOf(this.#config.prefix).error;
+    const key = this.#errorKey;
     const expires = new Date(this.#clock.now() + errorKeptMs);
     const ended = joinSignals([task.signal, lease.lost]);
     const store = (isShort: boolean): Promise<unknown> => {

@@ -63,6 +63,17 @@ export class Ticks {
   }
 }
 
+/** The first tick of a stored expression after `ms`. Infinity if there is none, or if it cannot be evaluated. */
+export function storedTickAfter({ cron, timezone }: Pick<Ticks, "cron" | "timezone">, ms: number): number {
+  try {
+    return (
+      parse(checkExpression(cron), checkTimezone(timezone)).nextRun(new Date(ms))?.getTime() ?? Number.POSITIVE_INFINITY
+    );
+  } catch {
+    return Number.POSITIVE_INFINITY; // The processes that run it report the cause.
+  }
+}
+
 function parse(expression: string, timezone: string): Cron {
   const key = `${timezone} ${expression}`;
   const cached = parsed.get(key);

@@ -49,12 +49,14 @@ export function Expression({
   );
 }
 
-function State({ name, state, missed, problem, runner, failed }: Schedule): VNode {
+function State({ name, state, missed, problem, runner, failed, isFailing = false }: Schedule): VNode {
   const [tone, text] = badges[state];
   const note = missed === undefined ? problem : `No process has run the tick of ${formatTime(missed)}`;
   return (
     <>
-      <Badge tone={tone}>{text}</Badge> {runner !== undefined && <HolderLink {...runner} />}
+      {isFailing && <Badge tone="bad">Failing</Badge>}{" "}
+      {!(isFailing && state === "idle") && <Badge tone={tone}>{text}</Badge>}{" "}
+      {runner !== undefined && <HolderLink {...runner} />}
       {note !== undefined && <p class="muted small-text note wide-only">{visibleText(note.slice(0, 300))}</p>}
       {failed !== undefined && <LastError name={name} failed={failed} />}
     </>

@@ -6,6 +6,8 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { BalsaClient } from "../../../../src/client/balsa-client.ts";
+import { namedOf } from "../../../../src/client/inspect/scan.ts";
+import { loadSchedule } from "../../../../src/console/views/coordination/model/schedules.ts";
 import { ReadViewClosedError, type StateView } from "../../../../src/kv/state-view.ts";
 import { RecipeMetrics } from "../../../../src/server/recipes/recipe-metrics.ts";
 import { formatMetrics } from "../../../../src/server/status/family.ts";
@@ -15,6 +17,7 @@ import { MemoryNode } from "../../../../src/testing/memory-node.ts";
 import { MemoryTransport } from "../../../../src/testing/memory-transport.ts";
 
 const hang = (): Promise<never> => new Promise(() => undefined);
+const fail = (): Promise<never> => Promise.reject(new Error("failed"));
 const quiet = { onError: (): void => undefined };
 const items = (length: number): { value: number }[] => Array.from({ length }, (_, value) => ({ value }));
 
@@ -99,7 +102,7 @@ describe("the metrics of queues and schedules", () => {
     other.close();
     await expectCounts(2, 0, 1);
     expect(samples()).to.include({ 'queue_workers{queue="a"}': 0, 'queue_paused{queue="a"}': 0 });
-    queue.work(() => Promise.reject(new Error("failed")), { ...quiet, attempts: 1 });
+    queue.work(fail, { ...quiet, attempts: 1 });
     await expectCounts(0, 0, 3);
     await queue.pause();
     await queue.retry("y");
@@ -114,6 +117,19 @@ describe("the metrics of queues and schedules", () => {
     expect((await scrape())[wait]).to.equal(5);
     await client.queue("a").add(0, { priority: 9 });
     expect((await scrape())[wait]).to.equal(15);
+  });
+
+  it("count the items behind the front of a line as waiting, but not as due", async () => {
+    const wait = 'queue_oldest_wait_seconds{queue="a"}';
+    for (const value of [1, 2, 3]) await client.queue("a").add(value, { orderingKey: "k" });
+    await expectCounts(3, 0, 0);
+    expect(samples()[wait]).to.equal(10);
+    client.queue("a").work(hang, quiet);
+    await expectCounts(2, 1, 0);
+    expect(samples()[wait]).to.equal(0);
+    await client.queue("a").add(4, { priority: -1 });
+    await expectCounts(3, 1, 0);
+    expect(samples()[wait]).to.equal(10);
   });
 
   it("count the keys once, and then read only the queues that have changed", async () => {
@@ -155,7 +171,111 @@ describe("the metrics of queues and schedules", () => {
     expect(await scrape(115_000)).to.deep.equal({
       'schedule_overdue_seconds{schedule="good"}': 0,
       'schedule_overdue_seconds{schedule="hung"}': 25,
+      'schedule_failing{schedule="good"}': 0,
+      'schedule_failing{schedule="hung"}': 0,
       recipes_omitted: 0,
+    });
+  });
+
+  describe("a schedule whose run has failed", () => {
+    const stateKey = "balsa/schedule/s/state";
+    let succeed: () => void;
+
+    /** The first tick, in 30 s, fails. Each later run lasts until `succeed` or its signal. */
+    const run = ({ tick, signal }: { tick: Date; signal: AbortSignal }): Promise<void> =>
+      tick.getUTCMinutes() === 1
+        ? fail()
+        : new Promise((resolve, reject) => {
+            succeed = resolve;
+            signal.addEventListener("abort", () => reject(signal.reason as Error));
+          });
+
+    async function expectFailing(afterMs: number, isFailing: boolean, state: string): Promise<void> {
+      expect((await scrape(afterMs))['schedule_failing{schedule="s"}']).to.equal(Number(isFailing));
+      const reader = { client, identity: { read: [new Uint8Array()] }, signal: new AbortController().signal };
+      expect(await loadSchedule(reader, namedOf("schedule", "s"), clock.now())).to.include({ isFailing, state });
+    }
+
+    async function storeClaimOfRelease09(): Promise<void> {
+      await client.putJson(stateKey, { ...(await client.getJson<object>(stateKey)), failing: undefined });
+    }
+
+    it("is failing until a run has succeeded, also in the console", async () => {
+      client.schedule("s", "* * * * *", run, quiet);
+      await expectFailing(10_000, false, "idle");
+      await expectFailing(30_000, true, "idle");
+      await expectFailing(60_000, true, "running");
+      await storeClaimOfRelease09();
+      await expectFailing(10_000, true, "running");
+      succeed();
+      await expectFailing(10_000, false, "idle");
+      await expectFailing(60_000, false, "running");
+    });
+
+    it("stays failing through an interrupted run, missed ticks and a new expression", async () => {
+      const task = client.schedule("s", "* * * * *", run, quiet);
+      await expectFailing(100_000, true, "running");
+      await task.stop();
+      await expectFailing(190_000, true, "overdue");
+      client.schedule("s", "* * * * *", run, quiet);
+      await expectFailing(10_000, true, "running");
+      client.schedule("s", "0 * * * *", run, quiet);
+      await expectFailing(10_000, true, "running");
+      succeed();
+      await expectFailing(10_000, false, "idle");
+      expect(await client.getJson(stateKey)).to.include({ cron: "0 * * * *" });
+    });
+
+    it("is failing after a timeout that has outlasted several ticks, until its error is deleted", async () => {
+      client.schedule("s", "* * * * *", hang, { ...quiet, timeout: "150s" });
+      await expectFailing(170_000, false, "running");
+      await expectFailing(20_000, true, "running");
+      await storeClaimOfRelease09();
+      await expectFailing(10_000, true, "running");
+      await client.delete("balsa/schedule/s/error");
+      await expectFailing(10_000, false, "running");
+    });
+  });
+
+  describe("a repeat", () => {
+    const overdue = async (afterMs?: number): Promise<number | undefined> =>
+      (await scrape(afterMs))['queue_repeat_overdue_seconds{queue="a"}'];
+
+    beforeEach(() => client.queue("a").repeat("often", "* * * * *", 0));
+
+    it("is overdue from its first missed tick, until it is removed or a worker runs", async () => {
+      await client.queue("a").repeat("less", "*/2 * * * *", 0);
+      expect(await overdue()).to.equal(0);
+      expect(await overdue(150_000)).to.equal(130);
+      await client.queue("a").unrepeat("often");
+      expect(await overdue()).to.equal(80);
+      client.queue("a").work(() => undefined);
+      expect(await overdue()).to.equal(0);
+    });
+
+    for (const outcome of ["done", "dead"])
+      it(`is overdue from its first dropped tick, until the blocking item is ${outcome}`, async () => {
+        let end = (): void => undefined;
+        const run = (): Promise<void> =>
+          new Promise((resolve) => (end = () => resolve(outcome === "dead" ? fail() : undefined)));
+        const worker = client.queue("a").work(run, { ...quiet, attempts: 1, timeout: "1h" });
+        expect(await overdue(80_000)).to.equal(0);
+        expect(await overdue(140_000)).to.equal(130);
+        // By now the worker has reported the block.
+        expect(await overdue(900_000)).to.equal(1_030);
+        end();
+        expect(await overdue()).to.equal(0);
+        await worker.stop();
+        expect(await overdue(60_000)).to.equal(20);
+      });
+
+    it("is overdue beside records that no queue wrote", async () => {
+      const cases = { cron: ["?", 0], added: ["* * * * *", -9e15] };
+      for (const [id, [cron, added]] of Object.entries(cases)) {
+        await client.putJson(`balsa/queue/a/repeat/rule/${id}`, { cron, timezone: "UTC", bytes: 1 });
+        await client.putJson(`balsa/queue/a/repeat/last/${id}`, { since: 0, due: 0, added, reportAt: 0 });
+      }
+      expect(await overdue(40_000)).to.equal(10);
     });
   });
 
@@ -166,7 +286,7 @@ describe("the metrics of queues and schedules", () => {
       await client.put(`balsa/schedule/s${at}/state`, record);
     }
     expect(await scrape()).to.include({ recipes_omitted: 4 });
-    expect(Object.keys(samples())).to.have.length(200 * 7 + 1);
+    expect(Object.keys(samples())).to.have.length(200 * 9 + 1);
   });
 
   it("tolerate keys and values that no recipe wrote", async () => {

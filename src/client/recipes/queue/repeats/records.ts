@@ -13,6 +13,7 @@
  * In the order of keys, as a restore writes them, a rule follows its value and its progress, and precedes its entry.
  */
 
+import { timeMsMax } from "../../../../base/json/time.ts";
 import { isObject } from "../../../call/response.ts";
 import { parseJson } from "../../../support/parse-json.ts";
 import type { OwnOptions } from "../layout.ts";
@@ -91,6 +92,7 @@ export function progressOf(value: Uint8Array): Progress | undefined {
   if (!isObject(fields)) return undefined;
   const { since, due, last = 0, added = 0, reportAt = 0 } = fields;
   if (![since, due, last, added, reportAt].every(Number.isSafeInteger)) return undefined;
+  if (Math.abs(Number(added)) > timeMsMax) return undefined;
   return { ...fields, since: Number(since), due: Number(due) };
 }
 

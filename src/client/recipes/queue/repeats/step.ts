@@ -8,7 +8,7 @@ import type { Operation, Transaction } from "../../../api/transaction.ts";
 import { badRequest } from "../../../support/call-error.ts";
 import { isTooFarAhead, tooFarAhead } from "../../schedule/cluster-time.ts";
 import { type Expression, floorOf } from "../../schedule/record.ts";
-import { Ticks } from "../../schedule/ticks.ts";
+import { storedTickAfter, Ticks } from "../../schedule/ticks.ts";
 import { isAbsent, type QueueLayout, uniqueName, writtenAt } from "../layout.ts";
 import { itemIdOf, never, type Progress, progressOf, RepeatKeys, ruleOf } from "./records.ts";
 
@@ -106,12 +106,8 @@ export function saveProgress(
 
 /** The first tick after a time. Undefined if there is none, or if the expression cannot be evaluated. */
 export function nextTickOf(expression: Expression, afterMs: number): Date | undefined {
-  try {
-    const tick = ticksOf(expression).after(afterMs);
-    return Number.isFinite(tick) ? new Date(tick) : undefined;
-  } catch {
-    return undefined; // Workers report the cause.
-  }
+  const tick = storedTickAfter(expression, afterMs);
+  return Number.isFinite(tick) ? new Date(tick) : undefined;
 }
 
 /** The ticks of a stored expression, even if the last one has passed. */

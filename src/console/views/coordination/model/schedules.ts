@@ -5,6 +5,7 @@
 
 import { messageOf } from "../../../../base/errors/caught.ts";
 import { type Named, type Reader, readKeys } from "../../../../client/inspect/scan.ts";
+import { isFailing } from "../../../../client/recipes/schedule/failing.ts";
 import {
   decodeFailedRun,
   decodeRecord,
@@ -29,6 +30,8 @@ export interface Schedule extends Named {
   readonly runner?: { readonly holder: Holder | undefined; readonly lease: string | null };
   /** The last run that failed. Later runs may have succeeded. */
   readonly failed?: FailedRun | undefined;
+  /** Whether the last finished run failed, as in `balsa_schedule_failing`. */
+  readonly isFailing?: boolean;
   /** Why the state is `invalid`. */
   readonly problem?: string;
 }
@@ -51,8 +54,11 @@ export async function loadSchedule(
     const ticks = new Ticks(cron, timezone, nowMs);
     const unclaimed = ticks.after(floorOf(record));
     const next = unclaimed > nowMs ? unclaimed : ticks.after(nowMs);
-    const failed = error && decodeFailedRun(error.value);
-    const known = { ...named, cron, timezone, last, failed, next: Number.isFinite(next) ? next : undefined };
+    const outcome = {
+      failed: error && decodeFailedRun(error.value),
+      isFailing: isFailing(record, error, running !== undefined),
+    };
+    const known = { ...named, cron, timezone, last, ...outcome, next: Number.isFinite(next) ? next : undefined };
     if (running !== undefined)
       return { ...known, state: "running", runner: { holder: holderOf(running.value), lease: running.lease } };
     return unclaimed < nowMs - overdueMs
