@@ -17,9 +17,10 @@ import {
   runningOf,
   waitingOf,
 } from "../recipes/queue/layout.ts";
+import { orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
 import { type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
-import { bytesOf, textOf } from "../support/bytes.ts";
+import { bytesOf, compareBytes, textOf } from "../support/bytes.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
 import { parseJson } from "../support/parse-json.ts";
 import { afterPrefix, utf8Of } from "./key-bytes.ts";
@@ -47,6 +48,8 @@ export interface Queue extends Named, Record<keyof QueueCounts | "done" | "worke
 
 export interface ItemRow {
   readonly id: string;
+  /** For a done item, `addDoneFields` adds it. */
+  readonly orderingKey?: string | undefined;
   /** Whether it stands for a pending value, which `replace` gave a running item. */
   readonly isPending?: boolean | undefined;
   /** `ValueStarts` adds it, unless the item has left the queue by then. */
@@ -60,7 +63,7 @@ export interface RunningRow extends Running, ItemRow {
 }
 
 export interface FinishedRow extends ItemRow {
-  /** Undefined if the item has not recorded it. For a done item, `addDoneTimes` adds it. */
+  /** Undefined if the item has not recorded it. For a done item, `addDoneFields` adds it. */
   readonly finishedAt?: Date | undefined;
 }
 
@@ -86,9 +89,13 @@ export interface WaitingRow extends ItemRow {
   readonly error: string | undefined;
   /** In Unix milliseconds; negative infinity without a delay. */
   readonly dueMs: number;
+  /** Whether it waits behind the front of its line. */
+  readonly isBehind?: true | undefined;
 }
 
 export const countMax = 1_000;
+/** The start of a done record that contains all fields but the result. */
+export const doneFieldsBytes = 512;
 
 /** Counts as the client's `counts()` does, up to `countMax` keys of each state. */
 export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
@@ -136,11 +143,11 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
       const item = runningOf(value);
       const worker = alive.get(workerKey);
       if (item === undefined || !isAlive(workerKey)) return [];
-      return { ...item, holder: holderOf(worker?.value), lease: worker?.lease ?? null };
+      return { ...item, ...orderingKeyIn(item.own), holder: holderOf(worker?.value), lease: worker?.lease ?? null };
     }),
     abandoned: orphans
       .filter((orphan) => isLastAttempt(orphan.running))
-      .map((orphan) => ({ id: orphan.running.id, error: silenceError })),
+      .map(({ running: { id, own } }) => ({ id, error: silenceError, ...orderingKeyIn(own) })),
     unqueued: [...pending, ...orphans.filter((orphan) => !isLastAttempt(orphan.running)).map(rowOfOrphan)],
   };
 }
@@ -152,9 +159,17 @@ async function firstWaitingKey(reader: Reader, listed: readonly KeyHead[], start
   return (await readRanges(reader, [{ start, end, limit: 1, values: false }]))[0]?.[0]?.key;
 }
 
-function rowOfOrphan({ key, running: { id, attempt, priority } }: Orphan): WaitingRow {
+function rowOfOrphan({ key, running: { id, attempt, priority, own } }: Orphan): WaitingRow {
   const dueMs = Number.NEGATIVE_INFINITY;
-  return { key, id, attempts: attempt, priority: Number(priority ?? 0), error: silenceError, dueMs };
+  return {
+    key,
+    id,
+    attempts: attempt,
+    priority: Number(priority ?? 0),
+    error: silenceError,
+    dueMs,
+    ...orderingKeyIn(own),
+  };
 }
 
 function rowOfPending(layout: QueueLayout, record: Item): WaitingRow {
@@ -166,15 +181,34 @@ function rowOfPending(layout: QueueLayout, record: Item): WaitingRow {
   return { key, id, attempts: 0, priority: Number(plan?.priority ?? 0), error: undefined, dueMs, isPending: true };
 }
 
+/** The running items that `loadQueue` finds, by id. The filter is the start of the id. */
+export async function loadRunning(
+  reader: Reader,
+  named: Named,
+  { filter, from, size }: PageRequest,
+): Promise<RowPage<RunningRow>> {
+  const found = (await loadQueue(reader, named)).held
+    .map((row) => ({ row, position: bytesOf(row.id) }))
+    .filter(
+      ({ row, position }) => row.id.startsWith(filter) && (from === undefined || compareBytes(position, from) >= 0),
+    )
+    .sort((a, b) => compareBytes(a.position, b.position));
+  return { rows: found.slice(0, size).map(({ row }) => row), next: found[size]?.position };
+}
+
 /** The dead items by id. The filter is the start of the id. */
 export async function loadDead(reader: Reader, { prefix }: Named, request: PageRequest): Promise<RowPage<DeadRow>> {
   const { dead } = new QueueLayout(prefix);
   const { rows, next } = await readPage(reader, dead, request);
-  const rowOf = ({ key, value }: Item): DeadRow => ({
-    id: textOf(key).slice(dead.length),
-    error: deadOf(value).error,
-    finishedAt: finishedAtOf("dead", value),
-  });
+  const rowOf = ({ key, value }: Item): DeadRow => {
+    const { error, own } = deadOf(value);
+    return {
+      id: textOf(key).slice(dead.length),
+      error,
+      finishedAt: finishedAtOf("dead", value),
+      ...orderingKeyIn(own),
+    };
+  };
   return { rows: rows.map(rowOf), next };
 }
 
@@ -189,17 +223,28 @@ export async function loadDone(reader: Reader, { prefix }: Named, request: PageR
   return { rows, next: heads[request.size]?.key };
 }
 
-/** `records` remembers the starts of the done records, so a list that is polled transfers each result only once. */
-export async function addDoneTimes(reader: Reader, records: ValueStarts, rows: readonly DoneRow[]): Promise<DoneRow[]> {
+/**
+ * Adds the time and ordering key of done items. `records` remembers the first `doneFieldsBytes` of their records, so a
+ * list that is polled transfers each result only once.
+ */
+export async function addDoneFields<Row extends ItemRow>(
+  reader: Reader,
+  records: ValueStarts,
+  rows: readonly Row[],
+): Promise<(Row & FinishedRow)[]> {
   const read = await records.addTo(reader, rows);
-  return read.map(({ id, expires, value }) => ({
-    id,
-    expires,
-    finishedAt: value && finishedAtOf("done", value.bytes),
-  }));
+  return rows.map((row, at) => {
+    const start = read[at]?.value?.bytes;
+    if (start === undefined) return row;
+    const line = /^\{"doneAt":\d+,"attempts":\d+,"line":"([^"]+)"/.exec(String.fromCharCode(...start))?.[1];
+    return { ...row, finishedAt: finishedAtOf("done", start), ...orderingKeyIn({ line }) };
+  });
 }
 
-/** The waiting items by priority, and then by time. A delayed item is among those of priority 0 until it is due. */
+/**
+ * The waiting items by priority, and then by time. A delayed item is among those of priority 0 until it is due. The
+ * items behind the fronts follow those, line by line.
+ */
 export async function loadWaiting(
   reader: Reader,
   { prefix }: Named,
@@ -207,13 +252,14 @@ export async function loadWaiting(
 ): Promise<RowPage<WaitingRow>> {
   const layout = new QueueLayout(prefix);
   const page = await readPage(reader, layout.waiting, request);
-  const rows = page.rows.flatMap((item) => {
+  const rows = page.rows.flatMap((item): WaitingRow | [] => {
     const key = textOf(item.key);
     const waiting = waitingOf(item.value);
     if (waiting === undefined) return [];
-    const { id, attempts, priority, error } = waiting;
+    const { id, attempts, priority, error, own } = waiting;
     const text = typeof error === "string" ? error : undefined;
-    return { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
+    const row = { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
+    return { ...row, ...orderingKeyIn(own), isBehind: key.startsWith(layout.behind) || undefined };
   });
   return { rows, next: page.next };
 }

@@ -50,6 +50,8 @@ export function Viewer({ actions, children, ...props }: DialogProps & { readonly
 interface ConfirmProps extends DialogProps {
   /** The text of the button that confirms. */
   readonly action: string;
+  /** The text of the button that declines. Default "Cancel". */
+  readonly dismissal?: string;
   readonly danger?: boolean;
   readonly disabled?: boolean;
   /** The dialog closes when this resolves, and shows the error when it rejects. */
@@ -57,7 +59,16 @@ interface ConfirmProps extends DialogProps {
 }
 
 /** Asks before an action. With fields as children, it is a form. */
-export function Confirm({ title, action, danger, disabled, onConfirm, onClose, children }: ConfirmProps): VNode {
+export function Confirm({
+  title,
+  action,
+  dismissal = "Cancel",
+  danger,
+  disabled,
+  onConfirm,
+  onClose,
+  children,
+}: ConfirmProps): VNode {
   const { isBusy, error, run } = useAction();
   const submit = (event: Event): void => {
     event.preventDefault();
@@ -69,7 +80,7 @@ export function Confirm({ title, action, danger, disabled, onConfirm, onClose, c
         {children}
         <Problem error={error} isWrite />
         <div class="row end">
-          <Button onClick={onClose}>Cancel</Button>
+          <Button onClick={onClose}>{dismissal}</Button>
           <Button
             type="submit"
             kind={danger === true ? "danger" : "primary"}

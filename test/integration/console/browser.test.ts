@@ -50,6 +50,21 @@ const region = (name: string): Locator => page.getByRole("region", { name, exact
 const open = (route: string): Promise<unknown> => page.goto(`${cluster.playground}/ui#${route}`);
 const shows = (where: Locator | Page, text: string | RegExp): Promise<void> => where.getByText(text).first().waitFor();
 
+const tab = (name: string): Locator => page.getByRole("navigation", { name: "States" }).getByRole("link", { name });
+
+async function confirm(opener: string, action: string): Promise<void> {
+  await button(opener).click();
+  await page.getByRole("dialog").getByRole("button", { name: action, exact: true }).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+}
+
+async function signIn(token: string): Promise<void> {
+  await button("Sign in").click();
+  await page.getByLabel("Token").fill(token);
+  await page.keyboard.press("Enter");
+  await button("Sign out").waitFor();
+}
+
 async function storedText(key: string): Promise<string> {
   return await (await fetch(`${cluster.playground}/key/${key}`)).text();
 }
@@ -131,10 +146,7 @@ describe("the console in Chromium", function () {
     const { token } = await client.tokens.create("narrow", { read: ["team/"] });
     await open("/keys");
     await link("private/").waitFor();
-    await button("Sign in").click();
-    await page.getByLabel("Token").fill(token);
-    await page.keyboard.press("Enter");
-    await button("Sign out").waitFor();
+    await signIn(token);
     await link("team/plan").click();
     await shows(region("Content"), "ours");
     expect(await page.locator("main").textContent()).not.to.include("private");
@@ -149,11 +161,6 @@ describe("the console in Chromium", function () {
 
   it("pauses a queue, retries and removes its items, and names the process that runs one", async () => {
     const queue = client.queue<string>("mails");
-    const confirm = async (opener: string, action: string): Promise<void> => {
-      await button(opener).click();
-      await page.getByRole("dialog").getByRole("button", { name: action, exact: true }).click();
-      await page.getByRole("dialog").waitFor({ state: "detached" });
-    };
     const dead = ["..", ...Array.from({ length: 29 }, (_, at) => `bad/${at}`)];
     await queue.addMany([...dead, "good", "slow"].map((id) => ({ value: id, id })));
     await queue.add(`<b>\u202e${"long ".repeat(1_000)}`, { id: "later", delay: "1h", priority: 42 });
@@ -168,20 +175,24 @@ describe("the console in Chromium", function () {
     try {
       await until("30 dead items", async () => (await queue.counts()).dead === 30 || undefined);
       await open("/coordination/queues?name=mails");
-      await shows(region("Running items"), `${hostname()} pid ${process.pid}`);
       await shows(region("Waiting items"), /^42$/);
       await shows(region("Waiting items"), `"<b>\\u{202e}${"long ".repeat(14)}lon…`);
-      const values = { Running: '"slow"', Dead: '"bad/0"', Done: '"good"' };
-      for (const [state, value] of Object.entries(values)) await shows(region(`${state} items`), value);
+      await tab("Running 1").click();
+      for (const text of ['"slow"', `${hostname()} pid ${process.pid}`]) await shows(region("Running items"), text);
+      await tab("Dead 30").click();
+      await shows(region("Dead items"), '"bad/0"');
       await button("View bad/0").click();
       await shows(page.getByRole("dialog"), /at .*browser\.test/);
       await button("Close").click();
+      await tab("Done 1").click();
+      await shows(region("Done items"), '"good"');
       await button("View good").click();
       await shows(page.getByRole("dialog"), '"delivered"');
       await button("Close").click();
       await confirm("Pause", "Pause");
       await shows(page.getByRole("alert"), "Paused");
-      for (const id of ["bad/0", "later", "good"]) {
+      for (const [state, id] of Object.entries({ Waiting: "later", Done: "good", Dead: "bad/0" })) {
+        await tab(state).click();
         await confirm(`Remove ${id}`, "Remove");
         expect(await queue.get(id)).to.equal(undefined);
       }
@@ -192,6 +203,62 @@ describe("the console in Chromium", function () {
       await until("29 dead items", async () => (await queue.counts()).dead === 29 || undefined);
     } finally {
       await worker.stop();
+    }
+  });
+
+  it("shows a line in compact rows, changes tabs by keyboard, and cancels the running item", async () => {
+    const queue = client.queue<string>("hooks");
+    const item = { value: "long ".repeat(30), orderingKey: "<img src=x>\u202e" };
+    await queue.addMany([
+      { ...item, id: "first" },
+      { ...item, id: "second" },
+      ...Array.from({ length: 38 }, () => item),
+    ]);
+    await open("/coordination/queues?name=hooks");
+    const rows = region("Waiting items").locator("tbody tr");
+    await shows(rows.nth(0), /^now$/);
+    for (const text of [/^in line$/, "<img src=x>\\u{202e}"]) await shows(rows.nth(1), text);
+    expect(await page.locator("main img").count()).to.equal(0);
+    for (const width of [390, 1280]) {
+      await page.setViewportSize({ width, height: 720 });
+      const box = await rows.last().boundingBox();
+      expect(box?.height).to.be.below(36);
+      expect(box?.width).to.be.below(width);
+    }
+    const worker = queue.work((_, { signal }) => once(signal, "abort"), { onError: () => undefined });
+    try {
+      await tab("Waiting 39").press("Tab");
+      await page.keyboard.press("Enter");
+      await confirm("Cancel first", "Keep item");
+      expect((await queue.get("first"))?.state).to.equal("running");
+      await page.reload();
+      expect(await tab("Running 1").getAttribute("aria-current")).to.equal("page");
+      await confirm("Cancel first", "Cancel item");
+      expect(await queue.get("first")).to.equal(undefined);
+
+      const { token } = await client.tokens.create("viewer", { read: ["balsa/queue/hooks/"] });
+      await signIn(token);
+      await button("View second").waitFor();
+      expect(await button("Cancel second").count()).to.equal(0);
+      await button("View second").click();
+      await shows(page.getByRole("dialog"), "<img src=x>\\u{202e}");
+    } finally {
+      await worker.stop();
+    }
+  });
+
+  it("keeps long node ids clear of the role's badge, and shows those of auto whole", async () => {
+    await untilLeader();
+    const report = (await (await fetch(`${cluster.playground}/cluster/status`)).text())
+      .replaceAll(/"n([12])"/g, '"0d8b0d8b0d8b-$1"')
+      .replaceAll('"n3"', `"${"W".repeat(30)}"`);
+    await page.route("**/cluster/status", (route) => route.fulfill({ contentType: "application/json", body: report }));
+    await open("/cluster");
+    await shows(page.locator(".node .name"), /^0d8b0d8b0d8b-1$/);
+    for (const at of [0, 1, 2]) {
+      const card = page.locator(".picture .node").nth(at);
+      const [name, badge] = [await card.locator(".name").boundingBox(), await card.locator(".pill").boundingBox()];
+      expect(name && badge && badge.x - name.x - name.width).to.be.above(0);
     }
   });
 

@@ -51,7 +51,10 @@ const usages = {
 };
 
 /** The methods that the console needs. Without the others, its bundle is much smaller. */
-export type QueueControls = Pick<FullQueue<unknown>, "remove" | "retry" | "pause" | "resume" | "counts" | "unrepeat">;
+export type QueueControls = Pick<
+  FullQueue<unknown>,
+  "remove" | "cancel" | "retry" | "pause" | "resume" | "counts" | "unrepeat"
+>;
 
 /** `queue` has the controls. `method` makes further methods for it. */
 function open<T>(client: KeyClient, runtime: TaskRuntime, name: string) {
@@ -72,6 +75,7 @@ function open<T>(client: KeyClient, runtime: TaskRuntime, name: string) {
     };
   const queue: QueueControls = {
     remove: method("remove", (id) => removeItem(context, checkId(id))),
+    cancel: method("cancel", (id) => cancelItem(context, checkId(id))),
     retry: method("retry", (id) => retryItem(context, checkId(id))),
     pause: method("pause", async () => void (await client.put(layout.paused, ""))),
     resume: method("resume", async () => void (await client.delete(layout.paused))),
@@ -92,7 +96,6 @@ export function workQueue<T>(client: KeyClient, runtime: TaskRuntime, name: stri
     add: method("add", (...given) => add(adder, given)),
     addMany: method("addMany", (items) => adder.addMany(items)),
     get: method("get", (id) => getItem<T>(context, checkId(id))),
-    cancel: method("cancel", (id) => cancelItem(context, checkId(id))),
     clear: method("clear", (state) => clearItems(context, state)),
     oldestWaitMs: method("oldestWaitMs", () => despiteCompaction(() => oldestWaitMs(context))),
     count: method("count", (state) => countItems(context, state)),

@@ -11,6 +11,8 @@ import { formatIndex, isCampaigning, type Label, linkLabels, roleLabels } from "
 import { cardHeight, type Layout, layoutOf, linkBetween, type Point } from "./layout.ts";
 
 const padding = 14;
+/** An id has a monospace font, so its length gives its width. */
+const idCharacterWidth = 8.5;
 
 interface Placed {
   readonly node: NodeState;
@@ -84,7 +86,7 @@ function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterStat
   const { id, known, status } = node;
   const role = roleLabels[node.role];
   const inner = cardWidth - 2 * padding;
-  const idLengthMax = Math.floor((inner - pillWidthOf(role) - 4) / 9);
+  const idLengthMax = Math.floor((inner - pillWidthOf(role) - 6) / idCharacterWidth);
   const positions = { log: known?.lastLogIndex, committed: known?.commitIndex, applied: known?.appliedIndex };
   const classes = `node ${role.tone} ${node.role}${status === undefined ? " absent" : ""}`;
   return (

@@ -214,7 +214,7 @@ export function Subject(props: {
 export function Moment({ atMs }: { readonly atMs: number }): VNode {
   useNow();
   return (
-    <span class="moment">
+    <span class="moment" title={formatTime(atMs)}>
       <span>{formatRelative(atMs, Date.now())}</span> <span class="muted small-text wide-only">{formatTime(atMs)}</span>
     </span>
   );

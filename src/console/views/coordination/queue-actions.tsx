@@ -1,6 +1,6 @@
 /**
  * @module
- * What an operator does to a queue and its items: pause, resume, view, remove, and retry all.
+ * What an operator does to a queue and its items: pause, resume, view, remove, cancel, and retry all.
  */
 
 import type { VNode } from "preact";
@@ -13,6 +13,7 @@ import { TextBlock } from "./text-block.tsx";
 
 export interface ViewedItem {
   readonly id: string;
+  readonly orderingKey?: string | undefined;
   readonly error?: string | undefined;
   readonly isPending?: boolean | undefined;
 }
@@ -68,6 +69,29 @@ export function RemoveDialog({ queue, id, onChange, onClose }: DialogProps & { r
   );
 }
 
+export function CancelDialog({ queue, id, onChange, onClose }: DialogProps & { readonly id: string }): VNode {
+  const { client } = useSession();
+  const cancel = async (): Promise<void> => {
+    const isCancelled = await client.queue(queue.name).cancel(id).finally(onChange);
+    if (!isCancelled) throw new Error("The queue no longer has this item. It may have finished.");
+  };
+  return (
+    <Confirm
+      title="Cancel this item?"
+      action="Cancel item"
+      dismissal="Keep item"
+      danger
+      onConfirm={cancel}
+      onClose={onClose}
+    >
+      <p>
+        This tells the worker to stop, and deletes <KeyText value={id} max={200} /> with its value, even if the attempt
+        has ended by now. What the worker has already done is not undone.
+      </p>
+    </Confirm>
+  );
+}
+
 interface RetryAllProps extends DialogProps {
   /** The start of the ids. */
   readonly filter: string;
@@ -98,6 +122,7 @@ export function RetryAllDialog({ queue, filter, retried, onRetried, onChange, on
 export function ItemDialog({
   queue,
   id,
+  orderingKey,
   error,
   isPending,
   onClose,
@@ -109,6 +134,7 @@ export function ItemDialog({
   return (
     <Viewer title="Queue item" onClose={onClose}>
       <KeyText value={id} />
+      {orderingKey !== undefined && <TextBlock title="Ordering key" value={orderingKey} />}
       {error !== undefined && <TextBlock title="Error" value={error} />}
       <Loaded polled={polled}>
         {(content) =>

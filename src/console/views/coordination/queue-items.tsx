@@ -7,33 +7,24 @@ import type { ComponentChildren, VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ItemRow, Queue } from "../../../client/inspect/queues.ts";
 import {
-  addDoneTimes,
+  addDoneFields,
   type DeadRow,
   type DoneRow,
-  type FinishedRow,
+  doneFieldsBytes,
   loadDead,
   loadDone,
+  loadRunning,
   loadWaiting,
+  type RunningRow,
   type WaitingRow,
 } from "../../../client/inspect/queues.ts";
 import type { Named, PageRequest, Reader, RowPage } from "../../../client/inspect/scan.ts";
-import { textOfStart, ValueStarts } from "../../../client/inspect/value-starts.ts";
+import { ValueStarts } from "../../../client/inspect/value-starts.ts";
 import { mayWrite, useAction, useSession } from "../../api/index.ts";
-import {
-  Button,
-  Card,
-  type Column,
-  Empty,
-  formatBytes,
-  KeyText,
-  Notice,
-  Problem,
-  plural,
-  Table,
-  visibleText,
-} from "../../ui/index.ts";
+import { Button, type Column, Notice, Problem, plural, Table, visibleText } from "../../ui/index.ts";
 import { HolderLink, ListCard, Moment, type Paged, usePaged } from "./listing.tsx";
-import { type ChangeProps, RemoveDialog, RetryAllDialog, type ViewedItem } from "./queue-actions.tsx";
+import { CancelDialog, type ChangeProps, RemoveDialog, RetryAllDialog, type ViewedItem } from "./queue-actions.tsx";
+import { Clipped, finishedColumn, itemColumns, shownBytesMax } from "./queue-columns.tsx";
 
 interface ItemsProps extends ChangeProps {
   readonly onView: (item: ViewedItem) => void;
@@ -48,23 +39,11 @@ interface ItemActions {
   readonly mayChange: boolean;
 }
 
-export const shownBytesMax = 80;
-
-export const idColumn: Column<ItemRow> = { header: "Id", cell: ({ id }) => <KeyText value={id} max={120} /> };
-export const valueColumn: Column<ItemRow> = {
-  header: "Value",
+const errorColumn: Column<DeadRow> = {
+  header: "Error",
   optional: true,
-  cell: ({ value }) => {
-    if (value === undefined) return undefined;
-    const text = textOfStart(value);
-    return text === undefined ? <span class="muted">binary, {formatBytes(value.size)}</span> : <KeyText value={text} />;
-  },
+  cell: ({ error }) => <Clipped text={error} kind="long" />,
 };
-const errorColumn: Column<DeadRow> = { header: "Error", cell: ({ error }) => <KeyText value={error} max={160} /> };
-
-function finishedColumn(header: string): Column<FinishedRow> {
-  return { header, cell: ({ finishedAt }) => finishedAt && <Moment atMs={finishedAt.getTime()} /> };
-}
 
 /** The rows, preceded by those of `first` that they lack. */
 function withFirst<Row extends ItemRow>(first: readonly Row[], rows: readonly Row[]): Row[] {
@@ -72,7 +51,8 @@ function withFirst<Row extends ItemRow>(first: readonly Row[], rows: readonly Ro
 }
 
 export function useValueStarts(queue: Named, source?: "done" | "doneRecord"): ValueStarts {
-  return useMemo(() => new ValueStarts(queue, shownBytesMax, source), [queue.prefix, source]);
+  const bytesMax = source === "doneRecord" ? doneFieldsBytes : shownBytesMax;
+  return useMemo(() => new ValueStarts(queue, bytesMax, source), [queue.prefix, source]);
 }
 
 function useItems<Row extends ItemRow>(
@@ -141,7 +121,7 @@ export function DeadItems(props: ItemsProps): VNode {
     kind: "actions",
     cell: (row) => buttons(row, retryButton(row)),
   };
-  const columns = [idColumn, valueColumn, errorColumn, { ...finishedColumn("Died"), optional: true }, actions];
+  const columns = [errorColumn, { ...finishedColumn("Died"), optional: true }, actions];
   const { filter } = paged;
   const abandoned = paged.number === 1 ? queue.abandoned.filter(({ id }) => id.startsWith(filter)) : [];
   const shared = { queue, filter, retried, onRetried: setRetried, onChange: refresh };
@@ -156,7 +136,12 @@ export function DeadItems(props: ItemsProps): VNode {
               {retried !== undefined && !isAsked && (
                 <Notice tone="good" title={`${plural(retried, "item")} queued again`} />
               )}
-              <Table<DeadRow> {...table} columns={columns} rows={rows} keyOf={({ id }) => id} />
+              <Table<DeadRow>
+                {...table}
+                columns={itemColumns<DeadRow>(rows, columns)}
+                rows={rows}
+                keyOf={({ id }) => id}
+              />
               {mayChange && rows.length > 0 && (
                 <div class="row">
                   <Button onClick={ask}>{filter === "" ? "Retry all" : "Retry all that match"}</Button>
@@ -172,25 +157,57 @@ export function DeadItems(props: ItemsProps): VNode {
   );
 }
 
-export function RunningItems({ queue, onView }: Omit<ItemsProps, "onChange">): VNode {
-  const { held, running } = queue;
-  return (
-    <Card title="Running items" description={running.count > held.length && `The first ${held.length} are shown.`}>
-      <Table
-        label="Running items"
-        rows={held}
-        keyOf={({ id }) => id}
-        empty={<Empty title="No running items" />}
-        columns={[
-          idColumn,
-          valueColumn,
-          { header: "Process", cell: ({ holder, lease }) => <HolderLink holder={holder} lease={lease} /> },
-          { header: "Attempt", optional: true, cell: ({ attempt, attemptsMax }) => `${attempt} of ${attemptsMax}` },
-          { header: "Actions", kind: "actions", cell: ({ id }) => <ViewButton item={{ id }} onView={onView} /> },
-        ]}
-      />
-    </Card>
+export function RunningItems({ queue, onView, onChange }: ItemsProps): VNode {
+  const mayChange = mayWrite(useSession().identity, queue.prefix);
+  const [cancelled, setCancelled] = useState<string>();
+  const paged = useItems(queue, loadRunning);
+  const refresh = (): void => {
+    paged.refresh();
+    onChange();
+  };
+  const buttons = (row: RunningRow): VNode => (
+    <>
+      <ViewButton item={row} onView={onView} />
+      {mayChange && (
+        <Button small label={`Cancel ${visibleText(row.id)}`} onClick={() => setCancelled(row.id)}>
+          Cancel
+        </Button>
+      )}
+    </>
   );
+  const columns: Column<RunningRow>[] = [
+    {
+      header: "Process",
+      cell: ({ holder, lease }) => (
+        <div class="clipped long">
+          <HolderLink holder={holder} lease={lease} />
+        </div>
+      ),
+    },
+    { header: "Attempt", optional: true, cell: ({ attempt, attemptsMax }) => `${attempt} of ${attemptsMax}` },
+    { header: "Actions", kind: "actions", cell: buttons },
+  ];
+  return (
+    <>
+      <ListCard title="Running items" paged={paged} filter="Id starts with">
+        {(table) => <Table {...table} columns={itemColumns(table.rows, columns)} keyOf={({ id }) => id} />}
+      </ListCard>
+      {cancelled !== undefined && (
+        <CancelDialog queue={queue} id={cancelled} onChange={refresh} onClose={() => setCancelled(undefined)} />
+      )}
+    </>
+  );
+}
+
+function dueOf({ dueMs, isBehind, isPending }: WaitingRow): ComponentChildren {
+  if (isBehind)
+    return (
+      <span class="muted" title="It waits for the earlier items with its ordering key.">
+        in line
+      </span>
+    );
+  if (dueMs > Date.now()) return <Moment atMs={dueMs} />;
+  return isPending ? "after its current run" : "now";
 }
 
 export function WaitingItems(props: ItemsProps): VNode {
@@ -198,23 +215,18 @@ export function WaitingItems(props: ItemsProps): VNode {
   const unqueued = paged.number === 1 ? props.queue.unqueued : [];
   const { buttons, dialog } = useItemActions(props, paged);
   const columns: Column<WaitingRow>[] = [
-    idColumn,
-    valueColumn,
-    {
-      header: "Due",
-      cell: ({ dueMs, isPending }) =>
-        dueMs > Date.now() ? <Moment atMs={dueMs} /> : isPending ? "after its current run" : "now",
-    },
+    { header: "Due", cell: dueOf },
     { header: "Priority", kind: "number", optional: true, cell: ({ priority }) => priority },
     { header: "Failed attempts", kind: "number", optional: true, cell: ({ attempts }) => attempts },
-    { header: "Actions", kind: "actions", cell: ({ id, error, isPending }) => buttons({ id, error, isPending }) },
+    { header: "Actions", kind: "actions", cell: (row) => buttons(row) },
   ];
   return (
     <>
       <ListCard title="Waiting items" paged={paged}>
-        {(table) => (
-          <Table {...table} columns={columns} rows={withFirst(unqueued, table.rows)} keyOf={({ key }) => key} />
-        )}
+        {(table) => {
+          const rows = withFirst(unqueued, table.rows);
+          return <Table {...table} columns={itemColumns(rows, columns)} rows={rows} keyOf={({ key }) => key} />;
+        }}
       </ListCard>
       {dialog}
     </>
@@ -225,21 +237,19 @@ export function DoneItems(props: ItemsProps): VNode {
   const records = useValueStarts(props.queue, "doneRecord");
   const load: typeof loadDone = async (reader, queue, request) => {
     const { rows, next } = await loadDone(reader, queue, request);
-    return { rows: await addDoneTimes(reader, records, rows), next };
+    return { rows: await addDoneFields(reader, records, rows), next };
   };
   const paged = useItems(props.queue, load, "done");
   const { buttons, dialog } = useItemActions(props, paged);
   const columns: Column<DoneRow>[] = [
-    idColumn,
-    valueColumn,
     finishedColumn("Finished"),
     { header: "Expires", optional: true, cell: ({ expires }) => expires && <Moment atMs={expires.getTime()} /> },
-    { header: "Actions", kind: "actions", cell: ({ id }) => buttons({ id }) },
+    { header: "Actions", kind: "actions", cell: (row) => buttons(row) },
   ];
   return (
     <>
       <ListCard title="Done items" paged={paged} filter="Id starts with">
-        {(table) => <Table {...table} columns={columns} keyOf={({ id }) => id} />}
+        {(table) => <Table {...table} columns={itemColumns(table.rows, columns)} keyOf={({ id }) => id} />}
       </ListCard>
       {dialog}
     </>

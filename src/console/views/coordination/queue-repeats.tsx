@@ -23,7 +23,7 @@ import {
 } from "../../ui/index.ts";
 import { ListCard, Moment, useLoad, usePaged } from "./listing.tsx";
 import type { ChangeProps } from "./queue-actions.tsx";
-import { idColumn, shownBytesMax, valueColumn } from "./queue-items.tsx";
+import { idColumn, shownBytesMax, valueColumn } from "./queue-columns.tsx";
 import { Expression } from "./schedules.tsx";
 import { TextBlock } from "./text-block.tsx";
 
@@ -75,11 +75,9 @@ export function Repeats({ queue, onChange }: ChangeProps): VNode {
   const actions: Column<RepeatRow> = { header: "Actions", kind: "actions", cell: buttons };
   return (
     <>
-      {queue.repeats.count > 0 && (
-        <ListCard title="Repeats" paged={paged} filter="Id starts with">
-          {(table) => <Table {...table} columns={[...columns, actions]} keyOf={({ id }) => id} />}
-        </ListCard>
-      )}
+      <ListCard title="Repeats" paged={paged} filter="Id starts with">
+        {(table) => <Table {...table} columns={[...columns, actions]} keyOf={({ id }) => id} />}
+      </ListCard>
       {viewed !== undefined && <ValueDialog queue={queue} id={viewed} onClose={() => setViewed(undefined)} />}
       {removed !== undefined && (
         <RemoveDialog queue={queue} id={removed} onChange={refresh} onClose={() => setRemoved(undefined)} />

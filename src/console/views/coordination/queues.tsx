@@ -17,14 +17,29 @@ import {
   formatCount,
   formatDuration,
   formatTime,
+  hrefOf,
   Loaded,
   Notice,
   Problem,
+  Tabs,
+  useRoute,
 } from "../../ui/index.ts";
-import { type ListProps, NamedList, NameLink, pageSize, Subject, sectionHref, useLoad } from "./listing.tsx";
-import { ItemDialog, PauseButton, type ViewedItem } from "./queue-actions.tsx";
+import { type ListProps, NamedList, NameLink, Subject, useLoad } from "./listing.tsx";
+import { type ChangeProps, ItemDialog, PauseButton, type ViewedItem } from "./queue-actions.tsx";
 import { DeadItems, DoneItems, RunningItems, useValueStarts, WaitingItems } from "./queue-items.tsx";
 import { Repeats } from "./queue-repeats.tsx";
+
+const tabs = [
+  { state: "waiting", title: "Waiting", Content: WaitingItems },
+  { state: "running", title: "Running", Content: RunningItems },
+  { state: "dead", title: "Dead", Content: DeadItems },
+  { state: "done", title: "Done", Content: DoneItems },
+  { state: "repeats", title: "Repeats", Content: Repeats },
+] as const;
+
+function tabHref(name: string, state: (typeof tabs)[number]["state"]): string {
+  return hrefOf("/coordination/queues", { name, state });
+}
 
 const columns: readonly Column<Queue>[] = [
   {
@@ -47,7 +62,7 @@ const columns: readonly Column<Queue>[] = [
       dead.count === 0 ? (
         "0"
       ) : (
-        <a href={sectionHref("queues", name)}>
+        <a href={tabHref(name, "dead")}>
           <Badge tone="bad">{textOfCount(dead)} dead</Badge>
         </a>
       ),
@@ -70,16 +85,14 @@ export function QueueList({ isPreview }: ListProps): VNode {
   );
 }
 
-/** The queue with its first page of running items, and the values of the items that it lists. */
+/** The queue, with the values of the items that have no key of their state. */
 function useQueue(named: Named): Polled<Queue> {
-  const held = useValueStarts(named);
   const abandoned = useValueStarts(named);
   const unqueued = useValueStarts(named);
   return useLoad(async (reader) => {
     const queue = await loadQueue(reader, named);
     return {
       ...queue,
-      held: await held.addTo(reader, queue.held.slice(0, pageSize)),
       abandoned: await abandoned.addTo(reader, queue.abandoned),
       unqueued: await unqueued.addTo(reader, queue.unqueued),
     };
@@ -88,8 +101,6 @@ function useQueue(named: Named): Polled<Queue> {
 
 export function QueuePage({ name }: { readonly name: string }): VNode {
   const polled = useQueue(namedOf("queue", name));
-  // Rows come and go while the dialog is open.
-  const [viewed, setViewed] = useState<ViewedItem>();
   return (
     <>
       <Subject kind="Queue" name={name}>
@@ -104,12 +115,7 @@ export function QueuePage({ name }: { readonly name: string }): VNode {
               </Notice>
             )}
             <Counts queue={queue} />
-            <DeadItems queue={queue} onView={setViewed} onChange={polled.refresh} />
-            <RunningItems queue={queue} onView={setViewed} />
-            <WaitingItems queue={queue} onView={setViewed} onChange={polled.refresh} />
-            {queue.done.count > 0 && <DoneItems queue={queue} onView={setViewed} onChange={polled.refresh} />}
-            <Repeats queue={queue} onChange={polled.refresh} />
-            {viewed !== undefined && <ItemDialog queue={queue} {...viewed} onClose={() => setViewed(undefined)} />}
+            <StateTabs queue={queue} onChange={polled.refresh} />
           </>
         )}
       </Loaded>
@@ -117,27 +123,45 @@ export function QueuePage({ name }: { readonly name: string }): VNode {
   );
 }
 
+function StateTabs({ queue, onChange }: ChangeProps): VNode {
+  const { params } = useRoute();
+  // Chosen once, so that the page does not change tabs as items move.
+  const [initial] = useState(() => tabs.find(({ state }) => queue[state].count > 0) ?? tabs[0]);
+  const current = tabs.find(({ state }) => state === params.get("state")) ?? initial;
+  // Rows come and go while the dialog is open.
+  const [viewed, setViewed] = useState<ViewedItem>();
+  const links = tabs.map(({ state, title }) => ({
+    href: tabHref(queue.name, state),
+    isCurrent: state === current.state,
+    text: (
+      <>
+        {title}{" "}
+        <Badge tone={state === "dead" && queue.dead.count > 0 ? "bad" : "neutral"}>{textOfCount(queue[state])}</Badge>
+      </>
+    ),
+  }));
+  return (
+    <div class="stack queue-items">
+      <Tabs label="States" tabs={links} />
+      <current.Content queue={queue} onView={setViewed} onChange={onChange} />
+      {viewed !== undefined && <ItemDialog queue={queue} {...viewed} onClose={() => setViewed(undefined)} />}
+    </div>
+  );
+}
+
 /** For exact counts a node scans every key, so they are taken only on request. */
 function Counts({ queue }: { readonly queue: Queue }): VNode {
-  const { name, waiting, running, dead, done, workers, repeats } = queue;
+  const { name, waiting, running, dead, workers } = queue;
   const { client } = useSession();
   const { run, isBusy, error } = useAction();
   const [exact, setExact] = useState<QueueCounts & { readonly atMs: number }>();
   const countAll = async (): Promise<void> => setExact({ ...(await client.queue(name).counts()), atMs: Date.now() });
-  const counts = Object.entries({
-    Waiting: waiting,
-    Running: running,
-    Dead: dead,
-    Done: done,
-    Workers: workers,
-    Repeats: repeats,
-  });
   return (
-    <div class="card">
+    <div class="stack">
       <div class="section-head">
         <Facts
           facts={[
-            ...counts.map(([label, count]) => [label, textOfCount(count)] as const),
+            ["Workers", textOfCount(workers)],
             ["Oldest wait", textOfWait(queue)],
           ]}
         />

@@ -9,7 +9,7 @@ import { hostname } from "node:os";
 import { describe, it } from "mocha";
 import type { Task } from "../../../../src/client/index.ts";
 import {
-  addDoneTimes,
+  addDoneFields,
   countMax,
   loadContent,
   loadDead,
@@ -302,7 +302,7 @@ describe("the console's Coordination view", () => {
         { id: "plain", expires },
       ]);
       assert.deepEqual(
-        await addDoneTimes(reader(), new ValueStarts(named, 80, "doneRecord"), first.rows),
+        await addDoneFields(reader(), new ValueStarts(named, 80, "doneRecord"), first.rows),
         first.rows.map((row) => ({ ...row, finishedAt: new Date("2030-01-01") })),
       );
       assert.deepEqual(await loadContent(reader(), named, "low"), {
