@@ -40,6 +40,14 @@ async function jsonOf(...args: string[]): Promise<Record<string, unknown>[]> {
 async function queueInEveryState(name: string): Promise<ManagedQueue<string>> {
   const queue = node.client.queue<string>(name);
   await queue.addMany(["bad/1", "bad/2", "worse", "good", "slow"].map((id) => ({ id, value: id })));
+  await workUntilSlow(queue);
+  await queue.pause();
+  await queue.add("next", { id: "next", priority: 5 });
+  return queue;
+}
+
+/** The item `good` succeeds, `slow` keeps running, and all others die. */
+async function workUntilSlow(queue: ManagedQueue<string>): Promise<void> {
   const worker = queue.work(
     async (value, { signal }) => {
       if (value === "slow") await once(signal, "abort");
@@ -49,9 +57,6 @@ async function queueInEveryState(name: string): Promise<ManagedQueue<string>> {
   );
   workers.push(worker);
   await until("the last item to run", async () => (await queue.get("slow"))?.state === "running" || undefined);
-  await queue.pause();
-  await queue.add("next", { id: "next", priority: 5 });
-  return queue;
 }
 
 describe("balsa queue", () => {
@@ -94,6 +99,24 @@ describe("balsa queue", () => {
       'slow state=waiting priority=2 due=2100-01-01T00:00:00.000Z change=true value="newer"',
     ]);
     expect((await jsonOf("ls", "--prefix", "replaced"))[0]).to.include(await queue.counts());
+  });
+
+  it("adds items with an ordering key, and shows it in every state", async () => {
+    const orderingKey = 'tenant "ü"\n';
+    const ids = ["bad", "good", "slow", "next"];
+    for (const id of ids) await run("add", "lines", `"${id}"`, "--id", id, "--ordering-key", orderingKey);
+    await workUntilSlow(node.client.queue<string>("lines"));
+    expect((await jsonOf("ls", "lines")).map((item) => [item["state"], item["orderingKey"]])).to.deep.equal(
+      ["dead", "running", "waiting", "done"].map((state) => [state, orderingKey]),
+    );
+    const pair = `orderingKey=${JSON.stringify(orderingKey)}`;
+    expect(await run("ls", "lines", "--state", "waiting")).to.deep.equal(
+      success(`next state=waiting ${pair} behind=true value="next"\n`),
+    );
+    for (const id of ids) expect(linesOf(await run("show", "lines", id))).to.include(pair);
+    for (const rest of [[""], ["a", "--delay", "1s"], ["a", "--priority", "1"]])
+      expect(await run("add", "lines", "1", "--ordering-key", ...rest)).to.include({ code: 2, out: "" });
+    expect((await run("add", "lines", "1", "--ordering-key", "k".repeat(257))).err).to.include("1 to 256 bytes");
   });
 
   it("retries and removes what it can, and names each item that it skips", async () => {

@@ -90,6 +90,7 @@ function checkUsage(command: QueueCommandName, [name, ...rest]: readonly string[
   if (name === "") throw new UsageError("the name of the queue is empty");
   if (command === "clear") clearedStateOf(rest[0]);
   if (command === "add" ? flags["id"] === "" : rest.includes("")) throw new UsageError("the id is empty");
+  if (flags["orderingKey"] === "") throw new UsageError("the ordering key is empty");
   if (name === undefined && flags["state"] !== undefined)
     throw new UsageError("--state needs a queue: balsa queue ls <queue> --state <state>");
   if (command !== "retry") return;
@@ -143,8 +144,9 @@ async function add({ named, queue, flags, progress }: Target, argument: string |
   const delayMs = numberFlag(flags, "delay");
   const delay = delayMs === undefined ? undefined : `${delayMs}ms`;
   const id = textFlag(flags, "id");
+  const orderingKey = textFlag(flags, "orderingKey");
   // Unlike `add`, it says whether the id was free.
-  const [item] = await queue.addMany([{ value, id, delay, priority: numberFlag(flags, "priority") }]);
+  const [item] = await queue.addMany([{ value, id, delay, orderingKey, priority: numberFlag(flags, "priority") }]);
   if (item?.added !== true) {
     printNotice(`nothing was added: the item ${JSON.stringify(id)} exists already; balsa queue remove deletes it`);
     return 1;

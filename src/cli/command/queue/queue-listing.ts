@@ -4,7 +4,9 @@
  */
 
 import {
+  addDoneFields,
   countMax,
+  doneFieldsBytes,
   type ItemRow,
   loadDead,
   loadDone,
@@ -42,7 +44,8 @@ export async function listItems(reader: Reader, named: Named, flags: Flags): Pro
       const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "");
       for await (const rows of upToLimit(pages, flags, `${state} items`, notices)) {
         const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
-        yield await values.addTo(reader, rows);
+        const records = new ValueStarts(named, doneFieldsBytes, "doneRecord");
+        yield await values.addTo(reader, state === "done" ? await addDoneFields(reader, records, rows) : rows);
       }
     }
   }
@@ -68,7 +71,13 @@ async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state
     const listed = (rows: readonly Row[]): ListedItem[] =>
       rows
         .filter(({ id }) => id.startsWith(prefix))
-        .map((row) => ({ id: row.id, isPending: row.isPending, state, details: detailsOf(row) }));
+        .map((row) => ({
+          id: row.id,
+          orderingKey: row.orderingKey,
+          isPending: row.isPending,
+          state,
+          details: detailsOf(row),
+        }));
     for (let at = 0; at < first.length; at += pageSize) yield listed(first.slice(at, at + pageSize));
     const seen = new Set(first.map(({ id }) => id));
     for await (const rows of further) yield listed(rows.filter(({ id }) => !seen.has(id)));
@@ -84,9 +93,9 @@ async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state
     case "waiting": {
       // Waiting keys are not ordered by id, so the node cannot filter them.
       const pages = pagesOf("", (request) => loadWaiting(reader, queue, request));
-      return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isPending }) => {
+      return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isPending, isBehind }) => {
         const due = dueMs > Date.now() ? new Date(dueMs).toJSON() : undefined;
-        return { attempts, priority, due, error, change: isPending };
+        return { attempts, priority, due, error, change: isPending, behind: isBehind };
       });
     }
     case "done": {

@@ -30,7 +30,7 @@ interface RowFormat<Row> {
   readonly jsonOf: (row: Row) => object;
 }
 
-/** A listing cuts a value after this many bytes, and an error after as many characters. */
+/** A listing cuts a value after this many bytes, and an error or ordering key after as many characters. */
 export const shownBytesMax = 60;
 
 const counted = ["waiting", "running", "dead", "done", "workers"] as const;
@@ -53,7 +53,13 @@ export const itemFormat: RowFormat<ListedItem> = {
   head: ["id", "state", "value", "details"],
   cellsOf: (item) => [item.id, item.state, cellOfValue(item.value), detailsOf(item).join(" ") || "-"],
   lineOf: (item) => [item.id, `state=${item.state}`, ...detailsOf(item), `value=${cellOfValue(item.value)}`].join(" "),
-  jsonOf: ({ id, state, details, value }) => ({ id, state, ...details, ...(value && jsonOfValue(value.bytes)) }),
+  jsonOf: ({ id, state, orderingKey, details, value }) => ({
+    id,
+    state,
+    orderingKey,
+    ...details,
+    ...(value && jsonOfValue(value.bytes)),
+  }),
 };
 
 export const repeatFormat: RowFormat<RepeatRow> = {
@@ -141,12 +147,12 @@ function pairsOf(fields: Readonly<Record<string, string>>): string[] {
 }
 
 /** Omits the details that are 0 or missing. */
-function detailsOf({ details }: ListedItem): string[] {
-  return Object.entries(details).flatMap(([name, detail]) => {
+function detailsOf({ orderingKey, details }: ListedItem): string[] {
+  return Object.entries({ orderingKey, ...details }).flatMap(([name, detail]) => {
     if (!detail) return [];
     const characters = Array.from(String(detail));
     const text = characters.slice(0, shownBytesMax).join("") + (characters.length > shownBytesMax ? "…" : "");
-    return `${name}=${name === "error" ? JSON.stringify(text) : text}`;
+    return `${name}=${name === "error" || name === "orderingKey" ? JSON.stringify(text) : text}`;
   });
 }
 

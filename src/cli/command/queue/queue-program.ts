@@ -36,6 +36,10 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
       new Option("--id <id>", "the item's id (exit 1 if it is waiting, running or dead already)"),
       new Option("--delay <time>", "wait this long before the first attempt, such as 10m").argParser(durationOrZeroOf),
       new Option("--priority <n>", "from -100 to 100; the highest runs first (default 0)").argParser(priorityOf),
+      new Option("--ordering-key <key>", "run it after the earlier items with this key").conflicts([
+        "delay",
+        "priority",
+      ]),
     ],
     example: `balsa queue add mails ${shellWord('{"to":"ada@example.com"}')} --id welcome/ada\nbalsa queue add mails - < mail.json`,
   },
