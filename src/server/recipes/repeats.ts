@@ -4,14 +4,7 @@
  */
 
 import type { QueueLayout } from "../../client/recipes/queue/layout.ts";
-import {
-  itemIdOf,
-  type Progress,
-  progressOf,
-  RepeatKeys,
-  type Rule,
-  ruleOf,
-} from "../../client/recipes/queue/repeats/records.ts";
+import { itemIdOf, progressOf, RepeatKeys, ruleOf } from "../../client/recipes/queue/repeats/records.ts";
 import { floorOf } from "../../client/recipes/schedule/record.ts";
 import { storedTickAfter } from "../../client/recipes/schedule/ticks.ts";
 import { textOf } from "../../client/support/bytes.ts";
@@ -20,29 +13,39 @@ import type { PacedReader } from "./paced-reader.ts";
 /** The tick may lie in the future, so it stays valid while the queue is unchanged. Infinity if there is none. */
 export async function readRepeatTick(reader: PacedReader, layout: QueueLayout): Promise<number> {
   const keys = new RepeatKeys(layout.prefix);
+  const tickAfter = cachedTicks();
   let earliest = Number.POSITIVE_INFINITY;
   for await (const { key, value } of reader.records(keys.progress)) {
     const progress = progressOf(value);
+    if (progress === undefined) continue;
+    const { since, added = 0, due, reportAt } = progress;
     // Workers set `reportAt` when they drop a tick. Without it, `due` is the next tick.
-    if (progress === undefined || (progress.reportAt === undefined && progress.due >= earliest)) continue;
+    const hasDropped = reportAt !== undefined;
+    const droppedAfter = Math.max(since, added);
+    if ((hasDropped ? droppedAfter : due) >= earliest) continue;
     const id = textOf(key).slice(keys.progress.length);
     const stored = await reader.get(keys.rules + id);
     const rule = stored && ruleOf(stored);
     // The progress of a removed repeat outlives its rule.
     if (rule === undefined) continue;
-    if (progress.reportAt === undefined) earliest = progress.due;
-    else {
-      const dropped = firstDroppedTick(rule, progress);
-      if (dropped >= earliest) continue;
-      const isBlocked = await waitsOrRuns(reader, layout, itemIdOf(id, progress.added ?? 0));
-      earliest = Math.min(earliest, isBlocked ? dropped : storedTickAfter(rule, floorOf(progress)));
+    if (!hasDropped) earliest = due;
+    else if (tickAfter(rule, droppedAfter) < earliest) {
+      const isBlocked = await waitsOrRuns(reader, layout, itemIdOf(id, added));
+      earliest = Math.min(earliest, tickAfter(rule, isBlocked ? droppedAfter : floorOf(progress)));
     }
   }
   return earliest;
 }
 
-function firstDroppedTick(rule: Rule, { since, added }: Progress): number {
-  return storedTickAfter(rule, floorOf({ since, last: added }));
+/** Many repeats share an expression, and a tick in a named time zone is slow to compute. */
+function cachedTicks(): typeof storedTickAfter {
+  const ticks = new Map<string, number>();
+  return (expression, ms) => {
+    const key = `${ms} ${expression.timezone} ${expression.cron}`;
+    const tick = ticks.get(key) ?? storedTickAfter(expression, ms);
+    ticks.set(key, tick);
+    return tick;
+  };
 }
 
 /** The condition under which workers drop a tick. */
