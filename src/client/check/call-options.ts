@@ -70,6 +70,8 @@ export type TransactionOptions = WriteOptions & Pick<ReadOptions, "level" | "max
 
 /** The options of `lock`, whose callers wait in a queue. */
 export interface LockOptions {
+  /** How many callers may hold the lock at once: 1 to 1000. Default 1. Every caller should give the same number. */
+  readonly holders?: number | undefined;
   /** How long a dead holder blocks the queue, as `"30s"`: 1 s to a year. Default 10 s. Excludes `ttlMs`. */
   readonly ttl?: string | undefined;
   /** Like `ttl`, in milliseconds. */
@@ -77,8 +79,8 @@ export interface LockOptions {
   /** Cancels the wait, which then throws the signal's reason. Has no effect once the lock or leadership is held. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * The longest wait before `TIMEOUT`. No limit by default. With 0 or less, the call succeeds only if the queue is
-   * empty.
+   * The longest wait before `TIMEOUT`. No limit by default. With 0 or less, the call succeeds only if it need not
+   * wait.
    */
   readonly waitMs?: number | undefined;
   /** Limits the whole call, or with `waitMs` each request. The client's `timeoutMs` does not limit the wait. */
@@ -88,7 +90,7 @@ export interface LockOptions {
 /** The former name of `LockOptions`. It does not configure `client.queue`. */
 export type QueueOptions = LockOptions;
 
-export interface ElectionOptions extends LockOptions {
+export interface ElectionOptions extends Omit<LockOptions, "holders"> {
   /** The value that `leaderOf` returns while this candidate leads, such as its address. Default empty. */
   readonly value?: KeyLike | undefined;
 }
@@ -102,7 +104,9 @@ const snapshot = namesOf<SnapshotOptions>({ tokens: true, ...callFields, ...leve
 const list = namesOf<ListOptions>({ ...callFields, ...levelFields, revision: true, order: true, limit: true });
 const page = [...list, ...namesOf<Pick<PageOptions, "cursor" | "delimiter">>({ cursor: true, delimiter: true })];
 const transaction = namesOf<TransactionOptions>({ ...callFields, idempotencyKey: true, ...levelFields });
-const queue = namesOf<LockOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true, timeoutMs: true });
+const queueFields = { signal: true, ttl: true, ttlMs: true, waitMs: true, timeoutMs: true } as const;
+const lock = namesOf<LockOptions>({ ...queueFields, holders: true });
+const election = namesOf<ElectionOptions>({ ...queueFields, value: true });
 
 const revisionHint = "use condition: { modRevision }";
 const durationHint = 'use expires: "30s" for data, or ttl for what a process keeps alive';
@@ -349,12 +353,19 @@ export function checkWatchOptions(options: WatchOptions): void {
 }
 
 export function checkQueueOptions(what: "lock" | "elect", options: ElectionOptions): void {
-  const known = what === "lock" ? queue : [...queue, "value"];
-  checkOptions(what, options, { known });
+  checkOptions(what, options, { known: what === "lock" ? lock : election });
   ttlMsOfOptions(options);
   checkDuration("waitMs", options.waitMs);
   checkDuration("timeoutMs", options.timeoutMs);
   if (options.value !== undefined && options.value !== null) checkBytes("value", options.value);
+}
+
+export const holdersMax = 1_000;
+
+export function holdersOf(options: LockOptions): number {
+  const holders = options.holders ?? 1;
+  if (Number.isInteger(holders) && holders >= 1 && holders <= holdersMax) return holders;
+  throw badRequest(`holders is ${formatValue(holders)}, and takes a whole number from 1 to ${holdersMax}`);
 }
 
 /** Only `true` turns a flag on, so a value such as 1 or "true" would be ignored. */

@@ -1,12 +1,12 @@
 /**
  * @module
- * Distributed locks: one holder at a time as far as leases can guarantee it, and a fencing revision for the rest.
+ * Distributed locks: a limit on holders as far as leases can guarantee it, and a fencing revision for the rest.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Compare } from "../api/transaction.ts";
 import { warnOfCallback } from "../check/arguments.ts";
-import { checkQueueOptions, type LockOptions } from "../check/call-options.ts";
+import { checkQueueOptions, holdersOf, type LockOptions } from "../check/call-options.ts";
 import { ttlMsOfOptions } from "../check/value.ts";
 import { badRequest, runCall, withCallName, withoutCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
@@ -17,13 +17,13 @@ import { type QueueContext, queuePrefixOf, waitInQueue } from "./wait-queue.ts";
  *
  * A holder that was paused for longer than its TTL may continue as if it still held the lock, so the protected resource
  * must reject it. In this store, put `held` into each transaction. Elsewhere, remember the highest `fence` seen so far,
- * and reject lower ones.
+ * and reject lower ones. That suits only a lock with a single holder.
  */
 export class Lock implements AsyncDisposable {
   readonly name: string;
   /** The holder's key in the store. */
   readonly key: string;
-  /** The fencing revision, which increases with each holder. */
+  /** The fencing revision, which is unique, and increases in order of arrival. */
   readonly fence: number;
   readonly #held: HeldKey;
 
@@ -84,7 +84,7 @@ function acquire(context: QueueContext, name: string, options: LockOptions): Pro
   return runCall("lock", name, async () => {
     const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
-    return await waitInQueue(context, { prefix, value: context.link.holderTag }, options);
+    return await waitInQueue(context, { prefix, value: context.link.holderTag, holders: holdersOf(options) }, options);
   });
 }
 

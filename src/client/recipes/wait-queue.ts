@@ -1,7 +1,7 @@
 /**
  * @module
- * The wait queue behind locks and elections: the oldest key wins. A waiter lists the keys ahead of it, and is first
- * once a watch has reported the deletion of each.
+ * The wait queue behind locks and elections: the oldest keys win. A waiter lists the keys ahead of it, and is admitted
+ * once a watch has reported enough of their deletions.
  */
 
 import { joinSignals } from "../../base/async/abort.ts";
@@ -35,17 +35,19 @@ export interface QueueContext {
   readonly deletions: Deletions;
 }
 
-/** What a waiter stores. Its key is the prefix, the id of its lease, and the suffix. */
+/** A waiter. Its key is the prefix, the id of its lease, and the suffix. */
 interface Entry {
   readonly prefix: string;
   readonly suffix?: string;
   readonly value: KeyLike;
+  /** The waiter is admitted once fewer keys than this are ahead. It is not stored. Default 1. */
+  readonly holders?: number;
 }
 
 const ttlMsDefault = 10_000;
 /** How long a failed call with its own `timeoutMs` waits for the deletion of its key. */
 const leaveMsMax = 1_000;
-/** Only this many waiters watch the whole queue, so the cost of a release does not grow with the queue's length. */
+/** Behind a single holder, only this many waiters watch the whole queue, so a longer one adds no cost to a release. */
 const watchersMax = 8;
 
 /** The key prefix of the queue for `name`. The name is escaped, so that no queue's prefix contains another's. */
@@ -56,10 +58,10 @@ export function queuePrefixOf(kind: "lock" | "election", name: string): string {
   return `${kindPrefixOf(kind)}${encodeURIComponent(name)}/`;
 }
 
-/** Joins the queue, and resolves when this key is first. Leaves the queue if it throws. */
+/** Joins the queue, and resolves when this key is admitted. Leaves the queue if it throws. */
 export async function waitInQueue(
   context: QueueContext,
-  { prefix, suffix = "", value }: Entry,
+  { prefix, suffix = "", value, holders = 1 }: Entry,
   options: LockOptions,
 ): Promise<HeldKey> {
   const { client, link, deletions } = context;
@@ -83,9 +85,9 @@ export async function waitInQueue(
     for (let known = queue && placeIn(queue, queueKey.fence, queueKey); ; known = undefined) {
       const place = known ?? (await findPlace(client, queueKey, { signal, timeoutMs }));
       lease.lost.throwIfAborted();
-      const firstAt = await advance(context, queueKey, place, { deadlineMs, signal });
+      const admittedAt = await advance(context, queueKey, place, { holders, deadlineMs, signal });
       lease.lost.throwIfAborted();
-      if (firstAt !== undefined) return new HeldKey(link, deletions, queueKey, firstAt);
+      if (admittedAt !== undefined) return new HeldKey(link, deletions, queueKey, admittedAt);
     }
   } catch (cause) {
     if (lease !== undefined) await leave(lease, clock, timeoutMs === undefined ? undefined : leaveMsMax);
@@ -154,33 +156,35 @@ function placeIn(queue: readonly KeyHead[], revision: number, { key, fence, leas
 }
 
 interface WaitLimits {
+  readonly holders: number;
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
 }
 
-/** Waits for the keys ahead. Returns the revision at which this key is first; undefined if the caller must list again. */
+/** Waits for the keys ahead. Returns the revision that admits this key; undefined if the caller must list again. */
 async function advance(
   { client, link: { clock }, deletions }: QueueContext,
   queueKey: QueueKey,
   { revision: since, ahead }: Place,
-  { deadlineMs, signal }: WaitLimits,
+  { holders, deadlineMs, signal }: WaitLimits,
 ): Promise<number | undefined> {
   const { prefix, key } = queueKey;
   const remainingMs = deadlineMs - clock.monotonic();
   const [predecessor] = ahead;
-  if (predecessor === undefined) return since;
+  if (predecessor === undefined || ahead.length < holders) return since;
   if (remainingMs <= 0)
     throw new BalsaError("TIMEOUT", `${textOf(predecessor)} is still ahead in the queue`, "not-applied");
   // A waiter that is far from the front watches a single key, whose deletion usually brings it near.
+  // With several holders, any single key may stay while all others leave, so each waiter watches the whole queue.
   // Another program may have put any bytes below the prefix.
-  const distant = ahead[watchersMax] && utf8Of(ahead[watchersMax]);
+  const distant = holders === 1 ? ahead[watchersMax] && utf8Of(ahead[watchersMax]) : undefined;
   const target: Target = distant === undefined ? { prefix } : { key: distant };
   const ownPath = keyPath(key);
   const remaining = new Set(distant === undefined ? ahead.map((each) => keyPath(each)) : []);
   const matches = (deletion: Change): boolean => {
     const path = keyPath(deletion.key);
     remaining.delete(path);
-    return path === ownPath || remaining.size === 0;
+    return path === ownPath || remaining.size < holders;
   };
   const timeout = new AbortController();
   const timer = Number.isFinite(remainingMs)
@@ -189,9 +193,9 @@ async function advance(
   const ended = joinSignals([signal, timeout.signal]);
   const releaseProcess = holdProcess();
   try {
-    const poll = (): Promise<boolean> => isWaitOver(client, queueKey, ended.signal);
+    const poll = (): Promise<boolean> => isWaitOver(client, queueKey, holders, ended.signal);
     const last = await deletions.find(target, { since, signal: ended.signal, matches, poll });
-    if (last === undefined || distant !== undefined || remaining.size > 0) return undefined;
+    if (last === undefined || distant !== undefined || remaining.size >= holders) return undefined;
     // If the revision has further changes, one of them may delete this key.
     return Number.isFinite(positionOf(last.id)?.ordinal) ? undefined : last.revision;
   } catch (cause) {
@@ -206,10 +210,15 @@ async function advance(
   }
 }
 
-/** Whether the key is first, or gone. */
-async function isWaitOver(client: KeyClient, queueKey: QueueKey, signal: AbortSignal): Promise<boolean> {
+/** Whether the key is admitted, or gone. */
+async function isWaitOver(
+  client: KeyClient,
+  queueKey: QueueKey,
+  holders: number,
+  signal: AbortSignal,
+): Promise<boolean> {
   try {
-    return (await findPlace(client, queueKey, { signal })).ahead.length === 0;
+    return (await findPlace(client, queueKey, { signal })).ahead.length < holders;
   } catch (cause) {
     return cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND";
   }

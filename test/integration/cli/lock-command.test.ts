@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 const node = [process.execPath, "-e"];
@@ -65,6 +66,18 @@ describe("balsa lock", function () {
     expect(second.stderr).to.match(/^balsa: TIMEOUT: the lock "one" is still held by another\n$/);
     await first.release();
     expect((await lock(["one", "--wait", "0", "--", ...node, ""])).code).to.equal(0);
+  });
+
+  it("admits as many as --holders, and rejects a wrong number", async () => {
+    const args = ["two", "--holders", "2", "--wait", "0", "--", ...node, ""];
+    await using _first = await store.client.lock("two", { holders: 2 });
+    expect((await lock(args)).code).to.equal(0);
+    await using _second = await store.client.lock("two", { holders: 2 });
+    expect((await lock(args)).code).to.equal(1);
+    for (const holders of ["0", "1001", "1.5", "many", ""]) {
+      const { code, stderr } = await callCli(["lock", "two", "--holders", holders, "--endpoints", store.httpUrl]);
+      expect([code, stderr.includes("--holders")], stderr).to.deep.equal([2, true]);
+    }
   });
 
   it("forwards signals, and releases the lock", async () => {

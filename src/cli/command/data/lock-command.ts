@@ -10,6 +10,7 @@ import { messageOf } from "../../../base/errors/caught.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { isTransient } from "../../../client/call/call.ts";
 import { unsentDetail } from "../../../client/call/failures.ts";
+import { holdersMax } from "../../../client/check/call-options.ts";
 import type { Lock } from "../../../client/recipes/lock.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { clientVariables, numberFlag, outputOf, withLongRunningClient, withProgressText } from "../io/open-client.ts";
@@ -30,6 +31,8 @@ export async function runLockCommand(name: string, command: readonly string[], f
   if (name === "") throw new UsageError("a lock needs a name, as in balsa lock nightly -- ./backup.sh");
   const ttlMs = numberFlag(flags, "ttl");
   if (ttlMs !== undefined && ttlMs < ttlMsMin) throw new UsageError(`--ttl: ${ttlMs} ms is too short; 1s is the least`);
+  const holders = numberFlag(flags, "holders") ?? 1;
+  if (holders > holdersMax) throw new UsageError(`--holders: ${holders} is too many; ${holdersMax} is the most`);
   const foreground = new Foreground();
   return await withLongRunningClient(flags, async (client) => {
     const lock = await withProgressText(`waiting for the lock ${JSON.stringify(name)}`, () =>
@@ -57,6 +60,7 @@ async function acquire(
   flags: Flags,
   signal: AbortSignal,
 ): Promise<Lock | undefined> {
+  const options = { ttlMs: numberFlag(flags, "ttl"), holders: numberFlag(flags, "holders"), signal };
   const waitMs = numberFlag(flags, "wait");
   const deadlineMs = performance.now() + (waitMs ?? Number.POSITIVE_INFINITY);
   const acquired = new AbortController();
@@ -65,7 +69,7 @@ async function acquire(
     for (;;) {
       const remainingMs = waitMs === undefined ? undefined : Math.max(0, Math.round(deadlineMs - performance.now()));
       try {
-        return await client.lock(name, { ttlMs: numberFlag(flags, "ttl"), waitMs: remainingMs, signal });
+        return await client.lock(name, { ...options, waitMs: remainingMs });
       } catch (cause) {
         if (signal.aborted) return undefined;
         if (!(cause instanceof BalsaError)) throw cause;

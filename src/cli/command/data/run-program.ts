@@ -4,7 +4,7 @@
  */
 
 import { type Command, Option } from "commander";
-import { addSettings, durationOf, durationOrZeroOf, outputOption, sinceOf } from "../args/option.ts";
+import { addSettings, durationOf, durationOrZeroOf, limitOf, outputOption, sinceOf } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
 
 /** The state of one CLI invocation that commander does not hold. */
@@ -24,7 +24,8 @@ Exit code: that of the command, or 128+n if signal n ended it. 125: the lock was
 
 Examples:
   balsa lock nightly -- ./backup.sh --full
-  balsa lock deploy --wait 0 -- make deploy     (fails if the lock is taken)`;
+  balsa lock deploy --wait 0 -- make deploy     (fails if the lock is taken)
+  balsa lock build --holders 3 -- make          (at most three at once)`;
 
 const watchHelp = `
 With a command, balsa watch runs it for each change, one after the other, without a shell. The command gets the value on
@@ -43,6 +44,7 @@ export function addRunCommands(program: Command, run: Run): void {
   lock
     .option("--ttl <time>", "how long the lock stays taken after its holder disappeared (default 10s)", durationOf)
     .option("--wait <time>", "how long to wait for the lock; 0 fails at once if it is taken", durationOrZeroOf)
+    .option("--holders <number>", "how many may hold the lock at once, up to 1000 (default 1)", limitOf)
     .addOption(
       new Option("--grace <time>", "if the lock is lost, send SIGKILL this long after SIGTERM")
         .argParser(durationOrZeroOf)
