@@ -103,9 +103,9 @@ export function signalKeyOf(key: string): string | undefined {
   return unsettled && `${unsettled}index/changed`;
 }
 
-/** The queue's prefix, if the key gives an item or a pending value its position among the waiting ones, now or later. */
-export function queueOfPosition(key: string): string | undefined {
-  return /^(balsa\/queue\/[^/]+\/)(?:index\/waiting|timer|plan)\//.exec(key)?.[1];
+/** The key that a queue has for each line that is not empty. */
+export function isLineKey(key: string): boolean {
+  return queueKey.exec(key)?.[1] === "line/";
 }
 
 /** The key in which a change of this item waits for the running attempt. Undefined unless `key` is an item's value. */

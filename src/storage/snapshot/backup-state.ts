@@ -10,14 +10,16 @@
 
 import { crc32 } from "node:zlib";
 import { encode } from "../../base/cbor/codec.ts";
-import { lastingTtlClusterVersion, operationsMax } from "../../kv/limits.ts";
+import { isLineKey } from "../../base/recipe-keys.ts";
+import { lastingTtlClusterVersion, linesClusterVersion, operationsMax } from "../../kv/limits.ts";
 import { encodeLease } from "../../kv/machine/lease.ts";
 import { lastRestartRow } from "../../kv/machine/lease-time.ts";
 import { configurationRow } from "../../kv/machine/machine.ts";
 import { leaseBytesOf } from "../../kv/machine/staged-batch.ts";
 import { type PlainMetadataItem, rowsOfMetadata } from "../../kv/metadata.ts";
+import { queuePrefixOfKey } from "../../kv/queue/take.ts";
 import { encodeExpiryRow } from "../../kv/rows/expiry-row.ts";
-import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/rows/keys.ts";
+import { attachmentKey, currentKey, dueKey, keyName, leaseKey } from "../../kv/rows/keys.ts";
 import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import { emptyMeta, exchangeHash, type StateMeta } from "../../kv/rows/meta.ts";
 import { type EncodedRecord, encodeValue } from "../../kv/rows/record.ts";
@@ -135,7 +137,7 @@ export async function scanBackup(
       for (const key of block.keys) {
         const { row, hash } = recordOf(key, renumbering);
         stateHash = exchangeHash(stateHash, 0, hash);
-        if (key.expiresAt !== undefined) keysVersion = operationClusterVersions.keysExpire;
+        keysVersion = Math.max(keysVersion, keyClusterVersion(key));
         if (key.leaseId === 0) continue;
         const lease = renumbering.lease(key.leaseId);
         lease.keys += 1;
@@ -159,6 +161,12 @@ export async function scanBackup(
     tokens,
     clusterVersion,
   };
+}
+
+function keyClusterVersion({ key, expiresAt }: BackupKey): number {
+  // A front that ended before the leader has raised the version would not advance its line.
+  if (queuePrefixOfKey(key) !== undefined && isLineKey(keyName(key))) return linesClusterVersion;
+  return expiresAt === undefined ? operationClusterVersions.put : operationClusterVersions.keysExpire;
 }
 
 /** The part of its time to live that a lease starts without. Only a key's own `ttl` has one. */

@@ -21,13 +21,13 @@ describe("a load of a queue beside an idle worker", () => {
     const seen: string[] = [];
     target.client.queue<string>("q").work((value) => void seen.push(value));
     const loader = new KeyLoader(target.client);
-    const order = new QueueOrder(loader);
+    const order = new QueueOrder(target.client, loader);
     for await (const { key, value, lease } of source.client.list({ prefix: "" })) {
       if (lease === null) await order.add({ key, value });
       await loader.flush();
       await target.advance(10);
     }
-    await order.finish(target.client);
+    await order.finish();
     await target.advance(5_000);
     return seen;
   }
@@ -50,7 +50,7 @@ describe("a load of a queue beside an idle worker", () => {
   it("leaves a queue complete if the load stops at a later key", async () => {
     await source.client.queue("q").add("a");
     await source.client.put("later", "");
-    const order = new QueueOrder(new KeyLoader(target.client));
+    const order = new QueueOrder(target.client, new KeyLoader(target.client));
     for await (const { key, value } of source.client.list({ prefix: "" })) await order.add({ key, value });
     const seen: string[] = [];
     target.client.queue<string>("q").work((value) => void seen.push(value));

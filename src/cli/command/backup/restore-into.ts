@@ -9,7 +9,7 @@ import { BackupFormatError, readBackup } from "../../../storage/backup/backup-fi
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import type { Flags } from "../args/resolve.ts";
 import { KeyLoader, quoteKey } from "../import/key-loader.ts";
-import { QueueOrder } from "../import/queue-order.ts";
+import { outdatedNotice, QueueOrder } from "../import/queue-order.ts";
 import { outputOf, printNotice, withClient } from "../io/open-client.ts";
 import { printFields, updateReadProgress } from "./backup-print.ts";
 import { firstDataKey, firstPutOf, resolveConflicts } from "./existing-keys.ts";
@@ -41,13 +41,13 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
       return 1;
     }
     const loader = new KeyLoader(client, (puts) => resolveConflicts(client, puts, { overwrite }));
-    const order = new QueueOrder(loader);
+    const order = new QueueOrder(client, loader);
     const windows = new RateWindows();
     try {
       await load(input, order, { start: Buffer.from(prefix), ttls, windows }, () => {
         progress.text = `putting keys: ${loader.loaded} of ${keys}`;
       });
-      await order.finish(client);
+      await order.finish();
       await windows.end(client);
     } catch (cause) {
       printNotice(
@@ -56,7 +56,8 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
       throw cause;
     }
     const { loaded, contended } = loader;
-    const skipped = keys - loaded - contended.length;
+    const skipped = keys - loaded - contended.length - order.outdated;
+    if (order.outdated > 0) printNotice(outdatedNotice(order.outdated));
     if (skipped > 0)
       printNotice(`keys left as they are, because they have a lease or a last tick, or belong to a repeat: ${skipped}`);
     for (const key of contended) printNotice(`${quoteKey(key)} was not restored: another client keeps changing it`);

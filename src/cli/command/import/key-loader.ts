@@ -60,7 +60,7 @@ export class KeyLoader<Change extends KeyChange = LoadedKey> {
   /** If a key is added twice, the later value wins. */
   async add(change: Change): Promise<void> {
     const bytes = sizeOf(change);
-    const name = Buffer.from(change.key).toString("latin1");
+    const name = keyName(change.key);
     if (this.#batch.size === keysMax || this.#bytes + bytes > bytesMax || this.#batch.has(name)) await this.flush();
     if (bytes > bytesMax) return await this.#store([change]);
     this.#batch.set(name, change);
@@ -149,6 +149,11 @@ function sizeOf({ key, value }: KeyChange): number {
 function conditionOf(modRevision: number | undefined): Condition | undefined {
   if (modRevision === undefined) return undefined;
   return modRevision === 0 ? "absent" : { modRevision };
+}
+
+/** One character for each byte, so that no key is altered. */
+export function keyName(key: Uint8Array): string {
+  return Buffer.from(key).toString("latin1");
 }
 
 /** A key that is not UTF-8 is shown in base64. */

@@ -1,53 +1,80 @@
 /**
  * @module
- * Orders a load of keys for the workers that run meanwhile. The keys that workers watch sort before the values, running
- * items and repeats, and so would be loaded too early.
+ * Orders a load of keys for the workers that run meanwhile. The keys that workers watch sort before the values, lines,
+ * running items and repeats, and so would be loaded too early.
  */
 
-import { queueKeyKindOf, queueOfPosition, signalKeyOf } from "../../../base/recipe-keys.ts";
+import { behindPrefix, queueKeyKindOf, queuePrefixIn, signalKeyOf } from "../../../base/recipe-keys.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
-import type { KeyLoader, LoadedKey } from "./key-loader.ts";
+import { type KeyLoader, keyName, type LoadedKey } from "./key-loader.ts";
+import { reconcileLines } from "./queue-lines.ts";
+
+/** The keys that are stored after the rest of their queue, in this order. A key has the first stage that matches. */
+const stages: readonly (readonly string[])[] = [
+  // A line has to be complete before its front can end.
+  ["at/", `index/waiting/${behindPrefix}`, "lead/", "line/"],
+  // A pending value replaces a running item only if it has a later revision.
+  ["running/"],
+  ["index/waiting/", "timer/", "plan/"],
+];
 
 export class QueueOrder {
+  /** The number of keys that were left out, because their lines have advanced in the cluster. */
+  outdated = 0;
+  readonly #client: BalsaClient;
   readonly #loader: KeyLoader;
-  /** A worker could take these items before their values are stored. */
-  readonly #positions: LoadedKey[] = [];
-  /** The prefix of the queue whose positions are held. */
+  readonly #held: LoadedKey[] = [];
+  /** The prefix of the queue whose keys are held. */
   #queue: string | undefined;
   readonly #signals = new Set<string>();
 
-  constructor(loader: KeyLoader) {
+  constructor(client: BalsaClient, loader: KeyLoader) {
+    this.#client = client;
     this.#loader = loader;
   }
 
   async add(item: LoadedKey): Promise<void> {
-    const name = Buffer.from(item.key).toString("latin1");
+    const name = keyName(item.key);
     const signal = signalKeyOf(name);
     if (signal !== undefined) this.#signals.add(signal);
+    const queue = queuePrefixIn(name);
     // Exports and backups are sorted, so that queue is complete. A later failure must not leave it without positions.
-    if (this.#queue !== undefined && !name.startsWith(this.#queue)) await this.#storePositions();
-    const queue = queueOfPosition(name);
-    if (queue === undefined) return await this.#loader.add(item);
+    if (this.#queue !== undefined && this.#queue !== queue) await this.#storeHeld();
+    if (queue === undefined || stageOf(queue, name) < 0) return await this.#loader.add(item);
     this.#queue = queue;
-    this.#positions.push(item);
+    this.#held.push(item);
   }
 
   /** Stores the remaining keys, and wakes idle workers. */
-  async finish(client: Pick<BalsaClient, "put" | "delete">): Promise<void> {
-    await this.#storePositions();
+  async finish(): Promise<void> {
+    await this.#storeHeld();
     for (const name of this.#signals) {
       const key = Buffer.from(name, "latin1");
-      await client.put(key, "");
+      await this.#client.put(key, "");
       // Workers need only the put, and a later restore would count this key as data.
-      if (queueKeyKindOf(name) === "record") await client.delete(key);
+      if (queueKeyKindOf(name) === "record") await this.#client.delete(key);
     }
   }
 
-  async #storePositions(): Promise<void> {
+  async #storeHeld(): Promise<void> {
+    const [queue, held] = [this.#queue, this.#held.splice(0)];
     this.#queue = undefined;
-    // A pending value replaces a running item only if it has a later revision.
     await this.#loader.flush();
-    for (const item of this.#positions.splice(0)) await this.#loader.add(item);
-    await this.#loader.flush();
+    if (queue === undefined) return;
+    const items = await reconcileLines(this.#client, queue, held);
+    this.outdated += held.length - items.length;
+    for (const stage of stages.keys()) {
+      for (const item of items) if (stageOf(queue, keyName(item.key)) === stage) await this.#loader.add(item);
+      await this.#loader.flush();
+    }
   }
+}
+
+export function outdatedNotice(count: number): string {
+  return `keys left out because workers have already advanced their lines in this cluster: ${count}`;
+}
+
+/** -1 for a key that is stored at once. */
+function stageOf(queue: string, name: string): number {
+  return stages.findIndex((starts) => starts.some((start) => name.startsWith(start, queue.length)));
 }

@@ -1,0 +1,129 @@
+/**
+ * @module
+ * Compares the lines of a loaded queue with those in the cluster. Every line numbers its items from 1, so loading one
+ * over another would overwrite items, or leave them outside the line's numbers.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { behindPrefix } from "../../../base/recipe-keys.ts";
+import type { Operation } from "../../../client/api/transaction.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { parseJson } from "../../../client/support/parse-json.ts";
+import { keyName, type LoadedKey, quoteKey } from "./key-loader.ts";
+
+interface ItemRecord {
+  readonly id: string;
+  readonly first?: unknown;
+  readonly last?: unknown;
+}
+
+interface Line {
+  /** The items' ids by their numbers, including the front. */
+  readonly ids: Map<number, string>;
+  /** The numbers in the line's own key, or 0 without one. */
+  first: number;
+  last: number;
+}
+
+const waiting = "index/waiting/";
+const behind = waiting + behindPrefix;
+const lineKey = new RegExp(`^(?:line/|${behind})([\\w-]+)(?:\\.(\\d+)-delayed)?$`);
+/** Each takes two of a transaction's 128 operations. */
+const deletionsMax = 50;
+
+/**
+ * Takes the keys that `QueueOrder` has held for the queue with this prefix, and returns those to store. The items'
+ * values must have been stored. Throws if the cluster cannot keep lines, or if one of its own would lose an item.
+ */
+export async function reconcileLines(
+  client: BalsaClient,
+  queue: string,
+  held: readonly LoadedKey[],
+): Promise<readonly LoadedKey[]> {
+  const loaded = new Map<string, Line>();
+  for (const item of held) addToLines(loaded, queue, item);
+  if (loaded.size === 0) return held;
+  await requireLines(client, queue);
+  const outdated = new Set<string>();
+  const ended: string[] = [];
+  for (const [name, live] of await readLines(client, queue)) {
+    const saved = loaded.get(name);
+    if (saved === undefined) continue;
+    const hasAdvanced = live.first > saved.first;
+    if ([...live.ids].some(([number, id]) => saved.ids.get(number) !== id) || (hasAdvanced && live.last < saved.last))
+      throw conflictError(queue, name);
+    if (!hasAdvanced) continue;
+    // An earlier load has stored this line. Setting it back would give it two fronts.
+    for (const [number, id] of saved.ids) {
+      outdated.add(id);
+      if (!live.ids.has(number)) ended.push(id);
+    }
+  }
+  await deleteRevivedValues(client, queue, ended);
+  return outdated.size === 0 ? held : held.filter((item) => !outdated.has(idOf(queue, item)));
+}
+
+async function readLines(client: BalsaClient, queue: string): Promise<Map<string, Line>> {
+  const lines = new Map<string, Line>();
+  // In this order, an item that reaches the front meanwhile is not missed.
+  for (const start of [behind, "line/"])
+    for await (const item of client.list({ prefix: queue + start })) addToLines(lines, queue, item);
+  return lines;
+}
+
+/** Ignores all keys but a line's own, and those of the items behind its front. */
+function addToLines(lines: Map<string, Line>, queue: string, item: Pick<LoadedKey, "key" | "value">): void {
+  const [, name, number] = lineKey.exec(keyName(item.key).slice(queue.length)) ?? [];
+  if (name === undefined) return;
+  const record = itemRecordOf(item);
+  if (record === undefined) return;
+  const line = lines.get(name) ?? { ids: new Map(), first: 0, last: 0 };
+  lines.set(name, line);
+  if (number === undefined) [line.first, line.last] = [Number(record.first), Number(record.last)];
+  line.ids.set(Number(number ?? line.first), record.id);
+}
+
+/** Undefined for a value that names no item. */
+function itemRecordOf({ value }: Pick<LoadedKey, "value">): ItemRecord | undefined {
+  const fields = parseJson(value) as Partial<ItemRecord> | null | undefined;
+  return typeof fields?.id === "string" ? (fields as ItemRecord) : undefined;
+}
+
+/** The id of the item that a held key belongs to, or "". A line's own key belongs to its front. */
+function idOf(queue: string, item: LoadedKey): string {
+  return (
+    /^(?:at|lead)\/(.*)/s.exec(Buffer.from(item.key).toString("utf8", queue.length))?.[1] ??
+    itemRecordOf(item)?.id ??
+    ""
+  );
+}
+
+/** Sends an append in a branch that never runs. Unlike `/status`, that needs no further permission. */
+async function requireLines(client: BalsaClient, queue: string): Promise<void> {
+  const value = JSON.stringify({ id: "probe", attempts: 0, own: { line: "probe" } });
+  try {
+    await client.txn({ else: [{ put: { key: `${queue}${waiting}probe`, value, joinsLine: true } }] });
+  } catch (cause) {
+    // A node before 0.10 does not know the field.
+    if (!(cause instanceof BalsaError) || !/need cluster version|joinsLine.*unknown/.test(cause.message)) throw cause;
+    const why = "items with an orderingKey need cluster version 15. Upgrade all nodes to 0.10 or later, and load again";
+    throw new BalsaError("ROUTE_NOT_FOUND", `no item of ${queue} was queued: ${why}`);
+  }
+}
+
+function conflictError(queue: string, line: string): BalsaError {
+  const why = `the cluster has other items with the orderingKey ${quoteKey(Buffer.from(line, "base64url"))}`;
+  const advice = "Let them finish or remove them, and load again";
+  return new BalsaError("PRECONDITION_FAILED", `no item of ${queue} was queued: ${why}. ${advice}`);
+}
+
+/** Deletes the values that this load has created. One that existed, as a dead item's does, has a higher version. */
+async function deleteRevivedValues(client: BalsaClient, queue: string, ids: readonly string[]): Promise<void> {
+  for (let at = 0; at < ids.length; at += deletionsMax) {
+    const deletions = ids.slice(at, at + deletionsMax).map((id): Operation => {
+      const key = `${queue}item/${id}`;
+      return { txn: { if: [{ key, target: "version", op: "=", operand: 1 }], then: [{ delete: { key } }] } };
+    });
+    await client.txn({ then: deletions });
+  }
+}
