@@ -14,6 +14,8 @@ import { itemRecordOf, type QueueKeys, waiting } from "./keys.ts";
 /** The value of `line/<line>`: the front's id and number, and the highest number in the line. */
 interface Line {
   readonly id: string;
+  /** The revision at which the line began. It keeps positions unique, which the compares of clients rely on. */
+  readonly since: number;
   readonly first: number;
   readonly last: number;
 }
@@ -42,7 +44,7 @@ export function lineItemOf(record: Uint8Array): LineItem | undefined {
 
 /** The length of the longest key that the item may get, without its queue's prefix. */
 export function nameBytesOf({ id, line }: LineItem): number {
-  return Math.max(`lead/${id}`.length, (waiting + positionBehind(line, 0)).length);
+  return Math.max(`lead/${id}`.length, (waiting + positionBehind(line, Number.MAX_SAFE_INTEGER, 0)).length);
 }
 
 export class Lines {
@@ -66,11 +68,12 @@ export class Lines {
     let line = this.#read(name);
     // The front has ended unseen: its keys were deleted from outside, or an earlier release has run a copy of the queue.
     if (line !== undefined && (line.id === id || this.#hasEnded(line.id))) line = yield* this.#advance(name, line);
-    if (line === undefined) return void this.#putFront(item, position, { id, first: 1, last: 1 });
+    if (line === undefined)
+      return void this.#putFront(item, position, { id, since: this.#revision, first: 1, last: 1 });
     let last = line.last + 1;
     // A restore may have set the counter back.
-    while (this.#keys.get(waiting + positionBehind(name, last)) !== undefined) last++;
-    this.#putWaiting(item, positionBehind(name, last));
+    while (this.#keys.get(waiting + positionBehind(name, line.since, last)) !== undefined) last++;
+    this.#putWaiting(item, positionBehind(name, line.since, last));
     this.#write(name, { ...line, last });
   }
 
@@ -97,15 +100,15 @@ export class Lines {
     const next = yield* this.#nextOf(name, line);
     if (next === undefined) return void keys.delete(`line/${name}`);
     const position = this.#newPosition();
-    keys.delete(waiting + positionBehind(name, next.number));
+    keys.delete(waiting + positionBehind(name, line.since, next.number));
     this.advanced.push(waiting + position);
-    return this.#putFront(next, position, { id: next.id, first: next.number, last: line.last });
+    return this.#putFront(next, position, { ...line, id: next.id, first: next.number });
   }
 
   /** Scans only over the gap that removed items have left. */
-  *#nextOf(name: string, { first, last }: Line): Steps<(LineItem & { readonly number: number }) | undefined> {
+  *#nextOf(name: string, { since, first, last }: Line): Steps<(LineItem & { readonly number: number }) | undefined> {
     if (first >= last) return undefined;
-    const keyOf = (number: number): string => waiting + positionBehind(name, number);
+    const keyOf = (number: number): string => waiting + positionBehind(name, since, number);
     const itemAt = (number: number) => {
       const record = this.#keys.get(keyOf(number));
       const item = record && lineItemOf(record.value);
@@ -143,8 +146,8 @@ export class Lines {
   #read(name: string): Line | undefined {
     const fields = itemRecordOf(this.#keys.get(`line/${name}`));
     if (fields === undefined) return undefined;
-    const { id, first, last } = fields;
-    return isNumber(first) && isNumber(last) ? { id, first, last } : undefined;
+    const { id, since, first, last } = fields;
+    return typeof since === "number" && isNumber(first) && isNumber(last) ? { id, since, first, last } : undefined;
   }
 
   #write(name: string, line: Line): void {
@@ -152,8 +155,8 @@ export class Lines {
   }
 }
 
-function positionBehind(line: string, number: number): string {
-  return `${behindPrefix}${line}.${digitsOf(number, numberDigits)}${delayedSuffix}`;
+function positionBehind(line: string, since: number, number: number): string {
+  return `${behindPrefix}${line}.${since}.${digitsOf(number, numberDigits)}${delayedSuffix}`;
 }
 
 function digitsOf(number: number, length: number): string {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Compares the lines of a loaded queue with those in the cluster. Every line numbers its items from 1, so loading one
- * over another would overwrite items, or leave them outside the line's numbers.
+ * Compares the lines of a loaded queue with those in the cluster. An ordering key has one line, so loading a line over
+ * another would leave items outside both.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
@@ -13,11 +13,13 @@ import { keyName, type LoadedKey, quoteKey } from "./key-loader.ts";
 
 interface ItemRecord {
   readonly id: string;
+  readonly since?: unknown;
   readonly first?: unknown;
   readonly last?: unknown;
 }
 
 interface Line {
+  readonly since: number;
   /** The items' ids by their numbers, including the front. */
   readonly ids: Map<number, string>;
   /** The numbers in the line's own key, or 0 without one. */
@@ -27,7 +29,7 @@ interface Line {
 
 const waiting = "index/waiting/";
 const behind = waiting + behindPrefix;
-const lineKey = new RegExp(`^(?:line/|${behind})([\\w-]+)(?:\\.(\\d+)-delayed)?$`);
+const lineKey = new RegExp(`^(?:line/|${behind})([\\w-]+)(?:\\.(\\d+)\\.(\\d+)-delayed)?$`);
 /** Each takes two of a transaction's 128 operations. */
 const deletionsMax = 50;
 
@@ -50,8 +52,8 @@ export async function reconcileLines(
     const saved = loaded.get(name);
     if (saved === undefined) continue;
     const hasAdvanced = live.first > saved.first;
-    if ([...live.ids].some(([number, id]) => saved.ids.get(number) !== id) || (hasAdvanced && live.last < saved.last))
-      throw conflictError(queue, name);
+    const differs = live.since !== saved.since || [...live.ids].some(([number, id]) => saved.ids.get(number) !== id);
+    if (differs || (hasAdvanced && live.last < saved.last)) throw conflictError(queue, name);
     if (!hasAdvanced) continue;
     // An earlier load has stored this line. Setting it back would give it two fronts.
     for (const [number, id] of saved.ids) {
@@ -73,11 +75,11 @@ async function readLines(client: BalsaClient, queue: string): Promise<Map<string
 
 /** Ignores all keys but a line's own, and those of the items behind its front. */
 function addToLines(lines: Map<string, Line>, queue: string, item: Pick<LoadedKey, "key" | "value">): void {
-  const [, name, number] = lineKey.exec(keyName(item.key).slice(queue.length)) ?? [];
+  const [, name, since, number] = lineKey.exec(keyName(item.key).slice(queue.length)) ?? [];
   if (name === undefined) return;
   const record = itemRecordOf(item);
   if (record === undefined) return;
-  const line = lines.get(name) ?? { ids: new Map(), first: 0, last: 0 };
+  const line = lines.get(name) ?? { since: Number(since ?? record.since), ids: new Map(), first: 0, last: 0 };
   lines.set(name, line);
   if (number === undefined) [line.first, line.last] = [Number(record.first), Number(record.last)];
   line.ids.set(Number(number ?? line.first), record.id);

@@ -9,7 +9,7 @@ import { bytes, command, Rows, text } from "../support.ts";
 
 const prefix = "balsa/queue/q/";
 const recordOf = (id: string): string => `{"id":"${id}","attempts":0,"own":{"line":"YQ"}}`;
-const behind = (number: number): string => `999999999999999-YQ.${String(number).padStart(16, "0")}-delayed`;
+const behind = (number: number): string => `999999999999999-YQ.1.${String(number).padStart(16, "0")}-delayed`;
 
 const put = (name: string, value = "") =>
   ({ kind: "put", key: bytes(prefix + name), value: bytes(value), leaseId: 0, ttlMs: 0 }) as const;
@@ -43,7 +43,7 @@ describe("lines in the state machine", () => {
       "item/2": "",
       "item/3": "",
       "lead/2": "YQ",
-      "line/YQ": '{"id":"2","first":2,"last":3}',
+      "line/YQ": '{"id":"2","since":1,"first":2,"last":3}',
     });
   });
 
@@ -65,7 +65,7 @@ describe("lines in the state machine", () => {
 
   it("overwrite no item if the counter was set back", () => {
     const rows = new Rows();
-    const setBack = txn(put("line/YQ", '{"id":"1","first":1,"last":1}'));
+    const setBack = txn(put("line/YQ", '{"id":"1","since":1,"first":1,"last":1}'));
     rows.apply([three, setBack, txn(...add("4"))].map((each) => entryOf(each)));
     expect(keysOf(rows)).to.include({ [`index/waiting/${behind(2)}`]: recordOf("2"), "at/4": behind(4) });
   });
@@ -77,7 +77,7 @@ describe("lines in the state machine", () => {
       id.map((each) => `index/waiting/${behind(Number(each))}`),
       fc.constant("line/YQ"),
     );
-    const junk = fc.constantFrom("", "YQ", "null", '{"id":"1","own":7}', '{"id":"2","first":1,"last":4e15}');
+    const junk = fc.constantFrom("", "YQ", "null", '{"id":"1","own":7}', '{"id":"2","since":1,"first":1,"last":4e15}');
     const step = fc.oneof(
       id.map(add),
       name.map((each) => [remove(each)]),

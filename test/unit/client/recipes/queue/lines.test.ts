@@ -133,6 +133,19 @@ describe("the lines of a queue", () => {
     expect([await cleared, await drain()]).to.deep.equal([1, ["b2", "a3"]]);
   });
 
+  it("lose no other item to a slow removal, although a later line has the same numbers", async () => {
+    await add("a1", "a2");
+    const release = stage.holdNextResponse("GET /key/");
+    const removed = queue().remove("a2");
+    await stage.settle();
+    const task = stage.work(() => Promise.reject(new PermanentError("no")));
+    await stage.settle();
+    await task.stop();
+    await add("a3", "a4");
+    release();
+    expect([await removed, await drain()]).to.deep.equal([true, ["a3", "a4"]]);
+  });
+
   it("wake no idle worker for an item behind the front", async () => {
     await add("a1");
     stage.hold({ concurrency: 2 });
