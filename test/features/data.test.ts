@@ -35,6 +35,7 @@ describe("three nodes", () => {
   describe("store keys", testKeys);
   describe("report and expire keys", testChanges);
   describe("coordinate programs", testRecipes);
+  describe("run jobs", testQueues);
   describe("have other interfaces", testInterfaces);
 });
 
@@ -178,7 +179,9 @@ function testRecipes(): void {
     await untilTrue("the instance is gone", () => instances.size === 0);
     instances.close();
   });
+}
 
+function testQueues(): void {
   it("queues: two workers complete each item once", async () => {
     const workers = [second, third].map((each) =>
       each.queue<string>("mails").work((to, job) => job.done([{ put: { key: `sent/${to}`, value: "" } }])),

@@ -132,6 +132,11 @@ function Line({ kind, line, isTooLong, value }: Contenders & { readonly kind: Ki
         ]}
       />
       {line.length > namedMax && <p class="muted">And {plural(line.length - namedMax, "more waiter")}.</p>}
+      {kind === "lock" && line.length > 1 && (
+        <p class="muted">
+          If callers set <code>holders</code>, that many of the first rows hold the lock.
+        </p>
+      )}
     </>
   );
 }
