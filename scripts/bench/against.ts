@@ -2,12 +2,13 @@
  * @module
  * Benchmarks this build against another. Both clusters run at once and take the load alternately (`slices.ts`), which
  * shows differences that two separate runs would hide. The load is plain HTTP, not the client of a `Store`, which would
- * send batches to one build and single requests to another that serves none. Only puts of a chosen size use
- * the client.
+ * send batches to one build and single requests to another that serves none. Only puts of a chosen size, and
+ * recipes, use a client.
  */
 
+import { existsSync } from "node:fs";
 import { cpus } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildOf } from "../stage/build.ts";
 import { connections } from "../stage/load/scenario.ts";
@@ -19,6 +20,8 @@ import { startBalsa } from "./balsa.ts";
 import { type Comparison, decisionOf, renderComparison } from "./comparison.ts";
 import { measureWorkload } from "./measure.ts";
 import type { AgainstOptions } from "./options.ts";
+import { compareRecipes } from "./recipes/builds.ts";
+import { startCluster } from "./recipes/loads.ts";
 import { rateOf, renderSustained, renderWorkloads } from "./report.ts";
 import { compare, openSide, sliceSeconds } from "./slices.ts";
 import type { Store } from "./store.ts";
@@ -42,9 +45,18 @@ export async function benchAgainst(
   try {
     const tool = await findLoadTool(stage.directory);
     log(`building ${against}, unless it is a directory`);
-    const build = await buildOf(against, { root, directory: join(stage.directory, "build") });
+    const directory = join(stage.directory, "build");
+    const build = await buildOf(against, { root, directory });
     const otherStage = new Stage(build.binary, log);
     stage.defer(() => otherStage.close());
+    if (options.recipes) {
+      write(`this build against ${build.name}\n${cpus().length} cores, Node.js ${process.version}\n\n`);
+      const otherRoot = existsSync(directory) ? directory : resolve(against);
+      const clusters = [await startCluster(stage, root), await startCluster(otherStage, otherRoot)];
+      const { text, holds } = await compareRecipes(clusters, options, log);
+      write(text);
+      return holds;
+    }
     if (options.valueBytes !== undefined) {
       const workload = putsOf(options.valueBytes);
       write(

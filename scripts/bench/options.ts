@@ -19,7 +19,8 @@ export type Part =
   | "sustained-128k"
   | "redis"
   | "socket.io"
-  | "queues";
+  | "queues"
+  | "lines";
 
 const parts: readonly Part[] = [
   "open",
@@ -34,6 +35,7 @@ const parts: readonly Part[] = [
   "redis",
   "socket.io",
   "queues",
+  "lines",
 ];
 const workloadNames = workloads.map(({ name }) => name);
 const appWorkloadNames = appWorkloads.map(({ name }) => name);
@@ -42,13 +44,15 @@ export const usage: string = `npm run bench                        Balsa beside 
     --parts A,B              ${parts.join(", ")} (default all)
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
-    --rounds N               slices of each store, for each workload (default 3)
+    --rounds N               slices of each store, for each workload (default 3); lines has 8 pairs in each
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
+                             lines: items of the blocked line, beside a hundredth as many lines
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone
     --pairs N                slices of each build, for each scenario (default 24)
+    --recipes                only plain queue items and locks, through the client of each build
     --value-bytes N          only puts of this size, through the client
     --sustained              such puts (default 131072 bytes) while nodes take snapshots and drop history
     --sustained-seconds X    as above
@@ -75,6 +79,7 @@ export interface AgainstOptions {
   /** A revision or a directory. */
   readonly against: string;
   readonly all: boolean;
+  readonly recipes: boolean;
   readonly pairs: number;
   /** Undefined for the scenarios over plain HTTP. */
   readonly valueBytes: number | undefined;
@@ -89,6 +94,7 @@ const ofStores = { parts: text, workloads: text, rounds: text, seconds: text, ke
 const ofAgainst = {
   against: text,
   all: { type: "boolean" },
+  recipes: { type: "boolean" },
   pairs: text,
   "at-least": text,
   "value-bytes": text,
@@ -98,7 +104,7 @@ const ofAgainst = {
 /** Throws an Error that says what is wrong. */
 export function parseOptions(args: readonly string[]): StoresOptions | AgainstOptions {
   const { values } = parseArgs({ args: [...args], options: { ...ofStores, ...ofAgainst, "sustained-seconds": text } });
-  const { against, all = false, pairs = "24", "at-least": atLeast } = values;
+  const { against, all = false, recipes = false, pairs = "24", "at-least": atLeast } = values;
   const misplaced = Object.keys(values).find((name) => name in (against === undefined ? ofAgainst : ofStores));
   if (misplaced !== undefined) {
     throw new Error(`--${misplaced} ${against === undefined ? "belongs" : "does not belong"} to --against`);
@@ -108,11 +114,14 @@ export function parseOptions(args: readonly string[]): StoresOptions | AgainstOp
   if (against !== undefined) {
     const { sustained = false, "value-bytes": bytes = sustained ? String(largeBytes) : undefined } = values;
     if (all && bytes !== undefined) throw new Error("--all does not go with --value-bytes or --sustained");
+    if (recipes && (all || bytes !== undefined))
+      throw new Error("--recipes does not go with --all, --value-bytes or --sustained");
     if (sustained && "pairs" in values) throw new Error("--pairs does not go with --sustained");
     if (!sustained && "sustained-seconds" in values) throw new Error("--sustained-seconds needs --sustained");
     return {
       against,
       all,
+      recipes,
       pairs: countIn("pairs", pairs),
       valueBytes: bytes === undefined ? undefined : countIn("value-bytes", bytes, valueBytesMax),
       sustainedSeconds: sustained ? sustainedSeconds : undefined,

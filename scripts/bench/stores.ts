@@ -16,6 +16,7 @@ import type { Part, StoresOptions } from "./options.ts";
 import { benchHeavyRequests } from "./ranges/heavy.ts";
 import { measureListings } from "./ranges/listing.ts";
 import { benchScans } from "./ranges/scans.ts";
+import { benchLines } from "./recipes/lines.ts";
 import { benchQueues, benchRedis, benchSocketIo } from "./redis/part.ts";
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
 import type { Store } from "./store.ts";
@@ -46,8 +47,9 @@ const titles: Readonly<Record<Part, string>> = {
   redis: "One Express app as three instances, on `auto` with a secret and on Redis",
   "socket.io": "Three Socket.IO servers, on `auto` with a secret and on `@socket.io/redis-adapter`",
   queues: "A queue with items of 200 bytes and three instances, on `auto` with a secret and on BullMQ",
+  lines: "Queue items of 200 bytes with and without ordering keys, 64 at a time, without TLS",
 };
-const withoutEtcd: readonly Part[] = ["aged", "redis", "socket.io", "queues"];
+const withoutEtcd: readonly Part[] = ["aged", "redis", "socket.io", "queues", "lines"];
 
 /** Writes each part as soon as it is measured. Returns false if a leader changed, snapshots are lacking, or age slows a call. */
 export async function benchStores(
@@ -100,6 +102,7 @@ async function runPart(
   if (part === "redis") return { stores: [], text: await benchRedis(stage, options), holds: true };
   if (part === "socket.io") return { stores: [], text: await benchSocketIo(stage, options), holds: true };
   if (part === "queues") return { stores: [], text: await benchQueues(stage, options), holds: true };
+  if (part === "lines") return { stores: [], text: await benchLines(stage, options), holds: true };
   if (part === "aged") return { stores: [], ...(await benchAged(stage, options)) };
   const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);
   if (part === "listing") {

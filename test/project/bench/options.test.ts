@@ -4,7 +4,7 @@ import { parseOptions } from "../../../scripts/bench/options.ts";
 import { appWorkloads } from "../../../scripts/bench/redis/workloads.ts";
 import { workloads } from "../../../scripts/bench/workloads.ts";
 
-const overHttp = { valueBytes: undefined, sustainedSeconds: undefined };
+const overHttp = { recipes: false, valueBytes: undefined, sustainedSeconds: undefined };
 
 describe("the bench's command line", () => {
   it("runs every part and workload by default", () => {
@@ -21,6 +21,7 @@ describe("the bench's command line", () => {
       "redis",
       "socket.io",
       "queues",
+      "lines",
     ];
     expect(parseOptions([])).to.deep.equal({
       parts,
@@ -70,6 +71,7 @@ describe("the bench's command line", () => {
     [["--sustained"], /--sustained belongs to --against/],
     [["--against", "a", "--sustained", "--all"], /--all does not go with/],
     [["--against", "a", "--sustained-seconds", "9"], /needs --sustained/],
+    [["--against", "a", "--recipes", "--all"], /--recipes does not go with/],
     [["--pairs", "3"], /--pairs belongs to --against/],
     [["--against", "a", "--pairs", "0"], /a whole number from 1/],
     [["--against", "a", "--pairs", "1001"], /a whole number from 1/],
@@ -80,7 +82,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
     [
       ["--parts", "open,closed"],
-      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, not "closed"/,
+      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, lines, not "closed"/,
     ],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],

@@ -1,0 +1,61 @@
+/**
+ * @module
+ * Loads on a queue and on locks. They use only the client that they are given, which may be of another build.
+ */
+
+import type { BalsaClient, FullQueue, Job } from "../../../src/client/index.ts";
+import { importFrom } from "../../stage/build.ts";
+import { inLanes } from "../../stage/concurrency.ts";
+import { eventually, leaderOf, type Stage } from "../../stage/stage.ts";
+
+const callers = 64;
+const timeoutMs = 60_000;
+const value = "x".repeat(200);
+
+export interface RecipeCluster {
+  /** Calls the leader. */
+  readonly client: BalsaClient;
+  readonly pids: readonly number[];
+  /** Throws if the leader has changed, because the figures are then not comparable. */
+  checkLeader(): Promise<void>;
+}
+
+/** Starts three nodes, and the client of the package in `directory`. */
+export async function startCluster(stage: Stage, directory: string): Promise<RecipeCluster> {
+  const build = await importFrom<{ BalsaClient: typeof BalsaClient }>(directory, "balsa/client");
+  const nodes = await stage.cluster(3);
+  const leader = await leaderOf(nodes);
+  const client = new build.BalsaClient({ endpoints: [leader.url], timeoutMs });
+  stage.defer(() => client.close());
+  if (!(await eventually(timeoutMs, async () => (await client.members.list()).every(({ role }) => role === "voter"))))
+    throw new Error("a node has not become a voter");
+  return {
+    client,
+    pids: nodes.map((node) => node.process.pid),
+    async checkLeader() {
+      if ((await leaderOf(nodes)) !== leader) throw new Error("a leader has changed meanwhile: measure again");
+    },
+  };
+}
+
+/** Without `keyOf`, the items are plain. */
+export function addItems(queue: FullQueue<string>, count: number, keyOf?: (at: number) => string): Promise<void> {
+  return inLanes(callers, count, (at) => queue.add(value, keyOf && { orderingKey: keyOf(at) }));
+}
+
+/** Starts a worker, and stops it after `count` items, which acknowledges the last ones. */
+export async function workItems(queue: FullQueue<string>, count: number, ending: "return" | "done"): Promise<void> {
+  let left = count;
+  await new Promise<void>((resolve, reject) => {
+    const run = async (_: string, job: Job): Promise<void> => {
+      if (ending === "done") await job.done();
+      if (--left === 0) setImmediate(() => resolve(task.stop()));
+    };
+    const task = queue.work(run, { concurrency: callers, onError: reject });
+  });
+}
+
+/** Each of 8 callers acquires a lock, and releases it at once. */
+export function passLocks(client: BalsaClient, count: number, nameOf: (at: number) => string): Promise<void> {
+  return inLanes(8, count, async (at) => (await client.lock(nameOf(at))).release());
+}
