@@ -31,7 +31,8 @@ const steps =
   `load of ${writers} connections; one after the other is stopped and started as today's build, and before and after ` +
   "each of these steps every node leads once; then the old build is started on an upgraded directory. Today's build " +
   "reads what was stored, also from the backup. Last, old and new workers share a queue while another cluster is " +
-  "upgraded, if the release has queues. Workers of 0.6 also run beside an item's own options, listings, repeats and a rate.";
+  "upgraded, if the release has queues. Workers of 0.6 also run beside an item's own options, listings, repeats and a rate. " +
+  "Each node rejects an ordering key until all are upgraded, if the release has no lines.";
 
 export const upgrade: Experiment = {
   name: "upgrade",
@@ -64,7 +65,7 @@ async function checksOf(release: Release, stage: Stage): Promise<readonly Check[
     stage.log(`building ${release.version}`);
     const old = { ...(await buildOf(release.commit, { root, directory })), release, directory };
     checks.push(...(await upgradeFrom(old, stage)));
-    if (isAtLeast(release, "0.3.0")) checks.push(...(await queueUpgradeChecks(stage, old, directory)));
+    if (isAtLeast(release, "0.3.0")) checks.push(...(await queueUpgradeChecks(stage, old)));
   } catch (cause) {
     checks.push(check("the upgrade runs to its end", "yes", messageOf(cause), false));
   }

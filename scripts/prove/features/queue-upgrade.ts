@@ -6,13 +6,16 @@
 
 import { BalsaClient, type Job, type ManagedQueue, type Task, type WorkQueue } from "../../../src/client/index.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
+import { linesClusterVersion } from "../../../src/kv/limits.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import { type Build, importFrom } from "../../stage/build.ts";
+import { importFrom } from "../../stage/build.ts";
 import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { type Check, check, noneOf, same } from "../experiment.ts";
+import { acceptedLineCheck, rejectedLineChecks } from "./lines-upgrade.ts";
 import { additionChecks } from "./queue-additions.ts";
 import { removalChecks } from "./queue-removal.ts";
 import { tracingCheck } from "./queue-tracing.ts";
+import type { OldBuild } from "./stored-upgrade.ts";
 
 interface Value {
   /** The item must not run before this time. */
@@ -28,9 +31,11 @@ const delayMs = 500;
 const giveUpMs = 60_000;
 const ignore = (): void => undefined;
 
-/** `directory` has the package of `old`. */
-export async function queueUpgradeChecks(stage: Stage, old: Build, directory: string): Promise<readonly Check[]> {
-  const { BalsaClient: OldClient } = await importFrom<{ BalsaClient: typeof BalsaClient }>(directory, "balsa/client");
+export async function queueUpgradeChecks(stage: Stage, old: OldBuild): Promise<readonly Check[]> {
+  const { BalsaClient: OldClient } = await importFrom<{ BalsaClient: typeof BalsaClient }>(
+    old.directory,
+    "balsa/client",
+  );
   const nodes = await startAll(await stage.createNodes(3), old.binary);
   await leaderOf(nodes);
   const endpoints = nodes.map((node) => node.url);
@@ -48,7 +53,11 @@ export async function queueUpgradeChecks(stage: Stage, old: Build, directory: st
     checks.push(await changeCheck(oldClient, newClient, "on the old nodes"));
     checks.push(...(await additions(false, "on the old nodes")));
     const during = shared.round("while the nodes are replaced");
-    await Promise.all([during, replaceNodes(nodes)]);
+    const whileMixed = async (upgraded: number): Promise<void> => {
+      if (old.release.clusterVersion < linesClusterVersion) checks.push(...(await rejectedLineChecks(nodes, upgraded)));
+    };
+    await Promise.all([during, replaceNodes(nodes, whileMixed)]);
+    checks.push(await acceptedLineCheck(nodes, newClient));
     checks.push(await during, await shared.round(`at cluster version ${clusterVersionMax}`));
     checks.push(await changeCheck(oldClient, newClient, `at cluster version ${clusterVersionMax}`));
     checks.push(...(await removalChecks(oldClient, newClient)), await tracingCheck(oldClient, newClient));
@@ -59,8 +68,12 @@ export async function queueUpgradeChecks(stage: Stage, old: Build, directory: st
   }
 }
 
-async function replaceNodes(nodes: readonly StagedNode[]): Promise<void> {
-  for (const node of nodes) {
+async function replaceNodes(
+  nodes: readonly StagedNode[],
+  whileMixed: (upgraded: number) => Promise<void>,
+): Promise<void> {
+  for (const [upgraded, node] of nodes.entries()) {
+    if (upgraded > 0) await whileMixed(upgraded);
     await node.stop();
     await node.start();
     await leaderOf(nodes);
