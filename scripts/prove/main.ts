@@ -10,6 +10,7 @@ import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
 import { formatMs, renderTable } from "../stage/table.ts";
 import { apps } from "./apps/apps.ts";
+import { lines } from "./apps/lines/lines.ts";
 import { auth } from "./auth/auth.ts";
 import { auto } from "./auto/auto.ts";
 import { catchUp } from "./auto/catch-up.ts";
@@ -71,6 +72,7 @@ export const experiments: readonly Experiment[] = [
   catchUp,
   largeBackups,
   apps,
+  lines,
   limits,
   small,
   soak,
