@@ -10,8 +10,8 @@ import { settle } from "../settle.ts";
 import { addItems, passLocks, type RecipeCluster, workItems } from "./loads.ts";
 import { alternate, type Measure, type Row, ratioOf, renderRows } from "./pairs.ts";
 
-/** The operations of a slice, which then takes a few tenths of a second. */
-const counts = { items: 1_500, dones: 500, freeLocks: 100, sharedLocks: 50 };
+/** The operations of a slice. */
+const counts = { items: 1_024, dones: 256, freeLocks: 64, sharedLocks: 32 };
 
 const turns: readonly ((client: RecipeCluster["client"], measure: Measure) => Promise<void>)[] = [
   async (client, measure) => {
