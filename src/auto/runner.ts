@@ -371,7 +371,7 @@ export class InstanceRunner {
   }
 
   async #runOrFollow(): Promise<void> {
-    if (!this.#hasLock) {
+    if (!this.#hasLock && (this.#isOwner || !this.siblings.hasNewerOffer)) {
       this.#release = await this.#config.directory.tryLock(this.#abandonment.attempt.signal);
       this.#hasLock = this.#release !== null;
       this.#isOwner = this.#hasLock;

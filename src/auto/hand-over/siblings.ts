@@ -3,8 +3,8 @@
  * The processes that share one directory, as under pm2 or `node:cluster`. The one that runs the node hands nothing over
  * if another will take it over. They agree on that through files in `auto/siblings`:
  *
- *     <random>   rewritten on every attempt at the lock, by a process that has not been asked to stop
- *     passed-on  written by a closing owner, and removed by the next one
+ *     <start time>-<random>  rewritten in each round of waiting for the lock, until the process is asked to stop
+ *     passed-on              written by a closing owner, and removed by the next one
  *
  * The owner writes `passed-on` before it checks the other files, and a sibling removes its file before it checks
  * `passed-on`. So if both stop at once, at least one of them notices the other, and hands over.
@@ -24,7 +24,7 @@ const checkMs = 50;
 /** Uses synchronous calls, so that it works in an `exit` listener. After a failed call, the owner hands over. */
 export class Siblings {
   readonly #folder: string;
-  readonly #name = randomBytes(8).toString("hex");
+  readonly #name = `${Date.now()}-${randomBytes(8).toString("hex")}`;
   #offers = 0;
   #isWithdrawn = false;
 
@@ -35,6 +35,18 @@ export class Siblings {
   /** Whether the last owner relies on another process, which has not started the node yet. */
   get isPassedOn(): boolean {
     return existsSync(join(this.#folder, marker));
+  }
+
+  /**
+   * Whether this process, which has offered, leaves the lock to a newer one. A reload replaces the older processes, so
+   * the node would move again. A process that has got the lock offers no more, so nobody waits longer than `silenceMs`
+   * for one that then fails, or that was killed or is blocked.
+   */
+  get hasNewerOffer(): boolean {
+    if (this.#offers === 0) return false;
+    // The age is negative if the clock was set back.
+    const isFresh = (name: string): boolean => Math.abs(this.#ageMsOf(name)) < silenceMs;
+    return this.#list().some((name) => startMsOf(name) > startMsOf(this.#name) && isFresh(name));
   }
 
   /** Shows the owner that this process would take over. */
@@ -49,8 +61,7 @@ export class Siblings {
 
   /** Called by a new owner once its node runs. Also removes the files of killed processes. */
   confirmTakeOver(): void {
-    const isStale = (name: string): boolean =>
-      Date.now() - (orNull(() => statSync(join(this.#folder, name)).mtimeMs) ?? 0) > silenceMs;
+    const isStale = (name: string): boolean => this.#ageMsOf(name) > silenceMs;
     for (const name of this.#list()) if (name === marker || name === this.#name || isStale(name)) this.#remove(name);
   }
 
@@ -87,6 +98,10 @@ export class Siblings {
     return new Map(names.map((name) => [name, countIn(name)]));
   }
 
+  #ageMsOf(name: string): number {
+    return Date.now() - (orNull(() => statSync(join(this.#folder, name)).mtimeMs) ?? 0);
+  }
+
   #list(): string[] {
     return orNull(() => readdirSync(this.#folder)) ?? [];
   }
@@ -103,6 +118,11 @@ export class Siblings {
   #remove(name: string): void {
     orNull(() => rmSync(join(this.#folder, name), { force: true }));
   }
+}
+
+/** 0 for the marker, and for a process of 0.9 or earlier, whose file has only a random name. */
+function startMsOf(name: string): number {
+  return Number(/^(\d+)-/.exec(name)?.[1] ?? 0);
 }
 
 function orNull<Result>(call: () => Result): Result | null {

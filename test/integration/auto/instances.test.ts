@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
+import { Siblings } from "../../../src/auto/hand-over/siblings.ts";
 import type { AutoInstance, Turn } from "../../../src/index.ts";
 import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { Instances } from "../../support/cluster/instances.ts";
@@ -269,6 +270,25 @@ describe("instances of auto", () => {
 
     const peers = instances.addresses(0, 1, 2);
     expect(String(await failureOf(instances.start(1, { peers })))).to.match(/StartError.*expect 1, not 3/);
+  });
+
+  it("leave a shared directory to a newer process while that offers to take over", async () => {
+    const options = { peers: instances.addresses(0), expect: 1 } as const;
+    const owner = await instances.start(0, options);
+    const older = await instances.start(0, options);
+    // A real offer would lapse whenever a busy host stalls for a second.
+    const real = Object.getOwnPropertyDescriptors(Siblings.prototype);
+    let rounds = 0;
+    Object.defineProperty(Siblings.prototype, "hasNewerOffer", { get: () => ++rounds > 0 });
+    try {
+      await owner.close();
+      rounds = 0;
+      await untilTrue("it passes over the free lock", () => rounds >= 3);
+      expect(older.role).to.equal("client");
+    } finally {
+      Object.defineProperties(Siblings.prototype, real);
+    }
+    await untilTrue("it takes over", () => older.role === "voter");
   });
 
   it("warn if they cannot take over a shared directory", async () => {

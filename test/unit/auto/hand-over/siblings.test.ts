@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -26,5 +26,49 @@ describe("Siblings", () => {
     sibling.offer();
     sibling.offer();
     expect(await isLive).to.equal(true);
+  });
+
+  describe("the preference for the newest process", () => {
+    const { now } = Date;
+    let nowMs: number;
+    let all: Siblings[];
+    const folder = (): string => join(root, "auto", "siblings");
+
+    /** Whether each process leaves the lock to another, if all offers have this age. */
+    function waiting(ageMs = 0): boolean[] {
+      const time = new Date(nowMs - ageMs);
+      for (const name of readdirSync(folder())) utimesSync(join(folder(), name), time, time);
+      return all.map((sibling) => sibling.hasNewerOffer);
+    }
+
+    beforeEach(() => {
+      Date.now = () => nowMs;
+      all = [1, 2, 3].map((second) => {
+        nowMs = Date.UTC(2030, 0, 1, 0, 0, second);
+        return new Siblings(root);
+      });
+    });
+
+    afterEach(() => {
+      Date.now = now;
+    });
+
+    it("passes to the next when the newest stops", () => {
+      for (const sibling of all) sibling.offer();
+      expect(waiting()).to.deep.equal([true, true, false]);
+      all[2]?.withdraw();
+      expect(waiting()).to.deep.equal([true, false, false]);
+    });
+
+    it("ends after a second of silence, and when the clock was set back", () => {
+      for (const sibling of all) sibling.offer();
+      expect([990, 1_000, -60_000].map((ageMs) => waiting(ageMs)[0])).to.deep.equal([true, false, false]);
+    });
+
+    it("leaves out processes that are not ready, and those of older releases", () => {
+      all[1]?.offer();
+      for (const name of ["9999999999999999", "passed-on"]) writeFileSync(join(folder(), name), "1");
+      expect(waiting()).to.deep.equal([false, false, false]);
+    });
   });
 });
