@@ -5,6 +5,7 @@
  */
 
 import { BalsaError } from "../base/errors/balsa-error.ts";
+import { drainShared } from "../client/support/async-context.ts";
 import type { Entry } from "./entries.ts";
 
 /** Returns the new entry, or `current` to leave it. It may be called again after a conflict. */
@@ -46,7 +47,7 @@ export class Updater<Value> {
   /** Never rejects. Each conflict means that another write has succeeded. */
   async #drain(name: string, waiting: Update<Value>[]): Promise<void> {
     this.#waiting.set(name, waiting);
-    while (waiting.length > 0) {
+    const writeNext = async (): Promise<void> => {
       const batch = waiting.splice(0);
       try {
         const applied = await this.#attempt(name, batch);
@@ -55,8 +56,8 @@ export class Updater<Value> {
         if (isConflict(cause)) waiting.unshift(...batch);
         else for (const { reject } of batch) reject(cause);
       }
-    }
-    this.#waiting.delete(name);
+    };
+    await drainShared(waiting, writeNext, () => this.#waiting.delete(name));
   }
 
   /** Applies the updates in order, as if each had written alone, and writes the result. Returns those that applied. */

@@ -12,6 +12,7 @@ import type { ClusterLink } from "../../client/call/cluster-link.ts";
 import { queryOf, rangePairs } from "../../client/call/range.ts";
 import { internalsOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
+import { detached } from "../../client/support/async-context.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import { claimOn, untilReplaced } from "../../client/support/claims.ts";
 import { warnOnce } from "../../client/support/warn.ts";
@@ -106,7 +107,7 @@ export class BalsaSyncedRateLimitStore implements Store {
   #startSyncing(): void {
     if (this.#isSyncing || this.#link.closed) return;
     this.#isSyncing = true;
-    void this.#syncWhilePending();
+    void detached(() => this.#syncWhilePending());
   }
 
   /** Never rejects. An idle store has no timer. */

@@ -5,6 +5,7 @@
 
 import { sharedLookup } from "../../base/dns/lookup.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
+import { detached } from "../../client/support/async-context.ts";
 import type { Variables } from "../../cluster/options/variables.ts";
 import { packageRequire } from "../../cluster/package-files.ts";
 import type { BackupStore } from "../backups/options.ts";
@@ -52,5 +53,9 @@ function connect(): S3 {
   // Requests are seconds apart, and an idle connection would outlast the instance.
   const agent = { keepAlive: false, lookup: sharedLookup };
   const requestHandler = { httpAgent: agent, httpsAgent: agent };
-  return { sdk, client: new sdk.S3Client({ forcePathStyle: usesPathStyle(process.env), requestHandler }) };
+  const client = new sdk.S3Client({ forcePathStyle: usesPathStyle(process.env), requestHandler });
+  // Backups stay out of the trace of the call that has started the instance.
+  const send = client.send.bind(client);
+  client.send = ((...values: Parameters<typeof send>) => detached(() => send(...values))) as typeof send;
+  return { sdk, client };
 }

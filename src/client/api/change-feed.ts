@@ -7,8 +7,9 @@ import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ClusterLink, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { readEvents, type WatchRequest } from "../call/read-events.ts";
+import { type EventReader, readEvents, type WatchRequest } from "../call/read-events.ts";
 import type { WatchOptions } from "../check/call-options.ts";
+import { bindContext, detached } from "../support/async-context.ts";
 import { withCallName } from "../support/call-error.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";
@@ -137,19 +138,21 @@ export class ChangeFeed {
 
   #run(): Promise<void> {
     const { maxAgeMs, patienceMs, onConnection, onShortage } = this.#options;
-    return readEvents(this.#link, this.#cancellation.signal, {
+    const reader: EventReader = {
       silenceMs: Math.min(silenceMsMax, maxAgeMs ?? silenceMsMax),
       pauseMsMax,
       patienceMs,
       request: () => this.#request(),
       onResponse: (response) => this.#onResponse(response),
-      onConnection,
+      onConnection: onConnection && bindContext(onConnection),
       onShortage,
       onEvent: (event, stream) => {
         this.#onEvent(event);
         return this.#isFull ? this.#waitForCapacity(stream) : undefined;
       },
-    });
+    };
+    // A stream ends by being cut, which a trace would show as a failure.
+    return detached(() => readEvents(this.#link, this.#cancellation.signal, reader));
   }
 
   #request(): WatchRequest {
@@ -165,8 +168,7 @@ export class ChangeFeed {
     this.#renewedAtMs = nowMs;
     const request = this.#request();
     const headers = { accept: "text/event-stream", ...request.headers };
-    this.#link
-      .openRead({ ...request, headers, signal: this.#cancellation.signal, background: true })
+    detached(() => this.#link.openRead({ ...request, headers, signal: this.#cancellation.signal, background: true }))
       .then((stream) => stream.close())
       // A failure that matters recurs when the feed reads on.
       .catch(() => undefined);

@@ -10,6 +10,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import { type Call, type CallOptions, idempotent } from "../call/call.ts";
 import { warnOfCallback } from "../check/arguments.ts";
+import { detached } from "../support/async-context.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { withoutCall } from "../support/call-error.ts";
 
@@ -108,7 +109,7 @@ export class HeldLease implements AsyncDisposable {
 
   /** For Balsa's own use: like `release`, but neither the caller nor the process waits for the revocation. */
   static releaseInBackground(lease: HeldLease): void {
-    lease.#release({ background: true }).catch(() => undefined);
+    detached(() => lease.#release({ background: true })).catch(() => undefined);
   }
 
   async #release(options: Pick<Call, "background">): Promise<void> {
@@ -131,7 +132,7 @@ export class HeldLease implements AsyncDisposable {
   #scheduleKeepAlive(sentAtMs: number): void {
     const everyMs = Math.min(this.ttlMs / keepAlivesPerTtl, keepAliveMsMax);
     const waitMs = Math.max(0, everyMs - Math.floor(this.#clock.monotonic() - sentAtMs));
-    this.#keepAliveTimer = this.#clock.setTimer(waitMs, () => void this.#keepAlive()).unref();
+    this.#keepAliveTimer = detached(() => this.#clock.setTimer(waitMs, () => void this.#keepAlive())).unref();
   }
 
   async #keepAlive(): Promise<void> {

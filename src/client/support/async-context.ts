@@ -42,3 +42,38 @@ export function bindContext<Values extends unknown[], T>(callback: (...values: V
   const runInContext = captureContext();
   return (...values) => runInContext(() => callback(...values));
 }
+
+/** No platform offers an empty context. The nearest is the one in which the program has loaded Balsa. */
+const inLoadContext = captureContext();
+
+/**
+ * Starts work that callers share, or that outlasts its caller, outside the caller's context. Otherwise its requests
+ * would join the caller's trace, and keep the caller's stores in memory.
+ */
+export function detached<T>(start: () => T): T {
+  let hasStarted = false;
+  try {
+    return inLoadContext(() => {
+      hasStarted = true;
+      return start();
+    });
+  } catch (cause) {
+    if (hasStarted) throw cause;
+    // Cloudflare Workers reject the context of another request, such as the one that has loaded Balsa.
+    return start();
+  }
+}
+
+/**
+ * Calls `step` until `queue` is empty. The first step serves the caller, and runs in its context. The others serve
+ * later callers, and are detached. `onEmpty` is called before anything else can be queued.
+ */
+export async function drainShared(
+  queue: readonly unknown[],
+  step: () => Promise<void>,
+  onEmpty: () => void,
+): Promise<void> {
+  await step();
+  while (queue.length > 0) await detached(step);
+  onEmpty();
+}

@@ -10,6 +10,7 @@
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
+import { detached } from "../support/async-context.ts";
 import { WatchShortage } from "./watch-shortage.ts";
 import { idOf, type Subscriber, type Subscription, type Target, WatchStream } from "./watch-stream.ts";
 
@@ -83,7 +84,7 @@ export class SharedWatch {
       end: (cause) => {
         if (!isActive) return;
         cancel();
-        void Promise.resolve().then(() => subscriber.onEnd(cause));
+        void detached(() => Promise.resolve().then(() => subscriber.onEnd(cause)));
       },
     };
     this.#waiting.add(subscription);
@@ -113,8 +114,9 @@ export class SharedWatch {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // Not `queueMicrotask`, which the fake timers of Jest replace.
-    void Promise.resolve().then(() => {
+    void detached(async () => {
+      // Not `queueMicrotask`, which the fake timers of Jest replace.
+      await Promise.resolve();
       this.#isScheduled = false;
       this.#assign();
       if (this.#opening === undefined) this.#openNext();

@@ -8,7 +8,7 @@ import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Compare } from "../api/transaction.ts";
-import { captureContext, type RunInContext } from "../support/async-context.ts";
+import { captureContext, detached, type RunInContext } from "../support/async-context.ts";
 import { refreshBeforeReads } from "../support/awaited-signal.ts";
 import { FailureLog, type Occasion } from "../support/failure-log.ts";
 import { abortError, isAbortOf } from "./abort-error.ts";
@@ -89,7 +89,7 @@ export class TaskContext {
   start(attempt: (task: TaskContext) => Promise<void>): Promise<void> {
     const hold = this.#clock.setTimer(Number.POSITIVE_INFINITY, () => undefined);
     onAbort(this.signal, () => hold.cancel());
-    this.#ended = this.#loop(attempt);
+    this.#ended = detached(() => this.#loop(attempt));
     return this.#ended;
   }
 

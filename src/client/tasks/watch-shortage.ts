@@ -7,6 +7,7 @@
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { detached } from "../support/async-context.ts";
 import type { Subscriber } from "./watch-stream.ts";
 
 /** Time is counted in ticks, so that a blocked thread is not taken for a shortage. */
@@ -55,7 +56,7 @@ export class WatchShortage {
   }
 
   #startTimer(): ClockTimer {
-    return this.#clock.setTimer(tickMs, () => this.#tick()).unref();
+    return detached(() => this.#clock.setTimer(tickMs, () => this.#tick())).unref();
   }
 
   #tick(): void {

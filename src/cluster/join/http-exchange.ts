@@ -10,6 +10,7 @@ import { sharedLookup } from "../../base/dns/lookup.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
 import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
+import { detached } from "../../client/support/async-context.ts";
 
 export interface JsonResponse {
   readonly status: number;
@@ -31,8 +32,20 @@ export interface ExchangeOptions {
 
 const responseBytesMax = 1 << 20;
 
-/** Rejects if no response arrives within `timeoutMs`, the connection breaks, or `signal` aborts. */
+/**
+ * Rejects if no response arrives within `timeoutMs`, the connection breaks, or `signal` aborts. These requests maintain
+ * the cluster, so they stay out of the trace of the call that has started the node.
+ */
 export function exchangeJson(
+  method: Method,
+  url: string,
+  body: unknown,
+  options: ExchangeOptions,
+): Promise<JsonResponse> {
+  return detached(() => exchange(method, url, body, options));
+}
+
+function exchange(
   method: Method,
   url: string,
   body: unknown,

@@ -8,6 +8,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { isTransient } from "../../call/call.ts";
 import type { ClusterLink } from "../../call/cluster-link.ts";
 import type { KeyClient } from "../../key-client.ts";
+import { drainShared } from "../../support/async-context.ts";
 import { byteLengthOf } from "../../support/bytes.ts";
 import { RelaySender } from "./relay-sender.ts";
 
@@ -76,13 +77,13 @@ export class Publisher {
   async #drain(key: string, queue: Message[]): Promise<void> {
     // The calls of one synchronous run share the first put.
     await Promise.resolve();
-    while (queue.length > 0) {
+    const writeNext = (): Promise<void> => {
       let bytes = 0;
       const fits = (message: Message, at: number): boolean => (bytes += message.bytes + 1) < batchBytesMax || at === 0;
       const batch = takeWhile(queue, (message, at) => message.isDurable === queue[0]?.isDurable && fits(message, at));
-      await this.#write(key, batch, queue);
-    }
-    this.#queues.delete(key);
+      return this.#write(key, batch, queue);
+    };
+    await drainShared(queue, writeNext, () => this.#queues.delete(key));
   }
 
   /** Settles the batch's messages, and never rejects. */

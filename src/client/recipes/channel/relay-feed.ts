@@ -11,6 +11,7 @@ import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { isTransient } from "../../call/call.ts";
 import type { ClusterLink } from "../../call/cluster-link.ts";
+import { detached } from "../../support/async-context.ts";
 import { WatchShortage } from "../../tasks/watch-shortage.ts";
 import type { Inbox } from "./inbox.ts";
 import { missingRouteMs } from "./relay-sender.ts";
@@ -95,7 +96,8 @@ export class RelayFeed {
   #connect(): void {
     if (this.#connecting !== undefined) return;
     this.#connecting = new AbortController();
-    void this.#openStreams(this.#connecting.signal);
+    const { signal } = this.#connecting;
+    void detached(() => this.#openStreams(signal));
   }
 
   /** Opens one stream at a time, until every topic has one. Never rejects. */
