@@ -86,9 +86,14 @@ describe("the examples of the docs", () => {
     const shown = pages.flatMap((page) =>
       [...readFileSync(new URL(page, root), "utf8").matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text),
     );
-    const apps = ["sveltekit/hooks.server.js", "commonjs/start.cjs", "commonjs/app.cjs", "move.cjs"].map((name) =>
-      readFileSync(new URL(`docs/examples/${name}`, root), "utf8"),
-    );
+    const apps = [
+      "sveltekit/hooks.server.js",
+      "commonjs/start.cjs",
+      "commonjs/app.cjs",
+      "move.cjs",
+      "tracing.cjs",
+      "pm2/ecosystem.config.cjs",
+    ].map((name) => readFileSync(new URL(`docs/examples/${name}`, root), "utf8"));
     expect(shown).to.have.members([...apps, ...files.map(({ text }) => text).filter((text) => shown.includes(text))]);
     const guide = readFileSync(new URL("docs/guides/testing.md", root), "utf8");
     for (const { name } of files.filter(({ text }) => !shown.includes(text))) {

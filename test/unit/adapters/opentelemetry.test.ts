@@ -17,6 +17,7 @@ import { NodeTracerProvider, type ReadableSpan, type SpanProcessor } from "@open
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { instrument } from "../../../src/adapters/opentelemetry/index.ts";
+import { addOperation } from "../../../src/client/index.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { queueStage } from "../../support/client/queue-stage.ts";
 import { failureOf } from "../../support/until.ts";
@@ -94,6 +95,28 @@ describe("instrument", () => {
     expect(process?.attributes).to.deep.equal({ ...attributesOf("process"), "messaging.balsa.message.attempt": 1 });
     expect(await stage.cluster.client.getJson("seen")).to.equal("secret");
   });
+
+  for (const options of [{}, { orderingKey: "tenant" }]) {
+    it(`leads from addOperation to each attempt, with the options ${JSON.stringify(options)}`, async () => {
+      const traceState = createTraceState("a=1");
+      const operations = ["1", "2"].map((id) =>
+        inRequest(() => addOperation(stage.queue, id, { id, ...options }), { traceState }),
+      );
+      const created = named("create q");
+      expect(created.map(parentOf)).to.deep.equal([request.spanId, request.spanId]);
+      expect(created[0]?.kind).to.equal(SpanKind.PRODUCER);
+      expect(created[0]?.attributes).to.include({ "messaging.operation.type": "create", "messaging.message.id": "1" });
+      await stage.cluster.client.txn({ then: operations });
+      stage.work((_, { attempt }) => attempt === 1 && fail());
+      await stage.cluster.advance("1m");
+      expect(spans).to.have.length(6);
+      for (const span of named("process q")) {
+        const producer = idOf(created[Number(span.attributes["messaging.message.id"]) - 1]);
+        expect([parentOf(span), span.links[0]?.context.spanId]).to.deep.equal([producer, producer]);
+        expect(span.spanContext().traceState?.get("a")).to.equal("1");
+      }
+    });
+  }
 
   it("keeps calls that share a transaction apart, and sends no further request", async () => {
     await stage.queue.add(0);
