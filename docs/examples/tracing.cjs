@@ -1,3 +1,4 @@
+const { SpanStatusCode } = require("@opentelemetry/api");
 const { getNodeAutoInstrumentations } = require("@opentelemetry/auto-instrumentations-node");
 const { NodeSDK } = require("@opentelemetry/sdk-node");
 
@@ -8,6 +9,10 @@ const sdk = new NodeSDK({
       requireParentforOutgoingSpans: true,
       // An instance without a node responds to polls and probes on the app's thread.
       ignoreIncomingRequestHook: ({ socket }) => socket.localPort === 8091,
+      // The read of a missing key is no failure.
+      applyCustomAttributesOnSpan(span, _request, { statusCode, headers }) {
+        if (statusCode === 404 && headers?.["balsa-cluster-id"]) span.setStatus({ code: SpanStatusCode.OK });
+      },
     },
     // These would start a trace for each connection and each lookup.
     "@opentelemetry/instrumentation-net": { enabled: false },

@@ -40,6 +40,7 @@ const balsa = await trace.getTracer("app").startActiveSpan("request", async (spa
   // The instance's own client needs no HTTP.
   const client = new BalsaClient({ endpoints: options.peers, followMembers: true, timeoutMs: 60_000 });
   instrument(client);
+  await client.get("missing");
   const queue = client.queue("q");
   const result = queue.finished(await queue.add(7));
   const worker = queue.work((value) => value * value, { keep: "1m" });
