@@ -24,4 +24,4 @@ sdk.start();
 require("node:http");
 require("node:https");
 require("node:module").syncBuiltinESMExports();
-process.once("beforeExit", () => void sdk.shutdown().catch(console.error));
+process.once("beforeExit", () => void sdk.shutdown().catch((error) => process.emitWarning(String(error))));

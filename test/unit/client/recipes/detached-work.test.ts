@@ -24,7 +24,7 @@ const starts: Readonly<Record<string, (client: BalsaClient) => unknown>> = {
   "a subscriber": (client) => client.channel("a").subscribe(ignore, options),
   "a synced rate limit": (client) => {
     const store = rateLimitStore(client, { syncEvery: "1s" });
-    store.init?.({ windowMs: 60_000 } as never);
+    store.init?.({ windowMs: 60_000 });
     return store.increment("a");
   },
 };
