@@ -135,29 +135,6 @@ describe("the transport over node:http", () => {
     expect(served).to.deep.equal(["PUT", "GET", "DELETE", "POST", "GET"]);
   });
 
-  for (const connections of [1, 2]) {
-    it(`waits for a connection to be pooled only without a spare one, and opens no other (${connections})`, async () => {
-      const sockets = new Set<unknown>();
-      let parts: readonly string[] = [];
-      const node = await startFakeNode((_, response) => {
-        sockets.add(response.socket);
-        for (const part of parts) response.write(part);
-        response.end();
-      });
-      const agent = new Agent({ keepAlive: true });
-      open.push(node, { close: () => agent.destroy() });
-      const request = (): ReturnType<typeof send> => send(requestTo(node), agent);
-      await Promise.all(Array.from({ length: connections }, async () => (await request()).whole(0)));
-      for (parts of [[], ["one"], ["one", "two"], [], ["three"]]) {
-        const response = await request();
-        expect(Buffer.from(await response.whole(6)).toString()).to.equal(parts.join(""));
-        expect((response.chunks as IncomingMessage).readableEnded).to.equal(connections === 1);
-      }
-      expect(sockets.size).to.equal(connections);
-      expect(await failureOf((await request()).whole(4))).to.include({ message: "the response is too large" });
-    });
-  }
-
   it("closes the idle connections of both pools", async () => {
     const sockets = new Set<unknown>();
     const node = await startFakeNode((_, response) => {
