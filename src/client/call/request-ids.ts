@@ -9,6 +9,7 @@
  */
 
 import { type Clock, systemClock } from "../../base/async/clock.ts";
+import { detached } from "../support/async-context.ts";
 
 /** The size of a session's window in the cluster. */
 export const sessionNumbersMax = 4096;
@@ -117,7 +118,7 @@ export class RequestIds {
     const session = this.#session;
     if (session?.isOpen === true) return { kind: "numbered", session, number: session.assign() };
     this.#keyedWrites += 1;
-    if (this.#keyedWrites >= keyedWritesMin) void this.#open();
+    if (this.#keyedWrites >= keyedWritesMin) void detached(() => this.#open());
     return withGeneratedKey();
   }
 

@@ -245,7 +245,7 @@ const reads: readonly PlantedBug[] = [
   {
     name: "a cached row is served after its revision",
     file: "storage/state/read/row-state-view",
-    text: "this.#cache.clear();",
+    text: "this.#cache.invalidate();",
     replacement: "",
   },
 ];

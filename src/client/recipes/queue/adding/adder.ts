@@ -7,6 +7,7 @@ import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { hasSucceeded, type Operation } from "../../../api/transaction.ts";
 import { isNotApplied, isRejected } from "../../../call/call.ts";
 import { isObject } from "../../../call/response.ts";
+import { drainShared } from "../../../support/async-context.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
 import { endAfter } from "../../../tasks/tracer.ts";
 import { clear, findSettled, type Settled, unchanged } from "../find.ts";
@@ -125,7 +126,7 @@ export class Adder {
     if (this.#replacements.get(key)?.push(addition) !== undefined) return;
     const waiting = [addition];
     this.#replacements.set(key, waiting);
-    while (waiting.length > 0) {
+    const writeNext = async (): Promise<void> => {
       const calls = waiting.splice(0);
       try {
         const added = await this.#replace(calls.map(({ item }) => item).reduce(superseded));
@@ -133,8 +134,8 @@ export class Adder {
       } catch (cause) {
         for (const { reject } of calls) reject(cause);
       }
-    }
-    this.#replacements.delete(key);
+    };
+    await drainShared(waiting, writeNext, () => this.#replacements.delete(key));
   }
 
   #flush(): void {
