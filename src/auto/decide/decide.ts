@@ -194,7 +194,9 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
   const advice = `${state}, and needs a majority of its voters to run on their directories`;
   if (!outlastsRestart(situation, situation.leaderlessMs)) {
     const isNew = situation.foundedClusterId === stage.clusterId;
-    return isNew ? `${state} yet: it is new, and waits for its voters to start their nodes` : advice;
+    if (isNew) return `${state} yet: it is new, and waits for its voters to start their nodes`;
+    const hasPolledAll = situation.polls.length > 0 && situation.polls.every((poll) => !("isPending" in poll));
+    return hasPolledAll ? advice : `${describePolls(situation)}; this instance knows no leader yet`;
   }
   return `${advice}. Only if a majority has lost its disks for good, run \`balsa recover --endpoints URL\` with the URL of a remaining instance`;
 }

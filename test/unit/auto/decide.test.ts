@@ -177,6 +177,12 @@ describe("an instance of a cluster", () => {
       expect(early).to.match(/has no leader, and needs a majority of its voters to run on their directories$/);
   });
 
+  it("reports no missing majority before it has polled each peer", () => {
+    const pending: Poll = { address: down(3).address, failure: "has not responded yet", isPending: true };
+    for (const polls of [[pending], [down(1), pending]])
+      expect(reason(at(2, polls, { ...client, leaderlessMs: 0 }))).to.match(/; this instance knows no leader yet$/);
+  });
+
   it("delays a founder's node briefly while another voter has not seen the outcome", () => {
     const record = recordOf(2, { ...settled, founding });
     const [informed, uninformed] = [peer(1, { stage: record.stage }), peer(3, { stage: promised })];
