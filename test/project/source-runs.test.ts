@@ -18,6 +18,12 @@ describe("a run of tests", () => {
     expect([status, /[1-9]\d* passing/.test(stdout)], stdout).to.deep.equal([0, true]);
   });
 
+  it("advises no build after another failure", () => {
+    const { status, stdout, stderr } = run("test/unit/base/json/duration.test.ts", "--grep", "no such test");
+    expect([status, stdout.includes("0 passing")], stdout).to.deep.equal([1, true]);
+    expect(stderr).not.to.include("needs a build");
+  });
+
   it("advises a build if the sources are not enough", () => {
     for (const path of ["test/features", "test/unit/base/errors/codes.test.ts"]) {
       const { status, stderr } = run(path);
