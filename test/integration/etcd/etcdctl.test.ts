@@ -1,22 +1,26 @@
+import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { Child } from "../../../scripts/stage/child.ts";
 import { etcdSpecs, findEtcd } from "../../../scripts/stage/etcd.ts";
+import { freePorts } from "../../../scripts/stage/ports.ts";
 import { eventually, Stage } from "../../../scripts/stage/stage.ts";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
+import { skip } from "../../support/host/platform.ts";
+import { until } from "../../support/until.ts";
 
 describe("etcdctl", function () {
   this.timeout(60_000);
   let stage: Stage | undefined;
   let [etcdUrl, httpUrl] = ["", ""];
 
-  const start = (...args: readonly string[]): Child =>
-    new Child("etcdctl", ["--endpoints", etcdUrl, "--dial-timeout", "20s", "--command-timeout", "20s", ...args], {
+  const start = (url: string, ...args: readonly string[]): Child =>
+    new Child("etcdctl", ["--endpoints", url, "--dial-timeout", "20s", "--command-timeout", "20s", ...args], {
       env: { PATH: process.env["PATH"] },
     });
 
-  async function etcdctl(args: string, input = ""): Promise<string> {
-    const { code, stdout, stderr } = await start(...args.split(" ")).finish(Buffer.from(input));
+  async function etcdctl(args: string, input = "", url = etcdUrl): Promise<string> {
+    const { code, stdout, stderr } = await start(url, ...args.split(" ")).finish(Buffer.from(input));
     expect(code, stderr).to.equal(0);
     return stdout;
   }
@@ -46,7 +50,7 @@ describe("etcdctl", function () {
   it("watches a key until its lease is revoked", async () => {
     const [, lease] = (await etcdctl("lease grant 600")).split(" ");
     await etcdctl(`put leased x --lease ${lease}`);
-    const watch = start("watch", "leased", "--rev", "1");
+    const watch = start(etcdUrl, "watch", "leased", "--rev", "1");
     stage?.defer(() => watch.process.kill() && watch.exited);
     await etcdctl(`lease revoke ${lease}`);
     const wanted = "PUT\nleased\nx\nDELETE\nleased\n\n";
@@ -60,6 +64,31 @@ describe("etcdctl", function () {
 
   it("lists the members", async () => {
     expect(await etcdctl("member list")).to.include(etcdUrl);
+  });
+
+  it("mirrors a running etcd, and drops the keys' leases", async function () {
+    const found = await findEtcd();
+    if ("problem" in found) skip(this, found.problem);
+    const [source = "", peer = ""] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+    const etcd = new Child("etcd", [
+      ...["--data-dir", join(stage?.directory ?? "", "etcd"), "--initial-cluster", `default=${peer}`],
+      ...["--listen-client-urls", source, "--advertise-client-urls", source],
+      ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
+    ]);
+    stage?.defer(() => etcd.process.kill("SIGKILL") && etcd.exited);
+    const atSource = (args: string): Promise<string> => etcdctl(args, "", source);
+    const arrival = (key: string) => until(`${key} is copied`, async () => (await etcdctl(`get ${key}`)) || undefined);
+    const [, lease] = (await atSource("lease grant 600")).split(" ");
+    await atSource(`put mirror/leased 1 --lease ${lease}`);
+    await atSource("put mirror/old 2");
+
+    const mirror = start(source, "make-mirror", new URL(etcdUrl).host);
+    stage?.defer(() => mirror.process.kill() && mirror.exited);
+    await arrival("mirror/old");
+    for (const change of ["del mirror/old", "put mirror/new 3", "put moved yes"]) await atSource(change);
+    await arrival("moved");
+    expect(await etcdctl("get mirror/ --prefix")).to.equal("mirror/leased\n1\nmirror/new\n3\n");
+    expect(await etcdctl("get mirror/leased -w fields")).to.include('"Lease" : 0\n');
   });
 
   it("prints keys that `balsa import` reads, as docs/guides/etcd.md copies them", async () => {
