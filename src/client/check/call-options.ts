@@ -228,8 +228,8 @@ export function checkPutAllOptions(options: WriteOptions): void {
 export function checkNotNarrowed(what: string, options: PageOptions | null): void {
   for (const name of ["delimiter", "cursor", "limit", "revision"] as const) {
     const value = options?.[name] ?? "";
-    // JavaScript callers write `delimiter: isShallow && "/"`.
-    if (Object.is(value, false)) continue;
+    // JavaScript callers write `delimiter: isShallow && "/"`. But a limit of 0 may mean that nothing should be deleted.
+    if (Object.is(value, false) || value === (name === "limit" ? Number.POSITIVE_INFINITY : 0)) continue;
     if (typeof value === "number" || value.length !== 0)
       throw badRequest(`${what} does not take ${name}; ${wholeRange}`);
   }

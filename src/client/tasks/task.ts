@@ -106,10 +106,10 @@ export class TaskContext {
    */
   report(cause: unknown, occasion?: Occasion, detail?: object): void {
     const onError: ((error: unknown, detail?: object) => unknown) | undefined = this.#options.onError;
-    if (onError === undefined) return this.#failures.add(cause, occasion);
+    if (onError === undefined) return this.inContext(() => this.#failures.add(cause, occasion));
     const call = (): unknown => (detail === undefined ? onError(cause) : onError(cause, detail));
     new Promise((resolve) => resolve(this.inContext(call))).catch((error: unknown) =>
-      this.#failures.add(error, occasion ?? {}, "onError failed: "),
+      this.inContext(() => this.#failures.add(error, occasion ?? {}, "onError failed: ")),
     );
   }
 

@@ -292,7 +292,9 @@ export class Attempt {
   async #finishAndKeep(): Promise<void> {
     const plain = [this.#deleteItem()];
     try {
-      const result = this.#result === undefined ? undefined : encodeJson(this.#result);
+      // Getters and `toJSON` are the user's code.
+      const result =
+        this.#result === undefined ? undefined : this.#session.task.inContext(() => encodeJson(this.#result));
       await this.#end([...plain, ...this.#keep(result)], plain);
     } catch (cause) {
       if (!isRejected(cause)) throw cause;

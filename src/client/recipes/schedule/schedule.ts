@@ -21,7 +21,7 @@ import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { Failure, Task, TaskContext, Turn } from "../../tasks/task.ts";
 import type { TracedOperation } from "../../tasks/tracer.ts";
 import { heldCompare } from "../held-key.ts";
-import { describeStoredTick, isTooFarAhead, readWithTime, tooFarAhead } from "./cluster-time.ts";
+import { describeStoredTick, isTooFarAhead, readWithTime, type TimedRead, tooFarAhead } from "./cluster-time.ts";
 import { isFailing } from "./failing.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
 import {
@@ -110,6 +110,8 @@ class Runner {
   readonly #stateKey: string;
   readonly #runningKey: string;
   readonly #errorKey: string;
+  /** A token for only `state` and `running` is enough to run the schedule. */
+  #mayReadError = true;
   /** When `schedule` was called; undefined once the cluster has had this expression. */
   #startedAt: number | undefined;
   /**
@@ -160,13 +162,24 @@ class Runner {
 
   async #read(signal: AbortSignal): Promise<View> {
     const key = this.#stateKey;
-    const runtime = this.#runtime;
-    const { items, clusterMs } = await readWithTime([key, this.#runningKey, this.#errorKey], (request) =>
-      runtime.limit(() => runtime.send({ ...request, signal }, "read"), signal),
-    );
+    const { items, clusterMs } = await this.#readKeys(signal);
     const [state, running, error] = items;
     const unchanged: Compare = { key, target: "modRevision", op: "=", operand: state?.modRevision ?? 0 };
     return { record: state && decodeRecord(state), unchanged, state, running, error, clusterMs };
+  }
+
+  async #readKeys(signal: AbortSignal): Promise<TimedRead> {
+    const runtime = this.#runtime;
+    const keys = [this.#stateKey, this.#runningKey, ...(this.#mayReadError ? [this.#errorKey] : [])];
+    try {
+      return await readWithTime(keys, (request) =>
+        runtime.limit(() => runtime.send({ ...request, signal }, "read"), signal),
+      );
+    } catch (cause) {
+      if (!(this.#mayReadError && cause instanceof BalsaError && cause.code === "FORBIDDEN")) throw cause;
+      this.#mayReadError = false;
+      return await this.#readKeys(signal);
+    }
   }
 
   /** Reports the awaited tick as missed if the stored one is too far ahead. */
