@@ -4,6 +4,7 @@
  */
 
 import type { InstanceReport } from "../../actors/runtime/context.ts";
+import { merged } from "../../client/support/merged.ts";
 import { viewsOf } from "../backups/seeking.ts";
 import { alarmsOf, type BackupAlarms } from "../backups/step.ts";
 import { twinOf } from "../decide/copies.ts";
@@ -35,7 +36,6 @@ export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: Conte
     process: state.process,
     ageMs: nowMs - atMs.started,
     wallMs,
-    ...(state.backups?.config.restore === true && viewsOf(state.backups, nowMs)),
     twinAgeMs: nowMs - (state.twinSeenAtMs ?? nowMs),
     record: state.record,
     recordAgeMs: nowMs - atMs.record,
@@ -51,6 +51,8 @@ export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: Conte
     foundedClusterId: state.isReady ? null : state.foundedClusterId,
     noSlotAgeMs: nowMs - atMs.noSlot,
     unusedId,
+    // Last, because properties after a spread are slow to define.
+    ...(state.backups?.config.restore === true && viewsOf(state.backups, nowMs)),
   };
 }
 
@@ -70,14 +72,13 @@ export function reportOf(state: LoopState, context: Context): Report {
   const copy = state.node?.isNew === true &&
     progress !== null && { appliedIndex: progress.appliedIndex, awaitsSnapshot };
   return {
-    status: {
-      ...statusOf(situation),
+    status: merged(statusOf(situation), {
       ...(rejection && { rejection }),
       ...(notes.length > 0 && { recoveryNotes: notes }),
       ...(copy && { copy }),
       isBackingUp,
       isComparing,
-    },
+    }),
     alarm: twoClustersAlarmOf(state, situation),
     backupAlarm: backupAlarmsOf(state)?.lackedBackup ?? null,
     clusterVersionLimit: clusterVersionLimit(situation),
@@ -116,9 +117,9 @@ export function otherPolls(state: LoopState): readonly Poll[] {
 export function nodePolls(state: LoopState): readonly Extract<Poll, { status: unknown }>[] {
   const { stage } = state.record;
   const clusterId = stage.kind === "settled" ? stage.clusterId : "";
-  return currentPolls(state).flatMap((poll) =>
-    "status" in poll && poll.status.node?.clusterId === clusterId ? [poll] : [],
-  );
+  return currentPolls(state)
+    .filter((poll) => "status" in poll)
+    .filter(({ status }) => status.node?.clusterId === clusterId);
 }
 
 /** The addresses at which nodes of this cluster were last seen, this instance's own first. */
