@@ -125,6 +125,7 @@ describe("a node inside a program", () => {
       "BalsaError",
       "PermanentError",
       "StartError",
+      "addOperation",
       "auto",
       "startCluster",
       "startNode",
