@@ -110,6 +110,21 @@ describe("service: counts", () => {
       expect(result).to.equal(3000 - deleted);
     });
 
+  for (const steps of [Infinity, 5])
+    it(`read each row once if a retry arrives while the first try runs for ${steps} steps`, async () => {
+      const view = state.readView();
+      const start = (pause: () => Promise<void>) => counts.count({ view, pause }, rangeOf(0, keys), view.revision);
+      let retry: Promise<number> | undefined;
+      let taken = 0;
+      const first = start(async () => {
+        retry ??= start(async () => undefined);
+        if (++taken >= steps) throw timeout;
+      });
+      await Promise.allSettled([first]);
+      expect([await retry, state.scannedRows]).to.deep.equal([keys, keys]);
+      await view.close();
+    });
+
   it("continue a cancelled pass over the history", async () => {
     put(0, keys, 200);
     await count(0, keys);
