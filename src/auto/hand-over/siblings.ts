@@ -39,8 +39,8 @@ export class Siblings {
 
   /**
    * Whether this process, which has offered, leaves the lock to a newer one. A reload replaces the older processes, so
-   * the node would move again. A process that has got the lock offers no more, so nobody waits longer than `silenceMs`
-   * for one that then fails, or that was killed or is blocked.
+   * the node would move again. A process stops offering once it holds the lock. So the wait for a newer process that
+   * fails, is killed or is blocked lasts at most `silenceMs`.
    */
   get hasNewerOffer(): boolean {
     if (this.#offers === 0) return false;

@@ -8,15 +8,13 @@
 
 import { bytesOfName, type KeyRange, keyName } from "../rows/keys.ts";
 import { countBefore } from "../rows/sorted.ts";
-import { queuesPrefix } from "./take.ts";
+import { queuePrefixOfKey } from "./take.ts";
 
 const queuesMax = 4096;
 /** The size of all cached names. The queue in use stays, even if it is larger. */
 const cachedBytesMax = 16 * 1024 * 1024;
 /** The names that a head may grow to by insertions. */
 const capacityMin = 2048;
-
-const prefixBytes = bytesOfName(queuesPrefix);
 
 /** The first keys of a range, as their `keyName` without the queue's prefix. */
 export class Head {
@@ -102,9 +100,9 @@ export class QueueHeads {
   /** Must be called for every key that is put or deleted. */
   onChange(key: Uint8Array, exists: boolean): void {
     if (this.#queues.size === 0) return;
-    for (let at = 0; at < prefixBytes.length; at++) if (key[at] !== prefixBytes[at]) return;
+    const end = queuePrefixOfKey(key)?.length;
+    if (end === undefined) return;
     const name = keyName(key);
-    const end = name.indexOf("/", queuesPrefix.length) + 1;
     const queue = this.#queues.get(name.slice(0, end));
     if (queue === undefined) return;
     const rest = name.slice(end);
