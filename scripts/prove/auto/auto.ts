@@ -90,7 +90,7 @@ async function runRestores(stage: Stage, destination: Destination): Promise<read
 
 async function runRestoresFromS3(stage: Stage): Promise<readonly Check[]> {
   const problem = await s3ServerProblem();
-  if (problem !== undefined) return [note("S3: skipped", problem)];
+  if (problem !== undefined) return [note("S3", `skipped: ${problem}`)];
   stage.log("starting an S3 server");
   const server = await startS3Server();
   try {
