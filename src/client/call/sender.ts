@@ -160,10 +160,8 @@ export class Sender {
       if (location === undefined) return response;
       const target = this.#endpoints.redirectTarget(location, endpoint);
       if (target === undefined || redirects === redirectsMax) {
-        throw new BalsaError(
-          "INTERNAL",
-          `${baseOf(endpoint)} redirects to ${location}, which is none of the endpoints`,
-        );
+        const why = target === undefined ? "which is none of the endpoints" : `after ${redirectsMax} other redirects`;
+        throw new BalsaError("INTERNAL", `${baseOf(endpoint)} redirects to ${location}, ${why}`);
       }
       if (!isSameTarget(path, target.path)) {
         const detail = `${baseOf(endpoint)} redirects ${path} to ${location}, which changes the key or the options`;

@@ -138,6 +138,12 @@ describe("a call of the client", () => {
     expect(leader.requests[0]?.path).to.equal("/key/%2E%2E");
   });
 
+  it("ends a loop of redirects, and says so", async () => {
+    const looping = await node(({ path }, response) => void response.writeHead(307, { location: path }).end());
+    const error = await errorFrom(clientOf([looping.endpoint]).put("a", "1"));
+    expect(error.message).to.contain("after 3 other redirects");
+  });
+
   it("follows no redirect to a host that it was not given", async () => {
     const unidentified = await node(acceptPut);
     const follower = await node(({ path }, response) => {

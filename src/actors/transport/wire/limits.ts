@@ -21,7 +21,7 @@ export interface LinkLimits {
   /** Further connections that have not sent a handshake yet. A new one evicts the oldest. */
   readonly unidentifiedConnectionsMax: number;
   readonly handshakeTimeoutMs: number;
-  /** The timeout for name resolution and connecting together. */
+  /** The timeout for connecting, which starts after the name has been resolved. */
   readonly connectTimeoutMs: number;
   /** The first delay before a peer is dialled again. It doubles each time, with jitter, up to `backoffMaxMs`. */
   readonly backoffMinMs: number;
