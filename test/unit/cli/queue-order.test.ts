@@ -4,6 +4,7 @@ import { firstDataKey } from "../../../src/cli/command/backup/existing-keys.ts";
 import { KeyLoader } from "../../../src/cli/command/import/key-loader.ts";
 import { QueueOrder } from "../../../src/cli/command/import/queue-order.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
+import { collect } from "../../support/streams.ts";
 
 describe("a load of a queue beside an idle worker", () => {
   let source: MemoryCluster;
@@ -57,6 +58,28 @@ describe("a load of a queue beside an idle worker", () => {
     await target.advance(5_000);
     expect(seen).to.deep.equal(["a"]);
   });
+
+  for (const options of [{}, { orderingKey: "k" }]) {
+    it(`runs every item with ${JSON.stringify(options)} if a truncated load is repeated in full`, async () => {
+      for (const id of ["a", "b", "c"]) await source.client.queue("q").add(id, { id, attempts: 1, ...options });
+      const keys = await collect(source.client.list({ prefix: "" }));
+      const queue = target.client.queue<string>("q");
+      const seen: string[] = [];
+      queue.work((value) => void seen.push(value), { onError: () => undefined });
+      for (const cut of keys.keys()) {
+        for (const part of [keys.slice(0, cut), keys]) {
+          seen.length = 0;
+          await queue.clear("dead");
+          const order = new QueueOrder(target.client, new KeyLoader(target.client));
+          for (const { key, value } of part) await order.add({ key, value });
+          await order.finish();
+          await target.advance(1_000);
+        }
+        expect(seen, `cut after ${cut} keys`).to.deep.equal(["a", "b", "c"]);
+        expect(await queue.counts()).to.deep.equal({ waiting: 0, running: 0, dead: 0 });
+      }
+    });
+  }
 
   it("runs an item that was running", async () => {
     await source.client.queue("q").add("a");
