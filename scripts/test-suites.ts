@@ -18,6 +18,10 @@ export const slowPaths: readonly string[] = [
   "test/model/fuzz",
   "test/model/properties",
   "test/model/sim/long",
+  // The manual's examples on real nodes.
+  "test/project/docs-examples.test.ts",
+  "test/project/failure-examples.test.ts",
+  "test/project/from-redis.test.ts",
   // Deployments, the package, and the tools that start nodes or builds.
   "test/project/app-examples.test.ts",
   "test/project/bench",
@@ -28,6 +32,7 @@ export const slowPaths: readonly string[] = [
   "test/project/kubernetes.test.ts",
   "test/project/monitoring",
   "test/project/prove",
+  "test/project/source-runs.test.ts",
   "test/project/torture",
 ];
 

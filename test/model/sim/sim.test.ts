@@ -11,6 +11,8 @@ import { managedSeedsFrom } from "./swarm.ts";
 const replacedVoterSeed = 1_200_001_795;
 /** Clusters with fixed members, and two managed ones. Add each seed that has found a bug. */
 const fixedSeeds = [1, 2, 3, 4, 5, 6, 7, 8, replacedVoterSeed, managedSeedsFrom + 1, managedSeedsFrom + 2];
+/** The cheapest of those seeds. The others run in the slow suite. */
+const quickSeeds = [2, 3, 4, 6, managedSeedsFrom + 2];
 
 describe("simulated clusters", function () {
   // A seed is bounded in simulated time, and one may cost fifty times another. No real timer fires while seeds run, so a
@@ -18,7 +20,8 @@ describe("simulated clusters", function () {
   this.timeout(0);
 
   for (const seed of fixedSeeds) {
-    it(`keep every invariant under faults, and recover afterwards (npm run sim -- --seed ${seed})`, async () => {
+    const tag = quickSeeds.includes(seed) ? "" : " @slow";
+    it(`keep every invariant under faults, and recover afterwards (npm run sim -- --seed ${seed})${tag}`, async () => {
       const campaign = { firstSeed: seed, seeds: 1, wallMsMax: Number.POSITIVE_INFINITY, repeatEvery: 10 };
       expect(await runCampaign({ ...campaign, onProgress: () => undefined })).to.include({ failure: null, seeds: 1 });
     });

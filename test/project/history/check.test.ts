@@ -245,7 +245,7 @@ describe("the linearizability checker", () => {
     );
   });
 
-  it("reports undecided when its budget is too small, and for which key", () => {
+  it("reports undecided when its budget is too small, and for which key @slow", () => {
     const history = historyOf(...costly(12));
     const { verdict: decision, undecidedKeys } = checkHistory(history, { configurationsMax: 100 });
     expect([decision, undecidedKeys]).to.deep.equal(["undecided", ["a"]]);

@@ -151,7 +151,7 @@ describe("a paged deletion", () => {
     expect(await client.deleteRange(range, paged)).to.include({ deleted: 2100 });
   });
 
-  it("deletes more bytes than an atomic deletion, whose error names the option", async () => {
+  it("deletes more bytes than an atomic deletion, whose error names the option @slow", async () => {
     const value = new Uint8Array(1024 * 1024);
     for (let at = 0; at < 65; at++) await other.put(keyOf(at), value);
     const error = await client.deleteRange(range).catch(caught);

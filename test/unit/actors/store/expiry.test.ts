@@ -160,7 +160,7 @@ describe("the leader's store expires leases", () => {
     expect(store.proposedAtOnce).to.deep.equal([dueRowsMax, dueRowsMax, 5]);
   });
 
-  it("as many at once as hold a bounded number of keys", async () => {
+  it("as many at once as hold a bounded number of keys @slow", async () => {
     const store = new SteppedStore();
     const [leases, keys] = [3, Math.ceil(machineLimits.expiredKeysMax / 2) - 1];
     const grants = Array.from({ length: leases }, (_, place) => command(grant, place + 1, 0));

@@ -36,7 +36,7 @@ const minutes = (count: number): string[] => namesOf(count, (at) => backup(1, at
 describe("a destination from which nothing was deleted", function () {
   this.timeout(120_000);
 
-  it("is read in short slices, and its 200 000 files give the decisions of a small listing", async () => {
+  it("is read in short slices, and its 200 000 files give the decisions of a small listing @slow", async () => {
     const [name, final] = [alive(1, "n1", 0), backup(1, 99_999, { ...by("n1"), timeMs: 20 * day })];
     const keepAlives = namesOf(190_000, (at) => name.replace(".0.alive", `.${(at + 1) * 10_000}.alive`));
     const files = [...ran(1, null), ...minutes(10_000), final, ...keepAlives];
@@ -87,7 +87,7 @@ describe("a destination from which nothing was deleted", function () {
     expect(agesMs.at(-1)).to.be.at.least(2 * day);
   });
 
-  it("can hold a crash loop of 20 000 clusters", () => {
+  it("can hold a crash loop of 20 000 clusters @slow", () => {
     const loop = Array.from({ length: 20_000 }, (_, at) => [...ran(at + 2, from(at + 1, 1)), backup(at + 2, 1)]);
     const names = [...ran(1, null), backup(1, 1), ...loop.flat()];
     const { founding, conflict, member } = look({ names, otherSeries: [], older: [], ownOlder: [] });

@@ -79,7 +79,7 @@ describe("the tasks of one client", () => {
 
   const keyCount = async (): Promise<number> => (await admin.keysPage({ prefix: "balsa/" })).items.length;
 
-  it("share one lease and a few connections, even hundreds, with a narrow token", async () => {
+  it("share one lease and a few connections, even hundreds, with a narrow token @slow", async () => {
     let turns = 0;
     const tasks = Array.from({ length: 520 }, (_, at) => client.singleton(`mine${at}`, () => turns++));
     await clock.advance(0);

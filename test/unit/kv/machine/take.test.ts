@@ -143,7 +143,7 @@ describe("a take with a rate", () => {
     },
   );
 
-  it("agrees with a model under repeats, elections, restores and differing rates, however it is batched", () => {
+  it("agrees with a model under repeats, elections, restores and differing rates, however it is batched @slow", () => {
     const property = fc.property(fc.array(steps, { maxLength: 40, size: "max" }), (script) => {
       const story = new Story();
       let window: { end: number; perMs: number; taken: number } | undefined;

@@ -358,7 +358,7 @@ describe("a queue's repeats", () => {
       expect(await idle()).to.have.length(few.length);
     });
 
-    it("are added in batches by three workers, with few conflicts", async () => {
+    it("are added in batches by three workers, with few conflicts @slow", async () => {
       await repeatMany(280, hourly);
       const options = { concurrency: 100 };
       const runs = record(options, record(options, record(options)));
