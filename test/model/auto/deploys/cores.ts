@@ -229,7 +229,9 @@ export class Cores {
   #advanceCopies(): void {
     this.#copies = this.#copies.filter(({ message, dueAtMs }) => {
       const sender = this.running(message.from);
-      if (sender?.state.role !== "leader") return false;
+      // A paused sender continues its transfer later, since its core waits for the result.
+      if (sender === undefined) return this.known(message.from)?.alive === true;
+      if (sender.state.role !== "leader") return false;
       const delivered = this.#running.has(message.to);
       if (delivered && this.#nowMs < dueAtMs) return true;
       this.#deliver(message);

@@ -26,6 +26,10 @@ describe("simulated late deploys", function () {
     expect(simulateLateDeploy(842_114).violation).to.equal(null);
   });
 
+  it("finish a snapshot whose sender was paused", () => {
+    expect(simulateLateDeploy(120_165_875).violation).to.equal(null);
+  });
+
   for (const bug of lateBugs) {
     it(`show the planted bug: ${bug.name}`, async () => {
       expect(await findLateBug(bug, bug.seed, 1_000)).to.not.equal(null);
