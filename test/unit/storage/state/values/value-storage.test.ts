@@ -208,6 +208,8 @@ describe("a read that needs no large values", () => {
     await state.apply(...puts);
     await state.apply(...puts);
     await state.apply(del("key0"), put("new", "small"), del("key1"), del("key2"));
+    // A background sync would fail on a removed file, and so would every later write.
+    await state.storage.writeSynced([]);
     for (const name of state.fileNames()) await rm(join(state.path, name));
     return state;
   }
