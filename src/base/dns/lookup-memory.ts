@@ -28,14 +28,15 @@ const cellCount = Object.keys(cell).length;
 const memoryBytes = 64 * 1024;
 
 export class LookupMemory {
-  readonly buffer: SharedArrayBuffer;
+  readonly buffer: ArrayBufferLike;
   readonly #cells: Int32Array;
   /** The records as JSON, the oldest first. */
   readonly #text: Buffer;
   #records = new Map<string, LookupRecord>();
   #checksum = 0;
 
-  constructor(buffer: SharedArrayBuffer = new SharedArrayBuffer(memoryBytes)) {
+  /** A client also runs where threads cannot share memory, such as in a renderer of Electron. */
+  constructor(buffer: ArrayBufferLike = new (globalThis.SharedArrayBuffer ?? ArrayBuffer)(memoryBytes)) {
     this.buffer = buffer;
     this.#cells = new Int32Array(buffer, 0, cellCount);
     this.#text = Buffer.from(buffer, this.#cells.byteLength);

@@ -3,9 +3,11 @@
  * The code that connects to a name, with a replaced `dns.lookup`.
  */
 
+import { execFile } from "node:child_process";
 import dns from "node:dns";
 import { once } from "node:events";
 import { isIP, type LookupFunction } from "node:net";
+import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -68,6 +70,21 @@ describe("connections to a name", () => {
     expect(queries).to.have.length(1);
     queries[0]?.();
     expect((await responses).map(({ status }) => status)).to.eql([200, 200, 200]);
+  });
+
+  it("work in a process without SharedArrayBuffer", async () => {
+    const node = await startFakeNode((_, response) =>
+      response.writeHead(204, { etag: '"7"', "balsa-revision": 7 }).end(),
+    );
+    open.push(node);
+    const program = `
+      delete globalThis.SharedArrayBuffer;
+      const { BalsaClient } = await import("${new URL("../../../../src/bundle/client.js", import.meta.url)}");
+      const client = new BalsaClient({ endpoints: ["${node.endpoint.replace("127.0.0.1", "localhost")}"] });
+      console.log(JSON.stringify(await client.put("a", "b")));
+      await client.close();`;
+    const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program]);
+    expect(JSON.parse(stdout)).to.include({ revision: 7 });
   });
 
   it("pass from a name without a response to the next endpoint, also for a write that is sent once", async () => {
