@@ -95,9 +95,7 @@ function clientOf(leader: BalsaClient, follower: BalsaClient): Client {
   return {
     put: (key, value) => leader.put(key, value),
     get: async (key) => (await leader.get(key))?.value,
-    async lockAndRelease(name) {
-      await (await leader.lock(name)).release();
-    },
+    openLock: async (name) => ({ acquireAndRelease: async () => (await leader.lock(name)).release() }),
     async watch(key, onPut) {
       const watch = follower.watch({ key });
       await watch.started;

@@ -18,13 +18,18 @@ export interface Cluster {
   hasSameLeader(): Promise<boolean>;
 }
 
+interface Lock {
+  /** Waits in the lock's queue, and releases the lock as soon as it is acquired. */
+  acquireAndRelease(): Promise<unknown>;
+  close?(): Promise<unknown>;
+}
+
 /** Calls go to the leader, and watches to a follower. */
 export interface Client {
   put(key: string, value: Buffer): Promise<unknown>;
   /** A linearizable read. Undefined if the key is missing. */
   get(key: string): Promise<Uint8Array | undefined>;
-  /** Waits in the lock's queue, and releases the lock as soon as it is acquired. */
-  lockAndRelease(name: string): Promise<void>;
+  openLock(name: string): Promise<Lock>;
   /** Resolves when the watch has started, with a function that ends it. */
   watch(key: string, onPut: () => void): Promise<() => Promise<unknown>>;
 }

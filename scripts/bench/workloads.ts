@@ -99,7 +99,8 @@ function gets(putEvery: number = Number.POSITIVE_INFINITY): Workload["start"] {
 }
 
 async function locks(client: Client): Promise<Load> {
-  return { step: () => client.lockAndRelease("lock") };
+  const lock = await client.openLock("lock");
+  return { step: () => lock.acquireAndRelease(), stop: async () => lock.close?.() };
 }
 
 /** For one caller only. */

@@ -18,7 +18,7 @@ function fakeStore(name: string, onPut: () => void = () => undefined): Store {
   const client: Client = {
     put: () => setImmediate().then(onPut),
     get: async () => undefined,
-    lockAndRelease: async () => undefined,
+    openLock: async () => ({ acquireAndRelease: async () => undefined }),
     watch: async () => async () => undefined,
   };
   return { name, nodes: [], hasSameLeader: async () => true, client };
