@@ -9,19 +9,17 @@ import { monotonicMs } from "../../src/actors/runtime/clock.ts";
 
 export type FakeClock = Pick<Clock, "tick" | "countTimers">;
 
-export interface FakeClockOptions {
-  /** Whether `performance.now()` also follows the fake clock, starting from the real time. */
-  readonly withNow?: boolean;
-}
-
 /**
  * Returns a function that a test calls to put all new timers of this thread on a fake clock. Real timers are restored
  * after the test, even if it times out. Call this before any `afterEach` that needs them.
+ *
+ * `performance.now()` follows the fake clock too. Otherwise, code that pauses after a time slice would wait forever on a
+ * busy host.
  */
-export function fakeClocks({ withNow = false }: FakeClockOptions = {}): () => FakeClock {
+export function fakeClocks(): () => FakeClock {
   let clock: Clock | undefined;
   afterEach(() => {
-    if (withNow) Reflect.deleteProperty(performance, "now");
+    Reflect.deleteProperty(performance, "now");
     clock?.uninstall();
     clock = undefined;
   });
@@ -33,7 +31,7 @@ export function fakeClocks({ withNow = false }: FakeClockOptions = {}): () => Fa
       toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval"],
       shouldClearNativeTimers: true,
     });
-    if (withNow) performance.now = () => installed.now;
+    performance.now = () => installed.now;
     clock = installed;
     return clock;
   };

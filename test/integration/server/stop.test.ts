@@ -4,7 +4,7 @@ import { RawConnection } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 
 describe("ingress that stops with no time for open requests", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
 
   it("cuts off an upload", async () => {
     const node = await FakeNode.start();

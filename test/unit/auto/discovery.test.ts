@@ -16,7 +16,7 @@ async function read(peers: unknown): Promise<PeerList> {
 }
 
 describe("a list of peers", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
 
   it("is sorted, has no duplicates, and takes URLs", async () => {
     const list = await read(["https://B:1/", "[::1]:2", "a:1", "b:1"]);

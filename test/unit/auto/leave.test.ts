@@ -32,7 +32,7 @@ interface Case extends Partial<DepartingNode> {
 }
 
 describe("a closing voter", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
 
   /** Instance 1 closes, and the leader never removes it. Returns its last log line, and after how many seconds. */
   async function stayOf(

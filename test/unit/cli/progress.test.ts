@@ -20,7 +20,7 @@ function screenOf(isTTY: boolean): { readonly screen: Screen; readonly written: 
 }
 
 describe("the progress line", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
 
   it("shows after a second, makes way for other lines, and is gone at the end", async () => {
     const { screen, written } = screenOf(true);

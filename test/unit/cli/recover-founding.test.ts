@@ -17,7 +17,7 @@ import { failureOf } from "../../support/until.ts";
 import { ours, peer, settled, theirs } from "../auto/fixtures.ts";
 
 describe("balsa recover at an instance without data", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
   const founded = { ...settled, clusterId: theirs };
 
   function awaitWith(changes: Partial<InstanceStatus>, waitsFor: string | null): Promise<unknown> {

@@ -156,7 +156,7 @@ describe("a call of the client", () => {
 });
 
 describe("a read of the client", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
 
   for (const [status, code, outcome] of [...transientErrors, [503, "TOO_STALE", "not-applied"] as const]) {
     it(`is retried on the next node after ${code}`, async () => {

@@ -7,7 +7,7 @@ import { fakeClocks } from "../../support/fake-clock.ts";
 import { untilTrue } from "../../support/until.ts";
 
 describe("a node that has moved", () => {
-  const useClock = fakeClocks({ withNow: true });
+  const useClock = fakeClocks();
   let clock: ReturnType<typeof useClock>;
 
   beforeEach(() => {

@@ -293,7 +293,7 @@ describe("http: a plain request for a key", () => {
 });
 
 describe("http: the idle time of a connection", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
 
   it("is measured from the end of the TLS handshake, not from its start", () => {
     const clock = useFakeClock();

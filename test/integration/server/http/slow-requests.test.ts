@@ -13,7 +13,7 @@ import { until, untilTrue } from "../../../support/until.ts";
 const slowMs = 40;
 
 describeEachMode("http: slow requests", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
   let node: FakeNode;
 
   afterEach(() => node.stop());

@@ -10,7 +10,7 @@ import { PoolWatch } from "../../../../src/actors/store/pool-watch.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
 describe("the watch of the thread pool", () => {
-  const fakeClock = fakeClocks({ withNow: true });
+  const fakeClock = fakeClocks();
   const setUp = () => {
     const warnings: string[] = [];
     const probes: (() => void)[] = [];

@@ -57,7 +57,7 @@ function contactsOf(node: TestNode): PeerContact[] {
 }
 
 describe("a thin link", () => {
-  const useClock = fakeClocks({ withNow: true });
+  const useClock = fakeClocks();
   let clock: FakeClock;
   let sender: TestNode;
   let receiver: TestNode;

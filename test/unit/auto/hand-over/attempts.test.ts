@@ -6,7 +6,7 @@ import { sleep } from "../../../../src/base/async/timer.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
 describe("the attempts at a final backup's upload", () => {
-  const startClock = fakeClocks({ withNow: true });
+  const startClock = fakeClocks();
   const hang = (): Promise<never> => new Promise(() => undefined);
   const fail = (): Promise<never> => Promise.reject(new Error("503"));
 

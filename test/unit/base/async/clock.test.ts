@@ -7,6 +7,15 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 describe("a timer of the system's clock", () => {
   const useFakeClock = fakeClocks();
 
+  it("fires when the monotonic time has advanced by its delay", () => {
+    const time = useFakeClock();
+    const startMs = systemClock.monotonic();
+    const firedAfterMs: number[] = [];
+    systemClock.setTimer(20, () => firedAfterMs.push(systemClock.monotonic() - startMs));
+    time.tick(30);
+    expect(firedAfterMs).to.deep.equal([20]);
+  });
+
   it("waits longer than a platform timer can", () => {
     const time = useFakeClock();
     let calls = 0;

@@ -26,7 +26,7 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 import { failureOf, untilTrue } from "../../../support/until.ts";
 
 describe("connections to a name", () => {
-  const fakeClock = fakeClocks({ withNow: true });
+  const fakeClock = fakeClocks();
   const original = dns.lookup;
   const open: { close(): unknown }[] = [];
   let queries: ((error?: Error) => void)[];

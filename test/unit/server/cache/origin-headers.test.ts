@@ -20,7 +20,7 @@ import type { MockServer } from "./mock-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
 describe("http: the responses of a cache group's origin", () => {
-  const fakeClock = fakeClocks({ withNow: true });
+  const fakeClock = fakeClocks();
   const { valueBytesMax } = manualOptions;
   let cluster: CacheCluster;
   let origin: MockServer;

@@ -20,7 +20,7 @@ class ReportingNode extends TestNode {
 }
 
 describe("the revision that a node's readers need", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
 
   const reads = [
     ["a listing with another page", list(rangeOptions("a/"), 2), 3, 300],

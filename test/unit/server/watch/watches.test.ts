@@ -9,7 +9,7 @@ import { HistoryDouble } from "../../../support/server/watch-double.ts";
 import { untilTrue } from "../../../support/until.ts";
 
 describeEachMode("GET /watch", () => {
-  const useFakeClock = fakeClocks({ withNow: true });
+  const useFakeClock = fakeClocks();
   let history: HistoryDouble;
   let node: FakeNode;
   const open: RawConnection[] = [];
