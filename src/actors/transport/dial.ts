@@ -7,6 +7,7 @@ import { connect, isIP, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type Address, formatAddress } from "../../base/address/address.ts";
 import { sharedLookup } from "../../base/dns/lookup.ts";
+import { patienceMsMin } from "../../base/dns/lookup-queue.ts";
 import { handshakeFaultOf } from "../../base/tls/fault.ts";
 import type { LinkContext } from "./link-context.ts";
 import type { LinkProtocol } from "./peer-tls.ts";
@@ -194,7 +195,8 @@ function openConnection(
     const raw = connect({
       host: address.host,
       port: address.port,
-      lookup: sharedLookup,
+      // Heartbeats must not wait for DNS, and the handshake rejects any other node at a last address.
+      lookup: sharedLookup(patienceMsMin),
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: keepAliveDelayMs,

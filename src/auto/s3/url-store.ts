@@ -51,7 +51,7 @@ export function usesPathStyle(env: Variables): boolean {
 function connect(): S3 {
   const sdk = packageRequire()(sdkPath()) as S3["sdk"];
   // Requests are seconds apart, and an idle connection would outlast the instance.
-  const agent = { keepAlive: false, lookup: sharedLookup };
+  const agent = { keepAlive: false, lookup: sharedLookup() };
   const requestHandler = { httpAgent: agent, httpsAgent: agent };
   const client = new sdk.S3Client({ forcePathStyle: usesPathStyle(process.env), requestHandler });
   // Backups stay out of the trace of the call that has started the instance.

@@ -1,7 +1,7 @@
 /**
  * @module
- * What the threads of a process share about lookups: whose turn it is, and the last result for each name. Any thread may
- * be blocked or terminated at any point, so none waits for another without a limit.
+ * What the threads of a process share about lookups: the heartbeat of the turn's owner, and the last result for each
+ * name. Any thread may be blocked or terminated at any point, so a waiting one holds nothing, and the turn expires.
  */
 
 import type { LookupAddress } from "node:dns";
@@ -13,8 +13,8 @@ export interface Found {
 }
 
 export interface LookupRecord {
-  /** Tells a new result from an older one. */
-  readonly ticket: number;
+  /** When it was written, by a clock that all threads share. */
+  readonly atMs: number;
   /** After a temporary failure, it is from an earlier lookup. */
   readonly found?: Found | undefined;
   readonly failure?: { readonly message: string; readonly code: string | undefined };
@@ -22,11 +22,16 @@ export interface LookupRecord {
   readonly isUnresponsive?: boolean;
 }
 
-const cell = { nextTicket: 0, turn: 1, pulse: 2, checksum: 3, length: 4 } as const;
+const cell = { heartbeat: 0, checksum: 1, length: 2 } as const;
 const cellCount = Object.keys(cell).length;
 /** Enough for some hundred names. */
 const memoryBytes = 64 * 1024;
+/** An owner without a heartbeat for this long is blocked or terminated, and loses the turn. */
+const heartbeatAgeMsMax = 1_000;
+/** The heartbeat while the turn has no owner. */
+const free = 0;
 
+/** One thread's view of the memory. */
 export class LookupMemory {
   readonly buffer: ArrayBufferLike;
   readonly #cells: Int32Array;
@@ -34,6 +39,8 @@ export class LookupMemory {
   readonly #text: Buffer;
   #records = new Map<string, LookupRecord>();
   #checksum = 0;
+  /** This thread's last heartbeat. It owns the turn as long as the memory has the same. */
+  #heartbeat = free;
 
   /** A client also runs where threads cannot share memory, such as in a renderer of Electron. */
   constructor(buffer: ArrayBufferLike = new (globalThis.SharedArrayBuffer ?? ArrayBuffer)(memoryBytes)) {
@@ -42,28 +49,27 @@ export class LookupMemory {
     this.#text = Buffer.from(buffer, this.#cells.byteLength);
   }
 
-  /** The ticket whose owner may run a lookup. */
-  get turn(): number {
-    return Atomics.load(this.#cells, cell.turn);
+  /** Takes the turn if it is free or has expired, and returns whether it did. */
+  takeTurn(nowMs: number): boolean {
+    const heartbeat = Atomics.load(this.#cells, cell.heartbeat);
+    const isOwned = heartbeat !== free && Math.abs((nowMs - heartbeat) | 0) <= heartbeatAgeMsMax;
+    return !isOwned && this.#replaceHeartbeat(heartbeat, heartbeatAt(nowMs));
   }
 
-  /** Changes as long as the turn's owner runs its event loop. */
-  get pulse(): number {
-    return Atomics.load(this.#cells, cell.pulse);
+  /** Renews this thread's turn. Returns false if it has none. */
+  keepTurn(nowMs: number): boolean {
+    return this.#heartbeat !== free && this.#replaceHeartbeat(this.#heartbeat, heartbeatAt(nowMs));
   }
 
-  takeTicket(): number {
-    return Atomics.add(this.#cells, cell.nextTicket, 1);
+  /** Does nothing unless this thread has the turn. */
+  endTurn(): void {
+    this.#replaceHeartbeat(this.#heartbeat, free);
   }
 
-  beat(): void {
-    Atomics.add(this.#cells, cell.pulse, 1);
-  }
-
-  /** Does nothing unless it is that ticket's turn. */
-  endTurn(ticket: number): void {
-    this.beat();
-    Atomics.compareExchange(this.#cells, cell.turn, ticket, ticket + 1);
+  #replaceHeartbeat(expected: number, next: number): boolean {
+    const isReplaced = Atomics.compareExchange(this.#cells, cell.heartbeat, expected, next) === expected;
+    this.#heartbeat = isReplaced ? next : free;
+    return isReplaced;
   }
 
   get(key: string): LookupRecord | undefined {
@@ -90,6 +96,11 @@ export class LookupMemory {
     this.#records = new Map(JSON.parse(copy.toString()) as [string, LookupRecord][]);
     return this.#records;
   }
+}
+
+/** The time in 32 bits, which wrap around. It is odd, so never `free`. */
+function heartbeatAt(nowMs: number): number {
+  return nowMs | 1;
 }
 
 /** FNV-1a. */

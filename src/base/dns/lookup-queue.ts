@@ -1,77 +1,96 @@
 /**
  * @module
- * One thread's lookups. The threads take turns in the order of their tickets, with one lookup for each turn, and a result
- * serves every thread that waits for that name. The queue never keeps the process alive.
+ * One thread's lookups. The threads take turns, with one lookup for each turn, and a result serves every thread that
+ * waits for that name. The queue never keeps the process alive.
  *
  * Only a name's first lookup may run out of turn: it has no last address to use behind a name that gets no response.
  */
 
-import { messageOf } from "../errors/caught.ts";
-import type { Found, LookupMemory } from "./lookup-memory.ts";
+import { codeOf, messageOf } from "../errors/caught.ts";
+import type { Found, LookupMemory, LookupRecord } from "./lookup-memory.ts";
 
-/** Time is counted in ticks, so a pause of the whole process expires nothing. */
+/** Waits are counted in ticks, so a pause of the whole process ends none. */
 export const tickMs = 10;
-/** How long a connection waits for a new result before it uses the last one. */
-const patienceTicks = 100 / tickMs;
+/** How long every connection waits for its own lookup. */
+export const patienceMsMin = 100;
+/** How long DNS may be silent before every connection uses a last address. */
+export const patienceMsMax = 2_000;
+/** A result that is younger than this counts as fresh. */
+export const freshMs = 2_000;
 /** A first lookup runs out of turn once it has waited this long, or one of its thread has run this long. */
 const overtakeTicks = 500 / tickMs;
-/** A thread that is silent for this long is blocked or terminated, and loses its turn. */
-const silentTicksMax = 1_000 / tickMs;
 /** The system's resolver gives up sooner, but a replacement of `dns.lookup` may never call back. */
 const lookupTicksMax = 120_000 / tickMs;
 
 /** The errors which say that a name has no such record. After any other error, that is unknown. */
 export const absenceCodes: readonly unknown[] = ["ENOTFOUND", "ENODATA"];
 
+export interface Usable extends Found {
+  /** Whether it is a last address, which the name may no longer have. */
+  readonly isLast: boolean;
+}
+
 export interface Lookup {
   readonly fresh: Promise<Found>;
-  /** Resolves with the last result, if there is one, when the lookup is slow or fails temporarily. */
-  readonly freshOrLast: Promise<Found>;
+  /** Whether the name has a last address. If so, `freshOrLast` settles within its patience. */
+  readonly hasLast: boolean;
+  /** Resolves with the last result, if there is one, when DNS fails temporarily or has been silent for the patience. */
+  readonly freshOrLast: Promise<Usable>;
+}
+
+export interface QueueClock {
+  /** The same in all threads. */
+  nowMs(): number;
+  /** Calls `tick` every `tickMs`, until the function that it returns is called. */
+  startTicks(tick: () => void): () => void;
 }
 
 interface Pending {
   readonly host: string;
   readonly query: () => Promise<Found>;
-  readonly fresh: Deferred;
-  readonly freshOrLast: Deferred;
-  /** The ticket of the name's record when the lookup was requested. */
-  readonly knownTicket: number | undefined;
+  readonly fresh: Deferred<Found>;
+  /** The connections that wait, by their patience. */
+  readonly waiting: Map<number, Deferred<Usable>>;
+  /** The time of the name's record when the lookup was requested. */
+  readonly knownAtMs: number | undefined;
   ticks: number;
 }
 
 export class LookupQueue {
   readonly #memory: LookupMemory;
-  readonly #startTicks: (tick: () => void) => () => void;
+  readonly #clock: QueueClock;
+  /** The oldest first. */
   readonly #pending = new Map<string, Pending>();
+  readonly #running = new Map<Pending, { readonly result: Deferred<Found>; ticks: number }>();
   #stopTicks: (() => void) | undefined;
-  #ticket: number | undefined;
-  readonly #running = new Map<Pending, { readonly result: Deferred; ticks: number }>();
-  #silence = { pulse: 0, ticks: 0 };
+  /** After a slow lookup, the turn stays free for a whole tick, in which any waiting thread takes it. */
+  #skipsTick = false;
 
-  /** `startTicks` calls `tick` every `tickMs`, until the function that it returns is called. */
-  constructor(memory: LookupMemory, startTicks: (tick: () => void) => () => void) {
+  constructor(memory: LookupMemory, clock: QueueClock) {
     this.#memory = memory;
-    this.#startTicks = startTicks;
+    this.#clock = clock;
   }
 
   /** Joins the pending lookup of `host` with the same `variant` of options, or queues `query`, which must not throw synchronously. */
-  request(host: string, query: () => Promise<Found>, variant = ""): Lookup {
+  request(host: string, query: () => Promise<Found>, variant = "", patienceMs: number = patienceMsMax): Lookup {
     const key = `${host} ${variant}`;
-    const knownTicket = this.#memory.get(key)?.ticket;
-    const pending = this.#pending.get(key) ?? {
+    const known = this.#memory.get(key);
+    const pending: Pending = this.#pending.get(key) ?? {
       host,
       query,
       fresh: defer(),
-      freshOrLast: defer(),
-      knownTicket,
+      waiting: new Map(),
+      knownAtMs: known?.atMs,
       ticks: 0,
     };
+    const usable = pending.waiting.get(patienceMs) ?? defer();
+    pending.waiting.set(patienceMs, usable);
     this.#pending.set(key, pending);
     if (this.#stopTicks === undefined) {
-      this.#stopTicks = this.#startTicks(() => this.#tick());
-      this.#awaitTurn();
+      this.#stopTicks = this.#clock.startTicks(() => this.#tick());
+      this.#runInTurn();
     }
-    return { fresh: pending.fresh.promise, freshOrLast: pending.freshOrLast.promise };
+    return { fresh: pending.fresh.promise, hasLast: known?.found !== undefined, freshOrLast: usable.promise };
   }
 
   /** Starts each running query once more. The first result counts. */
@@ -80,102 +99,122 @@ export class LookupQueue {
   }
 
   #tick(): void {
+    // A lookup behind a silent one would get no response either, so its connections do not wait all over again.
+    let silentMs = 0;
     for (const [key, pending] of this.#pending) {
-      const { ticket = pending.knownTicket, found, failure } = this.#memory.get(key) ?? {};
-      if (ticket !== pending.knownTicket) this.#settle(key, found, failure && Object.assign(new Error(), failure));
-      else if (++pending.ticks >= patienceTicks && found !== undefined) pending.freshOrLast.resolve(found);
+      const record = this.#memory.get(key);
+      if (record !== undefined && record.atMs !== pending.knownAtMs) {
+        this.#settle(key, record.found, record.failure && Object.assign(new Error(), record.failure));
+        continue;
+      }
+      const waitedMs = ++pending.ticks * tickMs;
+      silentMs = Math.max(silentMs, waitedMs);
+      if (record !== undefined && waitedMs >= patienceMsMin) this.#offer(pending, record, silentMs);
     }
     for (const running of this.#running.values())
       if (++running.ticks === lookupTicksMax)
         running.result.reject(Object.assign(new Error("the DNS lookup has not ended"), { code: "EAI_AGAIN" }));
-    if (this.#running.size === 0) this.#awaitTurn();
-    else if (this.#hasTurn) this.#memory.beat();
-    if (this.#running.size === (this.#hasTurn ? 1 : 0)) this.#overtake();
+    if (this.#running.size > 0) this.#continueRunning();
+    else if (this.#skipsTick) this.#skipsTick = false;
+    else {
+      this.#runInTurn();
+      if (this.#running.size === 0) this.#overtake();
+      this.#stopIfIdle();
+    }
   }
 
-  get #hasTurn(): boolean {
-    return this.#ticket === this.#memory.turn;
+  /** A lookup that runs out of turn takes the turn once it is free, so that no other starts beside it. */
+  #continueRunning(): void {
+    const nowMs = this.#clock.nowMs();
+    const hasTurn = this.#memory.keepTurn(nowMs) || this.#memory.takeTurn(nowMs);
+    if (hasTurn && this.#running.size === 1) this.#overtake();
+  }
+
+  /** Gives an earlier result to the connections that may use it. */
+  #offer({ waiting }: Pending, { atMs, found, failure }: LookupRecord, silentMs: number): void {
+    if (found === undefined) return;
+    const isRecent = Math.abs(this.#clock.nowMs() - atMs) < freshMs;
+    for (const [patienceMs, usable] of waiting) {
+      if (!isRecent && silentMs < patienceMs) continue;
+      usable.resolve({ ...found, isLast: !isRecent || failure !== undefined });
+      waiting.delete(patienceMs);
+    }
+  }
+
+  #runInTurn(): void {
+    const [first] = this.#pending;
+    if (first !== undefined && this.#memory.takeTurn(this.#clock.nowMs())) void this.#run(...first);
   }
 
   #overtake(): void {
     const [running] = this.#running.values();
     for (const [key, pending] of this.#pending) {
-      const isFirst = pending.knownTicket === undefined && !this.#running.has(pending);
+      const isFirst = pending.knownAtMs === undefined && !this.#running.has(pending);
       const isDue = Math.max(pending.ticks, running?.ticks ?? 0) >= overtakeTicks;
       if (!isFirst || !isDue || this.#memory.get(pending.host)?.isUnresponsive === true) continue;
-      // No later result has the ticket of a past turn.
-      void this.#run(key, pending, this.#memory.turn - 1);
+      void this.#run(key, pending);
       return;
     }
-  }
-
-  #awaitTurn(): void {
-    this.#ticket ??= this.#memory.takeTicket();
-    const { turn, pulse } = this.#memory;
-    const ahead = (this.#ticket - turn) | 0;
-    if (ahead > 0) {
-      if (pulse !== this.#silence.pulse) this.#silence = { pulse, ticks: 0 };
-      if (++this.#silence.ticks > silentTicksMax) this.#memory.endTurn(turn);
-      return;
-    }
-    const [first] = this.#pending;
-    if (ahead === 0 && first !== undefined) void this.#run(first[0], first[1], turn);
-    else this.#leave(this.#ticket);
-  }
-
-  async #run(key: string, pending: Pending, ticket: number): Promise<void> {
-    const { host, query } = pending;
-    const result = defer();
-    this.#running.set(pending, { result, ticks: 0 });
-    this.#memory.set(host, { ticket, isUnresponsive: true });
-    query().then(result.resolve, result.reject);
-    try {
-      const found = await result.promise;
-      this.#memory.set(host, { ticket });
-      this.#memory.set(key, { ticket, found });
-      this.#settle(key, found);
-    } catch (cause) {
-      const code = (cause as NodeJS.ErrnoException | undefined)?.code;
-      const isUnresponsive = !absenceCodes.includes(code);
-      const found = isUnresponsive ? this.#memory.get(key)?.found : undefined;
-      this.#memory.set(host, { ticket, isUnresponsive });
-      this.#memory.set(key, { ticket, found, failure: { message: messageOf(cause), code } });
-      this.#settle(key, found, cause);
-    }
-    this.#running.delete(pending);
-    const { turn } = this.#memory;
-    if (this.#running.size === 0 && turn === this.#ticket) this.#leave(turn);
   }
 
   /** The next lookup starts with a later tick, so the process can exit in between. */
-  #leave(ticket: number): void {
-    this.#memory.endTurn(ticket);
-    this.#ticket = undefined;
-    if (this.#pending.size > 0) return;
+  async #run(key: string, pending: Pending): Promise<void> {
+    const { host, query } = pending;
+    const running = { result: defer<Found>(), ticks: 0 };
+    this.#running.set(pending, running);
+    this.#record(host, { isUnresponsive: true });
+    query().then(running.result.resolve, running.result.reject);
+    try {
+      const found = await running.result.promise;
+      this.#record(host, {});
+      this.#record(key, { found });
+      this.#settle(key, found);
+    } catch (cause) {
+      const code = codeOf(cause);
+      const isUnresponsive = !absenceCodes.includes(code);
+      const found = isUnresponsive ? this.#memory.get(key)?.found : undefined;
+      this.#record(host, { isUnresponsive });
+      this.#record(key, { found, failure: { message: messageOf(cause), code } });
+      this.#settle(key, found, cause);
+    }
+    this.#running.delete(pending);
+    this.#skipsTick = running.ticks > 0;
+    if (this.#running.size === 0) this.#memory.endTurn();
+    this.#stopIfIdle();
+  }
+
+  #record(key: string, record: Omit<LookupRecord, "atMs">): void {
+    this.#memory.set(key, { ...record, atMs: this.#clock.nowMs() });
+  }
+
+  #stopIfIdle(): void {
+    if (this.#pending.size > 0 || this.#running.size > 0 || this.#skipsTick) return;
     this.#stopTicks?.();
     this.#stopTicks = undefined;
   }
 
   #settle(key: string, found: Found | undefined, failure?: unknown): void {
     const pending = this.#pending.get(key);
+    if (pending === undefined) return;
     this.#pending.delete(key);
-    if (found === undefined) pending?.freshOrLast.reject(failure);
-    else pending?.freshOrLast.resolve(found);
-    if (found === undefined || failure !== undefined) pending?.fresh.reject(failure);
-    else pending?.fresh.resolve(found);
+    for (const usable of pending.waiting.values())
+      if (found === undefined) usable.reject(failure);
+      else usable.resolve({ ...found, isLast: failure !== undefined });
+    if (found === undefined || failure !== undefined) pending.fresh.reject(failure);
+    else pending.fresh.resolve(found);
   }
 }
 
-interface Deferred {
-  readonly promise: Promise<Found>;
-  readonly resolve: (found: Found) => void;
+interface Deferred<Value> {
+  readonly promise: Promise<Value>;
+  readonly resolve: (value: Value) => void;
   readonly reject: (cause: unknown) => void;
 }
 
 /** Its rejection needs no handler. */
-function defer(): Deferred {
-  let settlers!: Omit<Deferred, "promise">;
-  const promise = new Promise<Found>((resolve, reject) => {
+function defer<Value>(): Deferred<Value> {
+  let settlers!: Omit<Deferred<Value>, "promise">;
+  const promise = new Promise<Value>((resolve, reject) => {
     settlers = { resolve, reject };
   });
   promise.catch(() => undefined);

@@ -5,7 +5,7 @@
  */
 
 // The default export has an app's replacement of `lookup`, which a named import would miss.
-import dns, { type LookupAddress } from "node:dns";
+import dns, { type LookupOptions } from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
 // Other threads wait for these timers, so a test's fake ones must not replace them.
 import { clearInterval, setInterval } from "node:timers";
@@ -13,10 +13,19 @@ import { types } from "node:util";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { timerMsMax } from "../async/clock.ts";
 import { type Found, LookupMemory } from "./lookup-memory.ts";
-import { LookupQueue, tickMs } from "./lookup-queue.ts";
+import { type Lookup, LookupQueue, patienceMsMax, type QueueClock, tickMs } from "./lookup-queue.ts";
 
 /** Several releases may run in one process, so another layout of the memory needs another key. */
-const memoryKey = "balsa.lookups.1";
+const memoryKey = "balsa.lookups.2";
+
+const clock: QueueClock = {
+  // All threads count it from the start of the process, and fake timers leave it alone.
+  nowMs: () => process.uptime() * 1_000,
+  startTicks(tick) {
+    const timer = setInterval(tick, tickMs).unref();
+    return () => clearInterval(timer);
+  },
+};
 
 let queue: LookupQueue | undefined;
 let lastLookup: unknown;
@@ -29,43 +38,43 @@ export function shareLookups(): LookupMemory {
   return memory;
 }
 
-/** The `lookup` option of a connection. While the resolver is slow or fails, it gives the name's last addresses. */
-export const sharedLookup: LookupFunction = (host, options, callback) => {
-  const release = holdThread();
-  backgroundLookup(host, options, (...result) => {
-    release();
-    callback(...result);
-  });
-};
+/**
+ * The `lookup` option of a connection that no agent reuses; others need a `RequestLookup`. It gives the name's last
+ * addresses once DNS has failed, or has been silent for `patienceMs`.
+ */
+export function sharedLookup(patienceMs: number = patienceMsMax): LookupFunction {
+  return (host, options, respond) => {
+    startLookup(host, options, patienceMs)
+      .freshOrLast.finally(holdThread())
+      .then(
+        ({ address, family }) => respond(null, address, family),
+        (error: Error) => respond(error, []),
+      );
+  };
+}
 
-/** Like `sharedLookup`, but the process may exit while it waits for its turn. */
-export const backgroundLookup: LookupFunction = (host, options, respond) => {
+/** Starts or joins a lookup. The process may exit while it waits for its turn. */
+export function startLookup(host: string, options: LookupOptions, patienceMs?: number): Lookup {
   const query = (): Promise<Found> =>
     new Promise((resolve, reject) => {
       dns.lookup(host, options, (error, address, family) => (error ? reject(error) : resolve({ address, family })));
     });
-  const variant = [options.family, options.hints, options.all].join();
-  ownQueue()
-    .request(host, query, variant)
-    .freshOrLast.then(
-      ({ address, family }) => respond(null, address, family),
-      (error: Error) => respond(error, []),
-    );
-};
+  return ownQueue().request(host, query, [options.family, options.hints, options.all].join(), patienceMs);
+}
 
 /** All current IP addresses of a host, never those of an earlier lookup. Rejects like `dns.lookup`. */
 export async function resolveHost(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host];
   const query = async (): Promise<Found> => ({ address: await dns.promises.lookup(host, { all: true }) });
-  const found = await ownQueue().request(host, query).fresh.finally(holdThread());
-  return (found.address as LookupAddress[]).map(({ address }) => address);
+  return addressesOf(await ownQueue().request(host, query).fresh.finally(holdThread()));
+}
+
+export function addressesOf({ address }: Found): readonly string[] {
+  return typeof address === "string" ? [address] : address.map((one) => one.address);
 }
 
 function ownQueue(): LookupQueue {
-  queue ??= new LookupQueue(shareLookups(), (tick) => {
-    const timer = setInterval(tick, tickMs).unref();
-    return () => clearInterval(timer);
-  });
+  queue ??= new LookupQueue(shareLookups(), clock);
   // A test's stub that never calls back must not hold up the next test.
   if (lastLookup !== dns.lookup) queue.repeatQuery();
   lastLookup = dns.lookup;
@@ -73,7 +82,7 @@ function ownQueue(): LookupQueue {
 }
 
 /** Keeps the thread alive, as `dns.lookup` does, until the returned function is called. */
-function holdThread(): () => void {
+export function holdThread(): () => void {
   const timer = setInterval(() => undefined, timerMsMax);
   return () => clearInterval(timer);
 }

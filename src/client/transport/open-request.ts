@@ -7,7 +7,8 @@ import { type Agent, type ClientRequest, request as startRequest } from "node:ht
 import type { LookupFunction } from "node:net";
 import { type ClockTimer, systemClock } from "../../base/async/clock.ts";
 import { setResponseTimer } from "../../base/async/response-timer.ts";
-import { backgroundLookup } from "../../base/dns/lookup.ts";
+import { patienceMsMin } from "../../base/dns/lookup-queue.ts";
+import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
 import { merged } from "../support/merged.ts";
@@ -17,17 +18,19 @@ import type { TransportRequest } from "./transport.ts";
 /** The connect timeout: a machine that is down does not refuse a connection, it never responds. */
 const connectMsMax = 1_000;
 
+/**
+ * When a request last gave up on an endpoint's first lookup. Its call returns there after the other endpoints, and has no
+ * time left to wait for a second one.
+ */
+const gaveUpAtMs = new WeakMap<URL, number>();
+const returnMsMax = 5_000;
+
 /** Calls `onConnected` once the request can reach the node. The caller handles its errors, and ends it. */
 export function openRequest(options: TransportRequest, agent: Agent, onConnected: () => void): ClientRequest {
-  let isResolving = false;
+  const patienceMs = options.isKeepAlive === true || hasJustGivenUp(options.endpoint) ? patienceMsMin : undefined;
   // Unless the call is in the background, its timer keeps the process alive.
-  const request = start(options, agent, (host, query, callback) => {
-    isResolving = true;
-    backgroundLookup(host, query, (...result) => {
-      isResolving = false;
-      callback(...result);
-    });
-  });
+  const name = new RequestLookup(agent, { patienceMs, background: true });
+  const request = name.attach(start(options, agent, name.lookup));
   request.on("socket", (socket) => {
     if (options.background) socket.unref();
     // With TLS, no part of the request is sent before the node's certificate is verified.
@@ -36,21 +39,29 @@ export function openRequest(options: TransportRequest, agent: Agent, onConnected
     // A socket that failed immediately, for example without a network, was never connected.
     else if (!socket.destroyed) onConnected();
   });
-  if (!request.reusedSocket) watchConnecting(request, options, () => isResolving);
+  if (!request.reusedSocket) watchConnecting(request, options, name);
   return request;
 }
 
-function watchConnecting(request: ClientRequest, options: TransportRequest, isResolving: () => boolean): void {
+function hasJustGivenUp(endpoint: URL): boolean {
+  const atMs = gaveUpAtMs.get(endpoint);
+  return atMs !== undefined && systemClock.monotonic() - atMs < returnMsMax;
+}
+
+function watchConnecting(request: ClientRequest, options: TransportRequest, name: RequestLookup): void {
   let connecting = limitConnecting(request, options);
   request.once("error", (error) => {
-    if (isResolving()) error.message += ", while waiting for DNS";
+    if (name.pending === undefined) return;
+    error.message += ", while waiting for DNS";
+    if (!name.pending.hasLast) gaveUpAtMs.set(options.endpoint, systemClock.monotonic());
   });
   request.on("close", () => connecting.cancel());
   request.on("socket", (socket) => {
     if (socket.destroyed) return;
     if (!socket.connecting) return connecting.cancel();
-    if (isResolving()) {
-      if (options.limitsLookup !== true) connecting.cancel();
+    if (name.pending !== undefined) {
+      // A last address limits the wait already, and the next endpoint's lookup would be no faster.
+      if (options.limitsLookup !== true || name.pending.hasLast) connecting.cancel();
       socket.once("lookup", () => {
         connecting.cancel();
         if (!socket.destroyed) connecting = limitConnecting(request, options);

@@ -6,7 +6,7 @@
 import { type Agent, request as startRequest } from "node:http";
 import { request as startSecureRequest } from "node:https";
 import { joinSignals } from "../../base/async/abort.ts";
-import { sharedLookup } from "../../base/dns/lookup.ts";
+import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
 import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
@@ -61,7 +61,8 @@ function exchange(
       ...(clusterId === undefined ? {} : { "balsa-cluster-id": clusterId }),
     };
     const start = url.startsWith("https:") ? startSecureRequest : startRequest;
-    const request = start(url, { method, headers, agent: agent ?? false, signal, lookup: sharedLookup }, (response) => {
+    const name = new RequestLookup(agent);
+    const request = start(url, { method, headers, agent: agent ?? false, signal, lookup: name.lookup }, (response) => {
       const chunks: Buffer[] = [];
       let bytes = 0;
       response.on("data", (chunk: Buffer) => {
@@ -73,7 +74,7 @@ function exchange(
       response.on("end", () => resolve({ status: response.statusCode ?? 0, body: parseJsonFields(received()) }));
       response.on("error", reject);
     });
-    guardRequest(request).on("error", reject);
+    guardRequest(name.attach(request)).on("error", reject);
     request.end(text);
   }).finally(release);
 }

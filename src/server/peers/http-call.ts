@@ -13,7 +13,7 @@ import {
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { sharedLookup } from "../../base/dns/lookup.ts";
+import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
 
 export interface HttpCall {
@@ -28,6 +28,8 @@ export interface HttpCall {
   readonly timeoutMs: number;
   /** The idle timeout once connected; a 102 response resets it. Default: `timeoutMs`. */
   readonly silenceMs?: number;
+  /** How long DNS may be silent before the host's last address is used. Default: `patienceMsMax`. */
+  readonly lookupPatienceMs?: number;
   /** Checked once a connection is available, since the call may have waited for one. Default: true. */
   readonly isWanted?: () => boolean;
   readonly bodyBytesMax: number;
@@ -108,8 +110,9 @@ export class HttpCaller {
     const isSecure = protocol === "https:";
     const agent = isSecure ? (call.agent ?? this.#https) : this.#http;
     return new Promise((resolve, reject) => {
-      const options = { hostname, port, method, path, headers, agent, lookup: sharedLookup };
-      const request = (isSecure ? httpsRequest : httpRequest)(options);
+      const name = new RequestLookup(agent, { patienceMs: call.lookupPatienceMs });
+      const options = { hostname, port, method, path, headers, agent, lookup: name.lookup };
+      const request = name.attach((isSecure ? httpsRequest : httpRequest)(options));
       let responded = false;
       // Fail the call here, whether or not the destroyed request emits an error.
       const abort = (message: string): void => {

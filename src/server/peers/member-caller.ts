@@ -5,6 +5,7 @@
  */
 
 import { parseAddress } from "../../base/address/address.ts";
+import { patienceMsMax } from "../../base/dns/lookup-queue.ts";
 import { isPlainResponse } from "../../base/errors/plain-response.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
 import { hasBalsaErrorType, mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
@@ -42,7 +43,9 @@ export class MemberCaller {
   async #send(httpAddr: string, options: MemberRequest): Promise<HttpCallResponse> {
     const address = parseAddress(httpAddr);
     if (address === null) throw new CallError("broken", `${httpAddr} is not an address`);
-    const call = { hostname: address.host, port: address.port, ...options };
+    // These calls give up after a second. With the usual patience, one dead name would make all members seem silent.
+    const lookupPatienceMs = Math.min(patienceMsMax, (options.silenceMs ?? options.timeoutMs) / 2);
+    const call = { hostname: address.host, port: address.port, lookupPatienceMs, ...options };
     const { schemes } = this.#agents;
     for (const [at, protocol] of schemes.entries()) {
       try {

@@ -59,7 +59,7 @@ function isUnsupported(scheme: Scheme, address: string): Promise<boolean> {
       ...to,
       path: "/livez",
       agent: false,
-      lookup: sharedLookup,
+      lookup: sharedLookup(probeMsMax / 2),
       signal: AbortSignal.timeout(probeMsMax),
       rejectUnauthorized: false,
     };

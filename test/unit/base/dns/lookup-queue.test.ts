@@ -6,40 +6,62 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import { type Found, LookupMemory } from "../../../../src/base/dns/lookup-memory.ts";
-import { type Lookup, LookupQueue, tickMs } from "../../../../src/base/dns/lookup-queue.ts";
+import { type Lookup, LookupQueue, patienceMsMin, tickMs } from "../../../../src/base/dns/lookup-queue.ts";
 import { failureOf } from "../../../support/until.ts";
 
 describe("the lookups of several threads", () => {
   let memory: LookupMemory;
+  let nowMs: number;
   let running: { name: string; resolve(found: Found): void; reject(cause: Error): void }[];
   const ticking = new Map<LookupQueue, () => void>();
   const names = (): string[] => running.map(({ name }) => name);
 
   beforeEach(() => {
     memory = new LookupMemory();
+    // The heartbeat's 32 bits wrap around during the test.
+    nowMs = 2 ** 31 - 500;
     running = [];
     ticking.clear();
   });
 
   function thread(): LookupQueue {
-    const queue: LookupQueue = new LookupQueue(new LookupMemory(memory.buffer), (tick) => {
-      ticking.set(queue, tick);
-      return () => void ticking.delete(queue);
+    const queue: LookupQueue = new LookupQueue(new LookupMemory(memory.buffer), {
+      nowMs: () => nowMs,
+      startTicks(tick) {
+        ticking.set(queue, tick);
+        return () => void ticking.delete(queue);
+      },
     });
     return queue;
   }
 
-  function ask(queue: LookupQueue, name: string, variant?: string): Lookup {
+  function ask(queue: LookupQueue, name: string, variant?: string, patienceMs?: number): Lookup {
     return queue.request(
       name,
       () => new Promise((resolve, reject) => void running.push({ name, resolve, reject })),
       variant,
+      patienceMs,
     );
   }
 
   async function pass(ms: number, blocked?: LookupQueue): Promise<void> {
     await new Promise(setImmediate);
-    for (let at = 0; at < ms; at += tickMs) for (const [queue, tick] of ticking) if (queue !== blocked) tick();
+    for (let at = 0; at < ms; at += tickMs) {
+      nowMs += tickMs;
+      for (const [queue, tick] of ticking) if (queue !== blocked) tick();
+    }
+  }
+
+  /** What a connection has received so far. */
+  const given = ({ freshOrLast }: Lookup): Promise<unknown> => Promise.race([freshOrLast, Promise.resolve("nothing")]);
+
+  /** Gives each name the last address 127.0.0.1, which is no longer fresh. */
+  async function resolveEarlier(...hosts: string[]): Promise<void> {
+    for (const host of hosts) {
+      ask(thread(), host);
+      await end("127.0.0.1");
+    }
+    await pass(2_000);
   }
 
   /** Ends the oldest query with an address or an error code. */
@@ -98,6 +120,19 @@ describe("the lookups of several threads", () => {
     expect(ticking.size).to.equal(0);
   });
 
+  it("let another thread in before a slow name's next lookup", async () => {
+    await failOnce("b");
+    const main = thread();
+    ask(main, "dead");
+    ask(thread(), "b");
+    await pass(5_000);
+    running.shift()?.reject(new Error("failed"));
+    await pass(0);
+    ask(main, "dead");
+    await pass(5_000);
+    expect(names()).to.eql(["b"]);
+  });
+
   it("share a name's result, and its failure", async () => {
     const [main, raft] = [thread(), thread()];
     for (const result of ["127.0.0.1", "ENOTFOUND"]) {
@@ -115,20 +150,60 @@ describe("the lookups of several threads", () => {
   });
 
   it("use any thread's last address behind a slow name, and follow a move", async () => {
-    ask(thread(), "a");
-    await end("127.0.0.1");
+    await resolveEarlier("a");
     ask(thread(), "dead");
-    const behind = ask(thread(), "a");
+    const behind = ask(thread(), "a", "", patienceMsMin);
     await pass(100);
-    expect(await behind.freshOrLast).to.eql({ address: "127.0.0.1" });
+    expect(await given(behind)).to.eql({ address: "127.0.0.1", isLast: true });
     await end("EAI_AGAIN");
     await end("127.0.0.2");
     expect(await behind.fresh).to.eql({ address: "127.0.0.2" });
     const prompt = ask(thread(), "a");
     await pass(50);
     await end("127.0.0.3");
-    expect(await prompt.freshOrLast).to.eql({ address: "127.0.0.3" });
+    expect(await given(prompt)).to.eql({ address: "127.0.0.3", isLast: false });
   });
+
+  it("give each connection a last address only after its own patience", async () => {
+    await resolveEarlier("a");
+    const main = thread();
+    const [urgent, usual] = [ask(main, "a", "", patienceMsMin), ask(main, "a")];
+    await pass(1_990);
+    expect(await given(urgent)).to.eql({ address: "127.0.0.1", isLast: true });
+    expect(await given(usual)).to.equal("nothing");
+    await end("127.0.0.2");
+    expect(await given(usual)).to.eql({ address: "127.0.0.2", isLast: false });
+  });
+
+  it("wait for silent DNS once, not for each connection or name", async () => {
+    await resolveEarlier("a", "b");
+    const main = thread();
+    const first = ask(main, "a");
+    await pass(2_000);
+    expect(await given(first)).to.eql({ address: "127.0.0.1", isLast: true });
+    const later = [ask(main, "a"), ask(main, "b")];
+    await pass(100);
+    for (const lookup of later) expect(await given(lookup)).to.eql({ address: "127.0.0.1", isLast: true });
+  });
+
+  for (const [result, isLast] of [
+    ["127.0.0.1", false],
+    ["EAI_AGAIN", true],
+  ] as const)
+    it(`rely on the result ${result} for two seconds`, async () => {
+      await resolveEarlier("a");
+      const main = thread();
+      ask(main, "a");
+      await end(result);
+      await pass(1_500);
+      const early = ask(main, "a");
+      await pass(100);
+      expect(await given(early)).to.eql({ address: "127.0.0.1", isLast });
+      await pass(400);
+      const late = ask(main, "a");
+      await pass(1_000);
+      expect(await given(late)).to.equal("nothing");
+    });
 
   it("keep an address through a temporary failure, but not once its name is gone", async () => {
     const lookups: Lookup[] = [];
@@ -136,7 +211,7 @@ describe("the lookups of several threads", () => {
       lookups.push(ask(thread(), "a"));
       await end(result);
     }
-    const found = async (kind: keyof Lookup): Promise<boolean[]> =>
+    const found = async (kind: "fresh" | "freshOrLast"): Promise<boolean[]> =>
       (await Promise.allSettled(lookups.map((lookup) => lookup[kind]))).map(({ status }) => status === "fulfilled");
     expect(await found("freshOrLast")).to.eql([true, true, false, false]);
     expect(await found("fresh")).to.eql([true, false, false, false]);
@@ -154,14 +229,42 @@ describe("the lookups of several threads", () => {
     expect(names()).to.eql(["b"]);
   });
 
-  it("give another turn to a thread that has missed its own", async () => {
+  it("lose no time to threads that have exited while they waited", async () => {
+    await failOnce("b");
+    ask(thread(), "a");
+    for (let count = 0; count < 50; count++) {
+      const job = thread();
+      ask(job, "b");
+      await pass(100);
+      ticking.delete(job);
+    }
+    await end("127.0.0.1");
+    ask(thread(), "b");
+    expect(names()).to.eql(["b"]);
+  });
+
+  it("pass over a terminated owner, even if no thread lives for a second", async () => {
+    await failOnce("b");
+    const owner = thread();
+    ask(owner, "a");
+    ticking.delete(owner);
+    for (let count = 0; count < 11; count++) {
+      const job = thread();
+      ask(job, "b");
+      await pass(100);
+      ticking.delete(job);
+    }
+    expect(names()).to.eql(["a", "b"]);
+  });
+
+  it("keep no turn for a waiting thread that is blocked", async () => {
     await failOnce("b", "c");
     const main = thread();
     ask(thread(), "a");
     ask(main, "b");
     ask(thread(), "c");
     running.shift()?.resolve({ address: "127.0.0.1" });
-    await pass(1_100, main);
+    await pass(tickMs, main);
     await pass(5_000);
     expect(names()).to.eql(["c"]);
     await end("127.0.0.1");
@@ -172,11 +275,12 @@ describe("the lookups of several threads", () => {
     const { fresh } = ask(thread(), "a");
     await pass(120_000);
     expect(await failureOf(fresh)).to.include({ code: "EAI_AGAIN" });
+    await pass(2 * tickMs);
     expect(ticking.size).to.equal(0);
   });
 
   it("drop the oldest names, and ignore an incomplete write", () => {
-    const record = { ticket: 1, found: { address: "x".repeat(30_000) } };
+    const record = { atMs: 1, found: { address: "x".repeat(30_000) } };
     for (const name of ["a", "b", "a", "c"]) memory.set(name, record);
     expect(["a", "b", "c"].filter((name) => memory.get(name) !== undefined)).to.eql(["a", "c"]);
     new Uint8Array(memory.buffer).fill(0, 100, 200);

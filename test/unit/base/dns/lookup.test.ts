@@ -43,7 +43,7 @@ describe("connections to a name", () => {
 
   const started = (): Promise<void> => untilTrue("a lookup", () => queries.length > 0);
   const addressOf = (host: string): Promise<unknown> =>
-    new Promise((resolve) => sharedLookup(host, {}, (error, address) => resolve(error ?? address)));
+    new Promise((resolve) => sharedLookup()(host, {}, (error, address) => resolve(error ?? address)));
 
   beforeEach(replaceLookup);
 
@@ -146,16 +146,15 @@ describe("connections to a name", () => {
     await started();
     const module = new URL("../../../../src/base/dns/lookup.js", import.meta.url).href;
     const code = `require("node:dns").lookup = () => {};
-      import(${JSON.stringify(module)}).then(({ sharedLookup, backgroundLookup }) => {
-        backgroundLookup("new.test", {}, () => {});
-        sharedLookup("known.test", {}, (_, address) => require("node:worker_threads").parentPort.postMessage(address));
+      import(${JSON.stringify(module)}).then(({ sharedLookup, startLookup }) => {
+        startLookup("new.test", {});
+        sharedLookup(100)("known.test", {}, (_, address) => require("node:worker_threads").parentPort.postMessage(address));
       });`;
     const worker = new Worker(code, { eval: true });
     open.push({ close: () => worker.terminate() });
     expect(await Promise.all([once(worker, "message"), once(worker, "exit")])).to.eql([["127.0.0.1"], [0]]);
     queries.shift()?.();
     await slow;
-    // The thread has left its ticket behind.
     const later = addressOf("later.test");
     await started();
     queries.shift()?.();
