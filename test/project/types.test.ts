@@ -147,9 +147,12 @@ mails.work(() => {}, { onError: (_, failed) => failed?.missing });
 /** The declaration of each export has to name the types of its parameters. */
 const exported = (
   entry: string,
-): string => `import type { BalsaClient, Lock, LockOptions, QueueOptions } from "${entry}";
+): string => `import type { BalsaClient, ElectionOptions, Lock, LockOptions, QueueOptions } from "${entry}";
 declare const client: BalsaClient;
 export const lock = (options: LockOptions | QueueOptions): Promise<Lock> => client.lock("a", options);
+export const shared = (options: Pick<ElectionOptions, keyof LockOptions>): LockOptions => options;
+export const elect = (options: LockOptions) => client.elect("a", options);
+export interface Ballot extends ElectionOptions { holders: string[] }
 export const mails = { ...client.queue<string>("mails") };
 export const channel = client.channel.bind(client);
 export const { revoke } = client.tokens;

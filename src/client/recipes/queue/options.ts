@@ -45,8 +45,8 @@ export interface AddOptions {
 /** The options of `add` and `addMany`. It is a type of its own, so that types that extend `AddOptions` stay valid. */
 export interface ItemOptions extends AddOptions, RetryOptions {
   /**
-   * Items with the same key run one at a time, in the order in which they were added. It has 1 to 256 bytes, and
-   * excludes `delay`, `at`, `priority` and `replace`.
+   * Items with the same key run one at a time, in the order in which they were added. It has up to 256 bytes, and
+   * excludes `delay`, `at`, `priority` and `replace`. An empty key means none.
    */
   readonly orderingKey?: string | undefined;
 }
@@ -169,7 +169,8 @@ export function addSettingsOf(call: string, options: ItemOptions, now: number): 
 }
 
 function lineIn(options: GivenOptions, replaces: boolean): string | undefined {
-  if (options["orderingKey"] === undefined) return undefined;
+  // A message without a key has null from SQL or JSON, and "" from Google Pub/Sub.
+  if ((options["orderingKey"] ?? "") === "") return undefined;
   const other = [...timeNames, "delayMs", "priority"].find((name) => isGiven(options[name]));
   if (other === undefined && !replaces) return lineOf(options["orderingKey"]);
   const name = other ?? (options["replace"] === true ? "replace" : "jobKey");

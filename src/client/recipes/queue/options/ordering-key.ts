@@ -14,9 +14,8 @@ const keyBytesMax = 256;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function lineOf(orderingKey: unknown): string {
-  const accepted = `takes a string of 1 to ${keyBytesMax} bytes`;
-  if (typeof orderingKey !== "string" || orderingKey === "")
-    throw badRequest(`orderingKey is ${formatValue(orderingKey)}, and ${accepted}`);
+  const accepted = `takes a string of up to ${keyBytesMax} bytes`;
+  if (typeof orderingKey !== "string") throw badRequest(`orderingKey is ${formatValue(orderingKey)}, and ${accepted}`);
   checkBytes("orderingKey", orderingKey);
   const bytes = bytesOf(orderingKey);
   if (bytes.length > keyBytesMax) throw badRequest(`orderingKey has ${bytes.length} bytes, and ${accepted}`);

@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type ListedState, PermanentError, textOf } from "../../../../../src/client/index.ts";
+import { addOperation, type ListedState, PermanentError, textOf } from "../../../../../src/client/index.ts";
 import { lineOf } from "../../../../../src/client/recipes/queue/options/ordering-key.ts";
 import { ownFieldsOf } from "../../../../../src/kv/queue/keys.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
@@ -172,9 +172,21 @@ describe("the lines of a queue", () => {
     expect(await keys()).to.deep.equal(before);
   });
 
+  for (const orderingKey of [null as never, ""]) {
+    it(`have no item whose key is ${JSON.stringify(orderingKey)}`, async () => {
+      await queue().add("a", { id: "a", orderingKey });
+      await queue().addMany([{ value: "b", id: "b", orderingKey, priority: 0 }]);
+      await stage.cluster.client.txn({ then: [addOperation(queue(), "c", { orderingKey })] });
+      const { runs } = stage.hold({ concurrency: 3 });
+      await stage.settle();
+      expect(runs.map(({ value }) => value)).to.have.members(["a", "b", "c"]);
+      for (const run of runs) run.finish();
+    });
+  }
+
   it("reject a wrong key, and the options that would change the order", async () => {
     await add("a1", "a2");
-    const wrongKeys = ["", 7, null, "ü".repeat(129), "\ud800"].map((orderingKey) => ({ orderingKey }));
+    const wrongKeys = [0, 7, false, "ü".repeat(129), "\ud800"].map((orderingKey) => ({ orderingKey }));
     const times = [{ delay: "0s" }, { at: new Date() }, { delayMs: 5 }, { runAt: new Date() }, { priority: 0 }];
     const beside = [...times, { id: "x", replace: true }, { jobKey: "x" }].map((each) => ({
       ...each,
