@@ -33,7 +33,7 @@ export class RecipeClient extends KeyClient {
 
   constructor(link: ClusterLink) {
     super(link);
-    this.#queues = { client: this, link, deletions: new Deletions(link) };
+    this.#queues = { client: this, link, deletions: new Deletions(link), awaited: new Map() };
     this.#tasks = new TaskRuntime(link);
     this.#channels = { runtime: this.#tasks, publisher: new Publisher(this, link), feed: new RelayFeed(link) };
     setInternalsOf(this, { ...this.#channels, link });

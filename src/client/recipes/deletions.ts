@@ -4,7 +4,7 @@
  * reopens one, which costs more than a lock's writes, so a queue's watch stays open briefly for its next waiter.
  */
 
-import { onAbort } from "../../base/async/abort.ts";
+import { onAbort, unlessAborted } from "../../base/async/abort.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -25,6 +25,15 @@ export interface DeletionQuery {
   matches(deletion: Change): boolean;
   /** Reads whether the wait is over. Called while there is no watch. */
   poll(): Promise<boolean>;
+}
+
+export interface Follower {
+  readonly since: number;
+  readonly signal: AbortSignal;
+  /** Receives whole revisions in rising order. */
+  readonly onRevision: (revision: number, changes: readonly Change[]) => void;
+  /** Reads the keys instead. Called while there is no watch. */
+  readonly poll: () => Promise<void>;
 }
 
 /** A watch takes new queries this long, and stays open for them. */
@@ -60,15 +69,30 @@ export class Deletions {
     try {
       return await this.#watchOf(target, query.since).find(query);
     } catch (cause) {
-      signal.throwIfAborted();
-      if (this.#link.closed) throw new BalsaError("CONNECTION_LOST", "this client is closed");
-      const code = cause instanceof BalsaError ? cause.code : undefined;
-      if (code === "UNAUTHENTICATED") throw cause;
-      if (code === "COMPACTED") return undefined;
-      this.#failures.add(shortageError(cause));
-      await sleep(retryPauseMs, signal, { clock: this.#link.clock, background: true });
+      await this.#onWatchEnded(cause, signal);
       return undefined;
     }
+  }
+
+  /** Passes on all changes below the prefix. Resolves if the caller has to read the keys again, and rejects like `find`. */
+  async follow(prefix: string, { since, signal, onRevision, poll }: Follower): Promise<void> {
+    let unsubscribe = (): void => undefined;
+    const ended = new Promise<unknown>((onEnd) => {
+      const onShortage = (error: BalsaError): void => this.#failures.add(error);
+      unsubscribe = this.#watch.subscribe({ prefix }, since, { onRevision, onShortage, poll, onEnd });
+    });
+    await this.#onWatchEnded(await unlessAborted(ended, signal).finally(unsubscribe), signal);
+  }
+
+  /** Resolves when the caller may read the keys, and throws if that is of no use. */
+  async #onWatchEnded(cause: unknown, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    if (this.#link.closed) throw new BalsaError("CONNECTION_LOST", "this client is closed");
+    const code = cause instanceof BalsaError ? cause.code : undefined;
+    if (code === "UNAUTHENTICATED") throw cause;
+    if (code === "COMPACTED") return;
+    this.#failures.add(shortageError(cause));
+    await sleep(retryPauseMs, signal, { clock: this.#link.clock, background: true });
   }
 
   #watchOf(target: Target, since: number): DeletionWatch {

@@ -33,6 +33,11 @@ export interface QueueKey {
 
 type NewKey = Omit<QueueKey, "fence" | "usesTransactions">;
 
+interface Joining {
+  readonly value: KeyLike;
+  readonly lists: boolean;
+}
+
 export interface Arrival {
   readonly queueKey: QueueKey;
   /** All keys of the queue at the revision of the fence. Undefined if the caller has to list them. */
@@ -46,9 +51,15 @@ const listedKeysMax = 16;
 /** How a proxy that allows a plain put may reject the route of transactions, or their larger body. */
 const refusals: readonly number[] = [403, 405, 413];
 
-/** Creates a queue key. If the cluster allows it, the same request lists the queue. */
-export async function joinQueue(link: ClusterLink, own: NewKey, value: KeyLike, limits: CallOptions): Promise<Arrival> {
-  const arrival = own.cluster.version >= listingClusterVersion ? await putAndList(link, own, value, limits) : undefined;
+/** Creates a queue key. With `lists`, the same request lists the queue if the cluster allows it. */
+export async function joinQueue(
+  link: ClusterLink,
+  own: NewKey,
+  { value, lists }: Joining,
+  limits: CallOptions,
+): Promise<Arrival> {
+  const usesTransactions = own.cluster.version >= listingClusterVersion;
+  const arrival = usesTransactions ? await putAndList(link, own, { value, lists }, limits) : undefined;
   if (arrival !== undefined) return arrival;
   const fence = await putQueueKey(link, own, value, { ...limits, condition: "absent" });
   return { queueKey: { ...own, fence, usesTransactions: false }, queue: undefined };
@@ -58,15 +69,16 @@ export async function joinQueue(link: ClusterLink, own: NewKey, value: KeyLike, 
 async function putAndList(
   link: ClusterLink,
   own: NewKey,
-  value: KeyLike,
+  { value, lists }: Joining,
   limits: CallOptions,
 ): Promise<Arrival | undefined> {
   const { prefix, key, lease } = own;
   checkKey(key);
   checkBytes("the value", value);
+  const listing = lists ? [{ range: { prefix, limit: listedKeysMax, values: false } }] : [];
   const call = transactionRequest({
     if: [{ key, target: "createRevision", op: "=", operand: 0 }],
-    then: [{ put: { key, value, lease: lease.id } }, { range: { prefix, limit: listedKeysMax, values: false } }],
+    then: [{ put: { key, value, lease: lease.id } }, ...listing],
   });
   // A repeat returns the first attempt's list. The key may have been deleted since.
   let mayBeOld = false;

@@ -1,7 +1,7 @@
 /**
  * @module
  * The wait queue behind locks and elections: the oldest keys win. A waiter lists the keys ahead of it, and is admitted
- * once a watch has reported enough of their deletions.
+ * once a watch has reported enough of their deletions. A crowd of one client's waiters shares one view instead.
  */
 
 import { joinSignals } from "../../base/async/abort.ts";
@@ -15,24 +15,30 @@ import type { KeyHead } from "../api/item.ts";
 import { positionOf } from "../api/watch-position.ts";
 import type { CallOptions } from "../call/call.ts";
 import { timeoutMsMax } from "../call/caller.ts";
-import type { ClusterLink } from "../call/cluster-link.ts";
 import type { LockOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, ttlMsOfOptions } from "../check/value.ts";
 import { utf8Of } from "../inspect/key-bytes.ts";
 import type { KeyClient } from "../key-client.ts";
-import { type KeyLike, keyPath, textOf } from "../support/bytes.ts";
+import { type KeyLike, keyPath } from "../support/bytes.ts";
 import { OptionError } from "../support/call-error.ts";
 import { kindPrefixOf } from "../tasks/options.ts";
 import type { Target } from "../tasks/watch-stream.ts";
-import type { Deletions } from "./deletions.ts";
 import { HeldKey } from "./held-key.ts";
-import { joinQueue, type QueueKey } from "./queue-key.ts";
+import { OwnCallers } from "./own-callers.ts";
+import { type Arrival, joinQueue, type QueueKey } from "./queue-key.ts";
+import { listQueue, missingKeyError, stillAheadError } from "./queue-listing.ts";
+import { QueueView, type ViewContext, type WaitLimits } from "./queue-view.ts";
 
 /** What the locks and elections of one client share. */
-export interface QueueContext {
-  readonly client: KeyClient;
-  readonly link: ClusterLink;
-  readonly deletions: Deletions;
+export interface QueueContext extends ViewContext {
+  /** The queues that callers of this client await, by their prefixes. */
+  readonly awaited: Map<string, AwaitedQueue>;
+}
+
+interface AwaitedQueue {
+  readonly callers: OwnCallers;
+  /** Exists from when the callers are a crowd until the last has left. */
+  view?: QueueView;
 }
 
 /** A waiter. Its key is the prefix, the id of its lease, and the suffix. */
@@ -49,6 +55,8 @@ const ttlMsDefault = 10_000;
 const leaveMsMax = 1_000;
 /** Behind a single holder, only this many waiters watch the whole queue, so a longer one adds no cost to a release. */
 const watchersMax = 8;
+/** More callers of one client than this are a crowd. Its view receives every change of the queue, but lists only once. */
+const separateCallersMax = 16;
 
 /** The key prefix of the queue for `name`. The name is escaped, so that no queue's prefix contains another's. */
 export function queuePrefixOf(kind: "lock" | "election", name: string): string {
@@ -59,43 +67,91 @@ export function queuePrefixOf(kind: "lock" | "election", name: string): string {
 }
 
 /** Joins the queue, and resolves when this key is admitted. Leaves the queue if it throws. */
-export async function waitInQueue(
-  context: QueueContext,
-  { prefix, suffix = "", value, holders = 1 }: Entry,
-  options: LockOptions,
-): Promise<HeldKey> {
-  const { client, link, deletions } = context;
+export async function waitInQueue(context: QueueContext, entry: Entry, options: LockOptions): Promise<HeldKey> {
+  const { prefix, suffix = "", value, holders = 1 } = entry;
+  const { client, link, deletions, awaited } = context;
   const { clock } = link;
   const { deadlineMs, callMs, timeoutMs } = timesOf(options, clock.monotonic());
+  if (options.signal?.aborted) throw options.signal.reason;
+  const requestMs = link.timeoutMsOf({ timeoutMs });
   const timeout = new AbortController();
   const onTimeout = (): void =>
     timeout.abort(new BalsaError("TIMEOUT", `still waiting after ${callMs} ms`, "not-applied"));
   const timer = callMs === undefined ? undefined : setResponseTimer(clock, callMs, onTimeout);
   const call = joinSignals([options.signal, timeout.signal]);
+  const queue = awaited.get(prefix) ?? { callers: new OwnCallers(clock) };
+  awaited.set(prefix, queue);
+  const { callers } = queue;
+  const caller = callers.add({ holders, deadlineMs, requestMs });
+  const onFailedRequest = (cause: unknown): never => {
+    if (!call.signal.aborted) callers.onFailedRequest(caller, cause);
+    throw cause;
+  };
   let lease: HeldLease | undefined;
   let cancellation = call;
+  let failure: unknown;
   try {
-    lease = await client.leases.hold(ttlMsOfOptions(options) ?? ttlMsDefault, { signal: call.signal, timeoutMs });
+    await caller.mayGetLease.wait(call.signal);
+    const ttlMs = ttlMsOfOptions(options) ?? ttlMsDefault;
+    lease = await client.leases.hold(ttlMs, { signal: call.signal, timeoutMs }).catch(onFailedRequest);
     // Unless the lease is lost already, the current cluster granted it.
     const own = { prefix, key: `${prefix}${lease.id}${suffix}`, lease, cluster: link.cluster };
     if (!lease.lost.aborted) link.onRecipeLease?.(lease, own.cluster);
     cancellation = joinSignals([lease.lost, call.signal]);
     const { signal } = cancellation;
-    const { queueKey, queue } = await joinQueue(link, own, value, { signal, timeoutMs });
-    for (let known = queue && placeIn(queue, queueKey.fence, queueKey); ; known = undefined) {
-      const place = known ?? (await findPlace(client, queueKey, { signal, timeoutMs }));
-      lease.lost.throwIfAborted();
-      const admittedAt = await advance(context, queueKey, place, { holders, deadlineMs, signal });
-      lease.lost.throwIfAborted();
-      if (admittedAt !== undefined) return new HeldKey(link, deletions, queueKey, admittedAt);
-    }
+    await caller.mayJoin.wait(signal);
+    lease.lost.throwIfAborted();
+    const view = viewOf(context, queue, own);
+    const joining = { value, lists: view === undefined };
+    const arrival = await joinQueue(link, own, joining, { signal, timeoutMs }).catch(onFailedRequest);
+    callers.onJoined(caller);
+    const limits = { holders, deadlineMs, signal, timeoutMs };
+    const admittedAt = await (view?.wait(arrival.queueKey, limits) ?? waitSeparately(context, arrival, limits));
+    lease.lost.throwIfAborted();
+    return new HeldKey(link, deletions, arrival.queueKey, admittedAt);
   } catch (cause) {
-    if (lease !== undefined) await leave(lease, clock, timeoutMs === undefined ? undefined : leaveMsMax);
-    throw cause;
+    failure = cause;
   } finally {
     timer?.cancel();
     cancellation.release();
     call.release();
+    callers.remove(caller);
+    if (callers.size === 0) {
+      awaited.delete(prefix);
+      queue.view?.close();
+    }
+  }
+  if (lease !== undefined) await leave(lease, clock, timeoutMs === undefined ? undefined : leaveMsMax);
+  throw failure;
+}
+
+/** The view for a caller whose lease is of the current cluster. Undefined if the caller waits separately. */
+function viewOf(
+  context: QueueContext,
+  queue: AwaitedQueue,
+  { prefix, cluster }: Pick<QueueKey, "prefix" | "cluster">,
+): QueueView | undefined {
+  if (queue.view === undefined && queue.callers.size <= separateCallersMax) return undefined;
+  if (queue.view?.cluster === cluster) return queue.view;
+  // The waiters of a replaced cluster have lost their leases.
+  queue.view?.close();
+  queue.view = new QueueView(context, prefix, cluster);
+  return queue.view;
+}
+
+/** Resolves with the revision that admits the key. */
+async function waitSeparately(
+  context: QueueContext,
+  { queueKey, queue }: Arrival,
+  limits: WaitLimits,
+): Promise<number> {
+  const { signal, timeoutMs } = limits;
+  for (let known = queue && placeIn(queue, queueKey.fence, queueKey); ; known = undefined) {
+    const place = known ?? (await findPlace(context.client, queueKey, { signal, timeoutMs }));
+    queueKey.lease.lost.throwIfAborted();
+    const admittedAt = await advance(context, queueKey, place, limits);
+    queueKey.lease.lost.throwIfAborted();
+    if (admittedAt !== undefined) return admittedAt;
   }
 }
 
@@ -135,30 +191,17 @@ interface Place {
 
 /** Throws if this key no longer exists. */
 async function findPlace(client: KeyClient, queueKey: QueueKey, limits: CallOptions): Promise<Place> {
-  const { prefix } = queueKey;
-  let page = await client.keysPage({ prefix }, limits);
-  const { revision } = page;
-  const queue = [...page.items];
-  while (page.cursor !== undefined) {
-    page = await client.keysPage({ prefix }, { ...limits, cursor: page.cursor });
-    queue.push(...page.items);
-  }
-  return placeIn(queue, revision, queueKey);
+  const { keys, revision } = await listQueue(client, queueKey.prefix, limits);
+  return placeIn(keys, revision, queueKey);
 }
 
 /** `queue` has all keys at the revision. Throws if this key is not among them. */
-function placeIn(queue: readonly KeyHead[], revision: number, { key, fence, lease }: QueueKey): Place {
-  if (!queue.some((head) => head.createRevision === fence))
-    throw new BalsaError("LEASE_NOT_FOUND", `the key ${key} and lease ${lease.id} no longer exist`);
+function placeIn(queue: readonly KeyHead[], revision: number, queueKey: QueueKey): Place {
+  const { fence } = queueKey;
+  if (!queue.some((head) => head.createRevision === fence)) throw missingKeyError(queueKey);
   const ahead = queue.filter((head) => head.createRevision < fence);
   ahead.sort((one, other) => other.createRevision - one.createRevision);
   return { revision, ahead: ahead.map((head) => head.key) };
-}
-
-interface WaitLimits {
-  readonly holders: number;
-  readonly deadlineMs: number;
-  readonly signal: AbortSignal;
 }
 
 /** Waits for the keys ahead. Returns the revision that admits this key; undefined if the caller must list again. */
@@ -172,8 +215,7 @@ async function advance(
   const remainingMs = deadlineMs - clock.monotonic();
   const [predecessor] = ahead;
   if (predecessor === undefined || ahead.length < holders) return since;
-  if (remainingMs <= 0)
-    throw new BalsaError("TIMEOUT", `${textOf(predecessor)} is still ahead in the queue`, "not-applied");
+  if (remainingMs <= 0) throw stillAheadError(predecessor);
   // A waiter that is far from the front watches a single key, whose deletion usually brings it near.
   // With several holders, any single key may stay while all others leave, so each waiter watches the whole queue.
   // Another program may have put any bytes below the prefix.
