@@ -20,7 +20,6 @@ import type { ClusterLink } from "../client/call/cluster-link.ts";
 import { internalsOf } from "../client/internals.ts";
 import type { FollowedMap } from "../client/recipes/follow.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { detached } from "../client/support/async-context.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 
 /** A provider of OpenFeature with its life cycle and events. */
@@ -117,7 +116,9 @@ class BalsaFlagProvider implements FlagProvider {
   }
 
   async #load(signal: AbortSignal): Promise<void> {
-    const flags = (await detached(() => this.#client.follow<JsonValue>(this.#prefix))) as FollowedMap<JsonValue>;
+    const flags = (await this.#link.detached(() =>
+      this.#client.follow<JsonValue>(this.#prefix),
+    )) as FollowedMap<JsonValue>;
     if (signal.aborted) return flags.close();
     this.#flags = flags;
     this.#holdProcess(signal);

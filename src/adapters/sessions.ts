@@ -35,7 +35,7 @@ export class Sessions {
     this.#prefix = prefix;
     this.#entries = new Entries(client, prefix);
     this.#expiries = new RecentExpiries(clockOf(client));
-    this.#updater = new Updater({
+    this.#updater = new Updater(client, {
       read: (id) => this.#read(id),
       write: (entry, condition) => this.#write(entry, condition),
       now: () => clockOf(client).now(),

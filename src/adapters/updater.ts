@@ -5,7 +5,8 @@
  */
 
 import { BalsaError } from "../base/errors/balsa-error.ts";
-import { drainShared } from "../client/support/async-context.ts";
+import { detachedOf } from "../client/internals.ts";
+import { drainShared, type RunInContext } from "../client/support/async-context.ts";
 import type { Entry } from "./entries.ts";
 
 /** Returns the new entry, or `current` to leave it. It may be called again after a conflict. */
@@ -25,13 +26,15 @@ interface Update<Value> {
 }
 
 export class Updater<Value> {
+  readonly #detached: RunInContext;
   readonly #store: UpdaterStore<Value>;
   /** For each entry with an attempt in flight, the updates that wait for the next attempt. */
   readonly #waiting = new Map<string, Update<Value>[]>();
   /** The highest revision that a failed write expected. Such a write may still apply, until its entry is written. */
   #doubtfulRevision = 0;
 
-  constructor(store: UpdaterStore<Value>) {
+  constructor(client: object, store: UpdaterStore<Value>) {
+    this.#detached = detachedOf(client);
     this.#store = store;
   }
 
@@ -57,7 +60,7 @@ export class Updater<Value> {
         else for (const { reject } of batch) reject(cause);
       }
     };
-    await drainShared(waiting, writeNext, () => this.#waiting.delete(name));
+    await drainShared(this.#detached, waiting, writeNext, () => this.#waiting.delete(name));
   }
 
   /** Applies the updates in order, as if each had written alone, and writes the result. Returns those that applied. */

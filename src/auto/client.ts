@@ -6,6 +6,7 @@
 import { NodeAgents } from "../base/tls/node-agents.ts";
 import { BalsaClient } from "../client/balsa-client.ts";
 import type { CallHooks } from "../client/call/call.ts";
+import { Batcher } from "../client/transport/batcher.ts";
 import { closeIdle, NodeTransport, send } from "../client/transport/node-transport.ts";
 import type { Transport } from "../client/transport/transport.ts";
 import type { LocalPort } from "../cluster/host/local-port.ts";
@@ -44,11 +45,13 @@ async function certificateTransport(options: NodeOptions): Promise<Transport> {
   const credentials = await NodeCredentials.read({ ...options, log: () => undefined }, { admitsAnyNode: true });
   credentials.watch(() => undefined);
   const agents = new NodeAgents((port) => credentials.of(port), { keepAlive: true });
+  const batcher = new Batcher((request) => send(request, agents.agent));
   return {
     protocols: ["https:"],
-    request: (request) => send(request, agents.agent),
-    closeIdle: (endpoint) => closeIdle(endpoint, agents.agent),
+    request: (request) => batcher.request(request),
+    closeIdle: (endpoint, silentSinceMs) => closeIdle(endpoint, agents.agent, silentSinceMs),
     close() {
+      batcher.close();
       agents.close();
       credentials.close();
     },

@@ -6,7 +6,7 @@
 import { formatAddress, parseDialledAddress } from "../base/address/address.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { messageOf } from "../base/errors/caught.ts";
-import { detached } from "../client/support/async-context.ts";
+import { untraced } from "../client/support/async-context.ts";
 import { describeValue } from "../cluster/options/expectation.ts";
 import { resolvePeers } from "./dns.ts";
 import { type ListState, newList, recordRead } from "./loop/list.ts";
@@ -112,7 +112,7 @@ export class PeerList {
     const source = this.#source;
     if (source.kind === "list") return;
     try {
-      const pending = source.kind === "dns" ? detached(() => resolvePeers(source.host, source.port)) : source.read();
+      const pending = source.kind === "dns" ? untraced(() => resolvePeers(source.host, source.port)) : source.read();
       recordRead(this.state, { addresses: normalizeList(await withTimeout(pending)) }, performance.now());
       this.#cause = null;
     } catch (cause) {

@@ -6,6 +6,7 @@
 import { type Clock, systemClock } from "../base/async/clock.ts";
 import type { ClusterLink } from "./call/cluster-link.ts";
 import type { ChannelContext } from "./recipes/channel/channel.ts";
+import { type RunInContext, untraced } from "./support/async-context.ts";
 import { badRequest } from "./support/call-error.ts";
 
 export interface ClientInternals extends ChannelContext {
@@ -27,4 +28,9 @@ export function internalsOf(client: object): ClientInternals {
 /** The client's clock, or the system's for an object that is no client, such as a test double. */
 export function clockOf(client: object): Clock {
   return byClient.get(client)?.link.clock ?? systemClock;
+}
+
+/** Runs the client's shared work. A test double has no context of its own. */
+export function detachedOf(client: object): RunInContext {
+  return byClient.get(client)?.link.detached ?? untraced;
 }

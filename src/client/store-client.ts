@@ -20,7 +20,7 @@ import { checkCallOptions, checkSnapshotOptions } from "./check/call-options.ts"
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
 import { checkName } from "./check/value.ts";
 import { RecipeClient } from "./recipe-client.ts";
-import { detached } from "./support/async-context.ts";
+import { untraced } from "./support/async-context.ts";
 import { isPlain, runCall } from "./support/call-error.ts";
 import type { Transport } from "./transport/transport.ts";
 
@@ -42,7 +42,7 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
   /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
   constructor(options: ClientOptions, transport: Transport, hooks: CallHooks = {}, platform: Platform = {}) {
     checkClientOptions(options);
-    const caller = detached(() => createCaller(options, transport, hooks));
+    const caller = untraced(() => createCaller(options, transport, hooks));
     const { session = false, repeatWrites = true } = options;
     const link = new ClusterLink(caller, { session, repeatWrites, ...platform });
     super(link);

@@ -85,7 +85,7 @@ export function throttlerStorage(client: StoreClient, options?: ThrottlerStorage
     throw badRequest(`throttlerStorage: passOnError is ${formatValue(passOnError)}, and has to be true or false`);
   const clock = clockOf(client);
   let warnedMs = Number.NEGATIVE_INFINITY;
-  const updater = new Updater<Usage>({
+  const updater = new Updater<Usage>(client, {
     now: () => clock.now(),
     async read(name) {
       const item = await client.get(name, { timeoutMs });

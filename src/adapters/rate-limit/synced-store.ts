@@ -12,7 +12,6 @@ import type { ClusterLink } from "../../client/call/cluster-link.ts";
 import { queryOf, rangePairs } from "../../client/call/range.ts";
 import { internalsOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
-import { detached } from "../../client/support/async-context.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import { claimOn, untilReplaced } from "../../client/support/claims.ts";
 import { warnOnce } from "../../client/support/warn.ts";
@@ -64,7 +63,7 @@ export class BalsaSyncedRateLimitStore implements Store {
     this.#windows.setLength(windowMs);
     if (this.#intervalMs >= windowMs)
       warnOnce("rateLimitStore: syncEvery is not shorter than windowMs, so few counts reach other instances");
-    void this.#follow();
+    void this.#link.detached(() => this.#follow());
   }
 
   async get(key: string): Promise<ClientRateLimitInfo | undefined> {
@@ -107,7 +106,7 @@ export class BalsaSyncedRateLimitStore implements Store {
   #startSyncing(): void {
     if (this.#isSyncing || this.#link.closed) return;
     this.#isSyncing = true;
-    void detached(() => this.#syncWhilePending());
+    void this.#link.detached(() => this.#syncWhilePending());
   }
 
   /** Never rejects. An idle store has no timer. */

@@ -34,7 +34,7 @@ export class VariableWindowStore {
     this.#options = options;
     this.#clock = clockOf(client);
     this.#folder = `${prefix}variable/`;
-    this.#updater = new Updater<Windows>({
+    this.#updater = new Updater<Windows>(client, {
       now: () => this.#clock.now(),
       read: (name) => this.#read(name),
       async write({ name, value }, { modRevision }) {

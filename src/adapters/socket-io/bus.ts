@@ -7,6 +7,7 @@ import type { Clock } from "../../base/async/clock.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type ChannelContext, warnOfGap } from "../../client/recipes/channel/channel.ts";
 import { Receiver } from "../../client/recipes/channel/receiver.ts";
+import type { RunInContext } from "../../client/support/async-context.ts";
 import { warn } from "../../client/support/warn.ts";
 import type { Task } from "../../client/tasks/task.ts";
 import { decodeMessage, type Envelope, encodeMessage } from "./codec.ts";
@@ -26,6 +27,7 @@ export interface Member {
 
 export class Bus {
   readonly clock: Clock;
+  readonly detached: RunInContext;
   readonly #context: ChannelContext;
   readonly #key: string;
   readonly #isDurable: boolean;
@@ -42,6 +44,7 @@ export class Bus {
 
   constructor(context: ChannelContext, key: string, isDurable: boolean) {
     this.clock = context.runtime.link.clock;
+    this.detached = context.runtime.link.detached;
     this.#context = context;
     this.#key = key;
     this.#isDurable = isDurable;

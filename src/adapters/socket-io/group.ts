@@ -12,7 +12,6 @@
 import { joinSignals, onAbort, unlessAborted } from "../../base/async/abort.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
-import { detached } from "../../client/support/async-context.ts";
 import type { Bus, Member } from "./bus.ts";
 import {
   anonymous,
@@ -84,7 +83,7 @@ export class Group implements Member {
     this.#bus = config.bus;
     this.#bus.join(config.name, this);
     this.#announce();
-    this.#timer = detached(() => this.#bus.clock.setTimer(tickMs, () => this.#tick())).unref();
+    this.#timer = this.#bus.detached(() => this.#bus.clock.setTimer(tickMs, () => this.#tick())).unref();
     if (config.main !== undefined) return;
     this.#registration = config.registry.register(this.uid, (cause) => this.#bus.warnOfLoss(cause));
     void this.#discover();

@@ -10,7 +10,6 @@ import type { BalsaClient } from "../../client/balsa-client.ts";
 import { expectStatus } from "../../client/call/cluster-link.ts";
 import { internalsOf } from "../../client/internals.ts";
 import { giveBackItems, layoutOfWorker } from "../../client/recipes/queue/orphans.ts";
-import { detached } from "../../client/support/async-context.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import type { LeaseFiles, ListedLease } from "./lease-files.ts";
 
@@ -40,7 +39,7 @@ export async function startReleasing(client: BalsaClient, files: LeaseFiles): Pr
     for (;;) {
       await sleep(files.hasOthers ? sweepMs : loneSweepMs, link.closing, { background: true });
       if (link.closed) return;
-      await detached(sweep);
+      await link.detached(sweep);
     }
   });
   await sleep(firstSweepMsMax, undefined, { until: first });

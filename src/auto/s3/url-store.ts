@@ -5,7 +5,7 @@
 
 import { sharedLookup } from "../../base/dns/lookup.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { detached } from "../../client/support/async-context.ts";
+import { untraced } from "../../client/support/async-context.ts";
 import type { Variables } from "../../cluster/options/variables.ts";
 import { packageRequire } from "../../cluster/package-files.ts";
 import type { BackupStore } from "../backups/options.ts";
@@ -56,6 +56,6 @@ function connect(): S3 {
   const client = new sdk.S3Client({ forcePathStyle: usesPathStyle(process.env), requestHandler });
   // Backups stay out of the trace of the call that has started the instance.
   const send = client.send.bind(client);
-  client.send = ((...values: Parameters<typeof send>) => detached(() => send(...values))) as typeof send;
+  client.send = ((...values: Parameters<typeof send>) => untraced(() => send(...values))) as typeof send;
   return { sdk, client };
 }

@@ -81,6 +81,7 @@ export class FrameReader {
 
 const keyTarget = /^\/key\/[!"$-~]+$/;
 const incrementTarget = /^\/increment\/[!"$-~]+$/;
+const keepAliveTarget = /^\/lease\/[\w%-]+\/keepalive$/;
 /** A header value that HTTP would carry unchanged. */
 export const plainHeaderValue: RegExp = /^[!-~](?:[ -~]*[!-~])?$/;
 /** `Host` and `Authorization` are absent: those of the batch apply to all its requests. */
@@ -96,6 +97,10 @@ const headerNames: ReadonlySet<string> = new Set([
 ]);
 
 export function isBatchRoute(method: string, target: string): boolean {
+  return isKeyRoute(method, target) || (method === "POST" && keepAliveTarget.test(target));
+}
+
+export function isKeyRoute(method: string, target: string): boolean {
   if (method === "POST") return incrementTarget.test(target);
   return (method === "GET" || method === "PUT" || method === "DELETE") && keyTarget.test(target);
 }

@@ -17,6 +17,8 @@ interface RequestLookupOptions {
   readonly patienceMs?: number | undefined;
   /** Whether the process may exit while the lookup waits for its turn. */
   readonly background?: boolean;
+  /** Whether only this request may use a last address. Its connection then takes no other before the lookup has ended. */
+  readonly isUrgent?: boolean;
 }
 
 /** Pass `lookup` as the request's option, and the request to `attach`. */
@@ -60,9 +62,20 @@ export class RequestLookup {
   #verify(fresh: Promise<Found>, repeat: () => Promise<Found>): void {
     const [agent, request] = [this.#agent, this.#request];
     if (agent === undefined || request === undefined) return;
-    if (request.socket) verify(request.socket, agent, fresh, repeat);
-    else request.once("socket", (socket) => verify(socket, agent, fresh, repeat));
+    const onSocket = (socket: Socket): void => {
+      verify(socket, agent, fresh, repeat);
+      if (this.#options.isUrgent === true) closeWhenFreeUntil(fresh, socket);
+    };
+    if (request.socket) onSocket(request.socket);
+    else request.once("socket", onSocket);
   }
+}
+
+function closeWhenFreeUntil(fresh: Promise<Found>, socket: Socket): void {
+  const close = (): void => void socket.destroy();
+  socket.prependOnceListener("free", close);
+  const spare = (): void => void socket.off("free", close);
+  fresh.then(spare, spare);
 }
 
 /** While DNS fails, the lookup is repeated for as long as the connection is open. */

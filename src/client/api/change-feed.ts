@@ -9,7 +9,7 @@ import { type ClusterLink, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { type EventReader, readEvents, type WatchRequest } from "../call/read-events.ts";
 import type { WatchOptions } from "../check/call-options.ts";
-import { bindContext, detached } from "../support/async-context.ts";
+import { bindContext, captureForBackground } from "../support/async-context.ts";
 import { withCallName } from "../support/call-error.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";
@@ -49,6 +49,8 @@ export class ChangeFeed {
   readonly #link: ClusterLink;
   readonly #options: FeedOptions;
   readonly #position: WatchPosition;
+  /** The context of the call that has opened the feed. */
+  readonly #inBackground = captureForBackground();
   readonly #cancellation = new AbortController();
   #unsubscribe: () => void = () => undefined;
   /** The cluster that `#position` refers to; undefined until the feed has a position. */
@@ -152,7 +154,7 @@ export class ChangeFeed {
       },
     };
     // A stream ends by being cut, which a trace would show as a failure.
-    return detached(() => readEvents(this.#link, this.#cancellation.signal, reader));
+    return this.#inBackground(() => readEvents(this.#link, this.#cancellation.signal, reader));
   }
 
   #request(): WatchRequest {
@@ -168,7 +170,9 @@ export class ChangeFeed {
     this.#renewedAtMs = nowMs;
     const request = this.#request();
     const headers = { accept: "text/event-stream", ...request.headers };
-    detached(() => this.#link.openRead({ ...request, headers, signal: this.#cancellation.signal, background: true }))
+    this.#inBackground(() =>
+      this.#link.openRead({ ...request, headers, signal: this.#cancellation.signal, background: true }),
+    )
       .then((stream) => stream.close())
       // A failure that matters recurs when the feed reads on.
       .catch(() => undefined);

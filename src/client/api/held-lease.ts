@@ -10,7 +10,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import { type Call, type CallOptions, idempotent } from "../call/call.ts";
 import { warnOfCallback } from "../check/arguments.ts";
-import { detached } from "../support/async-context.ts";
+import { captureForBackground } from "../support/async-context.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { withoutCall } from "../support/call-error.ts";
 
@@ -32,7 +32,7 @@ export interface LeaseCalls {
 
 /** A late keep-alive loses its lease, so it waits neither for other calls nor for a silent connection. */
 export function keepAliveCall(leasePath: string): Call {
-  return { method: "POST", path: `${leasePath}/keepalive`, retryPolicy: idempotent, urgent: true, isHedged: true };
+  return { method: "POST", path: `${leasePath}/keepalive`, retryPolicy: idempotent, urgent: true, isKeepAlive: true };
 }
 
 /** Keep-alives per TTL: enough that a few failures in a row do not lose the lease. */
@@ -53,6 +53,8 @@ export class HeldLease implements AsyncDisposable {
   readonly #requests: LeaseCalls;
   readonly #clock: Clock;
   readonly #lost = new AwaitedSignal(() => this.#loseIfExpired());
+  /** The context of the call that has granted the lease. */
+  readonly #inBackground = captureForBackground();
   readonly #calls = new AbortController();
   #validUntilMs: number;
   #ended = false;
@@ -109,7 +111,7 @@ export class HeldLease implements AsyncDisposable {
 
   /** For Balsa's own use: like `release`, but neither the caller nor the process waits for the revocation. */
   static releaseInBackground(lease: HeldLease): void {
-    detached(() => lease.#release({ background: true })).catch(() => undefined);
+    lease.#inBackground(() => lease.#release({ background: true })).catch(() => undefined);
   }
 
   async #release(options: Pick<Call, "background">): Promise<void> {
@@ -132,7 +134,7 @@ export class HeldLease implements AsyncDisposable {
   #scheduleKeepAlive(sentAtMs: number): void {
     const everyMs = Math.min(this.ttlMs / keepAlivesPerTtl, keepAliveMsMax);
     const waitMs = Math.max(0, everyMs - Math.floor(this.#clock.monotonic() - sentAtMs));
-    this.#keepAliveTimer = detached(() => this.#clock.setTimer(waitMs, () => void this.#keepAlive())).unref();
+    this.#keepAliveTimer = this.#clock.setTimer(waitMs, () => void this.#inBackground(() => this.#keepAlive())).unref();
   }
 
   async #keepAlive(): Promise<void> {

@@ -38,10 +38,10 @@ export interface Call extends CallOptions {
   /** Whether the call bypasses the client's concurrency limit, because a delay would do harm. Default false. */
   readonly urgent?: boolean | undefined;
   /**
-   * Whether copies of an attempt are sent while it has no response. Only for small calls that may be applied any number
-   * of times, and never for streams. Default false.
+   * Whether it renews a lease. It may be applied any number of times, so copies of an attempt are sent while it has no
+   * response. Default false.
    */
-  readonly isHedged?: boolean | undefined;
+  readonly isKeepAlive?: boolean | undefined;
   /** Whether the node holds the request until something else has happened, as with `minRevision`. Default false. */
   readonly waits?: boolean | undefined;
   /** Called when every endpoint has failed, before the pause that precedes the next round. */

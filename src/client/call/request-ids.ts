@@ -9,7 +9,6 @@
  */
 
 import { type Clock, systemClock } from "../../base/async/clock.ts";
-import { detached } from "../support/async-context.ts";
 
 /** The size of a session's window in the cluster. */
 export const sessionNumbersMax = 4096;
@@ -118,7 +117,7 @@ export class RequestIds {
     const session = this.#session;
     if (session?.isOpen === true) return { kind: "numbered", session, number: session.assign() };
     this.#keyedWrites += 1;
-    if (this.#keyedWrites >= keyedWritesMin) void detached(() => this.#open());
+    if (this.#keyedWrites >= keyedWritesMin) void this.#open();
     return withGeneratedKey();
   }
 

@@ -57,6 +57,8 @@ interface AttemptOptions extends Timeouts {
   readonly deadline: number;
   /** From the result of the call's previous attempt. */
   readonly repeat: Repeat | undefined;
+  /** Whether another request of the attempt has ended it. */
+  readonly isOvertaken?: () => boolean;
 }
 
 /** Requests another attempt at the same endpoint, without a pause. The failed one may still have been applied. */
@@ -69,7 +71,7 @@ export interface Repeat {
 
 type Sent<A> = AttemptResult<A> & { readonly repeat?: Repeat };
 
-/** Only probes were sent. They took time, so the attempt has to start again. */
+/** The attempt has no result, for example because only probes were sent. They took time, so it has to start again. */
 interface Postponed {
   readonly kind: "postponed";
 }
@@ -92,24 +94,27 @@ export class Sender {
     this.#hedger = new Hedger(clock);
   }
 
-  /** The hedges of a hedged call go to all endpoints in turn, starting with the next one. */
+  /** The hedges of a keep-alive go to all endpoints in turn, starting with the next one. */
   attempt<A extends AnyResponse>(
     endpoint: URL,
     call: AuthorizedCall,
     options: AttemptOptions,
     send: Send<A>,
   ): Promise<Sent<A> | Postponed> {
-    if (call.isHedged !== true) return this.#attempt(endpoint, call, options, send);
+    if (call.isKeepAlive !== true) return this.#attempt(endpoint, call, options, send);
+    let sentAtMs = performance.now();
     return this.#hedger.run({
       deadline: options.deadline,
       signal: call.signal,
       send: (signal) => this.#attempt(endpoint, { ...call, signal }, options, send),
-      sendHedge: async (signal, number, remainingMs) => {
+      sendHedge: async ({ signal, number, remainingMs, isOvertaken }) => {
         const { urls } = this.#endpoints;
         const next = urls[(urls.findIndex(({ href }) => href === endpoint.href) + number) % urls.length] ?? endpoint;
-        this.#options.transport.closeIdle?.(next);
-        const timeouts = { ...options, attemptMs: remainingMs, remainingMs };
-        const result = await this.#attempt(next, { ...call, signal }, timeouts, send);
+        this.#options.transport.closeIdle?.(next, sentAtMs);
+        sentAtMs = performance.now();
+        const own = { ...options, attemptMs: remainingMs, remainingMs, isOvertaken };
+        // The first request keeps the process alive, and a hedge may outlast it.
+        const result = await this.#attempt(next, { ...call, signal, background: true }, own, send);
         return result.kind === "responded" && !isTransient(result.error) ? result : undefined;
       },
     });
@@ -134,7 +139,10 @@ export class Sender {
     const sentTo = this.#options.clusters.current;
     let result: AttemptResult<A>;
     try {
-      result = this.#onResponse(endpoint, sent, await this.request(endpoint, sent, options, send), sentTo);
+      const response = await this.request(endpoint, sent, options, send);
+      // The client stays with the endpoint that responded first.
+      if (options.isOvertaken?.() === true) return { kind: "postponed" };
+      result = this.#onResponse(endpoint, sent, response, sentTo);
     } catch (cause) {
       result = await this.#onFailure(endpoint, sent, cause);
     }
@@ -278,7 +286,7 @@ export class Sender {
     { attemptMs, remainingMs, limitsLookup }: Timeouts,
     send: Send<A>,
   ): Promise<A> {
-    const { method, path, headers, body, retryPolicy, signal, background } = call;
+    const { method, path, headers, body, retryPolicy, signal, background, isKeepAlive } = call;
     signal?.throwIfAborted();
     if (leavesPrefix(endpoint, path))
       throw new BalsaError("BAD_REQUEST", `the .. segments of the key would lead out of ${baseOf(endpoint)}/`);
@@ -300,6 +308,7 @@ export class Sender {
       limitsLookup,
       signals: [signal, this.#options.closing],
       background,
+      isKeepAlive,
       waits: call.waits === true || (call.minRevision ?? 0) > 0,
     };
     try {

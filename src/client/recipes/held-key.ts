@@ -14,7 +14,6 @@ import { type Compare, transactionRequest, transactionResultOf } from "../api/tr
 import { type Call, isTransient } from "../call/call.ts";
 import { type ClusterLink, expectJson, storeRevisionOf } from "../call/cluster-link.ts";
 import { hasCode } from "../call/response.ts";
-import { detached } from "../support/async-context.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { keyPath } from "../support/bytes.ts";
 import { retryPauseMs } from "../tasks/requests.ts";
@@ -44,10 +43,12 @@ export class HeldKey {
     this.#link = link;
     const { lost } = queueKey.lease;
     this.#unsubscribe = onAbort(lost, () => this.#lose(lost.reason));
-    detached(() => this.#watchKey(deletions, since)).catch((cause: unknown) => {
-      // After any other failure, such as a missing permission or a closed client, the lease still counts.
-      if (cause instanceof BalsaError && cause.code === "UNAUTHENTICATED") this.#giveUp(cause);
-    });
+    link
+      .detached(() => this.#watchKey(deletions, since))
+      .catch((cause: unknown) => {
+        // After any other failure, such as a missing permission or a closed client, the lease still counts.
+        if (cause instanceof BalsaError && cause.code === "UNAUTHENTICATED") this.#giveUp(cause);
+      });
   }
 
   get lost(): AbortSignal {

@@ -43,32 +43,58 @@ export function bindContext<Values extends unknown[], T>(callback: (...values: V
   return (...values) => runInContext(() => callback(...values));
 }
 
-/** No platform offers an empty context. The nearest is the one in which the program has loaded Balsa. */
-const inLoadContext = captureContext();
+interface TraceContext {
+  getValue(key: symbol): unknown;
+  deleteValue(key: symbol): TraceContext;
+}
+
+/** What `@opentelemetry/api` registers, so that all its copies in a process share one context. */
+interface OpenTelemetry {
+  readonly context?: { active(): TraceContext; with<T>(context: TraceContext, callback: () => T): T };
+}
+
+const openTelemetryKey = Symbol.for("opentelemetry.js.api.1");
+const spanKey = Symbol.for("OpenTelemetry Context Key SPAN");
+
+/** Calls `start` in the current context, without OpenTelemetry's span: background requests would outlast or fail it. */
+export function untraced<T>(start: () => T): T {
+  return runOrCall((callback) => {
+    const manager = (globalThis as { [openTelemetryKey]?: OpenTelemetry })[openTelemetryKey]?.context;
+    const active = manager?.active();
+    if (manager === undefined || active?.getValue(spanKey) === undefined) return callback();
+    return manager.with(active.deleteValue(spanKey), callback);
+  }, start);
+}
 
 /**
- * Starts work that callers share, or that outlasts its caller, outside the caller's context. Otherwise its requests
- * would join the caller's trace, and keep the caller's stores in memory.
+ * Captures the caller's context for background work, which then runs `untraced`. A watch or a lease captures that of its
+ * own call. Work that callers share runs in the context in which its client was created, and so acts for none of them.
  */
-export function detached<T>(start: () => T): T {
+export function captureForBackground(): RunInContext {
+  const runInContext = captureContext();
+  return (start) => runOrCall(runInContext, () => untraced(start));
+}
+
+/** Calls `start` directly if `run` fails before it, as Cloudflare Workers do for the context of another request. */
+function runOrCall<T>(run: RunInContext, start: () => T): T {
   let hasStarted = false;
   try {
-    return inLoadContext(() => {
+    return run(() => {
       hasStarted = true;
       return start();
     });
   } catch (cause) {
     if (hasStarted) throw cause;
-    // Cloudflare Workers reject the context of another request, such as the one that has loaded Balsa.
     return start();
   }
 }
 
 /**
  * Calls `step` until `queue` is empty. The first step serves the caller, and runs in its context. The others serve
- * later callers, and are detached. `onEmpty` is called before anything else can be queued.
+ * later callers, and run in `detached`. `onEmpty` is called before anything else can be queued.
  */
 export async function drainShared(
+  detached: RunInContext,
   queue: readonly unknown[],
   step: () => Promise<void>,
   onEmpty: () => void,

@@ -20,7 +20,6 @@ import {
 import { type Call, isTransient } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus } from "../call/cluster-link.ts";
 import { checkTransaction } from "../check/transaction.ts";
-import { detached } from "../support/async-context.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 
 const requestsMax = 8;
@@ -98,7 +97,7 @@ export class TaskRequests {
     const { link } = this;
     while (!link.closed) {
       try {
-        const response = await detached(() => this.sendInBackground(request, "write"));
+        const response = await link.detached(() => this.sendInBackground(request, "write"));
         if (response.status >= 400) expectStatus(response, 200);
         return;
       } catch (cause) {

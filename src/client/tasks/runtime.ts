@@ -55,7 +55,7 @@ export class TaskRuntime extends TaskRequests {
    */
   start(label: string, options: TaskOptions, attempt: Attempt): Task {
     if (this.#isClosing) throw new BalsaError("UNREACHABLE", `${label}: this client is closed`, "not-applied");
-    const task = new TaskContext(label, options, this.link.clock, this.#pacer);
+    const task = new TaskContext(label, options, this.link, this.#pacer);
     this.#tasks.add(task);
     const claim = this.#claim(label);
     const ended = task.start(claim === undefined ? attempt : this.#takeOver(label, task, claim, attempt));

@@ -10,7 +10,6 @@ import { HeldLease, keepAliveCall, type LeaseCalls } from "../api/held-lease.ts"
 import { type Transaction, transactionRequest } from "../api/transaction.ts";
 import { expectJson, jsonBody } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { detached } from "../support/async-context.ts";
 import type { TaskRequests } from "./requests.ts";
 
 export interface LeaseShare {
@@ -50,7 +49,7 @@ export class SharedLease {
 
   constructor(requests: TaskRequests, ttlMs: number) {
     this.#requests = requests;
-    this.#granting = detached(() => this.#grant(ttlMs));
+    this.#granting = requests.link.detached(() => this.#grant(ttlMs));
   }
 
   get isUsable(): boolean {

@@ -10,7 +10,6 @@
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
-import { detached } from "../support/async-context.ts";
 import { WatchShortage } from "./watch-shortage.ts";
 import { idOf, type Subscriber, type Subscription, type Target, WatchStream } from "./watch-stream.ts";
 
@@ -43,7 +42,7 @@ export class SharedWatch {
 
   constructor(link: ClusterLink) {
     this.#link = link;
-    this.#shortage = new WatchShortage(link.clock);
+    this.#shortage = new WatchShortage(link);
   }
 
   /**
@@ -84,7 +83,7 @@ export class SharedWatch {
       end: (cause) => {
         if (!isActive) return;
         cancel();
-        void detached(() => Promise.resolve().then(() => subscriber.onEnd(cause)));
+        void this.#link.detached(() => Promise.resolve().then(() => subscriber.onEnd(cause)));
       },
     };
     this.#waiting.add(subscription);
@@ -114,7 +113,7 @@ export class SharedWatch {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    void detached(async () => {
+    void this.#link.detached(async () => {
       // Not `queueMicrotask`, which the fake timers of Jest replace.
       await Promise.resolve();
       this.#isScheduled = false;

@@ -8,7 +8,8 @@ import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Compare } from "../api/transaction.ts";
-import { captureContext, detached, type RunInContext } from "../support/async-context.ts";
+import type { ClusterLink } from "../call/cluster-link.ts";
+import { captureContext, type RunInContext } from "../support/async-context.ts";
 import { refreshBeforeReads } from "../support/awaited-signal.ts";
 import { FailureLog, type Occasion } from "../support/failure-log.ts";
 import { abortError, isAbortOf } from "./abort-error.ts";
@@ -72,11 +73,18 @@ export class TaskContext {
   readonly label: string;
   readonly #options: TaskOptions;
   readonly #clock: Clock;
+  readonly #detached: RunInContext;
   readonly #stopping = new AbortController();
   readonly #failures: FailureLog;
   #ended: Promise<void> = Promise.resolve();
 
-  constructor(label: string, options: TaskOptions, clock: Clock, pacer: Pacer) {
+  constructor(
+    label: string,
+    options: TaskOptions,
+    { clock, detached }: Pick<ClusterLink, "clock" | "detached">,
+    pacer: Pacer,
+  ) {
+    this.#detached = detached;
     this.pacer = pacer;
     this.signal = this.#stopping.signal;
     this.label = label;
@@ -89,7 +97,7 @@ export class TaskContext {
   start(attempt: (task: TaskContext) => Promise<void>): Promise<void> {
     const hold = this.#clock.setTimer(Number.POSITIVE_INFINITY, () => undefined);
     onAbort(this.signal, () => hold.cancel());
-    this.#ended = detached(() => this.#loop(attempt));
+    this.#ended = this.#detached(() => this.#loop(attempt));
     return this.#ended;
   }
 

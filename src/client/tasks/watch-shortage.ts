@@ -4,10 +4,10 @@
  * and reports the cause. One poll is in flight at a time, so that a node at its limit does not get a flood of reads.
  */
 
-import type { Clock, ClockTimer } from "../../base/async/clock.ts";
+import type { ClockTimer } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { detached } from "../support/async-context.ts";
+import type { ClusterLink } from "../call/cluster-link.ts";
 import type { Subscriber } from "./watch-stream.ts";
 
 /** Time is counted in ticks, so that a blocked thread is not taken for a shortage. */
@@ -23,7 +23,7 @@ const pauseMsMax = 5_000;
 type Waiter = Pick<Subscriber, "onShortage" | "poll">;
 
 export class WatchShortage {
-  readonly #clock: Clock;
+  readonly #link: ClusterLink;
   readonly #effect: string | undefined;
   /** `ticks` counts from the start of the subscriber's shortage, or from its last report. */
   readonly #waits = new Map<Waiter, { ticks: number; isReported: boolean }>();
@@ -33,8 +33,8 @@ export class WatchShortage {
   #pollFromMs = 0;
 
   /** `effect`: see `shortageError`. */
-  constructor(clock: Clock, effect?: string) {
-    this.#clock = clock;
+  constructor(link: ClusterLink, effect?: string) {
+    this.#link = link;
     this.#effect = effect;
   }
 
@@ -56,7 +56,7 @@ export class WatchShortage {
   }
 
   #startTimer(): ClockTimer {
-    return detached(() => this.#clock.setTimer(tickMs, () => this.#tick())).unref();
+    return this.#link.detached(() => this.#link.clock.setTimer(tickMs, () => this.#tick())).unref();
   }
 
   #tick(): void {
@@ -70,11 +70,11 @@ export class WatchShortage {
       wait.isReported = true;
       subscriber.onShortage(shortageError(cause, this.#effect));
     }
-    if (this.#clock.monotonic() >= this.#pollFromMs) void this.#poll();
+    if (this.#link.clock.monotonic() >= this.#pollFromMs) void this.#poll();
   }
 
   async #poll(): Promise<void> {
-    const startedMs = this.#clock.monotonic();
+    const startedMs = this.#link.clock.monotonic();
     this.#pollFromMs = Number.POSITIVE_INFINITY;
     for (const subscriber of [...this.#waits.keys()]) {
       try {
@@ -83,7 +83,7 @@ export class WatchShortage {
         // The shortage is reported already, and the next round tries again.
       }
     }
-    const nowMs = this.#clock.monotonic();
+    const nowMs = this.#link.clock.monotonic();
     this.#pollFromMs = nowMs + Math.min(nowMs - startedMs, pauseMsMax);
   }
 }

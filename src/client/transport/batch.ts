@@ -5,11 +5,17 @@
 
 import { systemClock } from "../../base/async/clock.ts";
 import {
+  batchBytesMax,
   batchPath,
+  batchRequestsMax,
   batchType,
   encodeFrames,
   type Frame,
   FrameReader,
+  frameBodyBytesMax,
+  frameHeadBytesMax,
+  isBatchHeader,
+  isBatchRoute,
   sendAloneStatus,
   sizeOf,
 } from "../../base/batch/frames.ts";
@@ -21,8 +27,24 @@ import { Cancellation, TransportError, type TransportRequest, type TransportResp
 
 export type Send = (request: TransportRequest) => Promise<TransportResponse>;
 
+/** After a batch has failed, requests to its endpoint go singly for this long: a proxy may block the route. */
+export const pauseMs = 10_000;
+const noBody = new Uint8Array(0);
 const errorBytesMax = 1024 * 1024;
 const probeMsMax = 5_000;
+
+/** Returns undefined for a request that must be sent alone. */
+export function frameOf({ method, path, headers, body = noBody, waits }: TransportRequest): Frame | undefined {
+  if (waits === true || body.length > frameBodyBytesMax || !isBatchRoute(method, path)) return undefined;
+  let head = `${method}\n${path}`;
+  for (const name of Object.keys(headers)) {
+    const value = headers[name] ?? "";
+    if (name === "authorization") continue;
+    if (!isBatchHeader(name, value)) return undefined;
+    head += `\n${name}\n${value}`;
+  }
+  return head.length > frameHeadBytesMax ? undefined : { head, body };
+}
 
 /**
  * Whether batches reach the node, which rejects this empty one. A proxy may block the route, and its page would not
@@ -50,17 +72,25 @@ function requestOf(endpoint: URL, authorization: string | undefined, frames: rea
 interface Entry {
   readonly request: TransportRequest;
   readonly frame: Frame;
-  readonly resolve: (response: TransportResponse | Promise<TransportResponse>) => void;
+  readonly resolve: (response: TransportResponse | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
 
+interface BatchListener {
+  /** The node has accepted the batch. */
+  readonly onServed?: () => void;
+  /** The batch as a whole has failed. It is `abandoned` if all its requests were cancelled before any response. */
+  readonly onFailed: (how: "unsent" | "abandoned" | "rejected" | "lost") => void;
+}
+
 export class Batch {
-  readonly authorization: string | undefined;
-  /** The size of its frames. */
-  bytes = 0;
   readonly #send: Send;
   readonly #endpoint: URL;
-  readonly #onFailed: () => void;
+  readonly #authorization: string | undefined;
+  readonly #isKeepAlive: boolean;
+  readonly #listener: BatchListener;
+  /** The size of its frames. */
+  #bytes = 0;
   readonly #cancellation = new Cancellation();
   /** The requests that wait for a response, in the order of their frames. */
   readonly #pending = new Set<Entry>();
@@ -69,23 +99,26 @@ export class Batch {
   /** Whether the node may still be working on a cancelled request. */
   #hasAbandoned = false;
 
-  /** `onFailed` is called if the batch as a whole is rejected or lost. */
-  constructor(send: Send, endpoint: URL, authorization: string | undefined, onFailed: () => void) {
+  /** The batch has the endpoint, the credentials and the kind of its first request, which still has to be added. */
+  constructor(send: Send, first: TransportRequest, listener: BatchListener) {
     this.#send = send;
-    this.#endpoint = endpoint;
-    this.authorization = authorization;
-    this.#onFailed = onFailed;
+    this.#endpoint = first.endpoint;
+    this.#authorization = first.headers["authorization"];
+    this.#isKeepAlive = first.isKeepAlive === true;
+    this.#listener = listener;
   }
 
-  get size(): number {
-    return this.#pending.size;
+  accepts({ headers }: TransportRequest, frame: Frame): boolean {
+    const fits = this.#pending.size < batchRequestsMax && this.#bytes + sizeOf(frame) <= batchBytesMax;
+    return fits && headers["authorization"] === this.#authorization;
   }
 
-  add(request: TransportRequest, frame: Frame): Promise<TransportResponse> {
+  /** Resolves with undefined if the caller has to send the request alone, which then has the caller's context. */
+  add(request: TransportRequest, frame: Frame): Promise<TransportResponse | undefined> {
     return new Promise((resolve, reject) => {
       const entry = { request, frame, resolve, reject };
       this.#pending.add(entry);
-      this.bytes += sizeOf(frame);
+      this.#bytes += sizeOf(frame);
       request.cancellation.onEnd(() => {
         if (!this.#pending.delete(entry)) return;
         // Even if the batch is still connecting, it will carry this request.
@@ -102,12 +135,13 @@ export class Batch {
   }
 
   send(): void {
-    if (this.size <= 1) return this.#sendSingly();
+    if (this.#pending.size <= 1) return this.#sendSingly();
     this.#isSent = true;
     this.#exchange([...this.#pending]).catch((cause: unknown) => {
-      // A batch whose requests were all cancelled has failed too, if it never got a response.
-      if (this.size > 0 || !this.#hasResponse) this.#onFailed();
       const error = cause instanceof TransportError ? cause : new TransportError(messageOf(cause), true);
+      if (this.#pending.size > 0) this.#listener.onFailed(error.sent ? "lost" : "unsent");
+      else if (!this.#hasResponse) this.#listener.onFailed("abandoned");
+      if (this.#isKeepAlive && error.sent) this.#sendSingly();
       for (const { reject } of this.#takeAll()) reject(error);
       this.#cancellation.end(error);
     });
@@ -115,17 +149,20 @@ export class Batch {
 
   async #exchange(entries: readonly Entry[]): Promise<void> {
     const frames = entries.map(({ frame }) => frame);
-    const request = requestOf(this.#endpoint, this.authorization, frames);
-    const response = await this.#send({ ...request, background: false, cancellation: this.#cancellation });
+    const request = requestOf(this.#endpoint, this.#authorization, frames);
+    const background = entries.every((entry) => entry.request.background);
+    const [isKeepAlive, cancellation] = [this.#isKeepAlive, this.#cancellation];
+    const response = await this.#send({ ...request, background, isKeepAlive, cancellation });
     this.#hasResponse = true;
     if (response.status !== 200) return await this.#onError(response);
     if (response.headers.get("content-type") !== batchType) throw new Error("the response to a batch is not a batch");
+    this.#listener.onServed?.();
     const reader = new FrameReader();
     for await (const chunk of response.chunks) {
       for (const frame of reader.read(chunk)) this.#onFrame(frame, entries);
       this.#endIfAbandoned();
     }
-    if (this.size > 0) throw new Error("the response to a batch is incomplete");
+    if (this.#pending.size > 0) throw new Error("the response to a batch is incomplete");
   }
 
   async #onError(response: TransportResponse): Promise<void> {
@@ -135,8 +172,8 @@ export class Batch {
     const isRejected = isNodes ? status < 500 : status in proxyRejections;
     // Callers would take such a page for the final response to their own request.
     if (!isRejected && !isTemporaryStatus(status)) throw new Error(`the response to a batch has the status ${status}`);
-    this.#onFailed();
-    if (isRejected) return this.#sendSingly();
+    this.#listener.onFailed("rejected");
+    if (isRejected || this.#isKeepAlive) return this.#sendSingly();
     // A proxy may have forwarded the batch, so only the callers know which requests are safe to repeat.
     for (const { resolve } of this.#takeAll()) resolve(new CompleteResponse(status, headers, body));
   }
@@ -148,12 +185,12 @@ export class Batch {
     if (entry === undefined || !(status >= 200)) throw new Error("the response to a batch has a malformed frame");
     if (!this.#pending.delete(entry)) return;
     // A proxy cannot rewrite the Location inside a frame.
-    if (status === sendAloneStatus || status === 307) return entry.resolve(this.#send(entry.request));
+    if (status === sendAloneStatus || status === 307) return entry.resolve(undefined);
     entry.resolve(new CompleteResponse(status, parseHeaderLines(lines, 2), body));
   }
 
   #sendSingly(): void {
-    for (const { request, resolve } of this.#takeAll()) resolve(this.#send(request));
+    for (const { resolve } of this.#takeAll()) resolve(undefined);
   }
 
   #takeAll(): readonly Entry[] {
@@ -163,6 +200,7 @@ export class Batch {
   }
 
   #endIfAbandoned(): void {
-    if (this.#hasAbandoned && this.size === 0) this.#cancellation.end(new Error("no request of the batch is awaited"));
+    if (this.#hasAbandoned && this.#pending.size === 0)
+      this.#cancellation.end(new Error("no request of the batch is awaited"));
   }
 }

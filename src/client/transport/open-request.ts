@@ -27,9 +27,10 @@ const returnMsMax = 5_000;
 
 /** Calls `onConnected` once the request can reach the node. The caller handles its errors, and ends it. */
 export function openRequest(options: TransportRequest, agent: Agent, onConnected: () => void): ClientRequest {
-  const patienceMs = options.isKeepAlive === true || hasJustGivenUp(options.endpoint) ? patienceMsMin : undefined;
+  const isUrgent = options.isKeepAlive === true;
+  const patienceMs = isUrgent || hasJustGivenUp(options.endpoint) ? patienceMsMin : undefined;
   // Unless the call is in the background, its timer keeps the process alive.
-  const name = new RequestLookup(agent, { patienceMs, background: true });
+  const name = new RequestLookup(agent, { patienceMs, isUrgent, background: true });
   const request = name.attach(start(options, agent, name.lookup));
   request.on("socket", (socket) => {
     if (options.background) socket.unref();

@@ -46,7 +46,7 @@ export interface TransportRequest {
   readonly waits?: boolean | undefined;
   /** Whether the caller reads the response's body in chunks, at its own pace. */
   readonly isStream?: boolean | undefined;
-  /** Whether the connect timeout also limits the wait for DNS. */
+  /** Whether the connect timeout also limits the wait for DNS, unless the name has a last address. */
   readonly limitsLookup?: boolean | undefined;
   /** Whether it renews leases, and nothing else. It may be applied any number of times, but must not be late. */
   readonly isKeepAlive?: boolean | undefined;
@@ -77,9 +77,10 @@ export interface Transport {
   request(request: TransportRequest): Promise<TransportResponse>;
   /**
    * Closes the idle connections to this endpoint, so that the next request gets a new one. Called when a connection is
-   * silent: the others may lead to the same vanished host.
+   * silent: the others may lead to the same vanished host. One that has had a response after `silentSinceMs`, by
+   * `performance.now()`, stays open.
    */
-  closeIdle?(endpoint: URL): void;
+  closeIdle?(endpoint: URL, silentSinceMs?: number): void;
   /** Closes the pooled connections. */
   close(): void;
 }

@@ -10,7 +10,7 @@ import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
 import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
-import { detached } from "../../client/support/async-context.ts";
+import { untraced } from "../../client/support/async-context.ts";
 
 export interface JsonResponse {
   readonly status: number;
@@ -42,7 +42,7 @@ export function exchangeJson(
   body: unknown,
   options: ExchangeOptions,
 ): Promise<JsonResponse> {
-  return detached(() => exchange(method, url, body, options));
+  return untraced(() => exchange(method, url, body, options));
 }
 
 function exchange(

@@ -67,6 +67,27 @@ describe("instrument", () => {
     for (const api of [trace, context, propagation]) api.disable();
   });
 
+  it("gives background requests the baggage of their context, but not its span", async () => {
+    const seen = new Set<string>();
+    const baggage = propagation.createBaggage({ tenant: { value: "ann" } });
+    await inRequest(() =>
+      context.with(propagation.setBaggage(context.active(), baggage), async () => {
+        const client = stage.cluster.connect();
+        await client.lock("a");
+        stage.losesRequest = (sent) => {
+          const tenant = propagation.getActiveBaggage()?.getEntry("tenant")?.value;
+          seen.add(`${/^\w+ \/\w+/.exec(sent)?.[0]} ${tenant} ${trace.getActiveSpan()?.spanContext().spanId}`);
+          return false;
+        };
+        client.watch({ key: "b" });
+        client.queue("q").work(() => undefined);
+      }),
+    );
+    await stage.cluster.advance("20s");
+    expect([...seen]).to.include.members(["GET /watch ann undefined", "POST /lease ann undefined"]);
+    expect([...seen].filter((each) => !each.endsWith(" ann undefined"))).to.deep.equal([]);
+  });
+
   it("leads from the caller to the job's own spans, without values, and makes none while idle", async () => {
     const queue = stage.cluster.client.queue("a/é");
     queue.work(async (value) => {

@@ -83,7 +83,7 @@ export class Publisher {
       const batch = takeWhile(queue, (message, at) => message.isDurable === queue[0]?.isDurable && fits(message, at));
       return this.#write(key, batch, queue);
     };
-    await drainShared(queue, writeNext, () => this.#queues.delete(key));
+    await drainShared(this.#link.detached, queue, writeNext, () => this.#queues.delete(key));
   }
 
   /** Settles the batch's messages, and never rejects. */

@@ -11,7 +11,6 @@ import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { isTransient } from "../../call/call.ts";
 import type { ClusterLink } from "../../call/cluster-link.ts";
-import { detached } from "../../support/async-context.ts";
 import { WatchShortage } from "../../tasks/watch-shortage.ts";
 import type { Inbox } from "./inbox.ts";
 import { missingRouteMs } from "./relay-sender.ts";
@@ -62,7 +61,7 @@ export class RelayFeed {
 
   constructor(link: ClusterLink) {
     this.#link = link;
-    this.#shortage = new WatchShortage(link.clock, "there is no stream, so messages that are not durable are lost");
+    this.#shortage = new WatchShortage(link, "there is no stream, so messages that are not durable are lost");
   }
 
   /** Once this has resolved, each later message of the key enters the inbox, or a gap does. Returns how to leave. */
@@ -97,7 +96,7 @@ export class RelayFeed {
     if (this.#connecting !== undefined) return;
     this.#connecting = new AbortController();
     const { signal } = this.#connecting;
-    void detached(() => this.#openStreams(signal));
+    void this.#link.detached(() => this.#openStreams(signal));
   }
 
   /** Opens one stream at a time, until every topic has one. Never rejects. */

@@ -1,6 +1,6 @@
 /**
  * @module
- * `POST /batch`: several key requests in one. Each passes through the router like any other, with the credentials of
+ * `POST /batch`: several small requests in one. Each passes through the router like any other, with the credentials of
  * the batch, and its response is sent as soon as it is ready.
  */
 
@@ -15,6 +15,7 @@ import {
   frameBodyBytesMax,
   isBatchHeader,
   isBatchRoute,
+  isKeyRoute,
   sendAloneStatus,
 } from "../../../base/batch/frames.ts";
 import { badRequest } from "../../parse/fields.ts";
@@ -28,6 +29,8 @@ import type { BufferedRequest } from "../fast-path/request.ts";
 
 /** These belong in the frames. Ignoring them on the batch would drop a guarantee that the sender relies on. */
 const headersOfRequests = ["idempotency-key", "balsa-session", "if-match", "if-none-match", "balsa-min-revision"];
+
+const routes = "GET, PUT and DELETE of /key/<key>, and POST of /increment/<key> and /lease/<id>/keepalive";
 
 export function runBatch(context: Context, call: ExchangeCall, { query }: Target): void {
   const batch = call.request;
@@ -61,6 +64,8 @@ function start({ router }: Context, batch: Exchange, requests: readonly Buffered
     for (const exchange of exchanges) if (!exchange.responded) router.abandon(exchange);
   });
   batch.sendHeaders(200, ["Content-Type", batchType, "Cache-Control", "no-store", "X-Accel-Buffering", "no"]);
+  // Until a client sees that batches of keep-alives are served, it sends further ones alone. The disk may be slow.
+  if (requests.some(({ method, url }) => !isKeyRoute(method, url))) response.flushHeaders();
   for (const exchange of exchanges) router.onRequest(exchange);
 }
 
@@ -81,8 +86,7 @@ function parseRequests(body: Uint8Array, batch: HttpRequest): readonly BufferedR
 
 function requestOf({ head, body }: Frame, batch: HttpRequest): BufferedRequest {
   const [method = "", url = "", ...rawHeaders] = head.split("\n");
-  if (!isBatchRoute(method, url))
-    throw badRequest("a batch takes only GET, PUT and DELETE of /key/<key>, and POST of /increment/<key>");
+  if (!isBatchRoute(method, url)) throw badRequest(`a batch takes only ${routes}`);
   const { host, authorization } = batch.headers;
   const headers: Record<string, string | undefined> = { host, authorization, "content-length": String(body.length) };
   for (let at = 0; at < rawHeaders.length; at += 2) {

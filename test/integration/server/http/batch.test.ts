@@ -52,6 +52,14 @@ describe("POST /batch", () => {
     expect(responses).to.have.members(["0 204", "1 403", "2 403", "3 412", "4 403", "5 403"]);
   });
 
+  it("renews leases, each with its own result", async () => {
+    const { id } = JSON.parse(
+      (await sendRequest(node.port, "POST", "/lease", { body: '{"ttl":"9s"}' })).body.toString(),
+    );
+    const responses = await run(batchOf(...[id, "99999", "x"].map((each) => `POST\n/lease/${each}/keepalive`)));
+    expect(responses).to.have.members(["0 200", "1 404", "2 404"]);
+  });
+
   it("rejects an idempotency key on the batch itself, which would protect no request", async () => {
     const options = { body: batchOf("POST\n/increment/a"), headers: { "idempotency-key": "once" } };
     expect((await sendRequest(node.port, "POST", "/batch", options)).status).to.equal(400);

@@ -92,8 +92,7 @@ describe("requests to a name that moves", () => {
     [result, received] = [undefined, []];
   }
 
-  function transportSender(isKeepAlive: boolean): () => Promise<unknown> {
-    const transport = new NodeTransport();
+  function transportSender(isKeepAlive: boolean, transport = new NodeTransport()): () => Promise<unknown> {
     closers.push(() => transport.close());
     const request = { ...get, endpoint: new URL(`http://${host}:${port}`), background: false, isKeepAlive };
     return async () => await (await transport.request({ ...request, cancellation: new Cancellation() })).whole(99);
@@ -155,10 +154,25 @@ describe("requests to a name that moves", () => {
   it("keep a connection whose last address is confirmed", async () => {
     await resolveEarlier();
     const send = transportSender(true);
-    await send();
+    isHolding = true;
+    const inFlight = send();
+    await untilTrue("the request", () => held.length > 0);
     await respond(oldIp);
+    isHolding = false;
+    held[0]?.();
+    await inFlight;
     await send();
     expect(received).to.eql([received[0], received[0]]);
+  });
+
+  it("do not take the connection that a keep-alive has opened on a last address", async () => {
+    await resolveEarlier();
+    const transport = new NodeTransport();
+    await transportSender(true, transport)();
+    const write = transportSender(false, transport)();
+    await respond(newIp);
+    await write;
+    expect(addresses()).to.eql([oldIp, newIp]);
   });
 
   it("keep a connection that was opened on a fresh result, since DNS may list only some addresses", async () => {

@@ -1,6 +1,7 @@
 /**
  * @module
- * Shared and background requests do not inherit the context of the call that has started them.
+ * Shared requests run in the context in which their client was created. A caller's own watch and keep-alives keep its
+ * context, without its span.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
@@ -13,10 +14,15 @@ import { queueStage } from "../../../support/client/queue-stage.ts";
 const ignore = (): void => undefined;
 const options = { onError: ignore };
 
-const starts: Readonly<Record<string, (client: BalsaClient) => unknown>> = {
-  "a watch": (client) => client.watch({ prefix: "a/" }).started,
+type Starts = Readonly<Record<string, (client: BalsaClient) => unknown>>;
+
+const ownStarts: Starts = {
+  "GET /watch": (client) => client.watch({ prefix: "a/" }).started,
+  "POST /lease/": (client) => client.lock("a"),
+};
+
+const starts: Starts = {
   "a followed map": (client) => client.follow("a/"),
-  "a lock": (client) => client.lock("a"),
   "a singleton": (client) => client.singleton("a", ignore, options),
   "a schedule": (client) => client.schedule("a", "*/5 * * * * *", ignore, options),
   "a worker": (client) => client.queue("q").work(ignore, options),
@@ -55,6 +61,16 @@ describe("the context of a request", () => {
       expect(streams(own)).to.deep.equal([]);
       expect(inherited).to.deep.equal([]);
       expect(stage.requests.length).to.be.above(own.length);
+    });
+  }
+
+  for (const [route, start] of Object.entries(ownStarts)) {
+    it(`has its own ${route}`, async () => {
+      await storage.run("request", () => start(stage.cluster.client));
+      await stage.cluster.advance("20s");
+      const requests = stage.requests.filter((each) => each.startsWith(route));
+      expect(requests).not.to.have.length(0);
+      expect(inherited.filter((each) => each.startsWith(route))).to.deep.equal(requests);
     });
   }
 

@@ -151,6 +151,25 @@ describe("the transport over node:http", () => {
     }
   });
 
+  it("keeps an idle connection that has had a response since another fell silent", async () => {
+    const sockets = new Set<unknown>();
+    const node = await startFakeNode((_, response) => {
+      sockets.add(response.socket);
+      response.end();
+    });
+    const transport = new NodeTransport();
+    open.push(node, transport);
+    const call = async (path: string) => await (await transport.request(requestTo(node, { path }))).whole(0);
+    await call("/key/a");
+    const silentSinceMs = performance.now();
+    await call("/lease");
+    transport.closeIdle(new URL(node.endpoint), silentSinceMs);
+    await call("/lease");
+    expect(sockets.size).to.equal(2);
+    await call("/key/a");
+    expect(sockets.size).to.equal(3);
+  });
+
   it("fails if the server switches to another protocol", async () => {
     const node = await startFakeNode((_, response) => {
       response.writeHead(101, { connection: "upgrade", upgrade: "websocket" }).end();

@@ -135,7 +135,7 @@ export class Adder {
         for (const { reject } of calls) reject(cause);
       }
     };
-    await drainShared(waiting, writeNext, () => this.#replacements.delete(key));
+    await drainShared(this.#context.runtime.link.detached, waiting, writeNext, () => this.#replacements.delete(key));
   }
 
   #flush(): void {
