@@ -185,8 +185,9 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
     const lifetime = isWatching ? {} : { keepMs: 0 };
     if (found === undefined) return { value: null, bytes: 0, ...lifetime };
     const { parse } = this.#options;
-    const value = parse === undefined ? (found.value as Value) : parse(found.value, key);
-    return { value: { value }, bytes: found.value.length, ...lifetime };
+    const bytes = unpooled(found.value);
+    const value = parse === undefined ? (bytes as Value) : parse(bytes, key);
+    return { value: { value }, bytes: bytes.length, ...lifetime };
   }
 
   #fullKey(key: KeyLike): Uint8Array {
@@ -224,6 +225,13 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
 function cacheKeyOf(key: KeyLike): string {
   if (typeof key === "string" && plainText.test(key)) return key;
   return latin1Of(bytesOf(key));
+}
+
+/** A view of a buffer pool would retain all of it, beyond `bytesMax`. The copy of a Buffer is a Buffer too. */
+function unpooled(bytes: Uint8Array): Uint8Array {
+  if (bytes.length === bytes.buffer.byteLength) return bytes;
+  const copy = new Uint8Array(bytes);
+  return Buffer.isBuffer(bytes) ? Buffer.from(copy.buffer) : copy;
 }
 
 function latin1Of(bytes: Uint8Array): string {

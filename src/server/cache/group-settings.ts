@@ -113,7 +113,8 @@ function sourceOf(value: unknown): GroupSource {
   if (source.only(["store", "origin"]) === "store") {
     const prefix = Fields.of(source.get("store"), "store", ["prefix", "prefixBase64"]).bytes("prefix");
     if (prefix === undefined) throw badRequest("store has no prefix; an empty one means all keys");
-    return { kind: "store", prefix };
+    // A copy, so that the group retains no buffer pool.
+    return { kind: "store", prefix: new Uint8Array(prefix) };
   }
   const url = originUrl(Fields.of(source.get("origin"), "origin", ["url"]).text("url") ?? "");
   if (url !== null) return { kind: "origin", url };

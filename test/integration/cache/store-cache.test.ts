@@ -54,6 +54,14 @@ describe("a cache in front of the store", function () {
     expect(later.counts.deduplicatedLoads).to.equal(99);
   });
 
+  it("caches bytes of the class that the client returns, and no buffer pool with them", async () => {
+    await cluster.client.put("p/a", "1");
+    await using bytes = new StoreCache({ client: cluster.client, prefix: "p/" });
+    const value = await bytes.get("a");
+    expect(value?.buffer.byteLength).to.equal(1);
+    expect(Buffer.isBuffer(value) && value.toString()).to.equal("1");
+  });
+
   it("sees changes by other clients, including deletes and new keys", async () => {
     await following(cache);
     const seen = async (value: string | undefined): Promise<void> => {

@@ -114,17 +114,19 @@ function maxAgeIn(parameters: QueryParameters): number {
   throw badRequest("max-age of a watch takes a duration from 3s");
 }
 
+/** Returns copies: parsed bytes are views of a buffer pool, all of which the watch would retain. */
 function parseWatchedKeys(fields: Fields, keyBytesMax: number): WatchedRange {
   const isKey = keyParameters.some((name) => fields.has(name));
   if (isKey === hasRange(fields))
     throw badRequest("a watch takes one of key, prefix, or start and end; prefix= is every key");
   if (isKey) {
-    const key = fields.key("key", keyBytesMax);
+    const key = new Uint8Array(fields.key("key", keyBytesMax));
     return { key, range: { from: key, to: successorOf(key) } };
   }
   const range = parseKeyRange(fields, keyBytesMax);
   if (isEmptyRange(range)) throw badRequest("the range is empty, because start equals end: use key to watch one key");
-  return { key: null, range };
+  const { from, to } = range;
+  return { key: null, range: { from: new Uint8Array(from), to: to && new Uint8Array(to) } };
 }
 
 /**
