@@ -6,6 +6,7 @@
  * after it arrived.
  */
 
+import { IdMap } from "../../base/async/id-map.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import { seeSymptom } from "../../base/errors/symptoms.ts";
 import type { ReadGranted, ReadRejected } from "../protocol/ingress-raft.ts";
@@ -42,6 +43,7 @@ interface ReadQueue {
 }
 
 interface Round extends Milestones {
+  readonly readId: number;
   readonly queue: ReadQueue;
   readonly reads: readonly PendingRead[];
   acceptedAtMs: number;
@@ -50,7 +52,7 @@ interface Round extends Milestones {
 
 export class ConfirmedReads implements Holder {
   readonly #context: IngressContext;
-  readonly #rounds = new Map<number, Round>();
+  readonly #rounds = new IdMap<Round>();
   readonly #linearizable: ReadQueue = { requestKind: "readIndex", waiting: [], inFlight: 0 };
   readonly #byLease: ReadQueue = { requestKind: "leaseRead", waiting: [], inFlight: 0 };
   #granted: { readonly readIndex: number; readonly reads: readonly PendingRead[] }[] = [];
@@ -132,7 +134,7 @@ export class ConfirmedReads implements Holder {
   onGranted(message: ReadGranted): void {
     const round = this.#rounds.get(message.readId);
     if (round === undefined) return;
-    this.#endRound(message.readId, round);
+    this.#endRound(round);
     round.acceptedAtMs = this.#context.node.nowMs;
     this.#granted.push({ readIndex: message.readIndex, reads: round.reads });
   }
@@ -141,17 +143,17 @@ export class ConfirmedReads implements Holder {
     const round = this.#rounds.get(message.readId);
     if (round === undefined) return;
     this.#blocked = true;
-    this.#requeue(message.readId, round);
+    this.#requeue(round);
   }
 
-  #requeue(readId: number, round: Round): void {
-    this.#endRound(readId, round);
+  #requeue(round: Round): void {
+    this.#endRound(round);
     const { queue } = round;
     queue.waiting = round.reads.filter((read) => !read.settled).concat(queue.waiting);
   }
 
-  #endRound(readId: number, round: Round): void {
-    this.#rounds.delete(readId);
+  #endRound(round: Round): void {
+    this.#rounds.delete(round.readId);
     round.queue.inFlight -= 1;
   }
 
@@ -224,9 +226,9 @@ export class ConfirmedReads implements Holder {
     queue.waiting = [];
     if (reads.length === 0) return;
     const readId = ++this.#lastReadId;
-    const round: Round = { queue, reads, requestedAtMs: node.nowMs, acceptedAtMs: 0, decidedAtMs: 0 };
+    const round: Round = { readId, queue, reads, requestedAtMs: node.nowMs, acceptedAtMs: 0, decidedAtMs: 0 };
     for (const read of reads) read.round = round;
-    this.#rounds.set(readId, round);
+    this.#rounds.add(readId, round);
     queue.inFlight += 1;
     out.toRaft.push({ kind: queue.requestKind, readId });
   }
@@ -234,8 +236,8 @@ export class ConfirmedReads implements Holder {
   onTick(): void {
     this.#blocked = false;
     const { nowMs } = this.#context.node;
-    for (const [readId, round] of this.#rounds) {
-      if (nowMs - round.requestedAtMs >= roundTimeoutMs) this.#requeue(readId, round);
+    for (const round of this.#rounds.values()) {
+      if (nowMs - round.requestedAtMs >= roundTimeoutMs) this.#requeue(round);
     }
     for (const queue of [this.#linearizable, this.#byLease]) {
       queue.waiting = queue.waiting.filter((read) => !read.settled);

@@ -3,7 +3,10 @@
  * Shares one listener per AbortSignal among all calls that wait for it, and removes it when the last call ends.
  */
 
-const waiting = new WeakMap<AbortSignal, Set<() => void>>();
+import { IdMap } from "./id-map.ts";
+
+const waiting = new WeakMap<AbortSignal, IdMap<() => void>>();
+let lastId = 0;
 
 /**
  * Calls `onAborted` once when the signal fires, or immediately if it already has. Returns a function that unsubscribes.
@@ -15,25 +18,24 @@ export function onAbort(signal: AbortSignal | null | undefined, onAborted: () =>
     return () => undefined;
   }
   const callbacks = waiting.get(signal) ?? listen(signal);
-  // A wrapper, so that the same function can be registered twice.
-  const callback = (): void => onAborted();
-  callbacks.add(callback);
+  const id = ++lastId;
+  callbacks.add(id, onAborted);
   return () => {
-    if (!callbacks.delete(callback) || callbacks.size > 0) return;
+    if (!callbacks.delete(id) || callbacks.size > 0) return;
     waiting.delete(signal);
     signal.removeEventListener("abort", fire);
   };
 }
 
-function listen(signal: AbortSignal): Set<() => void> {
-  const callbacks = new Set<() => void>();
+function listen(signal: AbortSignal): IdMap<() => void> {
+  const callbacks = new IdMap<() => void>();
   waiting.set(signal, callbacks);
   signal.addEventListener("abort", fire, { once: true });
   return callbacks;
 }
 
 function fire(this: AbortSignal): void {
-  const callbacks = waiting.get(this) ?? [];
+  const callbacks = waiting.get(this)?.values() ?? [];
   waiting.delete(this);
   for (const callback of [...callbacks]) callback();
 }

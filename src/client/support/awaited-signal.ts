@@ -75,6 +75,25 @@ export class AwaitedSignal {
   }
 }
 
+const readState = Symbol("readState");
+
+interface RefreshedSignal {
+  [readState](name: "aborted" | "reason"): unknown;
+}
+
+/** Shared by all signals. V8 keeps getters in the old generation, so a closure would retain its ended signal there. */
+const stateGetters: PropertyDescriptorMap = {
+  aborted: getterOf("aborted"),
+  reason: getterOf("reason"),
+};
+
+function getterOf(name: "aborted" | "reason"): PropertyDescriptor {
+  function get(this: RefreshedSignal): unknown {
+    return this[readState](name);
+  }
+  return { get, configurable: true };
+}
+
 /** Runs `refresh` before each read of the signal's state. */
 export function refreshBeforeReads(signal: AbortSignal, refresh: () => void): void {
   const prototype = Object.getPrototypeOf(signal) as AbortSignal;
@@ -86,8 +105,8 @@ export function refreshBeforeReads(signal: AbortSignal, refresh: () => void): vo
     if (signal.aborted) throw signal.reason;
   };
   Object.defineProperties(signal, {
-    aborted: { get: () => read("aborted"), configurable: true },
-    reason: { get: () => read("reason"), configurable: true },
+    ...stateGetters,
+    [readState]: { value: read },
     throwIfAborted: { value: throwIfAborted, configurable: true, writable: true },
   });
 }

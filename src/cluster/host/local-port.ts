@@ -6,6 +6,7 @@
 
 import { scheduler } from "node:timers/promises";
 import { localBodyBytesMax, type RequestMessage, type ResponseMessage } from "../../actors/protocol/main-ingress.ts";
+import { IdMap } from "../../base/async/id-map.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { CompleteResponse, parseHeaderLines } from "../../client/transport/complete-response.ts";
 import { TransportError, type TransportRequest, type TransportResponse } from "../../client/transport/transport.ts";
@@ -34,7 +35,7 @@ export class LocalPort {
   readonly #connect: () => Promise<RequestChannel>;
   #channel: RequestChannel | undefined;
   /** By id, in the order of the calls. */
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new IdMap<Pending>();
   #lastId = 0;
   /** The requests up to this id were sent. */
   #sentId = 0;
@@ -51,7 +52,7 @@ export class LocalPort {
   request(request: TransportRequest, onEnd: () => void): Promise<TransportResponse> {
     return new Promise((resolve, reject) => {
       const id = ++this.#lastId;
-      this.#pending.set(id, { request, resolve, reject, onEnd, pieces: [], stream: undefined });
+      this.#pending.add(id, { request, resolve, reject, onEnd, pieces: [], stream: undefined });
       this.#flushSoon();
       request.cancellation.onEnd(() => {
         if (!this.#fail(id, messageOf(request.cancellation.reason)) || id > this.#sentId) return;

@@ -3,8 +3,8 @@
  * The proposed batches with an undecided outcome, and how much of the in-flight limits they use.
  */
 
+import { IdMap } from "../../../base/async/id-map.ts";
 import { assert } from "../../../base/errors/assert.ts";
-import { IdMap } from "../id-map.ts";
 import type { Batch, PendingWrite } from "./batch.ts";
 
 export interface InFlightLimits {

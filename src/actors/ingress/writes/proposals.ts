@@ -4,6 +4,7 @@
  * write is proposed again if it certainly was not and never will be applied (docs/architecture/requests.md).
  */
 
+import { IdMap } from "../../../base/async/id-map.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import type { Command, Operation } from "../../../kv/command.ts";
 import { keysReadBy } from "../../../kv/overdue.ts";
@@ -18,7 +19,6 @@ import {
 import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-raft.ts";
 import type { WireResult } from "../../protocol/store-ingress.ts";
 import type { IngressContext } from "../context.ts";
-import { IdMap } from "../id-map.ts";
 import type { OverdueKeys } from "../overdue-keys.ts";
 import { type Outcome, type Rejection, rejection, Ticket } from "../request.ts";
 import type { Holder } from "../waits.ts";

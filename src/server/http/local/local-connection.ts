@@ -12,6 +12,7 @@ import {
   type RequestMessage,
   type ResponseMessage,
 } from "../../../actors/protocol/main-ingress.ts";
+import { IdMap } from "../../../base/async/id-map.ts";
 import { UnconnectedSocket } from "../../listener/unconnected-socket.ts";
 import { Exchange, type Recorders } from "../exchange/exchange.ts";
 import type { StreamableResponse } from "../exchange/message.ts";
@@ -30,7 +31,7 @@ export class LocalConnection {
   readonly #recorders: Recorders;
   readonly #sendFrame: (messages: readonly ResponseMessage[]) => void;
   /** The requests whose response is not complete, by id. */
-  readonly #pending = new Map<number, { readonly exchange: Exchange; readonly response: LocalResponseWriter }>();
+  readonly #pending = new IdMap<{ readonly exchange: Exchange; readonly response: LocalResponseWriter }>();
   #socket = this.#newSocket();
   #unsent: ResponseMessage[] = [];
   #unsentBytes = 0;
@@ -75,7 +76,7 @@ export class LocalConnection {
     };
     const response = new LocalResponseWriter({ id, isStream }, socket, this.#send);
     const exchange = new Exchange(request, response, performance.now(), this.#recorders);
-    this.#pending.set(id, { exchange, response });
+    this.#pending.add(id, { exchange, response });
     this.#router.onRequest(exchange);
   }
 

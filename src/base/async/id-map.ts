@@ -46,6 +46,11 @@ export class IdMap<Value> {
   }
 
   /** Entries may be deleted during iteration. */
+  keys(): Iterable<number> {
+    return this.#slots.keys();
+  }
+
+  /** Entries may be deleted during iteration. */
   *values(): Generator<Value> {
     for (const slot of this.#slots.values()) {
       const value = this.#values[slot];

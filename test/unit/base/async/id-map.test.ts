@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { array, assert as assertThat, constantFrom, nat, property, tuple } from "fast-check";
 import { describe, it } from "mocha";
-import { IdMap } from "../../../../src/actors/ingress/id-map.ts";
+import { IdMap } from "../../../../src/base/async/id-map.ts";
 
 describe("IdMap", () => {
   it("behaves as a Map of the same entries", () => {
@@ -20,6 +20,7 @@ describe("IdMap", () => {
           expect(byId.has(id)).to.equal(model.has(id));
           expect(byId.size).to.equal(model.size);
         }
+        expect([...byId.keys()]).to.deep.equal([...model.keys()]);
         expect([...byId.values()]).to.deep.equal([...model.values()]);
       }),
     );
