@@ -5,6 +5,9 @@
  * A plain Map would retain garbage. When V8 replaces a Map's table, the old table keeps its values and a reference to
  * the new one. Once any table of this chain is promoted to the old generation, it retains all later tables, and the
  * requests in them, until the next full collection. Here the Map holds only numbers, and values are cleared in place.
+ *
+ * What holds a pending request is also made by a class, never by an object literal. If most objects of a literal survive
+ * one collection, as in a burst, V8 allocates all later ones in the old generation, where they retain their requests.
  */
 
 /** A map whose numeric ids are each used once. Iterates in insertion order. */

@@ -36,11 +36,26 @@ export interface WriteOptions {
 
 export const plainWrite: WriteOptions = { redirect: false, idempotency: undefined };
 
-/** A handler with its argument, so that a request needs no closure. */
-interface Waiter<Request extends ServiceRequest = ServiceRequest, Argument = unknown> {
+interface Waiter {
+  readonly request: ServiceRequest;
+  deliver(outcome: Outcome): void;
+}
+
+/** A handler with its argument, so that a request needs no closure. Not a literal: see `IdMap`. */
+class HandlerCall<Request extends ServiceRequest, Argument> implements Waiter {
   readonly request: Request;
-  readonly argument: Argument;
-  onOutcome(request: Request, outcome: Outcome, argument: Argument): void;
+  readonly #onOutcome: OnOutcome<Request, Argument>;
+  readonly #argument: Argument;
+
+  constructor(request: Request, onOutcome: OnOutcome<Request, Argument>, argument: Argument) {
+    this.request = request;
+    this.#onOutcome = onOutcome;
+    this.#argument = argument;
+  }
+
+  deliver(outcome: Outcome): void {
+    this.#onOutcome(this.request, outcome, this.#argument);
+  }
 }
 
 /** Routes an outcome to its request. */
@@ -121,8 +136,7 @@ export class Dispatcher {
     argument: Argument,
   ): void {
     this.assertOpen();
-    const waiter: Waiter<Request, Argument> = { request, onOutcome, argument };
-    request.ticket = new CallTicket(this, waiter);
+    request.ticket = new CallTicket(this, new HandlerCall(request, onOutcome, argument));
     this.#waiting += 1;
     this.backend.submit(request.ticket, submission, request.startedAtMs + timeoutMs);
   }
@@ -176,7 +190,7 @@ export class Dispatcher {
         if (outcome.code === "TOO_STALE") throw tooStale(this.backend, outcome.detail);
         return request.sendError(outcome.code, outcome.detail);
       }
-      waiter.onOutcome(request, outcome, waiter.argument);
+      waiter.deliver(outcome);
     } catch (error) {
       this.fail(request, error);
     }

@@ -4,34 +4,52 @@
  */
 
 import type { LeaseId } from "../../../kv/rows/lease-id.ts";
-import type { Milestones, Outcome } from "../request.ts";
-import type { Wait } from "../waits.ts";
+import type { Milestones, Outcome, Ticket } from "../request.ts";
+import type { Holder, Wait } from "../waits.ts";
 
 /** Receives the outcome of a shared write, in place of a response to one request. */
 export type OnOutcome = (outcome: Outcome, milestones: Milestones | null) => void;
 
-export interface PendingWrite extends Wait {
+type WriteFields = Omit<PendingWrite, "awaited" | "batch" | "held" | "settled" | "rejected" | "inDoubt">;
+
+/** Not a literal: see `IdMap`. */
+export class PendingWrite implements Wait {
+  readonly ticket: Ticket;
+  readonly deadlineMs: number;
+  readonly holder: Holder;
   readonly sequence: number;
   /** Set for a write that several requests share. */
   readonly onOutcome: OnOutcome | null;
   /** Whether a client still waits for the outcome. */
-  awaited: boolean;
+  awaited = true;
   /** Whether it has a request id, so that it may be proposed again even if it was executed. */
   readonly isIdempotent: boolean;
   readonly command: Uint8Array;
   readonly arrivedAtMs: number;
   /** The batch in which it was proposed; null while it is queued here. */
-  batch: Batch | null;
+  batch: Batch | null = null;
   /** Whether it waits for `OverdueKeys`. Later writes wait behind it, so that they keep their order. */
-  held: boolean;
+  held = false;
   /** The lease that it revokes, or grants by id. */
   readonly changedLease: LeaseId | undefined;
   /** Whether it has its response, or was dropped. */
-  settled: boolean;
+  settled = false;
   /** Whether its last proposal was rejected for lack of a leader. */
-  rejected: boolean;
+  rejected = false;
   /** Whether an earlier proposal of it may have been executed. If so, no error may report it as not applied. */
-  inDoubt: boolean;
+  inDoubt = false;
+
+  constructor(fields: WriteFields) {
+    this.ticket = fields.ticket;
+    this.deadlineMs = fields.deadlineMs;
+    this.holder = fields.holder;
+    this.sequence = fields.sequence;
+    this.onOutcome = fields.onOutcome;
+    this.isIdempotent = fields.isIdempotent;
+    this.command = fields.command;
+    this.arrivedAtMs = fields.arrivedAtMs;
+    this.changedLease = fields.changedLease;
+  }
 }
 
 export interface Batch extends Milestones {

@@ -22,7 +22,7 @@ import type { IngressContext } from "../context.ts";
 import type { OverdueKeys } from "../overdue-keys.ts";
 import { type Outcome, type Rejection, rejection, Ticket } from "../request.ts";
 import type { Holder } from "../waits.ts";
-import { type Batch, batchOf, markDecided, type OnOutcome, type PendingWrite, slabOf } from "./batch.ts";
+import { type Batch, batchOf, markDecided, type OnOutcome, PendingWrite, slabOf } from "./batch.ts";
 import { clusterVersionRejection } from "./cluster-version.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { InFlightBatches } from "./in-flight.ts";
@@ -133,23 +133,17 @@ export class Proposals implements Holder {
     const undecodable = decodingRejection(command);
     if (undecodable !== null) return undecodable;
     if (this.#bytes + command.length > pendingBytesMax) return queueFull;
-    const write: PendingWrite = {
+    const write = new PendingWrite({
       ticket,
       deadlineMs,
       holder: this,
       sequence,
       onOutcome,
-      awaited: true,
       isIdempotent,
       command,
       arrivedAtMs: this.#context.node.nowMs,
-      batch: null,
-      held: false,
       changedLease: leaseChangedBy(operation),
-      settled: false,
-      rejected: false,
-      inDoubt: false,
-    };
+    });
     this.#bytes += command.length;
     this.#bySequence.add(sequence, write);
     this.#context.waits.add(write);

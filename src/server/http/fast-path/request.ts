@@ -11,18 +11,34 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import { isSameSecret } from "../../service/auth/secret.ts";
 
-export interface BufferedRequest {
+/** Not a literal: see `IdMap`. */
+export class BufferedRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: HeaderFields["headers"];
   readonly rawHeaders: readonly string[];
-  readonly httpVersionMajor: 1;
-  readonly httpVersionMinor: 1;
+  readonly httpVersionMajor = 1;
+  readonly httpVersionMinor = 1;
   readonly socket: Socket;
   /** The request has fully arrived. */
-  readonly complete: true;
+  readonly complete = true;
   /** Its buffer also holds the headers, and is not shared with anything else. */
   readonly body: Uint8Array;
+
+  constructor(
+    method: string,
+    url: string,
+    { headers, rawHeaders }: Pick<HeaderFields, "headers" | "rawHeaders">,
+    socket: Socket,
+    body: Uint8Array,
+  ) {
+    this.method = method;
+    this.url = url;
+    this.headers = headers;
+    this.rawHeaders = rawHeaders;
+    this.socket = socket;
+    this.body = body;
+  }
 }
 
 /** Requests with a larger line and headers go to node:http. */
@@ -58,17 +74,7 @@ export class RequestReader {
     const bodyAt = headLength + headEnd.length;
     if (fields === undefined || bytes.length !== bodyAt + fields.contentLength) return undefined;
     if (fields.contentLength > 0 && method !== "PUT") return undefined;
-    return {
-      method,
-      url,
-      headers: fields.headers,
-      rawHeaders: fields.rawHeaders,
-      httpVersionMajor: 1,
-      httpVersionMinor: 1,
-      socket: this.#socket,
-      complete: true,
-      body: bytes.subarray(bodyAt),
-    };
+    return new BufferedRequest(method, url, fields, this.#socket, bytes.subarray(bodyAt));
   }
 
   #fieldsIn(text: string): HeaderFields | undefined {

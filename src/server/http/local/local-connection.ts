@@ -17,7 +17,7 @@ import { UnconnectedSocket } from "../../listener/unconnected-socket.ts";
 import { Exchange, type Recorders } from "../exchange/exchange.ts";
 import type { StreamableResponse } from "../exchange/message.ts";
 import { httpDate } from "../fast-path/date.ts";
-import type { BufferedRequest } from "../fast-path/request.ts";
+import { BufferedRequest } from "../fast-path/request.ts";
 import type { Router } from "../router.ts";
 
 /** The program holds the node's own credentials, so a request on this socket counts as presenting them. */
@@ -26,12 +26,27 @@ export class LocalSocket extends UnconnectedSocket {
   override readonly remoteAddress = "local";
 }
 
+/** V8 allocates a literal that starts with a spread like an instance of a class: see `IdMap`. */
+const hostHeader = { host: "localhost" };
+const noRawHeaders: readonly string[] = [];
+
+/** Not a literal: see `IdMap`. */
+class PendingRequest {
+  readonly exchange: Exchange;
+  readonly response: LocalResponseWriter;
+
+  constructor(exchange: Exchange, response: LocalResponseWriter) {
+    this.exchange = exchange;
+    this.response = response;
+  }
+}
+
 export class LocalConnection {
   readonly #router: Router;
   readonly #recorders: Recorders;
   readonly #sendFrame: (messages: readonly ResponseMessage[]) => void;
   /** The requests whose response is not complete, by id. */
-  readonly #pending = new IdMap<{ readonly exchange: Exchange; readonly response: LocalResponseWriter }>();
+  readonly #pending = new IdMap<PendingRequest>();
   #socket = this.#newSocket();
   #unsent: ResponseMessage[] = [];
   #unsentBytes = 0;
@@ -63,20 +78,11 @@ export class LocalConnection {
 
   #start({ id, method, path, headers, body, isStream }: LocalRequest): void {
     const socket = this.#socket;
-    const request: BufferedRequest = {
-      method,
-      url: path,
-      headers: { host: "localhost", "content-length": String(body.length), ...headers },
-      rawHeaders: [],
-      httpVersionMajor: 1,
-      httpVersionMinor: 1,
-      socket,
-      complete: true,
-      body,
-    };
+    const allHeaders = { ...hostHeader, "content-length": String(body.length), ...headers };
+    const request = new BufferedRequest(method, path, { headers: allHeaders, rawHeaders: noRawHeaders }, socket, body);
     const response = new LocalResponseWriter({ id, isStream }, socket, this.#send);
     const exchange = new Exchange(request, response, performance.now(), this.#recorders);
-    this.#pending.add(id, { exchange, response });
+    this.#pending.add(id, new PendingRequest(exchange, response));
     this.#router.onRequest(exchange);
   }
 
