@@ -55,8 +55,10 @@ export class RequestLookup {
   };
 
   attach(request: ClientRequest): ClientRequest {
+    if (request.reusedSocket) return request;
     this.#request = request;
-    return request;
+    // The connection retains its lookup.
+    return request.once("close", () => (this.#request = undefined));
   }
 
   #verify(fresh: Promise<Found>, repeat: () => Promise<Found>): void {

@@ -93,7 +93,7 @@ export type QueueOptions = LockOptions;
 export interface ElectionOptions extends LockOptions {
   /** Ignored, with a warning: an election has one leader. */
   // biome-ignore lint/suspicious/noExplicitAny: a program's subtype may have a `holders` of its own, of any type.
-  readonly holders?: any;
+  readonly holders?: any; // oxlint-disable-line typescript/no-explicit-any
   /** The value that `leaderOf` returns while this candidate leads, such as its address. Default empty. */
   readonly value?: KeyLike | undefined;
 }

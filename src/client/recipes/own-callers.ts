@@ -13,6 +13,10 @@ import { withoutCall } from "../support/call-error.ts";
 
 /** The next callers get their leases in advance, so that each delays the others by one request only. */
 const earlyLeasesMax = 8;
+/** The most callers that create their keys at once. */
+const joiningMax = 64;
+/** One failed request may be that of a lost connection. */
+const failuresInOutage = 2;
 /** Each key needs keep-alives. A caller behind this many waiters cannot be admitted, so it needs no key yet. */
 const waitingKeysMax = holdersMax;
 
@@ -22,6 +26,10 @@ export interface CallerLimits {
   readonly deadlineMs: number;
   /** The limit of each request. */
   readonly requestMs: number;
+  /** Fires when the caller gives up. */
+  readonly signal: AbortSignal;
+  /** Whether it may give up. It then joins beside up to `holders` others, so that their order costs it no free slot. */
+  readonly isImpatient: boolean;
 }
 
 /** A permission that is granted or denied once. */
@@ -58,6 +66,8 @@ export class OwnCallers {
   readonly #keyless = new Set<OwnCaller>();
   /** When a caller last created its key, or stopped waiting with one. */
   #progressMs = Number.NEGATIVE_INFINITY;
+  /** The failed requests since a caller last created its key. */
+  #failures = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -84,6 +94,7 @@ export class OwnCallers {
   /** The caller has created its key. */
   onJoined(caller: OwnCaller): void {
     this.#progressMs = this.#clock.monotonic();
+    this.#failures = 0;
     this.#keyless.delete(caller);
     caller.timer?.cancel();
     this.#advance();
@@ -94,7 +105,7 @@ export class OwnCallers {
    * progress for the time of a request. Otherwise each would start its own timeout only after all those ahead.
    */
   onFailedRequest(caller: OwnCaller, cause: unknown): void {
-    if (!(cause instanceof BalsaError) || !isTransient(cause)) return;
+    if (!(cause instanceof BalsaError) || !isTransient(cause) || ++this.#failures < failuresInOutage) return;
     const nowMs = this.#clock.monotonic();
     for (const other of this.#keyless) {
       if (other === caller || nowMs - Math.max(other.arrivedMs, this.#progressMs) < other.requestMs) continue;
@@ -112,11 +123,16 @@ export class OwnCallers {
   }
 
   #advance(): void {
+    const waitingKeys = this.#all.size - this.#keyless.size;
     let position = 0;
+    let isJoining = true;
     for (const caller of this.#keyless) {
-      if (position === 0 && this.#all.size - this.#keyless.size < waitingKeysMax) caller.mayJoin.grant();
+      const width = caller.isImpatient ? Math.min(caller.holders, joiningMax) : 1;
+      if (position >= width - 1 + earlyLeasesMax) return;
+      isJoining &&= position < width && waitingKeys + position < waitingKeysMax;
+      if (isJoining) caller.mayJoin.grant();
       caller.mayGetLease.grant();
-      if (++position === earlyLeasesMax) return;
+      position += 1;
     }
   }
 
@@ -125,7 +141,7 @@ export class OwnCallers {
     let ahead = 0;
     for (const other of this.#all) {
       if (other === caller) break;
-      if (++ahead < caller.holders) continue;
+      if (other.signal.aborted || ++ahead < caller.holders) continue;
       const why = "an earlier caller of this client is still ahead in the queue";
       return deny(caller, new BalsaError("TIMEOUT", why, "not-applied"));
     }

@@ -82,7 +82,8 @@ export async function waitInQueue(context: QueueContext, entry: Entry, options: 
   const queue = awaited.get(prefix) ?? { callers: new OwnCallers(clock) };
   awaited.set(prefix, queue);
   const { callers } = queue;
-  const caller = callers.add({ holders, deadlineMs, requestMs });
+  const isImpatient = Number.isFinite(deadlineMs) || callMs !== undefined || options.signal !== undefined;
+  const caller = callers.add({ holders, deadlineMs, requestMs, signal: call.signal, isImpatient });
   const onFailedRequest = (cause: unknown): never => {
     if (!call.signal.aborted) callers.onFailedRequest(caller, cause);
     throw cause;

@@ -33,7 +33,7 @@ export class KeepAliveBatcher {
     const gapMs = Math.min(gapMsMax, Number.parseInt(request.headers["balsa-timeout"] ?? "0", 10) / gapsPerTimeout);
     lane.pending += 1;
     try {
-      if (frame === undefined || !lane.mayBatch(gapMs)) {
+      if (frame === undefined || !lane.mayBatch(request, gapMs)) {
         lane.sentAtMs = performance.now();
         return await this.#send(request);
       }
@@ -56,14 +56,14 @@ export class KeepAliveBatcher {
     lane.flush();
     const wasProven = lane.isProven;
     const send: Send = (batch) => {
-      if (!lane.isProven) lane.trialAtMs ??= performance.now();
+      lane.silentSinceMs ??= performance.now();
       return this.#sendBatch(batch);
     };
     lane.open = new Batch(send, request, {
       onServed: () => lane.conclude(true),
       onFailed: (how) => {
         // A node that is down or slow says nothing about batches, and neither does one failure after a success.
-        if (how === "unsent" || how === "abandoned") return lane.conclude(lane.isProven);
+        if (how === "unsent" || how === "abandoned") return;
         if (!wasProven) lane.pausedUntilMs = performance.now() + pauseMs;
         lane.conclude(false);
       },
@@ -85,23 +85,24 @@ class Lane {
   sentAtMs = 0;
   /** Whether the last batch was served. */
   isProven = false;
-  /** Since when a batch has waited for the response that would prove the endpoint. */
-  trialAtMs: number | undefined;
+  /** When the first batch left since one was served or rejected. */
+  silentSinceMs: number | undefined;
   pausedUntilMs = 0;
   /** The batch that still takes keep-alives. */
   open: Batch | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #timer: ClockTimer | undefined;
 
-  /** A lone keep-alive waits for nothing. Behind a proxy that holds batches without a response, the hedges go alone. */
-  mayBatch(gapMs: number): boolean {
+  /** A lone keep-alive waits for nothing. Hedges, which are background requests, avoid a proxy that holds batches. */
+  mayBatch({ background }: TransportRequest, gapMs: number): boolean {
     const nowMs = performance.now();
-    return this.pending > 1 && nowMs >= this.pausedUntilMs && nowMs - (this.trialAtMs ?? nowMs) <= 2 * gapMs;
+    const isSilent = nowMs - (this.silentSinceMs ?? nowMs) > 2 * gapMs;
+    return this.pending > 1 && nowMs >= this.pausedUntilMs && !(background && isSilent);
   }
 
   conclude(isProven: boolean): void {
     this.isProven = isProven;
-    this.trialAtMs = undefined;
+    this.silentSinceMs = undefined;
   }
 
   /** Sends the open batch at that time, but not before the calls of this event-loop iteration have joined it. */

@@ -64,7 +64,7 @@ function start({ router }: Context, batch: Exchange, requests: readonly Buffered
     for (const exchange of exchanges) if (!exchange.responded) router.abandon(exchange);
   });
   batch.sendHeaders(200, ["Content-Type", batchType, "Cache-Control", "no-store", "X-Accel-Buffering", "no"]);
-  // Until a client sees that batches of keep-alives are served, it sends further ones alone. The disk may be slow.
+  // A slow disk must not look like a proxy that holds batches of keep-alives: the client would send its hedges alone.
   if (requests.some(({ method, url }) => !isKeyRoute(method, url))) response.flushHeaders();
   for (const exchange of exchanges) router.onRequest(exchange);
 }

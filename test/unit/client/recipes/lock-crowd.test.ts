@@ -149,6 +149,35 @@ describe("a burst of callers at one lock", () => {
     }
   }
 
+  it("fills its slots within waitMs on a slow link", async () => {
+    const send = own.request.bind(own);
+    const pause = (ms: number) => new Promise<void>((resolve) => world.clock.setTimer(ms, resolve));
+    own.request = (request) => pause(60).then(() => send(request));
+    const runs = upTo(80).map(() => own.client.lock("a", { holders: 20, waitMs: 2_500 }, () => pause(20)));
+    const results = Promise.allSettled(runs);
+    await world.clock.advance(4_000);
+    expect((await results).filter(({ status }) => status === "rejected")).to.deep.equal([]);
+  });
+
+  it("takes a free lock behind a caller that has just been cancelled", async () => {
+    const cancellation = new AbortController();
+    own.client.lock("a", { signal: cancellation.signal }).catch(() => undefined);
+    cancellation.abort();
+    expect((await burst(1, { waitMs: 0 })).map(stateOf)).to.deep.equal(["holds"]);
+  });
+
+  it("loses only the caller whose request gets no response", async () => {
+    const send = own.request.bind(own);
+    let joins = 0;
+    own.request = (request) => {
+      if (request.path !== "/txn" || ++joins > 1) return send(request);
+      return new Promise((_, reject) => request.cancellation.onEnd(() => reject(request.cancellation.reason)));
+    };
+    const callers = await burst(30);
+    await world.clock.advance(6_000);
+    expect(callers.map(stateOf)).to.deep.equal(["TIMEOUT", "holds", ...upTo(28).map(() => "waits")]);
+  });
+
   it("fails together in an outage, and not one timeout after another", async () => {
     const cutOff = world.add({ timeoutMs: 1_000 });
     cutOff.disconnect();

@@ -151,9 +151,10 @@ describe("concurrent keep-alives", () => {
       expect(sent).to.have.length(2);
     });
 
-  it("are renewed by their hedges behind a proxy that holds batches", async () => {
+  it("are renewed by their hedges behind a proxy that starts to hold batches", async () => {
+    await renewAll(ids(4));
     onBatch = silence;
-    expect(await renewAll(ids(4), 1_500)).to.deep.equal(ids(4));
+    for (const _ of ["first", "second"]) expect(await renewAll(ids(4), 1_500)).to.deep.equal(ids(4));
   });
 
   it("stay in batches after one lost connection, and after an outage", async () => {
