@@ -39,7 +39,7 @@ export class KeepAliveBatcher {
       }
       if (lane.open?.accepts(request, frame) !== true) this.#openBatch(lane, request);
       const response = lane.open?.add(request, frame);
-      lane.flushAt(lane.sentAtMs + gapMs);
+      lane.flushAt(lane.pending === 1 ? Number.NEGATIVE_INFINITY : lane.sentAtMs + gapMs);
       return (await response) ?? (await this.#send(request));
     } finally {
       lane.pending -= 1;
@@ -93,11 +93,11 @@ class Lane {
   #dueMs = Number.POSITIVE_INFINITY;
   #timer: ClockTimer | undefined;
 
-  /** A lone keep-alive waits for nothing. Hedges, which are background requests, avoid a proxy that holds batches. */
+  /** Hedges, which are background requests, avoid a proxy that holds batches. */
   mayBatch({ background }: TransportRequest, gapMs: number): boolean {
     const nowMs = performance.now();
     const isSilent = nowMs - (this.silentSinceMs ?? nowMs) > 2 * gapMs;
-    return this.pending > 1 && nowMs >= this.pausedUntilMs && !(background && isSilent);
+    return nowMs >= this.pausedUntilMs && !(background && isSilent);
   }
 
   conclude(isProven: boolean): void {

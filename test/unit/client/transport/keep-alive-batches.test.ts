@@ -104,7 +104,7 @@ describe("concurrent keep-alives", () => {
 
   it("fill batches in the client's context, and one lease's failure fails no other", async () => {
     expect(await renewAll([...ids(640), "gone"])).to.deep.equal([...ids(640), "LEASE_NOT_FOUND"]);
-    expect(sent.map(({ context }) => context)).to.deep.equal(["caller 0", ...Array(10).fill("client")]);
+    expect(sent.map(({ context }) => context)).to.deep.equal([...Array(10).fill("client"), "caller gone"]);
     expect(sent.every(({ isKeepAlive }) => isKeepAlive)).to.equal(true);
   });
 
@@ -148,7 +148,7 @@ describe("concurrent keep-alives", () => {
       clock.tick(10_000);
       sent = [];
       await renewAll(ids(4));
-      expect(sent).to.have.length(2);
+      expect(sent).to.have.length(1);
     });
 
   it("are renewed by their hedges behind a proxy that starts to hold batches", async () => {
@@ -168,7 +168,7 @@ describe("concurrent keep-alives", () => {
     }
     sent = [];
     await renewAll(ids(4));
-    expect(sent).to.have.length(2);
+    expect(sent).to.have.length(1);
   });
 
   it("all get a hedge at once when their connections are silent, although there are more than may be in flight", async () => {
