@@ -1,9 +1,8 @@
 /**
  * @module
- * The items whose last attempt has failed: lists them, starts them again, and deletes them after `keepDead`.
+ * The items whose last attempt has failed: lists them, and deletes them after `keepDead`.
  */
 
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item } from "../../api/item.ts";
 import { itemIn, type Operation } from "../../api/transaction.ts";
 import { textOf } from "../../support/bytes.ts";
@@ -11,8 +10,8 @@ import { decodeJson } from "../../support/json-value.ts";
 import { hasCode } from "../../support/thrown.ts";
 import type { TaskContext } from "../../tasks/task.ts";
 import { getItem } from "./find.ts";
-import { type Dead, deadOf, exists, isLastAttempt, shortReasonOf, uniqueName, writtenAt } from "./layout.ts";
-import { listRunning, type QueueContext, recover, silenceError } from "./orphans.ts";
+import { type Dead, deadOf, exists, isLastAttempt, shortReasonOf, writtenAt } from "./layout.ts";
+import { listRunning, type QueueContext, silenceError } from "./orphans.ts";
 import { pagesOf, removalOfEnded, removeAll } from "./removal.ts";
 
 export interface DeadItem<T> {
@@ -46,26 +45,6 @@ export async function* listDead<T>(context: QueueContext): AsyncGenerator<DeadIt
     const item = isLastAttempt(running) ? await getItem<T>(context, running.id) : undefined;
     if (item?.state === "dead") yield { id: running.id, value: item.value, error: item.error ?? silenceError };
   }
-}
-
-export async function retryItem(context: QueueContext, id: string): Promise<void> {
-  const { client, clock, layout } = context;
-  const key = layout.dead + id;
-  const revive = async (): Promise<boolean> => {
-    for (let dead = await client.getItem(key); dead !== undefined; dead = await client.getItem(key)) {
-      const { priority, own } = deadOf(dead.value);
-      const then = [{ delete: { key } }, ...layout.start(id, { name: uniqueName(clock.now()), priority, own })];
-      if ((await client.txn({ if: [writtenAt(key, dead.modRevision)], then })).succeeded) return true;
-    }
-    return false;
-  };
-  if (await revive()) return;
-  // The item may have died with its worker while no other worker was there to record it. Other orphans are left to
-  // the workers, which report their deaths.
-  const { orphans } = await listRunning(context);
-  const orphan = orphans.find(({ running }) => running.id === id);
-  if (orphan !== undefined) await recover(context, [orphan]);
-  if (!(await revive())) throw new BalsaError("KEY_NOT_FOUND", "the queue has no dead item with this id");
 }
 
 /**

@@ -154,6 +154,11 @@ type OptionsOfList = {
   readonly times?: boolean | undefined;
 };
 
+type OptionsOfRetry = {
+  /** Also ends the backoff of a waiting item that has failed. Default false. */
+  readonly now?: boolean | undefined;
+};
+
 /** What `client.queue` returns. It has no overloads, since those cannot be called on a union of queues. */
 export interface FullQueue<T> extends Queue<T> {
   /**
@@ -181,6 +186,15 @@ export interface FullQueue<T> extends Queue<T> {
    * const worker = mails.work((mail, { signal }) => send(mail, signal), { rate: { max: 10, per: "1s" } });
    */
   work(run: (value: T, job: Job) => unknown, options?: OptionsOfWork): Task;
+
+  /**
+   * Lets a dead item start again at attempt 1. With `now`, it also ends the backoff of a waiting item that has failed,
+   * which keeps its attempts and its place in its line. Fails with `KEY_NOT_FOUND` for any other item.
+   *
+   * @example
+   * await mails.retry("welcome/ada", { now: true });
+   */
+  retry(id: string, options?: AddedOptions<OptionsOfRetry>): Promise<void>;
 
   /**
    * Lists the items in one state, a page at a time. It may miss or repeat an item that moves meanwhile. `waiting`

@@ -13,7 +13,7 @@ import type { TaskRuntime } from "../../tasks/runtime.ts";
 import { contextOfQueue } from "./adding/add-operation.ts";
 import { Adder } from "./adding/adder.ts";
 import { countKeys } from "./count-keys.ts";
-import { listDead, retryItem } from "./dead-items.ts";
+import { listDead } from "./dead-items.ts";
 import { getItem, type QueueItem } from "./find.ts";
 import { QueueLayout } from "./layout.ts";
 import { finished } from "./listing/finished.ts";
@@ -25,6 +25,7 @@ import { withoutPending } from "./pending-values.ts";
 import type { FullQueue, Queue, WorkQueue } from "./queue-types.ts";
 import { cancelItem, clearItems, removeItem } from "./removal.ts";
 import { listRepeats, removeRepeat, setRepeat } from "./repeats/repeats.ts";
+import { isRetryOptions, retryItem } from "./retry.ts";
 import { oldestWaitMs } from "./wait-time.ts";
 import { Worker } from "./worker.ts";
 
@@ -38,7 +39,7 @@ const usages = {
   remove: { count: 1, hasId: true, usage: "remove(id)" },
   cancel: { count: 1, hasId: true, usage: "cancel(id)" },
   clear: { count: 1, hasId: true, usage: "clear(state)" },
-  retry: { count: 1, hasId: true, usage: "retry(id)" },
+  retry: { count: 1, hasId: true, usage: "retry(id) or retry(id, { now: true })" },
   pause: { count: 0, hasId: false, usage: "pause(), which pauses all workers" },
   resume: { count: 0, hasId: false, usage: "resume()" },
   counts: { count: 0, hasId: false, usage: "counts()" },
@@ -67,8 +68,9 @@ function open<T>(client: KeyClient, runtime: TaskRuntime, name: string) {
     run: (...given: Parameters<FullQueue<T>[Name]>) => ReturnType<FullQueue<T>[Name]>,
   ) =>
     function (this: unknown, ...given: Parameters<FullQueue<T>[Name]>) {
-      const { count, hasId, usage } = usages[name];
+      const { hasId, usage } = usages[name];
       return runCall(`${label}.${name}`, hasId ? given[0] : undefined, async () => {
+        const count = name === "retry" && isRetryOptions(given[1]) ? 2 : usages[name].count;
         checkArguments(given, count, usage, count === 0 || (!name.startsWith("add") && this !== queue));
         return await run(...given);
       }) as ReturnType<FullQueue<T>[Name]>;
@@ -76,7 +78,7 @@ function open<T>(client: KeyClient, runtime: TaskRuntime, name: string) {
   const queue: QueueControls = {
     remove: method("remove", (id) => removeItem(context, checkId(id))),
     cancel: method("cancel", (id) => cancelItem(context, checkId(id))),
-    retry: method("retry", (id) => retryItem(context, checkId(id))),
+    retry: method("retry", (id, options) => retryItem(context, checkId(id), options)),
     pause: method("pause", async () => void (await client.put(layout.paused, ""))),
     resume: method("resume", async () => void (await client.delete(layout.paused))),
     counts: method("counts", () => despiteCompaction(() => counts(context))),

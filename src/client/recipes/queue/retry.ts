@@ -1,0 +1,78 @@
+/**
+ * @module
+ * A queue's `retry`: starts a dead item again, or ends the backoff of a waiting one.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Item } from "../../api/item.ts";
+import { isObject } from "../../call/response.ts";
+import { checkOptions } from "../../check/options.ts";
+import { type Found, findSettled, unchanged } from "./find.ts";
+import { deadOf, isSuspect, uniqueName, wasPostponed, writtenAt } from "./layout.ts";
+import { listRunning, type QueueContext, recover } from "./orphans.ts";
+
+/** As a callback, `retry` may get an index or a job in place of its options. */
+export function isRetryOptions(second: unknown): second is { readonly now: boolean } {
+  return isObject(second) && typeof second["now"] === "boolean";
+}
+
+export function retryItem(context: QueueContext, id: string, second: unknown): Promise<void> {
+  if (!isRetryOptions(second)) return retryDead(context, id);
+  checkOptions("retry", second, { known: ["now"] });
+  return second.now ? retryNow(context, id) : retryDead(context, id);
+}
+
+async function retryDead(context: QueueContext, id: string): Promise<void> {
+  const { client, layout } = context;
+  const key = layout.dead + id;
+  const reviveIfDead = async (): Promise<boolean> => {
+    for (let dead = await client.getItem(key); dead !== undefined; dead = await client.getItem(key))
+      if (await revive(context, id, dead)) return true;
+    return false;
+  };
+  if (await reviveIfDead()) return;
+  // The item may have died with its worker while no other worker was there to record it. Other orphans are left to
+  // the workers, which report their deaths.
+  const { orphans } = await listRunning(context);
+  const orphan = orphans.find(({ running }) => running.id === id);
+  if (orphan !== undefined) await recover(context, [orphan]);
+  if (!(await reviveIfDead())) throw new BalsaError("KEY_NOT_FOUND", "the queue has no dead item with this id");
+}
+
+async function retryNow(context: QueueContext, id: string): Promise<void> {
+  for (;;) {
+    const found = await findSettled(context, id);
+    if (found?.state === "dead") {
+      if (await revive(context, id, found.record)) return;
+    } else if (found?.state === "waiting" && found.waiting.attempts > 0) {
+      if (await endBackoff(context, found)) return;
+    } else {
+      throw new BalsaError(
+        "KEY_NOT_FOUND",
+        "the queue has no item with this id that is dead, or waits after a failure",
+      );
+    }
+  }
+}
+
+/** False if the dead key has changed. */
+async function revive({ client, clock, layout }: QueueContext, id: string, dead: Item): Promise<boolean> {
+  const key = layout.dead + id;
+  const { priority, own } = deadOf(dead.value);
+  const then = [{ delete: { key } }, ...layout.start(id, { name: uniqueName(clock.now()), priority, own })];
+  return (await client.txn({ if: [writtenAt(key, dead.modRevision)], then })).succeeded;
+}
+
+/** Moves only the waiting key, so the front of a line stays its front. False if the item has changed. */
+async function endBackoff(context: QueueContext, found: Extract<Found, { state: "waiting" }>): Promise<boolean> {
+  const { client, clock, layout } = context;
+  const { key, waiting } = found;
+  const end = layout.delayEndOf(key);
+  if (end === Number.NEGATIVE_INFINITY) return true;
+  // A backoff that has ended by this clock may not have by a worker's, so that key moves too, but keeps its time.
+  const name = uniqueName(Math.min(end, clock.now()));
+  const from = key.slice(layout.waiting.length);
+  const position = { name, isSuspect: isSuspect(from), wasPostponed: wasPostponed(from) };
+  const then = [...layout.dequeue(key), ...layout.enqueue(waiting, position)];
+  return (await client.txn({ if: unchanged(layout, waiting.id, found), then })).succeeded;
+}
