@@ -129,6 +129,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The wait in the queue {{ $labels.queue }} keeps growing. Look for a hung job, or add workers."
+      - alert: BalsaQueueLineBlocked
+        expr: |
+          max by (job, queue) (last_over_time(balsa_queue_blocked_lines[3m])) > 0
+            unless max by (job, queue) (last_over_time(balsa_queue_paused[3m])) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A line of the queue {{ $labels.queue }} is blocked. Fix the error of its front, and run `balsa queue retry --now`."
       # A queue that an earlier, complete response lacked had no dead items then.
       - alert: BalsaQueueNewDeadItems
         expr: |

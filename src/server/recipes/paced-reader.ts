@@ -63,8 +63,16 @@ export class PacedReader {
     return records;
   }
 
-  async *records(prefix: string): AsyncGenerator<StoredRecord> {
-    for await (const { key, value, modRevision } of this.#items(rangeBelow(prefix), true))
+  records(prefix: string): AsyncGenerator<StoredRecord> {
+    return this.#records(rangeBelow(prefix));
+  }
+
+  recordsBetween(start: string, end: string): AsyncGenerator<StoredRecord> {
+    return this.#records({ from: bytesOf(start), to: bytesOf(end) });
+  }
+
+  async *#records(range: KeyRange): AsyncGenerator<StoredRecord> {
+    for await (const { key, value, modRevision } of this.#items(range, true))
       yield { key, value: value ?? noBytes, modRevision };
   }
 

@@ -14,10 +14,11 @@ import { kindPrefixOf } from "../../client/tasks/options.ts";
 import { keyName } from "../../kv/rows/keys.ts";
 import { recountRowsOf } from "../../kv/state-view.ts";
 import { isInRange } from "../../kv/transaction.ts";
+import { countRunningFronts, type FailedFronts, FrontChanges, findFailedFronts } from "./blocked-lines.ts";
 import { type PacedReader, rangeBelow } from "./paced-reader.ts";
 import { readRepeatTick } from "./repeats.ts";
 
-const countedStates = ["waiting", "dead"] as const;
+const countedStates = ["waiting", "dead", "leads"] as const;
 type KeyCounts = Record<(typeof countedStates)[number], number>;
 
 export interface QueueReading extends Named {
@@ -28,6 +29,9 @@ export interface QueueReading extends Named {
   readonly dueTime: number;
   /** The earliest tick for which a repeat lacks its item; Infinity if there is none. */
   readonly repeatTick: number;
+  readonly failedFronts: FailedFronts;
+  /** The lines whose front has failed at least once. */
+  readonly blockedLines: number;
   readonly workers: number;
   readonly isPaused: boolean;
 }
@@ -39,11 +43,17 @@ export interface QueueReadings {
   readonly total: number;
 }
 
+interface QueueChanges {
+  /** The new key counts. */
+  readonly keys: KeyCounts;
+  readonly fronts: FrontChanges;
+}
+
 interface Changes {
   /** Whether any queue has changed, even one without a reading. */
   hasAny: boolean;
-  /** The new key counts of each changed queue that has a reading. */
-  readonly keys: Map<QueueReading, KeyCounts>;
+  /** Each changed queue that has a reading. */
+  readonly queues: Map<QueueReading, QueueChanges>;
 }
 
 const allQueues = rangeBelow(kindPrefixOf("queue"));
@@ -57,37 +67,50 @@ export async function readQueues(reader: PacedReader, limit: number, previous?: 
   for await (const named of reader.names("queue")) {
     if (++total > limit) continue;
     const cached = changes && previous?.byPrefix.get(named.prefix);
-    const keys = cached && changes?.keys.get(cached);
+    const changed = cached && changes?.queues.get(cached);
     byPrefix.set(
       named.prefix,
-      cached !== undefined && keys === undefined ? cached : await readQueue(reader, named, keys),
+      cached !== undefined && changed === undefined ? cached : await readQueue(reader, named, changed),
     );
   }
   return { revision, byPrefix, total };
 }
 
-async function readQueue(reader: PacedReader, named: Named, counted: KeyCounts | undefined): Promise<QueueReading> {
+async function readQueue(reader: PacedReader, named: Named, changes: QueueChanges | undefined): Promise<QueueReading> {
   const layout = new QueueLayout(named.prefix);
-  const keys = counted ?? { waiting: await reader.count(layout.waiting), dead: await reader.count(layout.dead) };
+  const keys = changes?.keys ?? {
+    waiting: await reader.count(layout.waiting),
+    dead: await reader.count(layout.dead),
+    leads: await reader.count(layout.leads),
+  };
   const workers = new Set((await reader.list(layout.workers)).map(({ key }) => textOf(key)));
+  const isAlive = (key: string): boolean => workers.has(key);
+  const running = await reader.list(layout.running);
   const { counts, dueTime } = await queueFigures(layout, {
     ...keys,
-    running: await reader.list(layout.running),
+    running,
     plans: await reader.list(layout.plans),
-    isAlive: (key) => workers.has(key),
+    isAlive,
     readFirst: async ({ start, end }) => (keys.waiting === 0 ? undefined : reader.firstKey(start, end)),
   });
   const isPaused = (await reader.get(layout.paused)) !== undefined;
   const repeatTick = await readRepeatTick(reader, layout);
-  return { ...named, layout, keys, counts, dueTime, repeatTick, workers: workers.size, isPaused };
+  const figures = { ...named, layout, keys, counts, dueTime, repeatTick, workers: workers.size, isPaused };
+  if (keys.leads === 0) return { ...figures, failedFronts: new Set(), blockedLines: 0 };
+  const failedFronts = await (changes?.fronts.apply(reader) ?? findFailedFronts(reader, layout));
+  const blockedLines = failedFronts.size + (await countRunningFronts(reader, layout, running, isAlive));
+  return { ...figures, failedFronts, blockedLines };
 }
 
 /** Undefined if the history no longer has the changes, or if counting again is cheaper. */
 async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueReadings): Promise<Changes | undefined> {
   const { view } = reader;
   if (byPrefix.size === 0 || revision < view.historyFrom || revision > view.revision) return undefined;
-  const changes: Changes = { hasAny: false, keys: new Map() };
-  const rowsMax = [...byPrefix.values()].reduce((sum, { keys }) => sum + recountRowsOf(keys.waiting + keys.dead), 0);
+  const changes: Changes = { hasAny: false, queues: new Map() };
+  const rowsMax = [...byPrefix.values()].reduce(
+    (sum, { keys }) => sum + recountRowsOf(keys.waiting + keys.dead + keys.leads),
+    0,
+  );
   const query = { after: revision, through: view.revision, rowsMax, pause: () => reader.pause() };
   const isComplete = await view.visitChanges(query, (key, growth) => {
     if (!isInRange(key, allQueues)) return;
@@ -95,11 +118,15 @@ async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueRe
     const folder = folderBelow(allQueues.from, key);
     const queue = folder && byPrefix.get(utf8Of(folder) ?? "");
     if (queue === undefined) return;
-    const keys = changes.keys.get(queue) ?? { ...queue.keys };
-    changes.keys.set(queue, keys);
+    const changed = changes.queues.get(queue) ?? {
+      keys: { ...queue.keys },
+      fronts: new FrontChanges(queue.layout, queue.failedFronts),
+    };
+    changes.queues.set(queue, changed);
     const name = keyName(key);
     const state = countedStates.find((each) => name.startsWith(queue.layout[each]));
-    if (state !== undefined) keys[state] += growth;
+    if (state !== undefined) changed.keys[state] += growth;
+    changed.fronts.add(key, name, growth);
   });
   return isComplete ? changes : undefined;
 }

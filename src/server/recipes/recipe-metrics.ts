@@ -65,6 +65,7 @@ export class RecipeMetrics {
       })),
     );
     const waits = byQueue(({ dueTime }) => secondsSince(dueTime));
+    const blocked = byQueue(({ blockedLines }) => blockedLines);
     const workers = byQueue((queue) => queue.workers);
     const paused = byQueue(({ isPaused }) => Number(isPaused));
     const repeats = byQueue(({ repeatTick }) => secondsSince(repeatTick));
@@ -74,6 +75,7 @@ export class RecipeMetrics {
     return [
       gauge("balsa_queue_items", "Items of the queue in that state; waiting includes delayed items", items),
       gauge("balsa_queue_oldest_wait_seconds", "How long the item that has been due longest has waited", waits),
+      gauge("balsa_queue_blocked_lines", "Lines whose front has failed at least once", blocked),
       gauge("balsa_queue_workers", "Live workers of the queue", workers),
       gauge("balsa_queue_paused", "1 while the queue is paused", paused),
       gauge("balsa_queue_repeat_overdue_seconds", "How long a repeat has lacked the item of a due tick", repeats),

@@ -137,6 +137,25 @@ describe("balsa queue", () => {
     expect(await queue.counts()).to.deep.equal({ waiting: 3, running: 1, dead: 0 });
   });
 
+  it("ends a backoff with --now, but not a delay", async () => {
+    const queue = node.client.queue("backoff");
+    await queue.addMany([
+      { value: 1, id: "failed" },
+      { value: 2, id: "planned", delay: "1h" },
+    ]);
+    const worker = queue.work(() => Promise.reject(new Error("down")), { backoff: "1h", onError: () => undefined });
+    workers.push(worker);
+    await until("a failure", async () => (await queue.get("failed"))?.error);
+    await worker.stop();
+    expect((await run("retry", "backoff", "failed")).err).to.include("--now ends its backoff");
+    expect(await run("retry", "backoff", "planned", "failed", "--now")).to.deep.equal({
+      code: 1,
+      out: "1\n",
+      err: 'balsa: the item "planned" was not retried: it has not failed, so it has no backoff\n',
+    });
+    expect(await queue.count("delayed")).to.equal(1);
+  });
+
   it("cancels items in any state, and clears a state", async () => {
     const queue = await queueInEveryState("emptied");
     expect(await run("cancel", "emptied", "slow", "x", "worse")).to.deep.equal({
@@ -200,6 +219,7 @@ describe("balsa queue", () => {
       "--state needs a queue": ["ls", "--state", "dead"],
       "say what to retry": ["retry", "q"],
       "--all cannot be used with ids": ["retry", "q", "x", "--all"],
+      "--now needs the ids of items": ["retry", "q", "--now", "--all"],
       "--prefix can only be used with --all": ["retry", "q", "x", "--prefix", "y"],
       "here that is balsa queue ls": ["list"],
     };

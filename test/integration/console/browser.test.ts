@@ -206,6 +206,28 @@ describe("the console in Chromium", function () {
     }
   });
 
+  it("ends the backoff of a line's front", async () => {
+    const queue = client.queue<string>("blocked");
+    await queue.addMany(["front", "next"].map((id) => ({ id, value: id, orderingKey: "tenant" })));
+    await queue.add("planned", { id: "planned", delay: "1h" });
+    const ran: string[] = [];
+    const deliver = (value: string, { attempt }: { attempt: number }): void => {
+      if (ran.push(`${value} ${attempt}`) === 1) throw new Error("no route");
+    };
+    const worker = queue.work(deliver, { backoff: "1h", onError: () => undefined });
+    try {
+      await until("a failure", async () => (await queue.get("front"))?.error);
+      await open("/coordination/queues?name=blocked");
+      await shows(region("Waiting items"), "Run now");
+      expect(await page.getByRole("button", { name: /^Run now/ }).count()).to.equal(1);
+      await button("Run now: front").click();
+      await until("both items", async () => ran.length === 3 || undefined);
+      expect(ran).to.deep.equal(["front 1", "front 2", "next 1"]);
+    } finally {
+      await worker.stop();
+    }
+  });
+
   it("shows a line in compact rows, changes tabs by keyboard, and cancels the running item", async () => {
     const queue = client.queue<string>("hooks");
     const item = { value: "long ".repeat(30), orderingKey: "<img src=x>\u202e" };

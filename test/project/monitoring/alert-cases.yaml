@@ -475,3 +475,42 @@ tests:
             exp_annotations:
               summary: "Some queues or schedules have no metrics, and raise no alerts. Check the token's permissions."
       - { eval_time: 29m, alertname: BalsaRecipesOmitted, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_queue_blocked_lines{job="balsa",queue="hooks",instance="n1"}'
+        values: 1x20 stale
+      - series: 'balsa_queue_blocked_lines{job="balsa",queue="hooks",instance="n2"}'
+        values: _x23 2x4 0x9
+      - series: 'balsa_queue_paused{job="balsa",queue="hooks",instance="n1"}'
+        values: 0x20 stale
+      - series: 'balsa_queue_blocked_lines{job="balsa",queue="brief",instance="n1"}'
+        values: 1x12 0 1x12 0x9
+      - series: 'balsa_queue_blocked_lines{job="balsa",queue="paused",instance="n1"}'
+        values: 1x20 stale
+      - series: 'balsa_queue_blocked_lines{job="balsa",queue="paused",instance="n2"}'
+        values: _x23 1x9
+      - series: 'balsa_queue_paused{job="balsa",queue="paused",instance="n1"}'
+        values: 1x20 stale
+      - series: 'balsa_queue_paused{job="balsa",queue="paused",instance="n2"}'
+        values: _x23 1x9
+    alert_rule_test:
+      - { eval_time: 14m, alertname: BalsaQueueLineBlocked, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: BalsaQueueLineBlocked
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: hooks }
+            exp_annotations:
+              summary: "A line of the queue hooks is blocked. Fix the error of its front, and run `balsa queue retry --now`."
+      - eval_time: 22m
+        alertname: BalsaQueueLineBlocked
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: hooks }
+            exp_annotations:
+              summary: "A line of the queue hooks is blocked. Fix the error of its front, and run `balsa queue retry --now`."
+      - eval_time: 25m
+        alertname: BalsaQueueLineBlocked
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: hooks }
+            exp_annotations:
+              summary: "A line of the queue hooks is blocked. Fix the error of its front, and run `balsa queue retry --now`."
+      - { eval_time: 29m, alertname: BalsaQueueLineBlocked, exp_alerts: [] }

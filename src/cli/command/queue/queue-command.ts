@@ -65,7 +65,8 @@ export async function runQueueCommand(
       case "add":
         return await add(target, rest[0]);
       case "retry":
-        return flags["all"] === true ? await retryDead(target) : await changeEach(target, "retried", rest, retry);
+        if (flags["all"] === true) return await retryDead(target);
+        return await changeEach(target, "retried", rest, (queue, id) => retry(queue, id, flags["now"] === true));
       case "remove":
         return await changeEach(target, "removed", rest, remove);
       case "cancel":
@@ -95,6 +96,8 @@ function checkUsage(command: QueueCommandName, [name, ...rest]: readonly string[
     throw new UsageError("--state needs a queue: balsa queue ls <queue> --state <state>");
   if (command !== "retry") return;
   const isAll = flags["all"] === true;
+  if (flags["now"] === true && (isAll || rest.length === 0))
+    throw new UsageError("--now needs the ids of items, and cannot be used with --all");
   if (isAll && rest.length > 0) throw new UsageError("--all cannot be used with ids");
   if (!isAll && flags["prefix"] !== undefined) throw new UsageError("--prefix can only be used with --all");
   if (!isAll && rest.length === 0) throw new UsageError("say what to retry: the ids of dead items, or --all");
@@ -180,16 +183,19 @@ async function changeEach(
   return count === distinct.size ? 0 : 1;
 }
 
-async function retry(queue: FullQueue<unknown>, id: string): Promise<string | undefined> {
+async function retry(queue: FullQueue<unknown>, id: string, now: boolean): Promise<string | undefined> {
   try {
-    await queue.retry(id);
+    await queue.retry(id, { now });
     return undefined;
   } catch (cause) {
     if (!(cause instanceof BalsaError) || cause.code !== "KEY_NOT_FOUND") throw cause;
   }
   const item = await queue.get(id);
-  if (item?.state === "dead") return await retry(queue, id);
-  return item === undefined ? "it does not exist" : `it is ${item.state}, not dead`;
+  if (item === undefined) return "it does not exist";
+  const waitsAfterFailure = item.state === "waiting" && item.attempts > 0;
+  if (item.state === "dead" || (now && waitsAfterFailure)) return await retry(queue, id, now);
+  if (now) return item.state === "waiting" ? "it has not failed, so it has no backoff" : `it is ${item.state}`;
+  return `it is ${item.state}, not dead${waitsAfterFailure ? "; --now ends its backoff" : ""}`;
 }
 
 async function remove(queue: FullQueue<unknown>, id: string): Promise<string | undefined> {

@@ -47,10 +47,12 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
     usage: "retry <queue> [id...]",
     description: "let dead items start again, and print how many",
     options: [
+      new Option("--now", "with ids: also end the backoff of waiting items that have failed"),
       new Option("--all", "retry each dead item once"),
       new Option("--prefix <text>", "with --all: only the ids that start with this"),
     ],
-    example: "balsa queue retry mails welcome/ada\nbalsa queue retry mails --all",
+    example:
+      "balsa queue retry mails welcome/ada\nbalsa queue retry mails welcome/ada --now\nbalsa queue retry mails --all",
   },
   remove: {
     usage: "remove <queue> <id...>",

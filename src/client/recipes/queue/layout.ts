@@ -105,6 +105,8 @@ export class QueueLayout {
   readonly waiting: string;
   /** The part of `waiting` with the items behind the fronts of their lines. */
   readonly behind: string;
+  /** The prefix of the keys that mark the fronts of lines, by id. */
+  readonly leads: string;
   /** The prefix of the workers' leased keys. */
   readonly workers: string;
   /** The key that exists while the queue is paused. */
@@ -136,6 +138,7 @@ export class QueueLayout {
     this.index = `${prefix}index/`;
     this.waiting = `${this.index}waiting/`;
     this.behind = this.waiting + behindPrefix;
+    this.leads = `${prefix}lead/`;
     this.workers = `${this.index}worker/`;
     this.paused = `${this.index}paused`;
     this.pointers = `${prefix}at/`;

@@ -213,19 +213,35 @@ function dueOf({ dueMs, isBehind, isPending }: WaitingRow): ComponentChildren {
 export function WaitingItems(props: ItemsProps): VNode {
   const paged = useItems(props.queue, loadWaiting);
   const unqueued = paged.number === 1 ? props.queue.unqueued : [];
-  const { buttons, dialog } = useItemActions(props, paged);
+  const { buttons, dialog, refresh } = useItemActions(props, paged);
+  const { client } = useSession();
+  const { run, isBusy, error } = useAction();
+  const runNow = (id: string): Promise<void> =>
+    client.queue(props.queue.name).retry(id, { now: true }).finally(refresh);
+  const runButton = ({ id, attempts, dueMs }: WaitingRow): ComponentChildren =>
+    attempts > 0 &&
+    dueMs > Date.now() && (
+      <Button small busy={isBusy} label={`Run now: ${visibleText(id)}`} onClick={() => run(() => runNow(id))}>
+        Run now
+      </Button>
+    );
   const columns: Column<WaitingRow>[] = [
     { header: "Due", cell: dueOf },
     { header: "Priority", kind: "number", optional: true, cell: ({ priority }) => priority },
     { header: "Failed attempts", kind: "number", optional: true, cell: ({ attempts }) => attempts },
-    { header: "Actions", kind: "actions", cell: (row) => buttons(row) },
+    { header: "Actions", kind: "actions", cell: (row) => buttons(row, runButton(row)) },
   ];
   return (
     <>
       <ListCard title="Waiting items" paged={paged}>
         {(table) => {
           const rows = withFirst(unqueued, table.rows);
-          return <Table {...table} columns={itemColumns(rows, columns)} rows={rows} keyOf={({ key }) => key} />;
+          return (
+            <>
+              <Problem error={error} isWrite />
+              <Table {...table} columns={itemColumns(rows, columns)} rows={rows} keyOf={({ key }) => key} />
+            </>
+          );
         }}
       </ListCard>
       {dialog}

@@ -132,6 +132,91 @@ describe("the metrics of queues and schedules", () => {
     expect(samples()[wait]).to.equal(10);
   });
 
+  describe("blocked lines", () => {
+    const series = 'queue_blocked_lines{queue="a"}';
+    const backoff = { ...quiet, backoff: "1h", attempts: 3 };
+    const addLines = (length: number): Promise<unknown> =>
+      client
+        .queue("a")
+        .addMany(items(length).map(({ value }) => ({ value, id: `é${value}`, orderingKey: `${value}` })));
+
+    /** Checks the adjusted figure, and that of a first reading. */
+    async function expectBlocked(count: number): Promise<void> {
+      expect((await scrape())[series], "adjusted").to.equal(count);
+      expect(calls).to.not.include("count");
+      const adjusted = metrics;
+      metrics = new RecipeMetrics(clock);
+      expect((await scrape(0))[series], "recounted").to.equal(count);
+      metrics = adjusted;
+    }
+
+    async function failDueItems(): Promise<void> {
+      const worker = client.queue("a").work(fail, backoff);
+      await clock.advance(1_000);
+      await worker.stop();
+    }
+
+    beforeEach(async () => {
+      await client.queue("a").add(0, { delay: "30d" });
+      await scrape();
+    });
+
+    it("agree with a recount while fronts fail, run again, lose their worker, leave and die", async () => {
+      const queue = client.queue("a");
+      await addLines(3);
+      await queue.addMany([
+        { value: 0, id: "behind", orderingKey: "0" },
+        { value: 0, id: "plain" },
+      ]);
+      await expectBlocked(0);
+      await failDueItems();
+      await expectBlocked(3);
+      await queue.remove("é0");
+      await expectBlocked(2);
+      for (const id of ["é1", "plain"]) await queue.retry(id, { now: true });
+      await expectBlocked(2);
+      const transport = new MemoryTransport(node, clock);
+      const other = connect(transport);
+      other.queue("a").work(hang, { ...backoff, concurrency: 3 });
+      await expectBlocked(2);
+      expect(await queue.counts()).to.include({ running: 3 });
+      transport.disconnect();
+      await clock.advance(60_000);
+      other.close();
+      await expectBlocked(3);
+      await queue.retry("é1", { now: true });
+      await failDueItems();
+      await expectBlocked(2);
+      await queue.retry("é1");
+      await expectBlocked(2);
+      queue.work(() => undefined);
+      for (const id of ["é2", "behind"]) await queue.retry(id, { now: true });
+      await expectBlocked(0);
+    });
+
+    it("follow the key that marks a front, which an import writes separately", async () => {
+      await addLines(2);
+      await failDueItems();
+      await expectBlocked(2);
+      for (const at of [0, 1]) {
+        await client.delete(`balsa/queue/a/lead/é${at}`);
+        await expectBlocked(1 - at);
+      }
+      await client.put("balsa/queue/a/lead/é0", "MA");
+      await expectBlocked(1);
+    });
+
+    it("cost the changes, not the lines", async () => {
+      await addLines(40);
+      await failDueItems();
+      expect((await scrape())[series]).to.equal(40);
+      await client.queue("a").retry("é7", { now: true });
+      expect((await scrape())[series]).to.equal(40);
+      // The pause, the moved waiting key, and the key that marks it as a front.
+      expect(calls.filter((name) => name === "count" || name === "getAt")).to.deep.equal(["getAt", "getAt", "getAt"]);
+    });
+  });
+
   it("count the keys once, and then read only the queues that have changed", async () => {
     await client.queue("a").addMany(items(1_100));
     await client.queue("b").addMany(items(20));
@@ -286,7 +371,7 @@ describe("the metrics of queues and schedules", () => {
       await client.put(`balsa/schedule/s${at}/state`, record);
     }
     expect(await scrape()).to.include({ recipes_omitted: 4 });
-    expect(Object.keys(samples())).to.have.length(200 * 9 + 1);
+    expect(Object.keys(samples())).to.have.length(200 * 10 + 1);
   });
 
   it("tolerate keys and values that no recipe wrote", async () => {

@@ -26,7 +26,7 @@ describe("a queue's retry with now", () => {
 
   async function drain(): Promise<string[]> {
     const ran: string[] = [];
-    const task = stage.work((value, { attempt }) => void ran.push(`${value}${attempt}`));
+    const task = stage.work((value, { attempt }) => void ran.push(`${String(value)}${attempt}`));
     await stage.settle();
     await task.stop();
     return ran;
@@ -103,7 +103,8 @@ describe("a queue's retry with now", () => {
 
   it("still works as a callback, and rejects a now that is no boolean", async () => {
     await addFailed({ attempts: 1 });
-    await Promise.all(["a"].map(queue().retry));
+    const bound = queue();
+    await Promise.all(["a"].map(bound.retry.bind(bound)));
     expect(await queue().get("a")).to.include({ state: "waiting" });
     const failure = await failureOf(queue().retry("a", { now: "yes" } as never));
     expect(failure).to.include({ code: "BAD_REQUEST" });
