@@ -137,6 +137,8 @@ function ingressConfig(config: NodeConfig): IngressConfig {
     cacheConnectionsMax: connections.cacheConnectionsMax,
     stateAgeMsMax: stateAgeMsMax(options),
     tickMs: options.tickMs,
+    electionTimeoutTicks: options.electionTimeoutTicks,
+    historyBytesMax: options.historyBytesMax ?? defaults.historyBytesMax,
     defaultTimeoutMs: nodeLimits.defaultTimeoutMs,
     slowRequestMs: options.slowRequestMs,
     leaseReads: options.leaseReads,

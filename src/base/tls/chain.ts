@@ -57,3 +57,10 @@ function pathFrom(leaf: X509Certificate, others: readonly X509Certificate[]): re
   }
   return path;
 }
+
+const expiringMsMax = 21 * 86_400_000;
+
+/** For how long before its end a certificate counts as expiring: a fifth of its lifetime, and at most 21 days. */
+export function expiringMsOf(startMs: number, endMs: number): number {
+  return Math.min(expiringMsMax, (endMs - startMs) / 5);
+}

@@ -6,6 +6,7 @@
 import { stat } from "node:fs/promises";
 import { messageOf } from "../errors/caught.ts";
 import { type Logger } from "../logger.ts";
+import { expiringMsOf } from "./chain.ts";
 import {
   type CredentialFiles,
   type Credentials,
@@ -29,11 +30,6 @@ const faultGraceMs = 15_000;
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
-/**
- * The first expiry warning comes when less time remains than both this and `noticeShare` of the certificate's lifetime.
- */
-const noticeMsMax = 21 * dayMs;
-const noticeShare = 0.2;
 
 export class ReloadingCredentials {
   readonly #files: CredentialFiles;
@@ -158,7 +154,7 @@ export class ReloadingCredentials {
 /** A certificate that was already expired was reported when it was read. */
 function firstNoticeMs({ startMs, endMs }: InspectedCredentials): number {
   if (endMs <= Date.now()) return Number.NEGATIVE_INFINITY;
-  return Math.min(noticeMsMax, noticeShare * (endMs - startMs));
+  return expiringMsOf(startMs, endMs);
 }
 
 function formatDuration(milliseconds: number): string {

@@ -3,6 +3,8 @@
  * Reports which of this node's ports have TLS, and when their certificates expire.
  */
 
+import { X509Certificate } from "node:crypto";
+import { expiringMsOf } from "../../base/tls/chain.ts";
 import { expiryMsOfCredentials } from "../../base/tls/credentials.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { type Family, gauge } from "./family.ts";
@@ -16,7 +18,10 @@ export function describeTls({ http, peer }: Ports): object {
 
 function describePort(tls: PortTls): object {
   if (tls.mode === "off") return { mode: tls.mode };
-  return { mode: tls.mode, expiresAt: new Date(expiryMsOfCredentials(tls.credentials)).toISOString() };
+  const startMs = Date.parse(new X509Certificate(tls.credentials.cert).validFrom);
+  const endMs = expiryMsOfCredentials(tls.credentials);
+  const isExpiring = endMs - Date.now() <= expiringMsOf(startMs, endMs);
+  return { mode: tls.mode, expiresAt: new Date(endMs).toISOString(), ...(isExpiring ? { expiring: true } : {}) };
 }
 
 export function certificateFamily(ports: Ports): Family {

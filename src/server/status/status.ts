@@ -75,6 +75,7 @@ export function describeStatus(
     level: clusterVersionOf(configuration),
     ...describePolicy(configuration, config.identity),
     tls,
+    settings: sharedSettingsOf(config),
     storage: {
       logBytes: counters.get("logBytes"),
       diskAvailableBytes: counters.get("diskAvailableBytes"),
@@ -88,6 +89,12 @@ export function describeStatus(
       incarnation: config.identity.incarnation,
     },
   };
+}
+
+/** The settings that should be equal on all nodes. */
+function sharedSettingsOf(config: IngressConfig): object {
+  const { tokens, tickMs, electionTimeoutTicks, leaseReads, valueBytesMax, historyBytesMax } = config;
+  return { tokens, tickMs, electionTimeoutTicks, leaseReads, valueBytesMax, historyBytesMax };
 }
 
 /** The alarms in `GET /status` and `GET /metrics`. */

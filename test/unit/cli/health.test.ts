@@ -22,24 +22,27 @@ describe("the commands that inspect a cluster", () => {
   let unhealthy: string[];
   let errors: Record<string, [status: number, code: string]>;
   let identity: object;
+  /** Further fields of each node's status. */
+  let extras: object[];
 
   const endpoints = (): string[] => nodes.map(({ endpoint }) => endpoint);
   const addressOf = (index: number): string => new URL(endpoints()[index] ?? "").host;
 
   function bodyOf(path: string, index: number): object {
     if (path === "/whoami") return identity;
+    if (path === "/cluster/status") return { members: nodes.map((_, at) => ({ status: bodyOf("/status", at) })) };
     const members = nodes.map((_, at) => {
       const id = `n${at + 1}`;
       const progress = { matchIndex: 5 + at, healthy: !unhealthy.includes(id) };
       return { id, httpAddr: addressOf(at), role: "voter", leader: at === 0, ...progress };
     });
-    const own = index === 0 ? { role: "leader", alarms } : { role: "follower", alarms: [] };
+    const own = { ...(index === 0 ? { role: "leader", alarms } : { role: "follower", alarms: [] }), ...extras[index] };
     const leader = { id: "n1", httpAddr: addressOf(0) };
     return { id: `n${index + 1}`, clusterId: "c", httpAddr: addressOf(index), term: 2, leader, members, ...own };
   }
 
   beforeEach(async () => {
-    [alarms, unhealthy, errors] = [[], [], {}];
+    [alarms, unhealthy, errors, extras] = [[], [], {}, []];
     const start = (index: number): Promise<FakeNode> =>
       startFakeNode(({ path }, response) => {
         const error = errors[path];
@@ -147,6 +150,44 @@ describe("the commands that inspect a cluster", () => {
     it("works with nodes of an earlier release", async () => {
       errors = { "/cluster/endpoints": [404, "ROUTE_NOT_FOUND"] };
       expect((await run("health")).result).to.equal(0);
+    });
+  });
+
+  describe("certificates and settings", () => {
+    for (const port of ["http", "peer"]) {
+      it(`reports an expired ${port} certificate, also of a member that is no endpoint`, async () => {
+        extras = [{}, { tls: { [port]: { expiresAt: "2020-01-01T00:00:00.000Z" } } }];
+        const flags = { endpoints: endpoints().slice(0, 1) };
+        const { result, stdout } = await run("health", flags);
+        expect(result).to.equal(3);
+        expect(stdout).to.match(/\ncertificate-expired \(n2\): .* expired at 2020-01-01.*\n$/);
+        expect((await run("status", flags)).stderr).to.include("certificate-expired (n2)");
+      });
+    }
+
+    it("gives notices for an expiring certificate and for reported settings that differ, and exits 0", async () => {
+      const expiresAt = "2999-01-01T00:00:00.000Z";
+      extras = [
+        { settings: { tokens: "off", tickMs: 100, valueBytesMax: 5 }, tls: { peer: { expiresAt, expiring: true } } },
+        { settings: { tokens: "required", tickMs: 100 }, tls: { peer: { expiresAt } } },
+      ];
+      for (const name of ["health", "status"] as const) {
+        const { result, stderr } = await run(name);
+        expect(result).to.equal(0);
+        expect(stderr).to.match(
+          /^balsa: the certificate of n1 .* expires at 2999.*\nbalsa: the nodes differ in --tokens: n1 has off, n2 has required\n$/,
+        );
+      }
+    });
+
+    it("is healthy if the other members' statuses cannot be fetched", async () => {
+      errors = { "/cluster/status": [404, "ROUTE_NOT_FOUND"] };
+      expect(await run("health", { endpoints: endpoints().slice(0, 1) })).to.include({ result: 0, stderr: "" });
+    });
+
+    it("prints a voter's TLS error, and does not advise a replacement", async () => {
+      const { stdout } = await run("health", { endpoints: [endpoints()[0], `https://${addressOf(1)}`] });
+      expect(stdout).to.match(/member-down \(n2\): .*speaks plain HTTP.*do not replace it/);
     });
   });
 

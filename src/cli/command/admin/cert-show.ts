@@ -9,6 +9,7 @@ import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
+import { expiringMsOf } from "../../../base/tls/chain.ts";
 import { nodeIdOf } from "../../../base/tls/node-identity.ts";
 import { readPem } from "../../../base/tls/pem.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
@@ -19,8 +20,6 @@ import { printRecord } from "../io/table.ts";
 import { filesOf, hostsOf } from "./cert-files.ts";
 
 const dayMs = 86_400_000;
-/** A certificate is `expiring` for the last fifth of its lifetime, and at most this long. A node warns then too. */
-const expiringMsMax = 21 * dayMs;
 const serverAuth = "1.3.6.1.5.5.7.3.1";
 
 export interface CertificateDescription {
@@ -120,7 +119,7 @@ function nameOf(attributes: string | undefined = ""): string {
 function statusOf(fromMs: number, untilMs: number, nowMs: number): CertificateDescription["status"] {
   if (nowMs > untilMs) return "expired";
   if (nowMs < fromMs) return "not-yet-valid";
-  return untilMs - nowMs <= Math.min(expiringMsMax, (untilMs - fromMs) / 5) ? "expiring" : "valid";
+  return untilMs - nowMs <= expiringMsOf(fromMs, untilMs) ? "expiring" : "valid";
 }
 
 function cellsOf(certificate: CertificateDescription): Readonly<Record<string, string>> {

@@ -6,6 +6,7 @@
 import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { internalsOf } from "../../../client/internals.ts";
 
 const probeIntervalMs = 10_000;
 const unreachableProbeIntervalMs = 1_000;
@@ -33,7 +34,8 @@ async function probeEndpoints(client: BalsaClient, signal: AbortSignal): Promise
   const reasons: string[] = [];
   for (const endpoint of client.endpoints) {
     try {
-      await client.status(endpoint, { signal, timeoutMs: probeTimeoutMs });
+      // This route needs no permission, so a probe is never audited as a denial.
+      await internalsOf(client).link.getAt(endpoint, "/whoami", { signal, timeoutMs: probeTimeoutMs });
       return undefined;
     } catch (cause) {
       if (!(cause instanceof BalsaError) || !isNoResponse(cause)) return undefined;

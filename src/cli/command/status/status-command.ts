@@ -15,7 +15,8 @@ import { listingOutputOf, outputOf, printError, printNotice } from "../io/open-c
 import { print, printJson, printStatus } from "../io/print.ts";
 import { writeOut } from "../io/stdout.ts";
 import { escapeLine, paint } from "../io/terminal.ts";
-import { collectAlarms, isSameAddress, orError, type Problem, type Survey, survey } from "./survey.ts";
+import { type Findings, findingsIn } from "./findings.ts";
+import { collectAlarms, collectStatuses, isSameAddress, orError, type Problem, type Survey, survey } from "./survey.ts";
 
 /** 1 is every command's failure, and 2 is invalid usage. */
 const healthCodes = { healthy: 0, unavailable: 1, degraded: 3 } as const;
@@ -32,13 +33,15 @@ export async function runStatus(client: BalsaClient, flags: Flags): Promise<numb
   const output = listingOutputOf(flags);
   if (responses.length > 0 || !process.stdout.isTTY || output === "json") printStatus(output, responses);
   if (output !== "json") {
-    const { alarms, gap } = await collectAlarms(nodes, flags);
+    const [{ alarms, gap }, findings] = await Promise.all([collectAlarms(nodes, flags), findingsOf(client, nodes)]);
     if (process.stdout.isTTY) {
       printProblems("alarm", alarms);
       printNotice(gap);
     }
     // Scripts take each line of stdout for a node.
     else for (const alarm of alarms) printNotice(`alarm ${lineOf(alarm)}. ${seeSymptom.alarm}`);
+    for (const problem of findings.problems) printNotice(lineOf(problem));
+    for (const notice of findings.notices) printNotice(escapeLine(notice));
   }
   return responses.length > 0 ? 0 : 1;
 }
@@ -53,6 +56,10 @@ export async function runHealth(client: BalsaClient, flags: Flags): Promise<numb
     else for (const problem of problems) print(lineOf(problem));
   }
   return healthCodes[health];
+}
+
+async function findingsOf(client: BalsaClient, nodes: Survey): Promise<Findings> {
+  return findingsIn(await collectStatuses(client, nodes), Date.now());
 }
 
 function summaryOf({ leader, members, problems }: Health): string {
@@ -92,6 +99,8 @@ interface Health {
 const noQuorumAdvice =
   "start a majority of the voters. If they run, check for slow disks, high CPU load and a faulty network between them. " +
   "Only if a majority is lost for good: balsa recover";
+const downAdvice = "start it, or check its disk and network. If it is lost for good: balsa member replace";
+const tlsAdvice = "its port is open, so do not replace it. Correct its TLS settings, or those of this command";
 /** An instance of `auto` reports no status before it runs a node. */
 const formingAdvice = "if a new cluster is still forming, GET /readyz of an instance says what it waits for";
 
@@ -105,11 +114,15 @@ async function checkHealth(client: BalsaClient, flags: Flags): Promise<Health> {
   const [nodes, listed] = await Promise.all([survey(client), orError(client.members.list())]);
   if (listed instanceof BalsaError && !isTransient(listed)) throw listed;
   const members = listed instanceof BalsaError ? [] : listed.map((member) => withReachability(member, nodes));
-  const { alarms, gap } = await collectAlarms(nodes, flags);
+  const [{ alarms, gap }, findings] = await Promise.all([collectAlarms(nodes, flags), findingsOf(client, nodes)]);
+  for (const notice of findings.notices) printNotice(escapeLine(notice));
   const leader = members.find((member) => member.leader && member.matchIndex !== null)?.id ?? null;
   const error = quorumError ?? (listed instanceof BalsaError ? listed : undefined);
   if (error !== undefined || leader === null) {
-    const problems = [outageOf(error, nodes, client, flags), ...silentMembers(members, nodes), ...alarms];
+    // A cluster without a quorum cannot replace a member.
+    const silent = members.filter((member) => failureOf(member, nodes) !== undefined);
+    const down = silent.map((member) => memberDown(member, nodes, "start it, or check its network"));
+    const problems = [outageOf(error, nodes, client, flags), ...findings.problems, ...down, ...alarms];
     return {
       health: "unavailable",
       leader: null,
@@ -118,10 +131,13 @@ async function checkHealth(client: BalsaClient, flags: Flags): Promise<Health> {
     };
   }
   printNotice(gap);
-  const unexplained = members.filter(
-    ({ id, healthy }) => !healthy && !alarms.some(({ kind, nodes }) => kind.startsWith("voter-") && nodes.includes(id)),
-  );
-  const problems = [...alarms, ...unexplained.map(memberDown), ...mixedClusters(nodes)];
+  for (const notice of uncheckedEndpoints(members, nodes)) printNotice(escapeLine(notice));
+  const causes = [...findings.problems, ...alarms.filter(({ kind }) => kind.startsWith("voter-"))];
+  const down = members
+    .filter(({ healthy }) => !healthy)
+    .filter((member) => isTlsFailure(failureOf(member, nodes)) || !causes.some((one) => one.nodes.includes(member.id)))
+    .map((member) => memberDown(member, nodes, `${downAdvice} ${member.id}`));
+  const problems = [...findings.problems, ...alarms, ...down, ...mixedClusters(nodes)];
   const health = problems.length === 0 ? "healthy" : "degraded";
   return { health, leader, members: members.map(({ id, healthy }) => ({ id, healthy })), problems };
 }
@@ -135,28 +151,44 @@ async function confirmQuorum(client: BalsaClient): Promise<BalsaError | undefine
   throw result;
 }
 
-/** A failed endpoint that is no member's address means nothing: the default endpoints name three nodes. */
-function isSilent({ id, httpAddr }: ListedMember, { responses, failures }: Survey): boolean {
-  if (responses.some(({ status }) => status["id"] === id)) return false;
-  return failures.some(({ endpoint, error }) => isTransient(error) && isSameAddress(endpoint, httpAddr));
+/**
+ * Why the member does not respond here, if it is among the endpoints. A failed endpoint that is no member's address
+ * means nothing: the default endpoints name three nodes.
+ */
+function failureOf({ id, httpAddr }: ListedMember, { responses, failures }: Survey): BalsaError | undefined {
+  if (responses.some(({ status }) => status["id"] === id)) return undefined;
+  return failures.find(({ endpoint, error }) => isTransient(error) && isSameAddress(endpoint, httpAddr))?.error;
+}
+
+/** Whether a server responded, and TLS could not be agreed on. The texts are from the client's transport. */
+function isTlsFailure(error: BalsaError | undefined): boolean {
+  return error !== undefined && /certificate of|port speaks/.test(error.message);
+}
+
+/** The errors of endpoints that run and gave no status, unless a member's problem has them. */
+function uncheckedEndpoints(members: readonly ListedMember[], nodes: Survey): readonly string[] {
+  return nodes.failures
+    .filter(({ error }) => !isTransient(error) || isTlsFailure(error))
+    .filter(({ error }) => !members.some((member) => failureOf(member, nodes) === error))
+    .map(({ endpoint, error }) => `${endpoint.host} gave no status: ${withoutCall(error)}`);
 }
 
 function withReachability(member: ListedMember, nodes: Survey): ListedMember {
-  return { ...member, healthy: member.healthy && !isSilent(member, nodes) };
+  return { ...member, healthy: member.healthy && failureOf(member, nodes) === undefined };
 }
 
-/** For a cluster without a quorum, which cannot replace a member. */
-function silentMembers(members: readonly ListedMember[], nodes: Survey): readonly Problem[] {
-  const silent = members.filter((member) => isSilent(member, nodes));
-  return silent.map((member) => ({ ...memberDown(member), advice: "start it, or check its network" }));
-}
-
-function memberDown({ id, role, httpAddr }: ListedMember): Problem {
+function memberDown(member: ListedMember, nodes: Survey, advice: string): Problem {
+  const { id, role, httpAddr } = member;
+  const error = failureOf(member, nodes);
+  const fault =
+    error === undefined
+      ? "does not respond, or does not keep up"
+      : `cannot be reached from here: ${withoutCall(error)}`;
   return {
     kind: "member-down",
     nodes: [id],
-    detail: `the ${role} ${id} at ${httpAddr} does not respond, or does not keep up`,
-    advice: `start it, or check its disk and network. If it is lost for good: balsa member replace ${id}`,
+    detail: `the ${role} ${id} at ${httpAddr} ${fault}`,
+    advice: isTlsFailure(error) ? tlsAdvice : advice,
   };
 }
 

@@ -1,12 +1,14 @@
 /**
  * @module
- * Asks every endpoint for its status, and collects the cluster's alarms.
+ * Asks every endpoint for its status, and collects the cluster's alarms and the other members' statuses.
  */
 
 import { isLoopback } from "../../../base/address/address.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { expectJson } from "../../../client/call/cluster-link.ts";
 import type { JsonObject } from "../../../client/call/response.ts";
+import { internalsOf } from "../../../client/internals.ts";
 import { fieldsOf } from "../../../cluster/options/expectation.ts";
 import type { Flags } from "../args/resolve.ts";
 import { openClient } from "../io/open-client.ts";
@@ -31,8 +33,8 @@ export interface Alarms {
   readonly gap: string | undefined;
 }
 
-/** The leader is asked in addition to the endpoints, so it must not delay the command much. */
-const leaderTimeoutMs = 2_000;
+/** The leader and the other members are asked in addition to the endpoints, and must not delay the command much. */
+const extraTimeoutMs = 2_000;
 
 /** For the kinds whose detail does not say what to do. */
 const adviceByKind: ReadonlyMap<string, string> = new Map([
@@ -69,6 +71,29 @@ export async function orError<T>(call: Promise<T>): Promise<T | BalsaError> {
     if (cause instanceof BalsaError) return cause;
     throw cause;
   }
+}
+
+/** The status of each node, once. An endpoint fetches those of the other members, as far as it can. */
+export async function collectStatuses(client: BalsaClient, { responses }: Survey): Promise<readonly JsonObject[]> {
+  const byNode = new Map(responses.map(({ status }) => [nodeKeyOf(status), status]));
+  const relay = responses.find(({ status: { clusterId, members } }) =>
+    objectsIn(members).some(({ id }) => !byNode.has(nodeKeyOf({ clusterId, id }))),
+  );
+  if (relay === undefined) return [...byNode.values()];
+  const { link } = internalsOf(client);
+  const all = await orError(
+    link.getAt(relay.endpoint, "/cluster/status", { timeoutMs: extraTimeoutMs }).then(expectJson),
+  );
+  const relayed = all instanceof BalsaError ? [] : objectsIn(objectsIn(all["members"]).map(({ status }) => status));
+  return [...byNode.values(), ...relayed.filter((status) => !byNode.has(nodeKeyOf(status)))];
+}
+
+function nodeKeyOf({ clusterId, id }: JsonObject): string {
+  return JSON.stringify([clusterId, id]);
+}
+
+function objectsIn(list: unknown): readonly JsonObject[] {
+  return Array.isArray(list) ? list.filter((one) => typeof one === "object" && one !== null) : [];
 }
 
 /** Most alarms exist only at the leader, so it is asked too if it is not among the endpoints. */
@@ -113,7 +138,7 @@ function isLoopbackUrl({ hostname }: URL): boolean {
 
 async function statusAt(url: URL, flags: Flags): Promise<JsonObject | undefined> {
   await using client = await openClient({ ...flags, endpoints: [url.href] });
-  const status = await orError(client.status(url, { timeoutMs: leaderTimeoutMs }));
+  const status = await orError(client.status(url, { timeoutMs: extraTimeoutMs }));
   return status instanceof BalsaError ? undefined : status;
 }
 

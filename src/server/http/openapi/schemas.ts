@@ -43,6 +43,7 @@ const range = bytes("prefix", "start", "end");
 const keyOrRange = object({ ...bytes("key"), ...range });
 const prefixes = listOf({ anyOf: [text, object({ prefixBase64: base64 })] });
 const permissions = { read: prefixes, write: prefixes, observe: flag, admin: flag, expiresAt: orNull(time) };
+const portTls = object({ mode: text, "expiresAt?": text, "expiring?": flag });
 const role = oneOf("voter", "learner");
 const groupSettings = {
   source: { type: "object" },
@@ -151,6 +152,15 @@ export const schemas: Readonly<Record<string, Schema>> = {
     uptimeMs: { type: "number" },
     version: text,
     level: integer,
+    "tls?": object({ "http?": portTls, "peer?": portTls }),
+    "settings?": object({
+      "tokens?": text,
+      "tickMs?": integer,
+      "electionTimeoutTicks?": integer,
+      "leaseReads?": flag,
+      "valueBytesMax?": integer,
+      "historyBytesMax?": integer,
+    }),
   }),
   ClusterStatus: object({
     id: text,

@@ -225,6 +225,7 @@ describe("http: cluster", () => {
       "version",
       "level",
       "tls",
+      "settings",
       "storage",
       "alarms",
       "repairs",

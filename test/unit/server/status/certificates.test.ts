@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
+import { makeCa, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
 import { sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 
@@ -8,6 +8,17 @@ describe("ingress: a certificate's expiry date", () => {
   const authority = makeCa();
   const own = makeNodeCertificate(authority, "n1", 20);
   const end = new Date(own.certificate.validTo);
+
+  it("is marked in the last fifth of the lifetime", async () => {
+    const { cert, key } = makeCertificate({ name: "n1", issuer: authority, fromDays: -20, toDays: 2 });
+    const node = await FakeNode.start({ peerTls: { mode: "both", credentials: { cert, key, ca: authority.cert } } });
+    try {
+      const { tls } = JSON.parse(String((await sendRequest(node.port, "GET", "/status")).body));
+      expect(tls.peer.expiring).equal(true);
+    } finally {
+      await node.stop();
+    }
+  });
 
   it("is in /status and a metric, along with each port's TLS mode", async () => {
     const credentials = { cert: own.cert, key: own.key, ca: authority.cert };

@@ -1,0 +1,64 @@
+/**
+ * @module
+ * Finds what no alarm reports in the members' statuses: certificates that expire, and settings that differ.
+ */
+
+import type { JsonObject } from "../../../client/call/response.ts";
+import { fieldsOf } from "../../../cluster/options/expectation.ts";
+import type { Problem } from "./survey.ts";
+
+export interface Findings {
+  readonly problems: readonly Problem[];
+  /** These do not change the verdict. */
+  readonly notices: readonly string[];
+}
+
+const ports = [
+  { port: "http", use: "clients", effect: "clients cannot open new connections to it" },
+  { port: "peer", use: "other nodes", effect: "a connection between nodes that ends cannot be opened again" },
+] as const;
+
+const flagBySetting = {
+  tokens: "--tokens",
+  tickMs: "--tick-ms",
+  electionTimeoutTicks: "--election-timeout-ticks",
+  leaseReads: "--lease-reads",
+  valueBytesMax: "--value-bytes-max",
+  historyBytesMax: "--history-bytes",
+} as const;
+
+const renewal = "overwrite its files with a new one, which the node loads without a restart";
+
+/** `statuses` has each node once. */
+export function findingsIn(statuses: readonly JsonObject[], nowMs: number): Findings {
+  const problems: Problem[] = [];
+  const notices: string[] = [];
+  for (const status of statuses) {
+    const id = String(status["id"]);
+    for (const { port, use, effect } of ports) {
+      const { expiresAt, expiring } = fieldsOf(fieldsOf(status["tls"])[port]);
+      if (typeof expiresAt !== "string") continue;
+      const subject = `the certificate of ${id} for ${use}, or its CA,`;
+      if (Date.parse(expiresAt) <= nowMs) {
+        const detail = `${subject} expired at ${expiresAt}: ${effect}`;
+        problems.push({ kind: "certificate-expired", nodes: [id], detail, advice: renewal });
+      } else if (expiring === true) notices.push(`${subject} expires at ${expiresAt}: ${renewal}`);
+    }
+  }
+  const clusterIds = new Set(statuses.map(({ clusterId }) => clusterId));
+  for (const id of clusterIds) notices.push(...differences(statuses.filter(({ clusterId }) => clusterId === id)));
+  return { problems, notices };
+}
+
+/** Ignores a node that does not report a setting, as those before 0.11. */
+function differences(statuses: readonly JsonObject[]): readonly string[] {
+  return Object.entries(flagBySetting).flatMap(([name, flag]) => {
+    const reported = statuses
+      .map(({ id, settings }) => ({ id, value: fieldsOf(settings)[name] }))
+      .filter(({ value }) => value !== undefined);
+    if (new Set(reported.map(({ value }) => value)).size < 2) return [];
+    return [
+      `the nodes differ in ${flag}: ${reported.map(({ id, value }) => `${String(id)} has ${String(value)}`).join(", ")}`,
+    ];
+  });
+}
