@@ -16,7 +16,7 @@ export type CompareOperator = "=" | "!=" | "<" | ">";
 
 /**
  * A condition on a key. A missing key has version and revisions 0, and every compare of its value is false, even "!=".
- * Values are ordered by bytes.
+ * Values compare as bytes, so "9" is above "10". For a counter with a limit, use `update`.
  */
 export type Compare =
   | {

@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { valueCompareHint } from "../../base/errors/value-compare.ts";
 import { badRequest, formatValue, isPlain } from "../support/call-error.ts";
 import { checkNotNarrowed, checkOrder, checkTtlOrLease, putOperationNames } from "./call-options.ts";
 import { checkOptions, type OptionNames } from "./options.ts";
@@ -46,6 +47,10 @@ function checkCompare(compare: unknown, where: string): void {
     throw badRequest(`${where}.target is ${formatValue(target)}, and takes ${targets.join(", ")}`);
   if (!operators.includes(String(op)))
     throw badRequest(`${where}.op is ${formatValue(op)}, and takes ${operators.join(" ")}`);
+  if (target === "value" && (typeof operand === "number" || typeof operand === "bigint"))
+    throw badRequest(
+      `${where}.operand is ${formatValue(operand)}, and has to be a string or a Uint8Array: ${valueCompareHint}`,
+    );
   if (target === "value") return checkBytes(`${where}.operand`, operand);
   if (typeof operand === "number" && Number.isSafeInteger(operand) && operand >= 0) return;
   throw badRequest(

@@ -283,6 +283,8 @@ export function normalizeAbsoluteForm(request: Pick<IncomingMessage, "url" | "he
 /** The error of node:http's `clientError` event. Only parser errors include a position. */
 interface ParseError extends Error {
   readonly code?: string | undefined;
+  /** The parser's fixed text for the fault. It quotes nothing of the request. */
+  readonly reason?: string;
   readonly bytesParsed?: number;
   readonly rawPacket?: Uint8Array;
 }
@@ -313,8 +315,18 @@ function describeParseError(error: ParseError): readonly [code: ParseErrorCode, 
       return ["REQUEST_TIMEOUT", requestTimeoutDetail];
     case undefined:
     default:
-      return ["BAD_REQUEST", "the request is not HTTP/1.1"];
+      return ["BAD_REQUEST", describeMalformed(error)];
   }
+}
+
+/** Never quotes a header's value, which may be a token. */
+function describeMalformed(error: ParseError): string {
+  const line = lineAtError(error).replace(/\r$/, "");
+  const header = /^([\w-]{1,64}):.*\r/s.exec(line)?.[1];
+  if (header !== undefined)
+    return `the header ${header} holds a carriage return; remove it from a value that was cut out of a response or a file`;
+  if (/^[A-Z]+ \/\S* .* HTTP\/1\.[01]$/.test(line)) return "the path holds a space, which has to be written as %20";
+  return `the request is not HTTP/1.1${error.reason === undefined ? "" : `: ${error.reason}`}`;
 }
 
 /** The line in which the parser stopped, without its line feed; empty if it does not end in this packet. */

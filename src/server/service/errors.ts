@@ -88,7 +88,8 @@ const leaseForbiddenDetail =
   "the token lacks write permission for a key that the lease holds, or the lease was created by a token with other write prefixes";
 
 const notAnIntegerDetails = {
-  value: "the key's value is not a safe integer in decimal digits, such as 7 or -3",
+  value:
+    "the key's value is not a safe integer in decimal digits, such as 7 or -3, without a newline (echo adds one), spaces, quotes, + or leading zeros",
   sum: `the sum would not be a safe integer, from ${Number.MIN_SAFE_INTEGER} to ${Number.MAX_SAFE_INTEGER}`,
 } as const;
 

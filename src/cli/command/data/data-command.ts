@@ -11,7 +11,7 @@ import { type BalsaClient, type DeleteResult } from "../../../client/balsa-clien
 import type { KeyRange, ReadOptions } from "../../../client/call/range.ts";
 import { isStdin } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { adviceOnPattern, adviceOnValue } from "../io/advice.ts";
+import { adviceOnKey, adviceOnPattern, adviceOnValue } from "../io/advice.ts";
 import { confirmAtPrompt, confirmDelete, deletesEverything } from "../io/confirm.ts";
 import {
   dateFlag,
@@ -68,7 +68,7 @@ async function get(client: BalsaClient, key: string, flags: Flags): Promise<numb
   const found = await client.get(key, readOptionsOf(flags));
   if (found === undefined) {
     printNotice(`the key ${JSON.stringify(key)} does not exist`);
-    printNotice(adviceOnPattern(key));
+    printNotice(adviceOnKey(key));
     return 1;
   }
   printValue(outputOf(flags), key, found);
@@ -124,7 +124,7 @@ async function del(client: BalsaClient, args: readonly string[], flags: Flags, p
   const options = condition === undefined || condition === "absent" ? {} : { condition };
   const result = await client.delete(key, options);
   printDeleted(key, result);
-  if (result.deleted === 0) printNotice(adviceOnPattern(key));
+  if (result.deleted === 0) printNotice(adviceOnKey(key));
   return 0;
 }
 

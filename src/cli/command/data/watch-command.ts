@@ -10,8 +10,17 @@ import type { Change } from "../../../client/api/change.ts";
 import { base64Of } from "../../../client/support/base64.ts";
 import { textOf } from "../../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
+import { adviceOnKey, adviceOnPattern } from "../io/advice.ts";
 import { untilStopped } from "../io/full-pipes.ts";
-import { clientVariables, keyOf, outputOf, rangeOf, textFlag, withLongRunningClient } from "../io/open-client.ts";
+import {
+  clientVariables,
+  keyOf,
+  outputOf,
+  printNotice,
+  rangeOf,
+  textFlag,
+  withLongRunningClient,
+} from "../io/open-client.ts";
 import { ChangePrinter, changeJson } from "../io/print-items.ts";
 import { reportOutages } from "../io/reachability.ts";
 import { Foreground } from "./foreground.ts";
@@ -30,6 +39,7 @@ export async function runWatchCommand(
   if (range === undefined)
     throw new UsageError('a key is required, or --start or --end; balsa watch "" --prefix watches all');
   if (command.length > 0) requireUsable(flags);
+  if (key !== undefined) printNotice(flags["prefix"] === true ? adviceOnPattern(key) : adviceOnKey(key));
   const foreground = new Foreground();
   const signal = foreground.interrupted;
   return await withLongRunningClient(flags, async (client) => {

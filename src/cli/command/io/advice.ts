@@ -64,6 +64,12 @@ export function adviceOnPattern(key: string): string | undefined {
   return `${JSON.stringify(key)} is taken as a key, not as a pattern; ${JSON.stringify(prefix)} is the prefix`;
 }
 
+/** A hint for the key of a command that has --prefix, if it looks like a folder or a pattern. */
+export function adviceOnKey(key: string): string | undefined {
+  if (!key.endsWith("/")) return adviceOnPattern(key);
+  return `${JSON.stringify(key)} is taken as one key, not as a folder; --prefix means all keys that start with it`;
+}
+
 /** A hint for `-` and `@file`, which mean stdin and a file in Consul. Undefined for other values. */
 export function adviceOnValue(value: string): string | undefined {
   if (value === "-") return 'the value is "-" itself; leave it out to read the value from stdin';

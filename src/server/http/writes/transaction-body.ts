@@ -3,6 +3,7 @@
  * Parses the body of `POST /txn`: compares, and the operations for success and failure.
  */
 
+import { valueCompareHint } from "../../../base/errors/value-compare.ts";
 import { comparesMax, operationsMax, rangeLimitMax } from "../../../kv/limits.ts";
 import { lineStepOf } from "../../../kv/queue/line-steps.ts";
 import { nameBytesOf } from "../../../kv/queue/lines.ts";
@@ -39,6 +40,13 @@ export function parseTransaction(body: Uint8Array, limits: PairLimits): Transact
   return transaction;
 }
 
+function tooMany(limit: string, perItem: string): Error {
+  return badRequest(
+    `the transaction has more than ${limit}, in all its branches and nested transactions; ` +
+      `a queue's item from addOperation counts as ${perItem}`,
+  );
+}
+
 class TransactionParser {
   readonly #limits: PairLimits;
   #operations = 0;
@@ -57,7 +65,7 @@ class TransactionParser {
       this.#counted(fields.list(name)).map((operation, at) => this.#operation(operation, within(name, at), depth));
     const compares = fields.list("if");
     this.#compares += compares.length;
-    if (this.#compares > comparesMax) throw badRequest(`the transaction has more than ${comparesMax} compares`);
+    if (this.#compares > comparesMax) throw tooMany(`${comparesMax} compares`, "two");
     return {
       compares: compares.map((compare, at) => this.#compare(compare, within("if", at))),
       success: branch("then"),
@@ -68,7 +76,7 @@ class TransactionParser {
   /** Checks the number of operations before they are parsed, since there may be very many. */
   #counted(operations: readonly unknown[]): readonly unknown[] {
     this.#operations += operations.length;
-    if (this.#operations > operationsMax) throw badRequest(`the transaction has more than ${operationsMax} operations`);
+    if (this.#operations > operationsMax) throw tooMany(`${operationsMax} operations`, "up to seven");
     return operations;
   }
 
@@ -80,6 +88,8 @@ class TransactionParser {
     const operator = fields.oneOf("op", compareOperators);
     if (operator === undefined) throw badRequest(`${what} has no op: ${compareOperators.join(", ")}`);
     if (target === "value") {
+      if (typeof fields.get("operand") === "number")
+        throw badRequest(`operand of ${what} is not a string: ${valueCompareHint}`);
       return { key, target, operator, operand: fields.value("operand", this.#limits.valueBytesMax) };
     }
     if (fields.has("operandBase64")) throw badRequest(`operand of ${what} is a number, since its target is ${target}`);
