@@ -30,7 +30,7 @@ interface Line {
 const waiting = "index/waiting/";
 const behind = waiting + behindPrefix;
 const lineKey = new RegExp(`^(?:line/|${behind})([\\w-]+)(?:\\.(\\d+)\\.(\\d+)-delayed)?$`);
-/** Each takes two of a transaction's 128 operations. */
+/** Each takes up to two of a transaction's 128 operations. */
 const deletionsMax = 50;
 
 /**
@@ -62,7 +62,14 @@ export async function reconcileLines(
     }
   }
   await deleteRevivedValues(client, queue, ended);
+  const queued = [...loaded.values()].flatMap(({ ids }) => [...ids.values()]).filter((id) => !outdated.has(id));
+  await deleteDeadKeys(client, queue, queued);
   return outdated.size === 0 ? held : held.filter((item) => !outdated.has(idOf(queue, item)));
+}
+
+/** The ids of the items that are in the cluster's lines. */
+export async function readIdsInLines(client: BalsaClient, queue: string): Promise<Set<string>> {
+  return new Set([...(await readLines(client, queue)).values()].flatMap(({ ids }) => [...ids.values()]));
 }
 
 async function readLines(client: BalsaClient, queue: string): Promise<Map<string, Line>> {
@@ -117,6 +124,14 @@ function conflictError(queue: string, line: string): BalsaError {
   const why = `the cluster has other items with the orderingKey ${quoteKey(Buffer.from(line, "base64url"))}`;
   const advice = "Let them finish or remove them, and load again";
   return new BalsaError("PRECONDITION_FAILED", `no item of ${queue} was queued: ${why}. ${advice}`);
+}
+
+/** An item may have died since the export. With its dead key, it would count as ended while it is the front. */
+async function deleteDeadKeys(client: BalsaClient, queue: string, ids: readonly string[]): Promise<void> {
+  for (let at = 0; at < ids.length; at += deletionsMax)
+    await client.txn({
+      then: ids.slice(at, at + deletionsMax).map((id) => ({ delete: { key: `${queue}dead/${id}` } })),
+    });
 }
 
 /** Deletes the values that this load has created. One that existed, as a dead item's does, has a higher version. */

@@ -7,7 +7,7 @@
 import { behindPrefix, queueKeyKindOf, queuePrefixIn, signalKeyOf } from "../../../base/recipe-keys.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { type KeyLoader, keyName, type LoadedKey } from "./key-loader.ts";
-import { reconcileLines } from "./queue-lines.ts";
+import { readIdsInLines, reconcileLines } from "./queue-lines.ts";
 
 /** The keys that are stored after the rest of their queue, in this order. A key has the first stage that matches. */
 const stages: readonly (readonly string[])[] = [
@@ -26,6 +26,8 @@ export class QueueOrder {
   readonly #held: LoadedKey[] = [];
   /** The prefix of the queue whose keys are held. */
   #queue: string | undefined;
+  /** The ids in the cluster's lines of one queue, and those of them that the load has as dead. */
+  #live: { readonly queue: string; readonly ids: Set<string>; readonly retried: Set<string> } | undefined;
   readonly #signals = new Set<string>();
 
   constructor(client: BalsaClient, loader: KeyLoader) {
@@ -40,6 +42,8 @@ export class QueueOrder {
     const queue = queuePrefixIn(name);
     // Exports and backups are sorted, so that queue is complete. A later failure must not leave it without positions.
     if (this.#queue !== undefined && this.#queue !== queue) await this.#storeHeld();
+    if (queue !== undefined && name.startsWith("dead/", queue.length)) await this.#noteDead(queue, item);
+    if (this.#isRetried(item)) return void this.outdated++;
     if (queue === undefined || stageOf(queue, name) < 0) return await this.#loader.add(item);
     this.#queue = queue;
     this.#held.push(item);
@@ -56,12 +60,31 @@ export class QueueOrder {
     }
   }
 
+  async #noteDead(queue: string, { key }: LoadedKey): Promise<void> {
+    if (this.#live?.queue !== queue)
+      this.#live = { queue, ids: await readIdsInLines(this.#client, queue), retried: new Set() };
+    const id = Buffer.from(key).toString("utf8", `${queue}dead/`.length);
+    if (this.#live.ids.has(id)) this.#live.retried.add(id);
+  }
+
+  /** Whether the key belongs to a dead item that is back in its line. Its dead key would end it there. */
+  #isRetried({ key }: LoadedKey): boolean {
+    const live = this.#live;
+    if (live === undefined || live.retried.size === 0 || !keyName(key).startsWith(live.queue)) return false;
+    const id = /^(?:at|dead|item)\/(.*)/s.exec(Buffer.from(key).toString("utf8", live.queue.length))?.[1];
+    return id !== undefined && live.retried.has(id);
+  }
+
   async #storeHeld(): Promise<void> {
     const [queue, held] = [this.#queue, this.#held.splice(0)];
     this.#queue = undefined;
     await this.#loader.flush();
     if (queue === undefined) return;
-    const items = await reconcileLines(this.#client, queue, held);
+    const items = await reconcileLines(
+      this.#client,
+      queue,
+      held.filter((item) => !this.#isRetried(item)),
+    );
     this.outdated += held.length - items.length;
     for (const stage of stages.keys()) {
       for (const item of items) if (stageOf(queue, keyName(item.key)) === stage) await this.#loader.add(item);

@@ -46,6 +46,13 @@ async function drain(): Promise<string[]> {
   return ran;
 }
 
+async function kill(cluster: MemoryCluster): Promise<void> {
+  const options = { attempts: 1, onError: () => undefined };
+  const task = cluster.client.queue("q").work(() => Promise.reject(new Error("dead")), options);
+  await cluster.advance(1_000);
+  await task.stop();
+}
+
 async function keys(): Promise<string[]> {
   return (await collect(target.client.keys({ prefix: "" }))).map(({ key }) => textOf(key));
 }
@@ -101,6 +108,25 @@ describe("a load of a line", () => {
     expect(await keys()).to.deep.equal(before);
     await queue.retry("a3");
     expect([await drain(), await keys()]).to.deep.equal([["a61", "a62", "a63", "a64", "a3"], []]);
+  });
+
+  it("revives items that have died since, so that they still run one at a time", async () => {
+    await load();
+    await kill(target);
+    await load();
+    await add(target, "a5", "a6");
+    expect(await target.client.queue("q").counts()).to.deep.equal({ waiting: 5, running: 0, dead: 0 });
+    expect([await drain(), await keys()]).to.deep.equal([["a1", "a3", "a4", "a5", "a6"], []]);
+  });
+
+  it("leaves dead items that are back in their line", async () => {
+    await kill(source);
+    await load();
+    for (const id of ["a1", "a3"]) await target.client.queue("q").retry(id);
+    await load();
+    expect(await target.client.queue("q").counts()).to.deep.equal({ waiting: 2, running: 0, dead: 1 });
+    await target.client.queue("q").retry("a4");
+    expect([await drain(), await keys()]).to.deep.equal([["a1", "a3", "a4"], []]);
   });
 
   it("leaves the cluster's other lines", async () => {
