@@ -18,10 +18,12 @@ import {
   checkTiming,
   freesDeadId,
   type GivenOptions,
+  groupNames,
   isGiven,
   rejectMap,
   replacesByJobKey,
   timeByDelayMs,
+  warnOfGroups,
 } from "./options/other-queues.ts";
 import { ownOptionsOf, type RetryOptions } from "./options/own-options.ts";
 import { type Rate, rateOf } from "./options/rate.ts";
@@ -145,7 +147,9 @@ export function isNameAndData(value: unknown, options: unknown): boolean {
 export function addSettingsOf(call: string, options: ItemOptions, now: number): AddSettings {
   if (classOf(options) === "Date") throw badRequest(`the options of ${call} are a Date; use { at: date }`);
   rejectMap(call, options, allAddNames);
-  const rest = isPlain(options) ? Object.entries(options).filter(([name]) => !otherNames.has(name)) : undefined;
+  const rest = isPlain(options)
+    ? Object.entries(options).filter(([name]) => !otherNames.has(name) && !groupNames.includes(name))
+    : undefined;
   const given = options as GivenOptions;
   // A rejected option gets no warning as well.
   const time = isObject(options) ? Math.max(now, timeIn(call, given, now)) : now;
@@ -153,6 +157,7 @@ export function addSettingsOf(call: string, options: ItemOptions, now: number): 
     known: addNames,
     critical: ["id", "delay"],
   });
+  if (rest !== undefined) warnOfGroups(call, given);
   const id = idIn(given);
   checkDeduplication(given["deduplication"]);
   const replacesByKey = replacesByJobKey(given, id);

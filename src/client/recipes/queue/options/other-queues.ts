@@ -42,6 +42,15 @@ export function timeByDelayMs(call: string, delayMs: unknown, now: number, hasTi
   return undefined;
 }
 
+/** BullMQ Pro's and graphile-worker's options for jobs that run one at a time. */
+export const groupNames: readonly string[] = ["group", "queueName"];
+
+export function warnOfGroups(call: string, options: GivenOptions): void {
+  for (const name of groupNames)
+    if (options[name] !== undefined)
+      warnOnce(`${call} does not take ${name}; use orderingKey to run the items of one key one at a time, in order`);
+}
+
 /** Whether a dead item leaves its id free. With `removeOnFail: true`, BullMQ would have deleted that item. */
 export function freesDeadId(call: string, options: GivenOptions, id: string | undefined): boolean {
   const { removeOnFail, deduplication, singletonKey } = options;
