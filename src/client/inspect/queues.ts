@@ -290,32 +290,60 @@ export async function loadStack(reader: Reader, { prefix }: Named, id: string): 
 }
 
 /**
- * Retries the dead items whose id starts with `filter`, until the reader's signal fires. It lists them first, so an item
- * that dies again is retried only once. `onRetried` gets the number so far, without items that were no longer dead.
+ * Retries the dead items whose id starts with `filter`, until the reader's signal fires or a retry fails. It lists them
+ * first, so an item that dies again is retried only once. The items of a line go one after another, in the order in
+ * which they died. `onRetried` gets the number so far, without items that were no longer dead.
  */
 export async function retryAll(
-  { client, signal }: Reader,
+  reader: Reader,
   queue: Queue,
   filter: string,
   onRetried: (count: number) => void,
 ): Promise<void> {
-  const { dead } = new QueueLayout(queue.prefix);
-  const ids = new Set(queue.abandoned.map(({ id }) => id).filter((id) => id.startsWith(filter)));
-  for await (const { key } of client.keys({ prefix: bytesOf(dead + filter) }, { signal })) {
-    const id = utf8Of(key)?.slice(dead.length);
-    if (id) ids.add(id);
-  }
+  const sequences = await deadSequences(reader, queue, filter);
   let count = 0;
+  let failure: { readonly cause: unknown } | undefined;
   onRetried(count);
-  await loadEach([...ids], async (id) => {
-    try {
-      signal.throwIfAborted();
-      await client.queue(queue.name).retry(id);
-      onRetried(++count);
-    } catch (cause) {
-      if (!(cause instanceof BalsaError) || cause.code !== "KEY_NOT_FOUND") throw cause;
+  await loadEach(sequences, async (sequence) => {
+    for (const { id } of sequence) {
+      if (failure !== undefined) return;
+      try {
+        reader.signal.throwIfAborted();
+        await reader.client.queue(queue.name).retry(id);
+        onRetried(++count);
+      } catch (cause) {
+        if (!(cause instanceof BalsaError) || cause.code !== "KEY_NOT_FOUND") failure ??= { cause };
+      }
     }
   });
+  if (failure !== undefined) throw failure.cause;
+}
+
+interface Death {
+  readonly id: string;
+  readonly revision: number;
+}
+
+/** One sequence for each line, and for each other item. It reads at one revision, and keeps no error or stack. */
+async function deadSequences({ client, signal }: Reader, queue: Queue, filter: string): Promise<Death[][]> {
+  const { dead } = new QueueLayout(queue.prefix);
+  const sequences = new Map<string | Death, Death[]>();
+  const add = (death: Death, orderingKey: string | undefined): void => {
+    const sequence = sequences.get(orderingKey ?? death);
+    if (sequence === undefined) sequences.set(orderingKey ?? death, [death]);
+    else sequence.push(death);
+  };
+  const abandoned = new Map(queue.abandoned.map(({ id, orderingKey }) => [id, orderingKey]));
+  for await (const { key, value, createRevision } of client.list({ prefix: bytesOf(dead + filter) }, { signal })) {
+    const id = utf8Of(key)?.slice(dead.length);
+    if (!id) continue;
+    abandoned.delete(id);
+    add({ id, revision: createRevision }, orderingKeyIn(deadOf(value).own)?.orderingKey);
+  }
+  // Such an item is still the front of its line, so it has died last.
+  for (const [id, orderingKey] of abandoned)
+    if (id.startsWith(filter)) add({ id, revision: Number.MAX_SAFE_INTEGER }, orderingKey);
+  return Array.from(sequences.values(), (sequence) => sequence.sort((a, b) => a.revision - b.revision));
 }
 
 /** A page of the keys below a prefix, with their values. */

@@ -109,6 +109,15 @@ describe("balsa queue", () => {
     expect((await jsonOf("ls", "lines")).map((item) => [item["state"], item["orderingKey"]])).to.deep.equal(
       ["dead", "running", "waiting", "done"].map((state) => [state, orderingKey]),
     );
+    await run("add", "lines", "1", "--id", "other", "--ordering-key", "other");
+    const idsOf = async (key: string) =>
+      (await jsonOf("ls", "lines", "--ordering-key", key, "--limit", "1")).map((item) => item["id"]);
+    expect([await idsOf(orderingKey), await idsOf("other")]).to.deep.equal([
+      ["bad", "slow", "next", "good"],
+      ["other"],
+    ]);
+    expect(await run("ls", "--ordering-key", "other")).to.include({ code: 2, out: "" });
+    await run("remove", "lines", "other");
     const pair = `orderingKey=${JSON.stringify(orderingKey)}`;
     expect(await run("ls", "lines", "--state", "waiting")).to.deep.equal(
       success(`next state=waiting ${pair} behind=true value="next"\n`),

@@ -15,6 +15,8 @@ export const faultKinds = [
   "items that vanished without a run",
   "calls of done that did not commit exactly once",
   "additions that are missing, extra or out of order",
+  "dead items that were retried out of order",
+  "waiting items that were not listed once",
 ] as const;
 
 /** What must have happened to items of lines, or a run proves little. */
@@ -24,6 +26,9 @@ export const eventKinds = [
   "attempt after a crash",
   "death",
   "retry",
+  "retry all",
+  "retry now",
+  "listing",
   "done",
   "return",
   "addition by done",
@@ -53,6 +58,10 @@ export class History {
   readonly #running = new Map<string, string>();
   /** The items whose position is never due. */
   readonly #behind = new Set<string>();
+  /** The dead items, in the order in which they died. */
+  readonly #dead = new Set<string>();
+  /** The items of lines that the current listing has to show: they have waited since its start. */
+  #toList = new Set<string>();
   readonly #ledger = new Map<string, string>();
   readonly #numbers: number[] = [];
   #changes: Change[] = [];
@@ -77,8 +86,14 @@ export class History {
     const dead = this.#folder(`${queuePrefix}dead/`);
     this.#applyLedger(items);
     for (const id of items.deletes) this.#end(id);
-    for (const id of dead.puts.keys()) this.#leave(id, "death");
-    for (const id of dead.deletes) if (!items.deletes.includes(id)) this.#join(id, "retry");
+    for (const id of dead.puts.keys()) {
+      this.#leave(id, "death");
+      this.#dead.add(id);
+    }
+    for (const id of dead.deletes) {
+      if (!items.deletes.includes(id)) this.#retry(id);
+      this.#dead.delete(id);
+    }
     const additions = [...items.puts].map(([id, json]) => ({ id, ...(JSON.parse(json) as Value) }));
     for (const { id, ...value } of additions.sort((a, b) => (a.number ?? 0) - (b.number ?? 0))) {
       this.#values.set(id, value);
@@ -87,6 +102,7 @@ export class History {
     }
     this.#applyTakes();
     this.#checkFronts();
+    this.#checkListing();
     this.#changes = [];
   }
 
@@ -113,6 +129,7 @@ export class History {
       if ([...this.#running.values()].includes(id)) this.#fail("takes of a running item", id);
       this.#running.set(slot, id);
       this.#behind.delete(id);
+      this.#toList.delete(id);
       this.#count(id, "take");
       if (attempt > 1) this.#count(id, from.includes("-suspect") ? "attempt after a crash" : "repeated attempt");
     }
@@ -121,12 +138,37 @@ export class History {
   /** After each revision, because the next addition would repair a line that is stuck. */
   #checkFronts(): void {
     for (const [position, json] of this.#folder(`${queuePrefix}index/waiting/`).puts) {
-      const { id } = JSON.parse(json) as { id: string };
+      const { id, attempts } = JSON.parse(json) as { id: string; attempts: number };
+      if (this.#ledger.has(`now/${id}`) && attempts > 0 && !position.endsWith("-delayed")) this.#count(id, "retry now");
       if (position.startsWith(behindPrefix)) this.#behind.add(id);
       else this.#behind.delete(id);
     }
     for (const [front] of this.#lines.values())
       if (front !== undefined && this.#behind.delete(front)) this.#fail("lines without a front", front);
+  }
+
+  #checkListing(): void {
+    const { puts } = this.#folder(ledgerPrefix);
+    const [orderingKey, listed] = [puts.get("listing"), puts.get("listed")];
+    if (orderingKey !== undefined) {
+      const ids = orderingKey === "" ? [...this.#lines.values()].flat() : (this.#lines.get(orderingKey) ?? []);
+      const running = new Set(this.#running.values());
+      this.#toList = new Set(ids.filter((id) => !running.has(id)));
+    }
+    if (listed === undefined) return;
+    const ids = JSON.parse(listed) as string[];
+    for (const id of this.#toList) {
+      if (ids.filter((each) => each === id).length !== 1) this.#fail("waiting items that were not listed once", id);
+      this.#count(id, "listing");
+    }
+  }
+
+  #retry(id: string): void {
+    const line = this.#lineOf(id);
+    const isAll = this.#ledger.has("retry all");
+    const first = isAll && line !== undefined ? [...this.#dead].find((each) => this.#lineOf(each) === line) : id;
+    if (first !== id) this.#fail("dead items that were retried out of order", `${id} before ${first}`);
+    this.#join(id, isAll ? "retry all" : "retry");
   }
 
   #end(id: string): void {
@@ -146,6 +188,7 @@ export class History {
   #leave(id: string, event: string): void {
     const line = this.#lineOf(id);
     if (line === undefined || !line.includes(id)) return;
+    this.#toList.delete(id);
     line.splice(line.indexOf(id), 1);
     this.#count(id, event);
   }

@@ -6,6 +6,8 @@
 
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 import { addOperation, type BalsaClient, type Job, type Task, textOf } from "../../../../src/client/index.ts";
+import { loadQueue, retryAll } from "../../../../src/client/inspect/queues.ts";
+import { namedOf } from "../../../../src/client/inspect/scan.ts";
 import type { Random } from "../../../stage/random.ts";
 
 export interface Value {
@@ -76,6 +78,8 @@ export class Caller {
     const queue = client.queue<Value>(queueName);
     if (random.below(25) === 0)
       return await removing(client, "clear", "*", () => queue.clear(random.pick(["waiting", "waiting", "dead"])));
+    if (random.below(4) === 0) return await random.pick([retryDead, removeListed])(client, random);
+    if (random.below(2) === 0) await retryNow(client);
     const call = random.pick(["add", "add", "add", "cancel", "remove", "retry"] as const);
     if (call === "add") return (await queue.count("waiting")) < backlogMax ? await this.#add(client) : undefined;
     const states = { cancel: "running", remove: "waiting", retry: "dead" } as const;
@@ -85,9 +89,7 @@ export class Caller {
     if (ids.length === 0) return;
     const id = random.pick(ids);
     if (call !== "retry") return await removing(client, call, id, () => queue[call](id));
-    await queue.retry(id).catch((cause: unknown) => {
-      if (!(cause instanceof BalsaError && cause.code === "KEY_NOT_FOUND")) throw cause;
-    });
+    await queue.retry(id).catch(unlessNotFound);
   }
 
   async #add(client: BalsaClient): Promise<void> {
@@ -96,7 +98,9 @@ export class Caller {
     const call = random.pick(["add", "add", "add", "txn", "txn", "failing txn", "addMany"]);
     const items = Array.from({ length: call === "addMany" ? manyItems : 1 + random.below(3) }, () => {
       const value = { line: random.pick(lines), number: ++this.#numbers };
-      return { value, orderingKey: value.line, id: random.pick([undefined, `é/${value.number}`]) };
+      // A long backoff leaves time for a retry with `now`.
+      const backoff = random.pick([undefined, undefined, 500]);
+      return { value, orderingKey: value.line, backoff, id: random.pick([undefined, `é/${value.number}`]) };
     });
     const operations = () => items.map(({ value, ...options }) => addOperation(queue, value, options));
     if (call === "failing txn") {
@@ -110,17 +114,53 @@ export class Caller {
   }
 }
 
+function unlessNotFound(cause: unknown): void {
+  if (!(cause instanceof BalsaError && cause.code === "KEY_NOT_FOUND")) throw cause;
+}
+
+function retryDead(client: BalsaClient): Promise<void> {
+  const reader = { client, identity: { read: [new Uint8Array()] }, signal: new AbortController().signal };
+  return during(client, "retry all", "", async () => {
+    await retryAll(reader, await loadQueue(reader, namedOf("queue", queueName)), "", () => undefined);
+  });
+}
+
+async function retryNow(client: BalsaClient): Promise<void> {
+  const queue = client.queue<Value>(queueName);
+  for await (const { id, attempts } of queue.list("waiting"))
+    if (attempts > 0) await during(client, `now/${id}`, "", () => queue.retry(id, { now: true }).catch(unlessNotFound));
+}
+
+/** Lists all waiting items, or those of one line, and removes the first few of that line meanwhile. */
+async function removeListed(client: BalsaClient, random: Random): Promise<void> {
+  const queue = client.queue<Value>(queueName);
+  const line = random.pick(lines);
+  const orderingKey = random.pick([undefined, line]);
+  const ids: string[] = [];
+  let removals = 3;
+  await client.put(`${ledgerPrefix}listing`, orderingKey ?? "");
+  for await (const { id, value } of queue.list("waiting", { orderingKey })) {
+    ids.push(id);
+    if (value.line === line && removals-- > 0) await removing(client, "remove", id, () => queue.remove(id));
+  }
+  await client.put(`${ledgerPrefix}listed`, JSON.stringify(ids));
+}
+
 /** If all items were, those of a lost worker would be gone before its lease ends. */
 function isCancellable({ number = 1 }: Value): boolean {
   return number % 3 === 0;
 }
 
 /** Records the time in which the item may vanish without a run. The id `*` stands for any item. */
-async function removing(client: BalsaClient, call: string, id: string, remove: () => Promise<unknown>): Promise<void> {
-  const key = `${ledgerPrefix}removing/${id}`;
-  await client.put(key, call);
-  await remove();
-  await client.delete(key);
+function removing(client: BalsaClient, call: string, id: string, remove: () => Promise<unknown>): Promise<void> {
+  return during(client, `removing/${id}`, call, remove);
+}
+
+/** Keeps a key in the ledger while `call` runs. */
+async function during(client: BalsaClient, name: string, value: string, call: () => Promise<unknown>): Promise<void> {
+  await client.put(ledgerPrefix + name, value);
+  await call();
+  await client.delete(ledgerPrefix + name);
 }
 
 export async function isDrained(client: BalsaClient): Promise<boolean> {

@@ -94,6 +94,8 @@ function checkUsage(command: QueueCommandName, [name, ...rest]: readonly string[
   if (flags["orderingKey"] === "") throw new UsageError("the ordering key is empty");
   if (name === undefined && flags["state"] !== undefined)
     throw new UsageError("--state needs a queue: balsa queue ls <queue> --state <state>");
+  if (name === undefined && flags["orderingKey"] !== undefined)
+    throw new UsageError("--ordering-key needs a queue: balsa queue ls <queue> --ordering-key <key>");
   if (command !== "retry") return;
   const isAll = flags["all"] === true;
   if (flags["now"] === true && (isAll || rest.length === 0))

@@ -36,16 +36,23 @@ export async function listQueues(reader: Reader, flags: Flags): Promise<number> 
 export async function listItems(reader: Reader, named: Named, flags: Flags): Promise<number> {
   const notices: string[] = [];
   const queue = await loadQueue(reader, named);
+  const orderingKey = textFlag(flags, "orderingKey");
   const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
+  async function* selected(pages: Pages<ListedItem>, state: ListedItem["state"]): Pages<ListedItem> {
+    for await (const page of pages) {
+      const records = new ValueStarts(named, doneFieldsBytes, "doneRecord");
+      const rows = state === "done" ? await addDoneFields(reader, records, page) : page;
+      yield rows.filter((row) => orderingKey === undefined || row.orderingKey === orderingKey);
+    }
+  }
   async function* pagesOfStates(): Pages<ListedItem> {
     for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
       if (state === "running" && queue.running.isCut)
         notices.push(`only the first ${countMax} running items were read`);
       const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "");
-      for await (const rows of upToLimit(pages, flags, `${state} items`, notices)) {
+      for await (const rows of upToLimit(selected(pages, state), flags, `${state} items`, notices)) {
         const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
-        const records = new ValueStarts(named, doneFieldsBytes, "doneRecord");
-        yield await values.addTo(reader, state === "done" ? await addDoneFields(reader, records, rows) : rows);
+        yield await values.addTo(reader, rows);
       }
     }
   }

@@ -18,6 +18,7 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
     options: [
       new Option("--state <state>", "only the items in this state").choices(["dead", "running", "waiting", "done"]),
       new Option("--prefix <text>", "only the names or ids that start with this"),
+      new Option("--ordering-key <key>", "only the items with this ordering key"),
       new Option("--limit <n>", "print at most this many queues, or items of each state")
         .argParser(limitOf)
         .default(100),

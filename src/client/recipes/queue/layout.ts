@@ -105,7 +105,9 @@ export class QueueLayout {
   readonly waiting: string;
   /** The part of `waiting` with the items behind the fronts of their lines. */
   readonly behind: string;
-  /** The prefix of the keys that mark the fronts of lines, by id. */
+  /** The prefix of the keys that name each line's front, by line. */
+  readonly lines: string;
+  /** The prefix of the keys that are created when an item becomes a front, by id. */
   readonly leads: string;
   /** The prefix of the workers' leased keys. */
   readonly workers: string;
@@ -138,6 +140,7 @@ export class QueueLayout {
     this.index = `${prefix}index/`;
     this.waiting = `${this.index}waiting/`;
     this.behind = this.waiting + behindPrefix;
+    this.lines = `${prefix}line/`;
     this.leads = `${prefix}lead/`;
     this.workers = `${this.index}worker/`;
     this.paused = `${this.index}paused`;

@@ -152,6 +152,8 @@ type OptionsOfList = {
   readonly reverse?: boolean | undefined;
   /** Adds `finishedAt` to the done and dead items that have recorded it. Default false. */
   readonly times?: boolean | undefined;
+  /** Lists only the items with this ordering key. The waiting ones are in the order of their line. */
+  readonly orderingKey?: string | undefined;
 };
 
 type OptionsOfRetry = {

@@ -22,3 +22,7 @@ await client.txn({
 
 await webhooks.finished("refund/42");
 await deliverer.stop();
+
+const ledger = client.queue<string>("ledger");
+await ledger.add("debit", { orderingKey: "account-7", attempts: 1_000_000, backoff: { type: "fixed", delay: "1m" } });
+await ledger.clear("waiting");

@@ -13,8 +13,10 @@ import { countKeys } from "../count-keys.ts";
 import { type Found, find, isKept, itemOf, type QueueItem, readAt, stateOf, type View } from "../find.ts";
 import { finishedAtOf, isLastAttempt, runningOf, timeOf, waitingOf } from "../layout.ts";
 import type { ListSettings } from "../options/list-options.ts";
+import { lineOf } from "../options/ordering-key.ts";
 import { despiteCompaction, listRunning, type Orphan, type QueueContext, type RunningItems } from "../orphans.ts";
 import { listPending } from "../pending-values.ts";
+import { type Front, frontsIn } from "./advanced-fronts.ts";
 import { readGroups } from "./read-groups.ts";
 
 /** A state to list or count. `delayed` selects the waiting items that are not due. */
@@ -28,11 +30,14 @@ export interface ListedItem<T> extends QueueItem<T> {
   readonly finishedAt?: Date;
 }
 
-/** An item to read. `keys` start with that of its value; `locate` gets the value and the items of the others. */
+/**
+ * An item to read. `keys` start with that of its value; `locate` gets the value and the items of the others. It returns
+ * "moved" for an item that has to be found by its id.
+ */
 interface Row {
   readonly id: string;
   readonly keys: readonly string[];
-  readonly locate: (item: Item, others: readonly (Item | undefined)[]) => Found | undefined;
+  readonly locate: (item: Item, others: readonly (Item | undefined)[]) => Found | "moved" | undefined;
 }
 
 interface Page {
@@ -47,23 +52,54 @@ const pageSize = 128;
 export async function* listItems<T>(
   context: QueueContext,
   state: ListedState,
-  { reverse, times }: ListSettings,
+  settings: ListSettings,
 ): AsyncGenerator<ListedItem<T>> {
   checkState(state);
-  if (reverse) {
-    for await (const rows of descendingPages(context, state)) yield* readRows<T>(context, state, rows, times);
+  if (settings.reverse) {
+    for await (const rows of descendingPages(context, state)) yield* readRows<T>(context, state, rows, settings);
     return;
   }
   // The exceptions go first: if a worker gives one its key meanwhile, the pages still have it.
   const listed = new Set<string>();
-  for await (const item of readRows<T>(context, state, await exceptionRows(context, state), times)) {
+  for await (const item of readRows<T>(context, state, await exceptionRows(context, state), settings)) {
     listed.add(item.id);
     yield item;
   }
-  for await (const { rows } of readPages(context, state, "asc")) {
+  const pages = state === "waiting" ? waitingPages(context, settings.orderingKey) : readPages(context, state, "asc");
+  for await (const { rows } of pages) {
     const unlisted = rows.filter(({ id }) => !listed.has(id));
-    yield* readRows<T>(context, state, unlisted, times);
+    yield* readRows<T>(context, state, unlisted, settings);
   }
+}
+
+/**
+ * Like `readPages`, but an item that becomes a front after the revision `start` keeps its place behind the fronts. A
+ * listing of one line reads only that part, so its front always has that place.
+ */
+async function* waitingPages(
+  context: QueueContext,
+  orderingKey: string | undefined,
+): AsyncGenerator<Pick<Page, "rows">> {
+  const { client, layout } = context;
+  const line = orderingKey === undefined ? undefined : lineOf(orderingKey);
+  const whole = { prefix: line === undefined ? layout.waiting : `${layout.behind}${line}.` };
+  let start = line === undefined ? undefined : 0;
+  let after: string | undefined;
+  do {
+    const range = after === undefined ? whole : rangeAfter(bytesOf(after), whole, "asc");
+    const { items, cursor, revision } = await client.listPage(range, { limit: pageSize });
+    start ??= revision;
+    const lastKey = cursor === undefined ? undefined : items.at(-1)?.key;
+    const span = { after, last: lastKey && textOf(lastKey) };
+    const rows = new Map<string, Row | undefined>();
+    if (revision > start)
+      for (const front of await frontsIn(context, span, start, line))
+        rows.set(front.formerKey, frontRow(context, front, start));
+    for (const { key, value } of items) rows.set(textOf(key), waitingRow(context, textOf(key), value, start));
+    const entries = [...rows].sort(([a], [b]) => (a < b ? -1 : 1));
+    yield { rows: entries.flatMap(([, row]) => row ?? []) };
+    after = span.last;
+  } while (after !== undefined);
 }
 
 /** Sorts each exception into the page that covers its id. */
@@ -174,11 +210,32 @@ async function readPage(context: QueueContext, state: ListedState, range: KeyRan
   });
 }
 
-function waitingRow({ layout }: QueueContext, key: string, value: Uint8Array): Row | undefined {
+/** Omits a front that has become one after the revision `start`: `frontRow` stands for it. */
+function waitingRow(
+  { layout }: QueueContext,
+  key: string,
+  value: Uint8Array,
+  start = Number.POSITIVE_INFINITY,
+): Row | undefined {
   const waiting = waitingOf(value);
   if (waiting === undefined) return undefined;
-  const locate: Row["locate"] = (item, [record]) => record && { state: "waiting", item, key, waiting };
-  return { id: waiting.id, keys: [layout.items + waiting.id, key], locate };
+  const { id, own } = waiting;
+  const isBehind = key.startsWith(layout.behind);
+  const locate: Row["locate"] = (item, [record, lead]) => {
+    if (record === undefined) return isBehind ? "moved" : undefined;
+    return lead !== undefined && lead.createRevision > start ? undefined : { state: "waiting", item, key, waiting };
+  };
+  return {
+    id,
+    keys: [layout.items + id, key, ...(own?.line === undefined || isBehind ? [] : [layout.leads + id])],
+    locate,
+  };
+}
+
+function frontRow({ layout }: QueueContext, { id }: Front, start: number): Row {
+  const locate: Row["locate"] = (_, [lead]) =>
+    lead !== undefined && lead.createRevision > start ? "moved" : undefined;
+  return { id, keys: [layout.items + id, layout.leads + id], locate };
 }
 
 function runningRow({ layout }: QueueContext, slot: Orphan): Row {
@@ -220,15 +277,15 @@ async function* readRows<T>(
   context: QueueContext,
   state: ListedState,
   rows: readonly Row[],
-  times: boolean,
+  { times, orderingKey }: ListSettings,
 ): AsyncGenerator<ListedItem<T>> {
   const groups = rows.map((row) => ({ ...row, keys: [context.layout.plans + row.id, ...row.keys] }));
   for await (const [{ id, locate }, [plan, value, ...others]] of readGroups(context, groups)) {
     const found = value && locate(value, others);
-    const view =
-      plan === undefined || found?.state === "running" ? { found, pending: undefined } : await find(context, id);
+    const isLocated = found !== "moved" && (plan === undefined || found?.state === "running");
+    const view = isLocated ? { found, pending: undefined } : await find(context, id);
     const item = isIn(context, state, view) ? itemOf<T>(view) : undefined;
-    if (item === undefined) continue;
+    if (item === undefined || (orderingKey !== undefined && item.orderingKey !== orderingKey)) continue;
     const time = dueTimeOf(context, view);
     const due = state === "delayed" || time > context.clock.now() ? { at: new Date(time) } : null;
     const finishedAt = times ? endOf(view) : undefined;

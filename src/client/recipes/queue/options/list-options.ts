@@ -7,15 +7,24 @@ import { isObject } from "../../../call/response.ts";
 import { checkArguments } from "../../../check/arguments.ts";
 import { checkOptions } from "../../../check/options.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
+import { lineOf } from "./ordering-key.ts";
 
-export type ListSettings = Readonly<Record<"reverse" | "times", boolean>>;
+export interface ListSettings {
+  readonly reverse: boolean;
+  readonly times: boolean;
+  readonly orderingKey: string | undefined;
+}
 
-const known = ["reverse", "times"];
+const known = ["reverse", "times", "orderingKey"];
 
-/** `given` are the arguments of `list`. As a callback, it may get an index or a job in place of its options. */
+/**
+ * `given` are the arguments of `list`. As a callback, it may get an index or a job in place of its options. A job
+ * has an `orderingKey` too, and is recognized by its `fence`.
+ */
 export function listSettingsOf(given: readonly unknown[]): ListSettings {
   const [state, second] = given;
-  const options = isObject(second) && known.some((name) => name in second) ? second : undefined;
+  const isOptions = isObject(second) && !("fence" in second) && known.some((name) => name in second);
+  const options = isOptions ? second : undefined;
   checkArguments(given, options === undefined ? 1 : 2, "list(state) or list(state, { reverse, times })");
   checkOptions("list", options, { known, critical: known });
   const isSet = (name: string): boolean => {
@@ -25,5 +34,12 @@ export function listSettingsOf(given: readonly unknown[]): ListSettings {
   };
   if (isSet("reverse") && state !== "dead" && state !== "done")
     throw badRequest(`the state is ${formatValue(state)}, and has to be "dead" or "done" for reverse`);
-  return { reverse: isSet("reverse"), times: isSet("times") };
+  return { reverse: isSet("reverse"), times: isSet("times"), orderingKey: checkKey(options?.["orderingKey"]) };
+}
+
+/** To `add`, null and "" mean no key. Here they must not select all items, since the loop may remove them. */
+function checkKey(orderingKey: unknown): string | undefined {
+  if (orderingKey === undefined) return undefined;
+  if (lineOf(orderingKey) === "") throw badRequest("orderingKey is empty; omit it to list all items");
+  return orderingKey as string;
 }
