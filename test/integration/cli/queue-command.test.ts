@@ -125,7 +125,7 @@ describe("balsa queue", () => {
     for (const id of ids) expect(linesOf(await run("show", "lines", id))).to.include(pair);
     for (const rest of [[""], ["a", "--delay", "1s"], ["a", "--priority", "1"]])
       expect(await run("add", "lines", "1", "--ordering-key", ...rest)).to.include({ code: 2, out: "" });
-    expect((await run("add", "lines", "1", "--ordering-key", "k".repeat(257))).err).to.include("1 to 256 bytes");
+    expect((await run("add", "lines", "1", "--ordering-key", "k".repeat(257))).err).to.include("up to 256 bytes");
   });
 
   it("retries and removes what it can, and names each item that it skips", async () => {
