@@ -20,7 +20,7 @@ import { removeDurably } from "../storage/disk/files.ts";
 import { clusterVersionMax } from "../storage/format/cluster-version.ts";
 import { Backups, requireNoRestore } from "./backups/backups.ts";
 import { type CheckedBackups } from "./backups/check-options.ts";
-import { type InterimBackup, saveInterimBackup } from "./backups/interim-backup.ts";
+import { type InterimBackup, saveBeforePassingOn, saveInterimBackup } from "./backups/interim-backup.ts";
 import type { FinalMarkers } from "./backups/starting.ts";
 import { initialBackups } from "./backups/state.ts";
 import type { LocalNode } from "./client.ts";
@@ -416,11 +416,13 @@ export class Instance {
     if (isSuspended()) return "stays";
     const node = this.#node;
     assert(node !== null, "only a node leaves");
+    const interim = this.#interimBackup();
     return await leave(departing, {
       node,
       siblings,
       limits: this.#config.leaveLimits(),
       saveBackup: (signal) => this.saveInterimBackup(signal),
+      saveBeforePassingOn: interim === null ? undefined : (msMax) => saveBeforePassingOn(interim, msMax, this.#log),
       poll: () => pollOthers(list, this.#polls, ownProcess(this.#state)),
       log: this.#log,
     });

@@ -1,7 +1,8 @@
 /**
  * @module
  * The backup that a voter saves when it starts to wait for a successor, in case the platform kills it during the wait.
- * It is an ordinary periodic backup. It comes over HTTP, which the node serves even while the main thread blocks.
+ * It also precedes the passing of the directory to another process, which may be killed next. It is an ordinary periodic
+ * backup. It comes over HTTP, which the node serves even while the main thread blocks.
  */
 
 import { Agent as PlainAgent } from "node:http";
@@ -50,6 +51,28 @@ export async function saveInterimBackup(
     await sleep(retryMs, signal, { background: true });
   }
   return null;
+}
+
+/** Makes one attempt, and warns unless it succeeds within `msMax`. Rejects only if `log` throws. */
+export async function saveBeforePassingOn(interim: InterimBackup, msMax: number, log: Logger): Promise<void> {
+  const store = openDestination(interim.destination);
+  const end = new AbortController();
+  let outcome: { readonly file: string } | { readonly failure: string } = { failure: `it took over ${msMax} ms` };
+  const saved = saveOnce(interim, store, end.signal).then(
+    (file) => (outcome = { file }),
+    (cause: unknown) => (outcome = { failure: messageOf(cause) }),
+  );
+  // The program's store may ignore the signal.
+  await sleep(msMax, undefined, { until: saved });
+  end.abort();
+  const location = locationOf(store);
+  if ("file" in outcome)
+    log.info(`a backup was written to ${location} as ${outcome.file}, before another process takes over`);
+  else
+    log.warn(
+      `no backup could be made in ${location}: ${outcome.failure}. If the process that takes over is killed, and the ` +
+        "disks are lost, the writes since the last backup are lost",
+    );
 }
 
 async function saveOnce(interim: InterimBackup, store: BackupStore, signal: AbortSignal): Promise<string> {

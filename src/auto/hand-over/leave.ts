@@ -28,10 +28,12 @@ const backupAbortMsMax = 250;
 
 export interface LeaveDependencies {
   readonly node: Pick<HostedNode, "observation" | "isRunning" | "observe" | "leave">;
-  readonly siblings: Pick<Siblings, "passOn">;
+  readonly siblings: Pick<Siblings, "passOn" | "hasLiveOffer">;
   readonly limits: LeaveLimits;
   /** Saves the backup that covers a kill during the wait. */
   readonly saveBackup: (signal: AbortSignal) => Promise<void>;
+  /** Saves the backup that covers a kill of the sibling that takes over. Undefined without `restore`. */
+  readonly saveBeforePassingOn?: ((msMax: number) => Promise<void>) | undefined;
   /** Polls the other listed instances again. */
   readonly poll: () => Promise<readonly Poll[]>;
   readonly log: Logger;
@@ -72,15 +74,27 @@ export async function leave(departing: DepartingNode, dependencies: LeaveDepende
   }
 }
 
+/** The node still serves during the backup. The offer follows it, since the sibling may be asked to stop meanwhile. */
+async function passOn({ node, siblings, limits, saveBeforePassingOn }: LeaveDependencies): Promise<LeavingInput> {
+  const startMs = performance.now();
+  let backupMs = 0;
+  if (saveBeforePassingOn !== undefined && node.observation.state !== "standby" && (await siblings.hasLiveOffer())) {
+    await saveBeforePassingOn(limits.waitMsMax);
+    backupMs = performance.now() - startMs;
+  }
+  return { kind: "offered", isPassedOn: await siblings.passOn(), backupMs };
+}
+
 async function perform(
   task: Exclude<LeavingTask, { kind: "end" }>,
   removal: Removal,
-  { node, siblings, poll }: LeaveDependencies,
+  dependencies: LeaveDependencies,
 ): Promise<LeavingInput> {
+  const { node, poll } = dependencies;
   const { cancellation } = removal;
   switch (task.kind) {
     case "passOn":
-      return { kind: "offered", isPassedOn: await siblings.passOn() };
+      return await passOn(dependencies);
     case "survey": {
       if (task.requestsRemoval) removal.ended = node.leave(cancellation.signal).finally(() => cancellation.abort());
       if (task.afterMs > 0) await sleep(task.afterMs, cancellation.signal);

@@ -9,7 +9,7 @@ import { type PortTls, type TlsPort } from "../../base/tls/mode.ts";
 import { ManagedMember, type MemberContact } from "../../cluster/join/managed-member.ts";
 import { NodeCalls } from "../../cluster/join/node-calls.ts";
 import { unobserved } from "../../cluster/join/observation.ts";
-import { type InterimBackup, saveInterimBackup } from "../backups/interim-backup.ts";
+import { type InterimBackup, saveBeforePassingOn, saveInterimBackup } from "../backups/interim-backup.ts";
 import { type DepartingNode } from "../decide/departure.ts";
 import { type Poll } from "../decide/types.ts";
 import { type DnsSource, PeerList } from "../discovery.ts";
@@ -77,6 +77,8 @@ export async function runHandOver(plan: ExitPlan, write: (line: LogLine) => void
     saveBackup: async (signal) => {
       if (interim !== null) await saveInterimBackup(interim, signal, dependencies.log);
     },
+    saveBeforePassingOn:
+      interim === null ? undefined : (msMax) => saveBeforePassingOn(interim, msMax, dependencies.log),
     poll: () => pollOthers(list, polls, own),
     log: loggerOf(write),
   };

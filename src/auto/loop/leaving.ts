@@ -49,7 +49,8 @@ export type LeavingTask =
 
 export type LeavingInput =
   | { readonly kind: "start" }
-  | { readonly kind: "offered"; readonly isPassedOn: boolean }
+  /** `backupMs`: the time that a backup before the offer has taken. It counts towards the wait. */
+  | { readonly kind: "offered"; readonly isPassedOn: boolean; readonly backupMs?: number }
   | {
       readonly kind: "surveyed";
       readonly polls: readonly Poll[];
@@ -111,7 +112,7 @@ export function stepLeaving(state: LeavingState, input: LeavingInput, nowMs: num
       return { lines: [], task: { kind: "passOn" } };
     case "offered":
       if (input.isPassedOn) return end(state, "passedOn", "stays a member: another process takes over its directory");
-      state.waitingSinceMs = nowMs;
+      state.waitingSinceMs = nowMs - (input.backupMs ?? 0);
       state.possibleAtMs = nowMs;
       return { lines: [], task: { kind: "survey", afterMs: 0, requestsRemoval: false } };
     case "surveyed":

@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { Child } from "../../../scripts/stage/child.ts";
@@ -141,6 +141,36 @@ describe("a process that exits while it takes over a directory", function () {
     const backups = { directory, restore: true };
     const { client } = await instances.start(0, { peers: instances.addresses(0), expect: 1, backups });
     expect(await client.getText("starts")).to.equal("2");
+  });
+
+  it("leaves the owner's writes in a backup, although it is killed", async () => {
+    const directory = join(instances.root, "backups");
+    const options = alone(`directory: ${JSON.stringify(directory)}`);
+    const owner = await startApp(
+      options,
+      `process.on("SIGTERM", () => client.put("last", "").then(() => close()).then(exit))`,
+    );
+    const sibling = await startApp(options, "");
+    owner.process.kill("SIGTERM");
+    const { stdout, stderr } = await owner.exited;
+    sibling.process.kill("SIGKILL");
+    const [, name = ""] = /as (\S+), before another process takes over/.exec(stdout + stderr) ?? [];
+    expect(readFileSync(join(directory, name), "latin1")).to.include("last");
+  });
+
+  it("takes over although the owner's backup hangs", async () => {
+    const store = `directoryStore(${JSON.stringify(join(instances.root, "backups"))})`;
+    const hangs = `{ ...${store}, write: (...values) => globalThis.hangs ? new Promise(() => {}) : ${store}.write(...values) }`;
+    const options = `${alone(`store: ${hangs}`)}, grace: "8s"`;
+    const owner = await startApp(
+      options,
+      `process.on("SIGTERM", () => ((globalThis.hangs = true), close().then(exit)))`,
+    );
+    await startApp(options, "");
+    owner.process.kill("SIGTERM");
+    expect((await owner.exited).stdout)
+      .to.match(/warn no backup could be made in .*: it took over \d+ ms/)
+      .and.include("another process takes over its directory");
   });
 
   it("says on stderr that it cannot reach a store", async () => {

@@ -24,6 +24,8 @@ interface Case extends Partial<DepartingNode> {
   readonly voters?: number;
   readonly hasLeader?: boolean;
   readonly hasSibling?: boolean;
+  /** How long the backup before an offer takes. The sibling then stops, unless `hasSibling` is set. */
+  readonly backupMs?: number;
   readonly waitMsMax?: number;
   /** The polls after the request to stop. Default: those before it. */
   readonly later?: readonly Poll[];
@@ -41,6 +43,7 @@ describe("a closing voter", () => {
       voters = 3,
       hasLeader = true,
       hasSibling = false,
+      backupMs,
       later = polls,
       first = later,
       waitMsMax = 20_000,
@@ -73,7 +76,11 @@ describe("a closing voter", () => {
       { ...departing, usesDns: false, polls, ...changes },
       {
         node,
-        siblings: { passOn: async () => hasSibling },
+        siblings: { passOn: async () => hasSibling, hasLiveOffer: async () => backupMs !== undefined },
+        saveBeforePassingOn: async (msMax) => {
+          result.backups.push(`awaited for up to ${msMax} ms`);
+          await new Promise((resolve) => setTimeout(resolve, backupMs));
+        },
         limits: { waitMsMax, extendedMsMax: waitMsMax },
         saveBackup: async (signal) => {
           result.backups.push(`started at ${elapsedS()} s`);
@@ -170,6 +177,15 @@ describe("a closing voter", () => {
 
   it("starts that backup after a second if it needs no successor", async () => {
     expect((await stayOf([staying(2)], { voters: 5 })).backups).to.eql(["started at 1 s", "aborted at 20 s"]);
+  });
+
+  it("awaits a backup before a sibling takes over", async () => {
+    const { seconds, backups } = await stayOf([], { hasSibling: true, backupMs: 3_000 });
+    expect([seconds, backups]).to.eql([3, ["awaited for up to 20000 ms"]]);
+  });
+
+  it("counts that backup towards its wait, if the sibling has stopped meanwhile", async () => {
+    expect(await stayOf([staying(2), staying(3), down(4)], { backupMs: 15_000 })).to.include({ seconds: 20 });
   });
 
   it("starts no such backup if it does not wait", async () => {
