@@ -57,22 +57,20 @@ export async function saveInterimBackup(
 export async function saveBeforePassingOn(interim: InterimBackup, msMax: number, log: Logger): Promise<void> {
   const store = openDestination(interim.destination);
   const end = new AbortController();
-  let outcome: { readonly file: string } | { readonly failure: string } = { failure: `it took over ${msMax} ms` };
-  const saved = saveOnce(interim, store, end.signal).then(
-    (file) => (outcome = { file }),
-    (cause: unknown) => (outcome = { failure: messageOf(cause) }),
-  );
   // The program's store may ignore the signal.
-  await sleep(msMax, undefined, { until: saved });
+  const outcome = await Promise.race([
+    saveOnce(interim, store, end.signal).then(
+      (file) => ({ file }),
+      (cause: unknown) => ({ failure: messageOf(cause) }),
+    ),
+    sleep(msMax, end.signal).then(() => ({ failure: `it took over ${msMax} ms` })),
+  ]);
   end.abort();
   const location = locationOf(store);
   if ("file" in outcome)
-    log.info(`a backup was written to ${location} as ${outcome.file}, before another process takes over`);
-  else
-    log.warn(
-      `no backup could be made in ${location}: ${outcome.failure}. If the process that takes over is killed, and the ` +
-        "disks are lost, the writes since the last backup are lost",
-    );
+    return log.info(`a backup was written to ${location} as ${outcome.file}, before another process takes over`);
+  const risk = "If the process that takes over is killed, and the disks are lost, the latest writes are lost";
+  log.warn(`no backup could be made in ${location}: ${outcome.failure}. ${risk}`);
 }
 
 async function saveOnce(interim: InterimBackup, store: BackupStore, signal: AbortSignal): Promise<string> {
