@@ -17,6 +17,7 @@ import {
   runningOf,
   waitingOf,
 } from "../recipes/queue/layout.ts";
+import type { WaitingKey } from "../recipes/queue/listing/waiting-keys.ts";
 import { orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
 import { type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
@@ -253,15 +254,17 @@ export async function loadWaiting(
   const layout = new QueueLayout(prefix);
   const page = await readPage(reader, layout.waiting, request);
   const rows = page.rows.flatMap((item): WaitingRow | [] => {
-    const key = textOf(item.key);
     const waiting = waitingOf(item.value);
-    if (waiting === undefined) return [];
-    const { id, attempts, priority, error, own } = waiting;
-    const text = typeof error === "string" ? error : undefined;
-    const row = { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
-    return { ...row, ...orderingKeyIn(own), isBehind: key.startsWith(layout.behind) || undefined };
+    return waiting === undefined ? [] : rowOfWaiting(layout, { key: textOf(item.key), waiting });
   });
   return { rows, next: page.next };
+}
+
+export function rowOfWaiting(layout: QueueLayout, { key, waiting }: WaitingKey): WaitingRow {
+  const { id, attempts, priority, error, own } = waiting;
+  const text = typeof error === "string" ? error : undefined;
+  const row = { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
+  return { ...row, ...orderingKeyIn(own), isBehind: key.startsWith(layout.behind) || undefined };
 }
 
 /** An item's value has up to 1 MiB, so it is read only on request. Null if the queue no longer has the item. */

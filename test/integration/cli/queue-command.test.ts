@@ -128,6 +128,24 @@ describe("balsa queue", () => {
     expect((await run("add", "lines", "1", "--ordering-key", "k".repeat(257))).err).to.include("up to 256 bytes");
   });
 
+  for (const filter of [[], ["--ordering-key", "a"]]) {
+    it(`lists each item of a line once while a script removes them, with [${filter.join(" ")}]`, async () => {
+      const name = `drained-${filter.length}`;
+      const queue = node.client.queue(name);
+      await queue.add(0, { id: "front", orderingKey: "a" });
+      // The first page ends among these, after the position of a new front, and before the rest of the line.
+      await queue.addMany(Array.from({ length: 130 }, (_, value) => ({ value, delay: "1h" as const })));
+      await queue.addMany(["second", "third"].map((id) => ({ id, value: 0, orderingKey: "a" })));
+      const removed: string[] = [];
+      const onStdout = async (line: string): Promise<void> => {
+        const { id, orderingKey } = JSON.parse(line) as { id: string; orderingKey?: string };
+        if (orderingKey !== undefined && removed.push(id) > 0) await queue.remove(id);
+      };
+      await runWith({ onStdout }, "ls", name, "--json", "--limit", "200", ...filter);
+      expect(removed).to.deep.equal(["front", "second", "third"]);
+    });
+  }
+
   it("retries and removes what it can, and names each item that it skips", async () => {
     const queue = await queueInEveryState("change");
     expect(await run("retry", "change", "--all", "--prefix", "bad/")).to.deep.equal(success("2\n"));

@@ -7,6 +7,7 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import { Writable } from "node:stream";
+import { callbackify } from "node:util";
 import { run } from "../../../src/cli/command/program.ts";
 import type { CliOptions, CliResult } from "./run-cli.ts";
 
@@ -15,6 +16,8 @@ interface CallOptions extends Pick<CliOptions, "env"> {
   readonly isTerminal?: boolean;
   /** Called for each write to stderr, while the command runs. */
   readonly onStderr?: (text: string) => void;
+  /** Called for each write to stdout. The write ends once it resolves, as with a slow reader. */
+  readonly onStdout?: (text: string) => Promise<unknown>;
 }
 
 let previous: Promise<unknown> = Promise.resolve();
@@ -26,14 +29,17 @@ export function callCli(args: readonly string[], options: CallOptions = {}): Pro
   return result;
 }
 
-async function call(args: readonly string[], { env = {}, isTerminal, onStderr }: CallOptions): Promise<CliResult> {
+async function call(
+  args: readonly string[],
+  { env = {}, isTerminal, onStderr, onStdout }: CallOptions,
+): Promise<CliResult> {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("BALSA_"));
   const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []];
   const fd = openSync(devNull, "w");
   const { exitCode } = process;
   const undo = [
     replace("env", { ...Object.fromEntries(inherited), ...env }),
-    replace("stdout", Object.assign(streamInto(stdout, fd), { isTTY: isTerminal })),
+    replace("stdout", Object.assign(streamInto(stdout, fd, onStdout), { isTTY: isTerminal })),
     replace("stderr", Object.assign(streamInto(stderr, fd, onStderr), { isTTY: isTerminal })),
     saveUmask(),
     ...["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"].map(saveListeners),
@@ -48,12 +54,13 @@ async function call(args: readonly string[], { env = {}, isTerminal, onStderr }:
   }
 }
 
-function streamInto(chunks: Buffer[], fd: number, onWrite?: (text: string) => void): Writable {
+function streamInto(chunks: Buffer[], fd: number, onWrite?: (text: string) => unknown): Writable {
   const stream = new Writable({
     write(chunk: Buffer, _encoding, done): void {
       chunks.push(Buffer.from(chunk));
-      onWrite?.(String(chunk));
-      done();
+      const reading = onWrite?.(String(chunk));
+      if (reading instanceof Promise) callbackify(() => reading)(done);
+      else done();
     },
   });
   return Object.assign(stream, { fd });

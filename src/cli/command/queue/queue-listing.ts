@@ -3,6 +3,7 @@
  * `balsa queue ls` and `repeats`: reads queues, items or repeats page by page, up to `--limit`.
  */
 
+import { assert } from "../../../base/errors/assert.ts";
 import {
   addDoneFields,
   countMax,
@@ -11,12 +12,15 @@ import {
   loadDead,
   loadDone,
   loadQueue,
-  loadWaiting,
   type Queue,
+  rowOfWaiting,
+  type WaitingRow,
 } from "../../../client/inspect/queues.ts";
 import { loadRepeats } from "../../../client/inspect/repeats.ts";
 import { loadNamed, type Named, type PageRequest, type Reader, type RowPage } from "../../../client/inspect/scan.ts";
 import { ValueStarts } from "../../../client/inspect/value-starts.ts";
+import { contextOfQueue } from "../../../client/recipes/queue/adding/add-operation.ts";
+import { waitingKeyPages } from "../../../client/recipes/queue/listing/waiting-keys.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, numberFlag, textFlag } from "../io/open-client.ts";
 import { itemFormat, type ListedItem, printPages, queueFormat, repeatFormat, shownBytesMax } from "./queue-print.ts";
@@ -49,7 +53,7 @@ export async function listItems(reader: Reader, named: Named, flags: Flags): Pro
     for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
       if (state === "running" && queue.running.isCut)
         notices.push(`only the first ${countMax} running items were read`);
-      const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "");
+      const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "", orderingKey);
       for await (const rows of upToLimit(selected(pages, state), flags, `${state} items`, notices)) {
         const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
         yield await values.addTo(reader, rows);
@@ -68,7 +72,13 @@ export async function listRepeats(reader: Reader, named: Named, flags: Flags): P
   return 0;
 }
 
-async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state"], prefix: string): Pages<ListedItem> {
+async function* itemPages(
+  reader: Reader,
+  queue: Queue,
+  state: ListedItem["state"],
+  prefix: string,
+  orderingKey: string | undefined,
+): Pages<ListedItem> {
   /** `first` are the items that `loadQueue` has found without a key of their state. */
   async function* itemsOf<Row extends ItemRow>(
     first: readonly Row[],
@@ -98,8 +108,7 @@ async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state
     case "running":
       return yield* itemsOf(queue.held, [], ({ attempt, holder }) => ({ attempts: attempt, ...holder }));
     case "waiting": {
-      // Waiting keys are not ordered by id, so the node cannot filter them.
-      const pages = pagesOf("", (request) => loadWaiting(reader, queue, request));
+      const pages = waitingPages(reader, queue, prefix, orderingKey);
       return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isPending, isBehind }) => {
         const due = dueMs > Date.now() ? new Date(dueMs).toJSON() : undefined;
         return { attempts, priority, due, error, change: isPending, behind: isBehind };
@@ -110,6 +119,19 @@ async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state
       return yield* itemsOf([], pages, ({ expires }) => ({ expires: expires?.toJSON() }));
     }
   }
+}
+
+/** Pages as the client's `list` does, since a script may remove items while it reads the output. */
+async function* waitingPages(
+  { client }: Reader,
+  { name }: Named,
+  prefix: string,
+  orderingKey: string | undefined,
+): Pages<WaitingRow> {
+  const context = contextOfQueue.get(client.queue(name));
+  assert(context !== undefined, "every queue of a client has a context");
+  for await (const keys of waitingKeyPages(context, orderingKey, prefix))
+    yield keys.map((key) => rowOfWaiting(context.layout, key));
 }
 
 async function* pagesOf<Row>(filter: string, load: (request: PageRequest) => Promise<RowPage<Row>>): Pages<Row> {

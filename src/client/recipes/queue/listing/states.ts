@@ -11,13 +11,12 @@ import { bytesOf, compareBytes, textOf } from "../../../support/bytes.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
 import { countKeys } from "../count-keys.ts";
 import { type Found, find, isKept, itemOf, type QueueItem, readAt, stateOf, type View } from "../find.ts";
-import { finishedAtOf, isLastAttempt, runningOf, timeOf, waitingOf } from "../layout.ts";
+import { finishedAtOf, isLastAttempt, runningOf, timeOf } from "../layout.ts";
 import type { ListSettings } from "../options/list-options.ts";
-import { lineOf } from "../options/ordering-key.ts";
 import { despiteCompaction, listRunning, type Orphan, type QueueContext, type RunningItems } from "../orphans.ts";
 import { listPending } from "../pending-values.ts";
-import { type Front, frontsIn } from "./advanced-fronts.ts";
 import { readGroups } from "./read-groups.ts";
+import { type Candidate, candidateOf, candidatePages } from "./waiting-keys.ts";
 
 /** A state to list or count. `delayed` selects the waiting items that are not due. */
 export type ListedState = "waiting" | "delayed" | "running" | "dead" | "done";
@@ -72,34 +71,12 @@ export async function* listItems<T>(
   }
 }
 
-/**
- * Like `readPages`, but an item that becomes a front after the revision `start` keeps its place behind the fronts. A
- * listing of one line reads only that part, so its front always has that place.
- */
 async function* waitingPages(
   context: QueueContext,
   orderingKey: string | undefined,
 ): AsyncGenerator<Pick<Page, "rows">> {
-  const { client, layout } = context;
-  const line = orderingKey === undefined ? undefined : lineOf(orderingKey);
-  const whole = { prefix: line === undefined ? layout.waiting : `${layout.behind}${line}.` };
-  let start = line === undefined ? undefined : 0;
-  let after: string | undefined;
-  do {
-    const range = after === undefined ? whole : rangeAfter(bytesOf(after), whole, "asc");
-    const { items, cursor, revision } = await client.listPage(range, { limit: pageSize });
-    start ??= revision;
-    const lastKey = cursor === undefined ? undefined : items.at(-1)?.key;
-    const span = { after, last: lastKey && textOf(lastKey) };
-    const rows = new Map<string, Row | undefined>();
-    if (revision > start)
-      for (const front of await frontsIn(context, span, start, line))
-        rows.set(front.formerKey, frontRow(context, front, start));
-    for (const { key, value } of items) rows.set(textOf(key), waitingRow(context, textOf(key), value, start));
-    const entries = [...rows].sort(([a], [b]) => (a < b ? -1 : 1));
-    yield { rows: entries.flatMap(([, row]) => row ?? []) };
-    after = span.last;
-  } while (after !== undefined);
+  for await (const candidates of candidatePages(context, orderingKey))
+    yield { rows: candidates.map((candidate) => waitingRow(context, candidate)) };
 }
 
 /** Sorts each exception into the page that covers its id. */
@@ -204,38 +181,22 @@ async function readPage(context: QueueContext, state: ListedState, range: KeyRan
       endedRow(context, state, textOf(key).slice(layout[state].length)),
     );
   return pageOf(await client.listPage(range, { limit: pageSize }), ({ key, value, modRevision }) => {
-    if (state !== "running") return waitingRow(context, textOf(key), value);
+    if (state !== "running") {
+      const candidate = candidateOf(context, textOf(key), value);
+      return candidate && waitingRow(context, candidate);
+    }
     const running = runningOf(value);
     return running && runningRow(context, { key: textOf(key), modRevision, running });
   });
 }
 
-/** Omits a front that has become one after the revision `start`: `frontRow` stands for it. */
-function waitingRow(
-  { layout }: QueueContext,
-  key: string,
-  value: Uint8Array,
-  start = Number.POSITIVE_INFINITY,
-): Row | undefined {
-  const waiting = waitingOf(value);
-  if (waiting === undefined) return undefined;
-  const { id, own } = waiting;
-  const isBehind = key.startsWith(layout.behind);
-  const locate: Row["locate"] = (item, [record, lead]) => {
-    if (record === undefined) return isBehind ? "moved" : undefined;
-    return lead !== undefined && lead.createRevision > start ? undefined : { state: "waiting", item, key, waiting };
+function waitingRow({ layout }: QueueContext, candidate: Candidate): Row {
+  const { id, keys } = candidate;
+  const locate: Row["locate"] = (item, others) => {
+    const located = candidate.locate(others);
+    return typeof located === "object" ? { state: "waiting", item, ...located } : located;
   };
-  return {
-    id,
-    keys: [layout.items + id, key, ...(own?.line === undefined || isBehind ? [] : [layout.leads + id])],
-    locate,
-  };
-}
-
-function frontRow({ layout }: QueueContext, { id }: Front, start: number): Row {
-  const locate: Row["locate"] = (_, [lead]) =>
-    lead !== undefined && lead.createRevision > start ? "moved" : undefined;
-  return { id, keys: [layout.items + id, layout.leads + id], locate };
+  return { id, keys: [layout.items + id, ...keys], locate };
 }
 
 function runningRow({ layout }: QueueContext, slot: Orphan): Row {
