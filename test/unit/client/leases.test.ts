@@ -61,8 +61,8 @@ describe("the leases of the client", () => {
 
   it("that have ended are LEASE_NOT_FOUND", async () => {
     await begin((_, response) => problem(response, 404, "LEASE_NOT_FOUND", "not-applied"));
-    for (const call of [client.leases.keepAlive("7"), client.leases.get("7"), client.leases.revoke("7")]) {
-      expect(await call.catch((cause: unknown) => cause)).to.include({ code: "LEASE_NOT_FOUND" });
+    for (const call of ["keepAlive", "get", "revoke"] as const) {
+      expect(await client.leases[call]("7").catch((cause: unknown) => cause)).to.include({ code: "LEASE_NOT_FOUND" });
     }
   });
 });
