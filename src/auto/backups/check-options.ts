@@ -30,6 +30,8 @@ export interface CheckedBackups {
   readonly restore: boolean;
   /** Default: false. */
   readonly required?: boolean;
+  /** Default: false. */
+  readonly continuous?: boolean;
   /** The name under which backups are saved. Default: the cluster's. */
   readonly name?: string;
 }
@@ -47,6 +49,13 @@ function checkRequired({ required = false, restore }: AutoBackups): Pick<Checked
   return required ? { required } : {};
 }
 
+function checkContinuous({ continuous = false, restore }: AutoBackups): Pick<CheckedBackups, "continuous"> {
+  if (typeof continuous !== "boolean") rejectOption("backups.continuous", continuous, "true or false");
+  if (continuous && restore !== true)
+    throw new StartError("backups.continuous (BALSA_BACKUP_CONTINUOUS) needs backups.restore (BALSA_BACKUP_RESTORE)");
+  return continuous ? { continuous } : {};
+}
+
 /** Checks the fields that need no destination. Throws a StartError that names the field. */
 export function checkBackupFields(given: AutoBackups): Omit<CheckedBackups, "destination"> {
   const { everyMs = backupDefaults.everyMs, keep = backupDefaults.keep, tokens = false, restore = false } = given;
@@ -57,7 +66,8 @@ export function checkBackupFields(given: AutoBackups): Omit<CheckedBackups, "des
     rejectOption("backups.recentBytes", recentBytes, "a whole number of bytes from 0");
   if (typeof tokens !== "boolean") rejectOption("backups.tokens", tokens, "true or false");
   if (typeof restore !== "boolean") rejectOption("backups.restore", restore, "true or false");
-  return { everyMs: Number(everyMs), hasInterval: given.everyMs !== undefined, keep, recentBytes, tokens, restore };
+  const hasInterval = given.everyMs !== undefined;
+  return { everyMs: Number(everyMs), hasInterval, keep, recentBytes, tokens, restore, ...checkContinuous(given) };
 }
 
 function destinationOf({ directory, store }: AutoBackups): string | BackupStore {

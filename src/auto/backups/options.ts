@@ -49,4 +49,9 @@ export interface AutoBackups {
    * first deploy. Default: false.
    */
   readonly required?: boolean | undefined;
+  /**
+   * With `restore`: whether the leader also uploads the changes of each second. A kill of all instances then loses about
+   * a second of writes, instead of a minute. Set it on every instance. Default: false.
+   */
+  readonly continuous?: boolean | undefined;
 }

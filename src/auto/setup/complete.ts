@@ -61,6 +61,6 @@ function completeTemporary(given: AutoSetup, env: Variables): CheckedOptions {
 /** False if there is an unknown field, which may be a misspelt destination. */
 function lacksDestination(backups: AutoSetup["backups"]): boolean {
   if (!isObject(backups)) return false;
-  const others = ["everyMs", "keep", "recentBytes", "tokens", "restore", "required"];
+  const others = ["everyMs", "keep", "recentBytes", "tokens", "restore", "required", "continuous"];
   return Object.entries(backups).every(([field, value]) => value === undefined || others.includes(field));
 }

@@ -60,11 +60,15 @@ export async function withVariables(setup: AutoSetup, env: Variables): Promise<A
 /** Undefined if neither the option nor a variable requests backups. The result may lack a destination. */
 function backupsWith(given: AutoBackups | undefined, env: Variables): AutoBackups | undefined {
   if (given !== undefined && !isObject(given)) return undefined; // The check of the options rejects it.
-  const { required = switchIn(env, "BALSA_BACKUP_REQUIRED") }: AutoBackups = given ?? {};
-  const own: AutoBackups = { ...given, required };
+  const {
+    required = switchIn(env, "BALSA_BACKUP_REQUIRED"),
+    continuous = switchIn(env, "BALSA_BACKUP_CONTINUOUS"),
+  }: AutoBackups = given ?? {};
+  const own: AutoBackups = { ...given, required, continuous };
   const directory = own.directory === undefined && own.store === undefined ? destinationIn(env) : own.directory;
   const restore = own.restore === undefined ? switchIn(env, "BALSA_BACKUP_RESTORE") : own.restore;
-  if (given === undefined && directory === undefined && restore !== true && required !== true) return undefined;
+  if (given === undefined && directory === undefined && ![restore, required, continuous].includes(true))
+    return undefined;
   const parseInterval = atLeast(backupEveryMsMin, parseDurationMs);
   const {
     everyMs = parsedIn(env, "BALSA_BACKUP_EVERY", parseInterval, "a time of at least 1s, as 6h"),

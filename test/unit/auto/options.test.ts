@@ -97,6 +97,12 @@ describe("the flags of --auto", () => {
     expect(() => nodeOptionsOf(settingsOf(flags), () => undefined)).to.throw("--backup-recent-bytes can only be used");
   });
 
+  it("take --backup-continuous, which needs --backup-restore", () => {
+    const flags = { backupDir: "b", backupContinuous: true };
+    expect(optionsOf({ ...flags, backupRestore: true }).backups).to.include({ continuous: true });
+    expect(() => optionsOf(flags)).to.throw("--backup-continuous needs --backup-restore");
+  });
+
   it("exclude those of a node with fixed members", () => {
     expect(() => optionsOf({ bootstrap: true })).to.throw("--bootstrap cannot be used with --auto");
     expect(() => optionsOf({ peer: undefined })).to.throw("--auto needs --peer");

@@ -144,6 +144,19 @@ describe("auto without peers", () => {
       expect((await complete({}, { backups: { restore: true, required: false } })).skipsBackups).to.equal(true);
     });
 
+    it("takes `continuous` only with restore, and needs no destination for it if it runs alone", async () => {
+      const continuous = { BALSA_BACKUP_CONTINUOUS: "true" };
+      const env = { ...backupVariables, ...continuous };
+      expect(knownVariables).to.include.members(Object.keys(continuous));
+      expect((await complete(env)).backups).to.include({ continuous: true });
+      expect((await complete(env, { backups: { continuous: false } })).backups).to.not.have.property("continuous");
+      expect(await errorOf(env, { backups: { restore: false } })).to.include("needs backups.restore");
+      expect(await errorOf(continuous)).to.include("needs backups.restore");
+      expect(await errorOf(env, { backups: { continuous: "yes" } })).to.include("backups.continuous is");
+      expect(await errorOf({ ...env, BALSA_BACKUP_CONTINUOUS: "yes" })).to.match(/^BALSA_BACKUP_CONTINUOUS /);
+      expect((await complete({}, { backups: { restore: true, continuous: true } })).skipsBackups).to.equal(true);
+    });
+
     it("needs a destination if it has peers", async () => {
       expect(await errorOf(variables, { backups: { restore: true } })).to.include("set BALSA_BACKUP_DIR");
       expect(await errorOf({ ...variables, BALSA_BACKUP_RESTORE: "1" })).to.include("set BALSA_BACKUP_DIR");

@@ -158,6 +158,7 @@ export const serveSettings: readonly Setting[] = [
   flag("backup-tokens", "with --backup-dir: include tokens, but not their secrets"),
   flag("backup-restore", "with --auto and --backup-dir: start a new cluster from the last backup"),
   flag("backup-required", "with --backup-restore: if there is no backup, wait for one instead of starting empty"),
+  flag("backup-continuous", "with --backup-restore: also upload the changes of each second"),
   noUi,
   leaseReads,
   logLevel,

@@ -294,6 +294,8 @@ function backupsOf(settings: Settings): (AutoBackups & Pick<BackupPlan, "directo
   if (directory === undefined && restore) throw new UsageError("--backup-restore needs --backup-dir");
   const required = settings.switch("backup-required");
   if (required && !restore) throw new UsageError("--backup-required needs --backup-restore");
+  const continuous = settings.switch("backup-continuous");
+  if (continuous && !restore) throw new UsageError("--backup-continuous needs --backup-restore");
   if (directory === undefined) return undefined;
   const everyMs = settings.has("backup-every") ? settings.count("backup-every") : undefined;
   const keep = settings.count("backup-keep");
@@ -301,7 +303,8 @@ function backupsOf(settings: Settings): (AutoBackups & Pick<BackupPlan, "directo
     throw new UsageError("--backup-every takes a time of at least 1s");
   if (keep < 1) throw new UsageError("--backup-keep: 0 would keep no backup; use at least 1");
   const recentBytes = settings.has("backup-recent-bytes") ? settings.count("backup-recent-bytes") : undefined;
-  return { directory, everyMs, keep, recentBytes, tokens: settings.switch("backup-tokens"), restore, required };
+  const tokens = settings.switch("backup-tokens");
+  return { directory, everyMs, keep, recentBytes, tokens, restore, required, continuous };
 }
 
 function nodeBackupsOf(settings: Settings): Pick<NodeOptions, "backups"> {
