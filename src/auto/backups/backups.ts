@@ -145,6 +145,11 @@ export class Backups {
         node()?.counters.set("backupsScheduled", 1);
         if (effect.timeMs !== null) node()?.counters.set("backupAtMs", Math.min(effect.timeMs, Date.now()));
         return null;
+      case "ship":
+      case "readHeader":
+      case "showSaved":
+      case "fold":
+        return null;
     }
   }
 

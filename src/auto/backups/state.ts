@@ -21,6 +21,8 @@ export interface BackupsConfig
   readonly commandTarget: string | null;
   /** Whether a founding waits until it finds a backup. Default: false. */
   readonly required?: boolean | undefined;
+  /** Whether the instance uploads change files. Default: false. */
+  readonly continuous?: boolean | undefined;
 }
 
 /** What the rest of the instance knows at the time of a step. */
@@ -34,6 +36,17 @@ export interface BackupsContext {
   readonly voter: VoterView | null;
   /** Null unless that node runs, and has led since its start. */
   readonly election: Election | null;
+  /** Null unless that node runs and is a voter, with or without a leader. */
+  readonly shipper: ShipperView | null;
+}
+
+export interface ShipperView {
+  /** `standIn`: the leader is closing or missing. */
+  readonly role: "leader" | "standIn" | "follower";
+  readonly appliedIndex: number;
+  readonly revision: number;
+  /** An index by which the metadata last changed. */
+  readonly metadataIndex: number;
 }
 
 /** The first election that a node has won since its start. */
@@ -61,7 +74,22 @@ export type BackupsInput =
   /** `bytes` is null after a failure. */
   | { readonly kind: "measured"; readonly name: string; readonly bytes: number | null }
   /** Without a backup and a failure, an election has interrupted it. */
-  | { readonly kind: "saved"; readonly backup: SavedBackup | null; readonly failure: string | null };
+  | { readonly kind: "saved"; readonly backup: SavedBackup | null; readonly failure: string | null }
+  | { readonly kind: "shipped"; readonly id: number; readonly result: ShipResult }
+  /** `revision` is null after a failure. */
+  | { readonly kind: "headerRead"; readonly name: string; readonly revision: number | null }
+  | { readonly kind: "folded"; readonly name: string; readonly result: FoldOutcome };
+
+export type ShipResult =
+  | { readonly kind: "written"; readonly name: string; readonly bytes: number }
+  /** `behind`: the node has applied nothing further. `needsBackup`: its history is too short, or the changes too large. */
+  | { readonly kind: "behind" | "needsBackup" }
+  | { readonly kind: "failed"; readonly failure: string };
+
+export type FoldOutcome =
+  | { readonly kind: "written" | "mismatch" }
+  | { readonly kind: "damaged"; readonly file: string; readonly reason: string }
+  | { readonly kind: "failed"; readonly failure: string };
 
 export interface SavedBackup extends LogPosition {
   readonly name: string;
@@ -84,7 +112,27 @@ export type StoreEffect =
   /** Write a linearizable backup of the running node. */
   | { readonly kind: "save"; readonly facts: Pick<BackupFacts, "line" | "generation" | "clusterId"> }
   /** Publish the time of the cluster's latest periodic backup; null if it has none. */
-  | { readonly kind: "showNewest"; readonly timeMs: number | null };
+  | { readonly kind: "showNewest"; readonly timeMs: number | null }
+  /** Write a change file with all that the running node has applied after this state. */
+  | {
+      readonly kind: "ship";
+      readonly id: number;
+      readonly afterIndex: number;
+      readonly afterRevision: number;
+      readonly facts: Pick<BackupFacts, "line" | "generation" | "clusterId">;
+    }
+  /** Find the revision of a backup. */
+  | { readonly kind: "readHeader"; readonly name: string }
+  /** Publish how far the destination holds the cluster's changes. */
+  | { readonly kind: "showSaved"; readonly revision: number; readonly index: number }
+  /** Download these files, fold them, and upload the result as `name`. `discard` cancels it, which then has no result. */
+  | {
+      readonly kind: "fold";
+      readonly name: string;
+      readonly base: string;
+      readonly changes: readonly string[];
+      readonly isForRecovery?: true;
+    };
 
 export type BackupsEffect = StoreEffect | LogEffect;
 

@@ -55,6 +55,10 @@ function onInput(step: BackupsStep, input: BackupsInput): void {
       return onMeasured(step, input.name, input.bytes);
     case "saved":
       return onSaved(step, input);
+    case "shipped":
+    case "headerRead":
+    case "folded":
+      return;
   }
 }
 

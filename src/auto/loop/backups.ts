@@ -55,6 +55,7 @@ export function withBackups<Result>(step: Step, state: BackupsState, run: (inner
     node,
     voter,
     election: node && (step.progress?.election ?? null),
+    shipper: null,
   };
   const result = run(inner);
   for (const effect of inner.effects) step.effects.push(effect.kind === "log" ? effect : { kind: "backups", effect });

@@ -113,6 +113,10 @@ export class SimBackups {
           step({ ...effect, kind: "measured", bytes: typeof backup === "string" ? null : 1 }),
         );
       case "showNewest":
+      case "ship":
+      case "readHeader":
+      case "showSaved":
+      case "fold":
         return;
     }
   }

@@ -80,7 +80,8 @@ export class Rig {
       revision: this.revision,
     };
     const { state, nowMs, election } = this;
-    return { state, nowMs, effects: [], situation: this.situation, node, voter: this.isVoter ? voter : null, election };
+    const views = { node, voter: this.isVoter ? voter : null, election, shipper: null };
+    return { state, nowMs, effects: [], situation: this.situation, ...views };
   }
 
   get situation(): Situation {

@@ -1,0 +1,53 @@
+/**
+ * @module
+ * The names of change files (docs/reference/formats.md). Up to the time, they are those of periodic backups.
+ *
+ *     <series>.<line>.<generation>.<cluster id>.<term>.<index>.<time>.<after>-<revision>.changes
+ */
+
+import {
+  abandonedSuffix,
+  type BackupFacts,
+  formatBackupName,
+  parseBackupName,
+  type Series,
+} from "../decide/backup-name.ts";
+
+/** The file advances any state of its cluster from the log index `after` up to its own position. */
+export interface ChangesFacts extends Omit<BackupFacts, "final"> {
+  readonly after: number;
+  readonly revision: number;
+}
+
+export interface NamedChanges extends ChangesFacts {
+  readonly name: string;
+  readonly final: null;
+}
+
+export const changesSuffix = ".changes";
+const backupSuffix = ".balsa";
+const endPattern = /\.(\d{1,16})-(\d{1,16})\.changes$/;
+
+export function formatChangesName(series: Series, facts: ChangesFacts): string {
+  const start = formatBackupName(series, { ...facts, final: null }).slice(0, -backupSuffix.length);
+  return `${start}.${facts.after}-${facts.revision}${changesSuffix}`;
+}
+
+/** Null for any other file. */
+export function parseChangesName(name: string): NamedChanges | null {
+  if (!name.endsWith(changesSuffix)) return null;
+  const [, after, revision] = endPattern.exec(name) ?? [];
+  const fold = after === undefined ? null : parseBackupName(name.replace(endPattern, backupSuffix));
+  if (fold === null || fold.final !== null || Number(after) >= fold.index) return null;
+  return { ...fold, name, final: null, after: Number(after), revision: Number(revision) };
+}
+
+/** The name of the periodic backup that results from folding a chain which ends in this file. */
+export function foldNameOf(file: NamedChanges): string {
+  return file.name.replace(endPattern, backupSuffix);
+}
+
+/** Whether this is a change file, or the marker of one. */
+export function isAboutChanges(name: string): boolean {
+  return name.endsWith(changesSuffix) || name.endsWith(changesSuffix + abandonedSuffix);
+}
