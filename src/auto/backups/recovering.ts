@@ -1,9 +1,14 @@
 /**
  * @module
  * The last step of `balsa recover --endpoints` before the conversion: with `restore`, it looks for a backup of the
- * cluster that is ahead of the instance's log, and downloads it (docs/architecture/backups.md).
+ * cluster that is ahead of the instance's log, and downloads it (docs/architecture/backups.md). Change files are folded
+ * into such a backup first.
  */
 
+import { type Chain, endOf } from "../changes/chain.ts";
+import { describeFiles, describeFold } from "../changes/fold-messages.ts";
+import { chainAhead, changesBeyond } from "../changes/fold-plan.ts";
+import { cancelFold, foldingOf, startFold } from "../changes/folding.ts";
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { comparePositions, type LogPosition } from "../decide/types.ts";
 import { isDismissed } from "../history/history.ts";
@@ -17,7 +22,11 @@ const downloadsMax = 3;
 
 export interface BackupSearch {
   readonly sinceMs: number;
-  /** The backups that are still to be tried, the best first. Null until the listing has ended or is given up. */
+  /** Whether the listing has ended or is given up. */
+  isListed: boolean;
+  /** The last fold that it has started. */
+  fold: Chain | null;
+  /** The backups that are still to be tried, the best first. Null until folding has ended too. */
   candidates: NamedBackup[] | null;
   /** What could not be checked. */
   readonly problems: string[];
@@ -29,21 +38,25 @@ export type SearchResult =
   | { readonly kind: "done"; readonly backup: NamedBackup | null; readonly notes: readonly string[] };
 
 export function newSearch(nowMs: number): BackupSearch {
-  return { sinceMs: nowMs, candidates: null, problems: [] };
+  return { sinceMs: nowMs, isListed: false, fold: null, candidates: null, problems: [] };
 }
 
 /** Call it in every step until it is done. `logEnd` is that of the stopped node. */
 export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: LogPosition): SearchResult {
   const { files, seeking, config } = step.state;
+  if (!search.isListed && !ensureListedAfter(step, search.sinceMs)) {
+    if (step.nowMs - search.sinceMs < recoverySilenceMsMax)
+      return { kind: "wait", reason: `recovering: listing the backups in ${config.location}` };
+    const failure = files.listFailure ?? `no response within ${recoverySilenceMsMax / 1_000} s`;
+    search.problems.push(`could not check whether ${config.location} has a later backup: ${failure}`);
+  }
+  search.isListed = true;
   if (search.candidates === null) {
-    if (!ensureListedAfter(step, search.sinceMs)) {
-      if (step.nowMs - search.sinceMs < recoverySilenceMsMax)
-        return { kind: "wait", reason: `recovering: listing the backups in ${config.location}` };
-      const failure = files.listFailure ?? `no response within ${recoverySilenceMsMax / 1_000} s`;
-      search.problems.push(`could not check whether ${config.location} has a later backup: ${failure}`);
-    }
-    // After a failure, an earlier listing may still show one.
+    // After a failure, an earlier listing may still show something.
+    const chain = continueFolding(step, search, logEnd);
+    if (chain !== null) return { kind: "wait", reason: `recovering: folding ${describeFold(config, chain)}` };
     search.candidates = backupsAhead(step, logEnd).slice(0, downloadsMax);
+    noteUnfolded(step, search, search.candidates[0] ?? logEnd);
   }
   for (const backup of [...search.candidates]) {
     const { name } = backup;
@@ -62,6 +75,42 @@ export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: Lo
     "the recovery continues from this instance's log. If a backup has writes that the log lacks, it is kept, and " +
     "raises the alarm unrestored-backup";
   return { kind: "done", backup: null, notes: search.problems.length === 0 ? [] : [...search.problems, fallback] };
+}
+
+/** Returns the chain that is being folded; null once none is left, or a fold has failed. */
+function continueFolding(step: BackupsStep, search: BackupSearch, logEnd: LogPosition): Chain | null {
+  const { running, failed } = foldingOf(step.state);
+  if (search.fold !== null && running === search.fold) return running;
+  if (search.fold !== null && failed?.chain === search.fold) {
+    search.problems.push(`could not fold ${describeFold(step.state.config, failed.chain)}: ${failed.failure}`);
+    return null;
+  }
+  search.fold = chainBeyond(step, logEnd);
+  if (search.fold === null) cancelFold(step);
+  else startFold(step, search.fold, true);
+  return search.fold;
+}
+
+function chainBeyond(step: BackupsStep, logEnd: LogPosition): Chain | null {
+  const { state } = step;
+  const assessment = assessmentOf(state, step);
+  if (assessment === null || assessment.member === null) return null;
+  const { cluster } = assessment.member;
+  const names = namesWithMarkers(state);
+  const backups = cluster.backups.filter(({ name }) => !names.has(name + abandonedSuffix));
+  const chain = chainAhead(names, { ...cluster, backups }, foldingOf(state).unusable);
+  if (chain === null || isDismissed(assessment.history, endOf(chain))) return null;
+  return comparePositions(endOf(chain), logEnd) > 0 ? chain : null;
+}
+
+/** Includes the `.abandoned` markers that are yet to be written. */
+function namesWithMarkers({ files, run }: BackupsState): Set<string> {
+  return new Set([...files.names, ...(run?.abandoned ?? [])]);
+}
+
+function noteUnfolded({ state, node }: BackupsStep, { problems }: BackupSearch, end: LogPosition): void {
+  const beyond = changesBeyond(namesWithMarkers(state), node?.clusterId ?? "", end);
+  if (beyond.length > 0) problems.push(`the recovery lacks the writes in ${describeFiles(beyond)}`);
 }
 
 /** The next tick cancels the download, and removes its file. */

@@ -4,6 +4,8 @@
  * replacement there (docs/architecture/backups.md).
  */
 
+import { describeFiles } from "../changes/fold-messages.ts";
+import { changesBeyond } from "../changes/fold-plan.ts";
 import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
 import { isClaimAbandoned } from "../decide/late-deploy.ts";
 import { type Claim, comparePositions, type LogEnd, type LogPosition } from "../decide/types.ts";
@@ -53,7 +55,10 @@ export function planReplacement(
   const stopped = [...stoppedVoters(history, cluster), ...logs.map(({ nodeId }) => tagOf(nodeId))];
   if (!isMajority(stopped, voters))
     return `no majority of the last voters is listed or has a current final backup in ${location}, so writes could be lost`;
-  return { cluster, backup, end: isLogLatest ? log : backup, stopped };
+  const end = isLogLatest ? log : backup;
+  const beyond = changesBeyond(state.files.names, clusterId, end);
+  if (beyond.length > 0) return `the logs and backups lack the writes in ${describeFiles(beyond)} in ${location}`;
+  return { cluster, backup, end, stopped };
 }
 
 export function isMajority(nodes: readonly string[], voters: readonly string[]): boolean {

@@ -4,6 +4,10 @@
  * checks a founding that it has proposed (docs/architecture/backups.md).
  */
 
+import { unrestoredError } from "../changes/fold-messages.ts";
+import { changesBeyond } from "../changes/fold-plan.ts";
+import { cancelFold, chainBeforeFounding, ensureFolded, foldingOf, foldObstacle } from "../changes/folding.ts";
+import { parseBackupName } from "../decide/backup-name.ts";
 import { foundingToCheck } from "../decide/founding.ts";
 import { isClaimAbandoned, replacedClusterId } from "../decide/late-deploy.ts";
 import { quietMsMin, restorePlan } from "../decide/restore.ts";
@@ -41,8 +45,23 @@ export function seek(step: BackupsStep): void {
   if (obstacleInList(situation) !== null) state.seeking.quiet = null;
   else {
     watchForChange(step, assessment.founding.fingerprint);
-    fetchBest(step);
+    if (ensureChangesFolded(step, assessment, replacement === null)) fetchBest(step);
   }
+}
+
+/**
+ * Returns whether no change file is left to fold. A fold waits until the destination is quiet: a cluster that still runs
+ * may be rolling back, and would take the fold for a backup of its own. A replacement never folds.
+ */
+function ensureChangesFolded(step: BackupsStep, assessment: Assessment, mayFold: boolean): boolean {
+  const { seeking } = step.state;
+  const chain = mayFold && assessment.conflict === null ? chainBeforeFounding(step.state, assessment) : null;
+  if (chain === null || (seeking.quiet?.ms ?? 0) < quietMsMin) cancelFold(step);
+  else {
+    seeking.mayHaveDownload = true;
+    ensureFolded(step, chain);
+  }
+  return chain === null;
 }
 
 /** Null for an ordinary founding. A text says why the cluster cannot be replaced. */
@@ -148,6 +167,7 @@ export function concludeFounding(step: BackupsStep): void {
   if (seeking.check !== null && seeking.check.clusterId !== clusterId) withdraw(step, seeking.check);
   seeking.withdrawals = seeking.withdrawals.filter((name) => !isListed(files, name));
   ensureMarkers(step, seeking.withdrawals);
+  foldingOf(state).isSettled = stage.kind === "settled";
   if (stage.kind !== "settled") return;
   seeking.quiet = null;
   if (stage.founding !== null && seeking.founded?.clusterId !== stage.clusterId)
@@ -155,6 +175,7 @@ export function concludeFounding(step: BackupsStep): void {
   if (stage.founding === null && seeking.mayHaveDownload) {
     seeking.fetch = null;
     seeking.mayHaveDownload = false;
+    foldingOf(state).running = null;
     effects.push({ kind: "discard" });
   }
   if (seeking.founded?.isAnnounced !== false || !ensureListedAfter(step, Number.NEGATIVE_INFINITY)) return;
@@ -163,9 +184,17 @@ export function concludeFounding(step: BackupsStep): void {
   if (assessment === null) return;
   for (const message of foundingWarnings(config, assessment.founding, files.listing?.older[0]))
     effects.push({ kind: "log", level: "warn", message });
+  reportUnrestored(step, stage.lineage?.restore?.backup ?? "");
   if (stage.lineage?.restore?.backup !== null) return;
   const trace = [...assessment.history.names].find((name) => !name.includes(stage.clusterId) && !isOnlyIntention(name));
   if (trace !== undefined) effects.push({ kind: "log", level: "error", message: lostBackupsError(config, trace) });
+}
+
+function reportUnrestored({ state: { files, config }, effects }: BackupsStep, restored: string): void {
+  const backup = parseBackupName(restored);
+  const beyond = backup === null ? [] : changesBeyond(files.names, backup.clusterId, backup);
+  if (beyond.length > 0)
+    effects.push({ kind: "log", level: "error", message: unrestoredError(config, restored, beyond) });
 }
 
 /** Whether the file may be from a first founding that never took place. Any other shows that a cluster has run. */
@@ -234,6 +263,8 @@ function obstacleOf(state: BackupsState, assessment: Assessment | undefined, now
   if (assessment.founding.names.length === 0 && older !== undefined) return olderBackupObstacle(config, older);
   if (nowMs < seeking.pause.untilMs)
     return `has withdrawn a founding, because the backups in ${config.location} changed`;
+  const chain = chainBeforeFounding(state, assessment);
+  if (chain !== null) return foldObstacle(state, chain, isInUse(state, nowMs));
   const { name, failure = null } = seeking.fetch ?? {};
   return failure === null ? null : `cannot restore ${name} from ${config.location}: ${failure}`;
 }

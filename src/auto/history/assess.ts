@@ -4,6 +4,7 @@
  * or an old disk has to wait, what to write and to prune, and what to report (docs/architecture/backups.md).
  */
 
+import { foldNameOf, parseChangesName } from "../changes/names.ts";
 import { lateSuffix, type NamedBackup, resumedSuffix, tagOf } from "../decide/backup-name.ts";
 import { originOf } from "../decide/restore.ts";
 import type { BackupView, Lineage } from "../decide/types.ts";
@@ -67,7 +68,7 @@ export interface FoundingAssessment extends Pick<BackupView, "names" | "resumed"
   readonly newerAlone: NamedBackup | undefined;
   readonly highestRank: number;
   readonly isEmpty: boolean;
-  /** Changes with every file that another cluster adds or removes. */
+  /** Changes with every file that another cluster adds or removes, except for the fold of a listed change file. */
   readonly fingerprint: string;
 }
 
@@ -125,8 +126,18 @@ function assessFounding(own: History, listing: Listing, { isAlone, foundingId }:
     newerAlone: alone !== undefined && alone.timeMs > (parent?.backups[0]?.timeMs ?? 0) ? alone : undefined,
     highestRank: Math.max(highestRank(history), highestRank(source)),
     isEmpty: names.length === 0 && parent === undefined,
-    fingerprint: tagOf(names.sort().join() + (listing.hidden || "")),
+    fingerprint: tagOf(withoutFolds(names).sort().join() + (listing.hidden || "")),
   };
+}
+
+/** A founding uploads its fold after the wait for a quiet destination, which must not start again. */
+function withoutFolds(names: readonly string[]): string[] {
+  const folds = new Set<string>();
+  for (const name of names) {
+    const file = parseChangesName(name);
+    if (file !== null) folds.add(foldNameOf(file));
+  }
+  return names.filter((name) => !folds.has(name));
 }
 
 /** The files of the clusters that only release 0.4 has run. */
