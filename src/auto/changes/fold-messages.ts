@@ -49,8 +49,8 @@ export function damagedError({ location }: BackupsConfig, file: string, reason: 
 
 export function mismatchError(config: BackupsConfig, chain: Chain): string {
   return (
-    `folding ${describeFold(config, chain)} gives a wrong state hash, so these changes cannot be restored. ` +
-    "They may be from before and after a rollback of the disks"
+    `folding ${describeFold(config, chain)} gives a wrong state hash, so the result is discarded. ` +
+    "The files may be from before and after a rollback of the disks"
   );
 }
 

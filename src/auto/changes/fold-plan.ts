@@ -112,7 +112,8 @@ function abandonedChanges(history: History, cluster: ClusterHistory, unusable: N
   const files = marked.filter((file) => !isHeld(file) && !isDismissed(history, file));
   if (files.length === 0) return null;
   const usable = files.filter(({ name }) => !unusable.has(name));
-  const continued = periodic.map((base) => chainFrom(base, usable)).find((one) => one.files.length > 0);
+  const bases = periodic.filter(({ name }) => !unusable.has(name));
+  const continued = bases.map((base) => chainFrom(base, usable)).find((one) => one.files.length > 0);
   const bridges = unmarked.filter(({ name }) => !unusable.has(name));
   const chain = continued ?? bridgedChain(cluster, bridges, usable);
   return lackedAmong(files, chain === null || unusable.has(chain.base.name) ? null : chain, cluster.abandoned, true);

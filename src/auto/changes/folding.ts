@@ -107,7 +107,9 @@ export function onFolded(step: BackupsStep, { name, result }: Extract<BackupsInp
     folding.unusable.add(result.file);
     effects.push({ kind: "log", level: "error", message: damagedError(config, result.file, result.reason) });
   } else {
-    for (const file of chain.files) folding.unusable.add(file.name);
+    // An abandoned base may be from another rollback than the files, which then continue another backup.
+    const isBaseInDoubt = files.names.has(chain.base.name + abandonedSuffix);
+    for (const file of isBaseInDoubt ? [chain.base] : chain.files) folding.unusable.add(file.name);
     effects.push({ kind: "log", level: "error", message: mismatchError(config, chain) });
   }
 }
