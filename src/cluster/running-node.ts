@@ -19,6 +19,7 @@ import { loggerOf } from "../base/logger.ts";
 import { etcdTlsOf } from "../base/tls/mode.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
+import type { ChangesRequest, ChangesResult } from "../storage/backup/changes-format.ts";
 import { type DataDirectory, type NodeOrigin, newIncarnation } from "../storage/directory/data-directory.ts";
 import { actorSpecsOf, type NodeConfig } from "./actor-configs.ts";
 import { joinOrReclaim } from "./heal/lost-member.ts";
@@ -208,6 +209,11 @@ export class RunningNode implements BalsaNode {
   /** Sets what the HTTP port reports about the instance of `auto`. Rejects if the node has stopped. */
   setInstance(report: InstanceReport): Promise<void> {
     return this.#threads.setInstance(report);
+  }
+
+  /** Encodes the changes since a position as a change file. Rejects once ingress has stopped. */
+  readChanges(request: ChangesRequest): Promise<ChangesResult> {
+    return this.#threads.readChanges(request);
   }
 
   /**

@@ -13,6 +13,7 @@ const clusterAlarmKinds = [
   "storage-full",
   "two-clusters",
   "unrestored-backup",
+  "backup-lag",
 ] as const;
 
 export type AlarmKind = (typeof clusterAlarmKinds)[number] | `voter-${MemberFault}`;

@@ -6,6 +6,7 @@
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
+import type { ChangesRequest, ChangesResult } from "../../storage/backup/changes-format.ts";
 import type { Channel } from "./channel.ts";
 import type { SharedCounters } from "./shared-counters.ts";
 
@@ -98,6 +99,8 @@ export interface RunningActor {
   expectPeers?(peers: readonly PeerAddress[]): void;
   /** Ingress and raft only. Replaces what the node knows about the instance of `auto` that runs it. */
   setInstance?(report: InstanceReport): void;
+  /** Ingress only. Encodes a change file, also while `stop` waits for requests. Rejects afterwards. */
+  readChanges?(request: ChangesRequest): Promise<ChangesResult>;
 }
 
 export interface InstanceReport {

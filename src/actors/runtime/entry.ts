@@ -97,6 +97,8 @@ function controlOf(started: Promise<RunningActor>): ThreadControl {
     setAddresses: async (advertised) => (await started).setAddresses?.(advertised),
     setCredentials: async (port, credentials) => (await started).setCredentials?.(port, credentials),
     setInstance: async (report) => (await started).setInstance?.(report),
+    readChanges: async (request) =>
+      (await started).readChanges?.(request) ?? Promise.reject(new RangeError("only ingress reads changes")),
     expectPeers: async (peers) => (await started).expectPeers?.(peers),
   };
 }

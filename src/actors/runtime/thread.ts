@@ -8,6 +8,7 @@ import { codeOf, isError } from "../../base/errors/caught.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
+import type { ChangesRequest, ChangesResult } from "../../storage/backup/changes-format.ts";
 import type { BufferGrowth } from "./buffer-collection.ts";
 import type {
   ActorName,
@@ -53,6 +54,7 @@ export interface ThreadControl {
   setCredentials(port: TlsPort, credentials: Credentials): Promise<void>;
   expectPeers(peers: readonly PeerAddress[]): Promise<void>;
   setInstance(report: InstanceReport): Promise<void>;
+  readChanges(request: ChangesRequest): Promise<ChangesResult>;
 }
 
 /** An actor thread's calls to the main thread (over Comlink). */

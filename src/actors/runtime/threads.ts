@@ -12,6 +12,7 @@ import { shareLookups } from "../../base/dns/lookup.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
+import type { ChangesRequest, ChangesResult } from "../../storage/backup/changes-format.ts";
 import type { BufferGrowth } from "./buffer-collection.ts";
 import type { Channel } from "./channel.ts";
 import {
@@ -225,13 +226,20 @@ export class Threads {
     await this.#callActor("raft", (control) => control.prepareExit());
   }
 
+  readChanges(request: ChangesRequest): Promise<ChangesResult> {
+    return this.#callActor<ChangesResult>("ingress", (control) => control.readChanges(request));
+  }
+
   /** Rejects if the thread ends before it responds. */
-  async #callActor(name: ActorName, call: (control: Remote<ThreadControl>) => Promise<void>): Promise<void> {
+  async #callActor<Result>(
+    name: ActorName,
+    call: (control: Remote<ThreadControl>) => Promise<Result>,
+  ): Promise<Result> {
     const { worker, control } = this.#actor(name);
     this.#calls += 1;
     this.#updateRefs();
     try {
-      await whileAlive(worker, call(control));
+      return await whileAlive(worker, call(control));
     } finally {
       this.#calls -= 1;
       this.#updateRefs();

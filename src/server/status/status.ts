@@ -44,9 +44,10 @@ export function describeStatus(
     readonly tls: object;
     readonly uptimeMs: number;
     readonly instance?: Pick<InstanceReport, "alarm" | "backupAlarm"> | undefined;
+    readonly lagAlarms?: readonly Alarm[];
   },
 ): NodeStatus & Readonly<Record<string, unknown>> {
-  const { advertised, tls, uptimeMs, instance } = details;
+  const { advertised, tls, uptimeMs, instance, lagAlarms } = details;
   const { role, term, leaderId, configuration } = node.leadership;
   const leader = leaderId === null ? null : { id: leaderId, httpAddr: configuration.members[leaderId]?.httpAddr ?? "" };
   return {
@@ -66,7 +67,7 @@ export function describeStatus(
     members: listMembers(node.leadership),
     /** Only the leader knows it. */
     progress: node.health.length === 0 ? undefined : node.health.map(describeProgress),
-    alarms: listAlarms(node, instance),
+    alarms: listAlarms(node, instance, lagAlarms),
     repairs: runningRepairs(counters),
     uptimeMs: Math.round(uptimeMs),
     /** Omitted if this node has no backup schedule. */
@@ -101,6 +102,7 @@ function sharedSettingsOf(config: IngressConfig): object {
 export function listAlarms(
   node: Readonly<Pick<NodeView, "alarms" | "clockAlarm" | "space" | "health">>,
   instance: Pick<InstanceReport, "alarm" | "backupAlarm"> | undefined,
+  lagAlarms: readonly Alarm[] = [],
 ): readonly Alarm[] {
   const alarmIf = (kind: AlarmKind, detail: string | null = null): Alarm[] =>
     detail ? [{ kind, nodes: [], detail }] : [];
@@ -111,6 +113,7 @@ export function listAlarms(
     ...voterAlarms(node.health),
     ...alarmIf("two-clusters", instance?.alarm),
     ...alarmIf("unrestored-backup", instance?.backupAlarm),
+    ...lagAlarms,
   ];
 }
 

@@ -168,11 +168,7 @@ async function readHeader(source: Source): Promise<BackupHeader> {
     throw source.formatError(`is not a backup${otherFormatOf(first)}`);
   const version = (await takeLine(source)).slice(magicPrefix.length);
   if (!/^[1-9]\d{0,8}$/.test(version)) throw source.formatError("is damaged: its first line names no version");
-  if (!versions.includes(Number(version))) {
-    throw source.formatError(
-      `is a backup of format ${version}, and this version of Balsa reads formats up to ${Math.max(...versions)}: use the version that made it, or a later one`,
-    );
-  }
+  if (!versions.includes(Number(version))) throw source.versionError("a backup", version, Math.max(...versions));
   const header = headerOf(await takeLine(source));
   if (header === undefined) throw source.formatError("is damaged: its second line is not the header of a backup");
   return header;
@@ -185,7 +181,7 @@ function otherFormatOf(first: Buffer): string {
 }
 
 /** Consumes a line, and returns it without the newline. */
-async function takeLine(source: Source): Promise<string> {
+export async function takeLine(source: Source): Promise<string> {
   const found = await source.peek(lineBytesMax);
   const end = found.indexOf("\n");
   if (end >= 0) return (await source.take(end + 1)).toString("utf8", 0, end);
@@ -194,7 +190,7 @@ async function takeLine(source: Source): Promise<string> {
     : source.formatError("is damaged: one of its first lines has no end");
 }
 
-function headerOf(line: string): BackupHeader | undefined {
+export function headerOf(line: string): BackupHeader | undefined {
   const { clusterId, revision, time, appliedIndex, caFingerprint, keepsTtls } = parseJsonFields(line);
   const isHeader =
     typeof clusterId === "string" &&
@@ -209,7 +205,7 @@ function headerOf(line: string): BackupHeader | undefined {
   };
 }
 
-async function readBlock(source: Source): Promise<{ readonly kind: number; readonly payload: Uint8Array }> {
+export async function readBlock(source: Source): Promise<{ readonly kind: number; readonly payload: Uint8Array }> {
   const at = source.offset;
   const head = await source.take(blockHeadBytes);
   const kind = head.readUInt8(0);
@@ -224,7 +220,7 @@ async function readBlock(source: Source): Promise<{ readonly kind: number; reado
   return { kind, payload };
 }
 
-function listIn(payload: Uint8Array, blockError: (what: string) => BackupFormatError): readonly unknown[] {
+export function listIn(payload: Uint8Array, blockError: (what: string) => BackupFormatError): readonly unknown[] {
   try {
     const list = decodeUntrusted(payload, defaultCodecLimits);
     if (Array.isArray(list)) return list;
@@ -234,7 +230,7 @@ function listIn(payload: Uint8Array, blockError: (what: string) => BackupFormatE
   throw blockError("holds no list");
 }
 
-function keyOf(item: unknown): BackupKey | undefined {
+export function keyOf(item: unknown): BackupKey | undefined {
   if (!Array.isArray(item) || (item.length !== 6 && item.length !== 7)) return undefined;
   const [key, value, ...numbers]: unknown[] = item.toSpliced(5, 1);
   const leaseId = leaseIdFromWire(item[5]);
@@ -246,7 +242,7 @@ function keyOf(item: unknown): BackupKey | undefined {
   return leaseId === 0 && expiresAt <= expiresAtMax ? { ...found, expiresAt } : undefined;
 }
 
-function leaseOf(item: unknown): BackupLease | undefined {
+export function leaseOf(item: unknown): BackupLease | undefined {
   if (!Array.isArray(item) || (item.length !== 3 && item.length !== 4)) return undefined;
   const [id, ttlMs, implicit, remainingMs]: unknown[] = item;
   const leaseId = leaseIdFromWire(id);
@@ -256,7 +252,7 @@ function leaseOf(item: unknown): BackupLease | undefined {
   return isValid ? { leaseId, ttlMs, implicit, remainingMs } : undefined;
 }
 
-function metadataItemOf(item: unknown): PlainMetadataItem | undefined {
+export function metadataItemOf(item: unknown): PlainMetadataItem | undefined {
   if (!Array.isArray(item) || item.length !== 3) return undefined;
   const [code, name, value]: unknown[] = item;
   const space = metadataSpaces.find((each) => metadataSpaceCodes[each] === code);

@@ -45,11 +45,13 @@ export function backupChunks(
   view: ReadView,
   { clusterId, caFingerprint, withTokens, revoked = [], sinceAppliedMs = 0 }: BackupSource,
 ): AsyncGenerator<Buffer, void, void> {
-  // A restored cluster has other members, so their URLs are left out.
-  const metadataItems = view
-    .metadata()
-    .filter(({ space }) => space !== "clientUrls" && (withTokens || space !== "tokens"));
+  const metadataItems = savedMetadataOf(view, withTokens);
   return chunksOf(view, { clusterId, caFingerprint }, metadataItems, revoked, view.time + sinceAppliedMs);
+}
+
+/** A restored cluster has other members, so their URLs are left out. */
+export function savedMetadataOf(view: ReadView, withTokens: boolean): ReturnType<ReadView["metadata"]> {
+  return view.metadata().filter(({ space }) => space !== "clientUrls" && (withTokens || space !== "tokens"));
 }
 
 async function* chunksOf(
@@ -102,7 +104,7 @@ async function hasKeyTtls(view: ReadView): Promise<boolean> {
   return false;
 }
 
-function withRemainingTime(lease: Lease, clusterTime: number): BackupLease {
+export function withRemainingTime(lease: Lease, clusterTime: number): BackupLease {
   if (!isKeyTtl(lease)) return lease;
   return { ...lease, remainingMs: Math.min(lease.ttlMs, Math.max(0, Math.ceil(lease.dueTime - clusterTime))) };
 }
@@ -148,20 +150,11 @@ export class BackupEncoder {
 
   leases(leases: readonly BackupLease[]): Buffer {
     this.#leases += leases.length;
-    return this.#block(
-      blockKinds.leases,
-      leases.map(({ leaseId, ttlMs, implicit, remainingMs }) => {
-        const item = [leaseIdToWire(leaseId), ttlMs, implicit];
-        return remainingMs === undefined ? item : [...item, remainingMs];
-      }),
-    );
+    return this.#block(blockKinds.leases, leases.map(leaseToWire));
   }
 
   metadata(metadata: readonly PlainMetadataItem[]): Buffer {
-    return this.#block(
-      blockKinds.metadata,
-      metadata.map(({ space, name, value }) => [metadataSpaceCodes[space], name, value]),
-    );
+    return this.#block(blockKinds.metadata, metadata.map(metadataItemToWire));
   }
 
   revoked(nodeIds: readonly string[]): Buffer {
@@ -173,13 +166,27 @@ export class BackupEncoder {
   }
 
   #block(kind: number, content: unknown): Buffer {
-    const payload = encode(content);
-    const block = Buffer.allocUnsafe(blockHeadBytes + payload.byteLength);
-    block[0] = kind;
-    block.writeUInt32BE(payload.byteLength, 1);
-    block.writeUInt32BE(checksumOf(kind, payload), 5);
-    block.set(payload, blockHeadBytes);
+    const block = encodeBlock(kind, content);
     this.#fileHash.update(block);
     return block;
   }
+}
+
+export function leaseToWire({ leaseId, ttlMs, implicit, remainingMs }: BackupLease): unknown[] {
+  const item = [leaseIdToWire(leaseId), ttlMs, implicit];
+  return remainingMs === undefined ? item : [...item, remainingMs];
+}
+
+export function metadataItemToWire({ space, name, value }: PlainMetadataItem): unknown[] {
+  return [metadataSpaceCodes[space], name, value];
+}
+
+export function encodeBlock(kind: number, content: unknown): Buffer {
+  const payload = encode(content);
+  const block = Buffer.allocUnsafe(blockHeadBytes + payload.byteLength);
+  block[0] = kind;
+  block.writeUInt32BE(payload.byteLength, 1);
+  block.writeUInt32BE(checksumOf(kind, payload), 5);
+  block.set(payload, blockHeadBytes);
+  return block;
 }

@@ -31,6 +31,9 @@ export class BackupFormatError extends Error {
   }
 }
 
+/** The file has a format version that only a later release reads. */
+export class UnknownVersionError extends BackupFormatError {}
+
 export function nameOfBackup(input: BackupInput): string {
   return typeof input === "string" ? input : input.name;
 }
@@ -57,6 +60,13 @@ export class Source {
 
   formatError(what: string): BackupFormatError {
     return new BackupFormatError(this.#name, what);
+  }
+
+  versionError(kind: string, version: string, versionMax: number): UnknownVersionError {
+    return new UnknownVersionError(
+      this.#name,
+      `is ${kind} of format ${version}, and this version of Balsa reads formats up to ${versionMax}: use the version that made it, or a later one`,
+    );
   }
 
   digest(): Buffer {

@@ -34,6 +34,7 @@ const kinds: Readonly<Record<string, { title: (nodes: string) => string; isSever
   },
   "two-clusters": { title: () => "Two clusters have one name", isSevere: true },
   "unrestored-backup": { title: () => "A backup may have writes that this cluster lacks", isSevere: true },
+  "backup-lag": { title: () => "Recent changes are not backed up" },
 };
 
 /** Severe alarms come first. */

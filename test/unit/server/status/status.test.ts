@@ -82,10 +82,11 @@ describe("the metric of alarms", () => {
       health: memberFaults.map((fault, at) => ({ ...health, id: `n${at + 2}`, fault })),
     },
     { alarm: "two", backupAlarm: "late" },
+    [{ kind: "backup-lag", nodes: [], detail: "unsaved" }],
   );
 
   it("has a sample for each kind that the status can list, which is 1 only while it is listed", () => {
-    expect(alarms).to.have.length(8);
+    expect(alarms).to.have.length(9);
     for (const raised of [[], ...alarms.map((alarm) => [alarm, alarm])]) {
       const expected = alarms.map(({ kind }) => ({ labels: { kind }, value: kind === raised[0]?.kind ? 1 : 0 }));
       expect(alarmFamily(raised).samples).to.have.deep.members(expected);
