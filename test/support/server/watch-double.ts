@@ -96,8 +96,8 @@ export class HistoryDouble {
 
   #read({ after, ranges, isWanted, bytesMax }: ChangesQuery, revision: number): ChangesRead {
     const above = this.changes.filter((change) => isAbove(change, after) && change.revision <= revision);
-    const isRequested = ({ key }: KeyChange): boolean =>
-      (ranges?.some((range) => isInRange(key, range)) ?? true) && (isWanted?.(key) ?? true);
+    const isRequested = ({ key, revision: changed }: KeyChange): boolean =>
+      (ranges?.some((range) => isInRange(key, range)) ?? true) && (isWanted?.(key, changed) ?? true);
     const count = Math.max(1, Math.floor(bytesMax / changeBytes));
     const [next, last] = [above[count], above[count - 1]];
     if (next === undefined || last === undefined)
