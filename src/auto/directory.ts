@@ -7,6 +7,7 @@
  *     auto/owner.json       for other processes on this directory: where the instance and the members are
  *     auto/leases/          under an instance that runs alone: the leases of each process
  *     auto/restore/, auto/final/  the backup that a founding starts from, and the work on a final one
+ *     auto/fold/            while a backup is merged with its change files
  *     auto/restoring/       while a node's files are written from a backup
  *     auto/retiring/        while a node's files are moved aside
  *     auto/dropped-<time>/  the files of a dropped node, until its successor has caught up
@@ -147,7 +148,7 @@ export class InstanceDirectory {
     return result;
   }
 
-  workPath(work: "restore" | "final"): string {
+  workPath(work: "restore" | "final" | "fold"): string {
     return this.#path(work);
   }
 

@@ -45,6 +45,7 @@ export class HostedNode {
   terminateNow: () => readonly string[] = () => [];
   readonly #host: NodeHost;
   #running: RunningNode | null = null;
+  #stopping: RunningNode | null = null;
   #report: InstanceReport | null = null;
   #publishing: Promise<void> = Promise.resolve();
   #published = "";
@@ -61,6 +62,11 @@ export class HostedNode {
 
   get running(): RunningNode | null {
     return this.#running;
+  }
+
+  /** The node while `stop` waits for it. It may still acknowledge its open requests. */
+  get stopping(): RunningNode | null {
+    return this.#stopping;
   }
 
   get isRunning(): boolean {
@@ -133,8 +139,13 @@ export class HostedNode {
   async stop(requestsMsMax: number): Promise<void> {
     const node = this.#running;
     this.#running = null;
-    this.#host.step({ kind: "nodeStopped", failure: null });
-    await node?.stop(requestsMsMax);
+    this.#stopping = node;
+    try {
+      this.#host.step({ kind: "nodeStopped", failure: null });
+      await node?.stop(requestsMsMax);
+    } finally {
+      this.#stopping = null;
+    }
   }
 
   #creation(): Pick<ManagedOptions, "identity" | "displaces"> {

@@ -15,6 +15,7 @@ import { type NodeCredentials } from "../cluster/host/node-credentials.ts";
 import { isTestRunner } from "../cluster/host/process.ts";
 import { etcdListenOf, localUrl } from "../cluster/options/addresses.ts";
 import { type NodeOptions } from "../cluster/options/options.ts";
+import type { RunningNode } from "../cluster/running-node.ts";
 import { type NodeEnvironment } from "../cluster/start-node-in.ts";
 import { removeDurably } from "../storage/disk/files.ts";
 import { clusterVersionMax } from "../storage/format/cluster-version.ts";
@@ -188,7 +189,7 @@ export class Instance {
       return state.result.outcome;
     } finally {
       signal.removeEventListener("abort", stop);
-      this.#backups?.stop();
+      this.#backups?.end();
       this.#polls.close();
       await this.#server.close();
       await this.#node?.stop(this.#config.requestsMsMax());
@@ -268,6 +269,12 @@ export class Instance {
     return this.#hosted;
   }
 
+  /** Shipping continues while the node stops for good. */
+  get #shippingNode(): RunningNode | null {
+    const node = this.#node;
+    return node?.running ?? (this.#state.phase === "stopping" ? (node?.stopping ?? null) : null);
+  }
+
   #newBackups(): Backups | null {
     const { cluster, isAlone, backups, directory, options } = this.#config;
     if (backups === undefined) return null;
@@ -278,13 +285,14 @@ export class Instance {
       secret: options.secret,
       directory,
       node: () => this.#node?.running ?? null,
+      shippingNode: () => this.#shippingNode,
       log: this.#log,
       step: (input) => this.#step({ kind: "backups", input }),
     });
   }
 
   #context(): Context {
-    const counters = this.#node?.running?.counters;
+    const counters = this.#shippingNode?.counters;
     return {
       nowMs: performance.now(),
       wallMs: Date.now(),
@@ -393,6 +401,7 @@ export class Instance {
         break;
       case "startNode":
         await node?.start(this.#stop.signal);
+        if (this.#config.backups?.continuous) node?.running?.counters.set("backupContinuous", 1);
         break;
       case "stopNode":
         await node?.stop(this.#config.requestsMsMax());

@@ -13,22 +13,24 @@ import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import { saveBackup } from "../../cluster/backup/save-backup.ts";
 import type { LaterBackup } from "../../cluster/offline/later-backup.ts";
 import type { RunningNode } from "../../cluster/running-node.ts";
-import { BackupFile, type VerifiedBackup } from "../../storage/backup/backup-file.ts";
+import type { VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { BackupFormatError } from "../../storage/backup/source.ts";
 import { isAccessible, makeDirectoryDurably, openModeWarning, removeDurably } from "../../storage/disk/files.ts";
 import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
+import { downloadsMax, foldAndUpload, headerOf, shipChanges } from "../changes/transfer.ts";
 import { type BackupFacts, type NamedBackup, parseBackupName, seriesOf } from "../decide/backup-name.ts";
 import type { Founding } from "../decide/types.ts";
 import type { InstanceDirectory } from "../directory.ts";
 import { restoredLine, restoreWarnings } from "../founding-line.ts";
 import type { Listing } from "../history/listing.ts";
 import { restoreNode } from "../offline/thread.ts";
+import { silenceMsOf } from "./attempts.ts";
 import type { CheckedBackups } from "./check-options.ts";
 import { directoryOf, isOverHalfFull, listBackups, locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { savePeriodicBackup } from "./periodic-backup.ts";
 import { recoverySilenceMsMax } from "./recovering.ts";
-import type { BackupsConfig, BackupsInput, SavedBackup, StoreEffect } from "./state.ts";
+import type { BackupsConfig, BackupsInput, FoldOutcome, SavedBackup, ShipResult, StoreEffect } from "./state.ts";
 import { watchedStore } from "./watched-store.ts";
 
 export interface BackupsDependencies {
@@ -38,19 +40,27 @@ export interface BackupsDependencies {
   readonly secret: ClusterSecret | undefined;
   readonly directory: InstanceDirectory;
   readonly node: () => RunningNode | null;
+  /** Like `node`, but also while it stops. */
+  readonly shippingNode: () => RunningNode | null;
   readonly log: Logger;
   readonly step: (input: BackupsInput) => void;
 }
+
+/** What shipping needs. It continues while the node stops. */
+const shippingEffects: readonly StoreEffect["kind"][] = ["ship", "readHeader", "showSaved", "list"];
 
 export class Backups {
   readonly config: BackupsConfig;
   readonly #dependencies: BackupsDependencies;
   readonly #store: BackupStore;
+  /** `#stop` ends all but shipping, which `#end` ends. */
   readonly #stop = new AbortController();
+  readonly #end = new AbortController();
   /** The cluster ids in the headers of `Listing.older`. */
   readonly #clusterIds = new Map<string, string | null>();
   #lastRequest: Promise<unknown> = Promise.resolve();
-  #download = { cancellation: new AbortController(), ended: Promise.resolve<unknown>(undefined) };
+  readonly #download = new LatestJob(this.#stop.signal);
+  readonly #folding = new LatestJob(this.#stop.signal);
 
   constructor(dependencies: BackupsDependencies) {
     const { name, isAlone, plan, log } = dependencies;
@@ -69,7 +79,7 @@ export class Backups {
 
   async start(): Promise<void> {
     const { plan, directory, log } = this.#dependencies;
-    await removeDurably(directory.workPath("final"));
+    for (const work of ["final", "fold"] as const) await removeDurably(directory.workPath(work));
     const path = directoryOf(plan.destination);
     if (path === null) return;
     // Not awaited, since a directory that hangs must not keep the node from starting.
@@ -80,9 +90,10 @@ export class Backups {
   }
 
   perform(effect: StoreEffect): void {
+    const { signal } = shippingEffects.includes(effect.kind) ? this.#end : this.#stop;
     // The result is dropped if the instance has stopped meanwhile, or if the program's `log` throws.
-    this.#run(effect, this.#stop.signal)
-      .then((input) => input === null || this.#stop.signal.aborted || this.#dependencies.step(input))
+    this.#run(effect, signal)
+      .then((input) => input === null || signal.aborted || this.#dependencies.step(input))
       .catch(() => undefined);
   }
 
@@ -106,9 +117,15 @@ export class Backups {
     return { path: this.#pathOf(name), term, index, includesTokens: final !== null };
   }
 
-  /** Does not wait for the program's store, which may ignore the signal. */
+  /** Ends all but shipping. Does not wait for the program's store, which may ignore the signal. */
   stop(): void {
     this.#stop.abort();
+  }
+
+  /** Like `stop`, and ends shipping too. */
+  end(): void {
+    this.stop();
+    this.#end.abort();
   }
 
   async #run(effect: StoreEffect, signal: AbortSignal): Promise<BackupsInput | null> {
@@ -116,7 +133,7 @@ export class Backups {
     const store = this.#store;
     switch (effect.kind) {
       case "list":
-        return await this.#inTurn(() => this.#list(effect.clusterId, signal)).then(
+        return await this.#inTurn(() => this.#list(effect.clusterId, signal), signal).then(
           (listing) => ({ kind: "listed", listing }),
           (cause: unknown) => ({ kind: "listFailed", failure: messageOf(cause) }),
         );
@@ -133,7 +150,8 @@ export class Backups {
       case "measure":
         return { kind: "measured", name: effect.name, bytes: await this.#measure(effect, signal).catch(() => null) };
       case "discard":
-        this.#download.cancellation.abort();
+        this.#download.cancel();
+        this.#folding.cancel();
         await removeDurably(directory.workPath("restore"));
         return null;
       case "save":
@@ -146,11 +164,38 @@ export class Backups {
         if (effect.timeMs !== null) node()?.counters.set("backupAtMs", Math.min(effect.timeMs, Date.now()));
         return null;
       case "ship":
-      case "readHeader":
+        return { kind: "shipped", id: effect.id, result: await this.#ship(effect, signal) };
+      case "readHeader": {
+        const header = await this.#inTurn(() => headerOf(store, effect.name, signal), signal).catch(() => null);
+        return { kind: "headerRead", name: effect.name, revision: header?.revision ?? null };
+      }
       case "showSaved":
-      case "fold":
+        node()?.counters.set("savedRevision", effect.revision);
+        node()?.counters.set("savedIndex", effect.index);
         return null;
+      case "fold": {
+        const result = await this.#folding.run((own) => this.#fold(effect, own).catch(failed));
+        return result && { kind: "folded", name: effect.name, result };
+      }
     }
+  }
+
+  async #ship(effect: Extract<StoreEffect, { kind: "ship" }>, signal: AbortSignal): Promise<ShipResult> {
+    const { node, shippingNode, plan } = this.#dependencies;
+    const source = shippingNode();
+    if (source === null) return { kind: "behind" };
+    const shipment = { ...effect, series: this.config.series, tokens: plan.tokens };
+    // The end of the node is no failure of the destination.
+    return await shipChanges(source, this.#store, shipment, signal).catch(
+      (cause: unknown): ShipResult => (node() === source ? failed(cause) : { kind: "behind" }),
+    );
+  }
+
+  #fold(effect: Extract<StoreEffect, { kind: "fold" }>, signal: AbortSignal): Promise<FoldOutcome> {
+    const { directory, plan } = this.#dependencies;
+    const storeFor = (bytes: number): BackupStore => (effect.isForRecovery ? this.#recoveryStore(bytes) : this.#store);
+    const concurrency = directoryOf(plan.destination) === null ? downloadsMax : 1;
+    return foldAndUpload({ ...effect, work: directory.workPath("fold"), concurrency, storeFor }, signal);
   }
 
   /** Null if the node has stopped, or an election has come between. */
@@ -175,9 +220,9 @@ export class Backups {
   }
 
   /** Small requests to a directory run one at a time, so that one which hangs occupies only one thread of libuv's pool. */
-  #inTurn<Result>(request: () => Promise<Result>): Promise<Result> {
+  #inTurn<Result>(request: () => Promise<Result>, signal = this.#stop.signal): Promise<Result> {
     if (directoryOf(this.#dependencies.plan.destination) === null) return request();
-    const result = this.#lastRequest.then(() => this.#stop.signal.throwIfAborted()).then(request);
+    const result = this.#lastRequest.then(() => signal.throwIfAborted()).then(request);
     this.#lastRequest = result.catch(() => undefined);
     return result;
   }
@@ -193,33 +238,36 @@ export class Backups {
 
   /** Null if the file cannot be read. It is then kept. */
   async #clusterIdOf(name: string, signal: AbortSignal): Promise<string | null> {
-    if (!this.#clusterIds.has(name)) {
-      const file = await BackupFile.open({ name, read: () => this.#store.read(name, signal) }).catch(() => null);
-      await file?.close();
-      this.#clusterIds.set(name, file?.header.clusterId ?? null);
-    }
+    if (!this.#clusterIds.has(name))
+      this.#clusterIds.set(name, (await headerOf(this.#store, name, signal))?.clusterId ?? null);
     return this.#clusterIds.get(name) ?? null;
   }
 
   /** Null if a later download has cancelled this one. */
-  async #fetch(name: string, isForRecovery: boolean): Promise<BackupsInput | null> {
-    const previous = this.#download;
-    const cancellation = new AbortController();
-    const { signal, release } = joinSignals([this.#stop.signal, cancellation.signal]);
-    previous.cancellation.abort();
-    const download = previous.ended.then<unknown>(() =>
-      isForRecovery ? this.#downloadForRecovery(name, signal) : this.#downloadTo(this.#pathOf(name), name, signal),
-    );
-    const ended = download.catch(() => undefined).finally(release);
-    this.#download = { cancellation, ended };
-    const failure = await download.then(() => null, isForRecovery ? messageOf : describeFetchFailure);
-    return cancellation.signal.aborted ? null : { kind: "fetched", name, failure };
+  #fetch(name: string, isForRecovery: boolean): Promise<BackupsInput | null> {
+    return this.#download.run(async (signal) => {
+      const download: Promise<unknown> = isForRecovery
+        ? this.#downloadForRecovery(name, signal)
+        : this.#downloadTo(this.#pathOf(name), name, signal);
+      const failure = await download.then(() => null, isForRecovery ? messageOf : describeFetchFailure);
+      return { kind: "fetched", name, failure };
+    });
   }
 
-  /** No node runs meanwhile, so even a directory gets a time limit. */
+  /** No node runs during a recovery, so even a directory gets time limits. */
+  #recoveryStore(uploadBytes = 0): BackupStore {
+    const stallMs = recoverySilenceMsMax;
+    const uploadStallMs = Math.max(stallMs, silenceMsOf(uploadBytes));
+    return watchedStore(this.#store, {
+      warn: this.#dependencies.log.warn,
+      hasTimeLimits: true,
+      stallMs,
+      uploadStallMs,
+    });
+  }
+
   async #downloadForRecovery(name: string, signal: AbortSignal): Promise<void> {
-    const limits = { warn: this.#dependencies.log.warn, hasTimeLimits: true, stallMs: recoverySilenceMsMax };
-    const { clusterId } = await this.#downloadTo(this.#pathOf(name), name, signal, watchedStore(this.#store, limits));
+    const { clusterId } = await this.#downloadTo(this.#pathOf(name), name, signal, this.#recoveryStore());
     if (clusterId !== parseBackupName(name)?.clusterId) throw new Error(`it belongs to the cluster ${clusterId}`);
   }
 
@@ -236,6 +284,37 @@ export class Backups {
   #pathOf(name: string): string {
     return join(this.#dependencies.directory.workPath("restore"), name);
   }
+}
+
+/** Runs one job at a time. A job starts once the previous one, which it cancels, has ended. */
+class LatestJob {
+  readonly #stop: AbortSignal;
+  #cancellation = new AbortController();
+  #ended: Promise<unknown> = Promise.resolve();
+
+  constructor(stop: AbortSignal) {
+    this.#stop = stop;
+  }
+
+  /** Null if the job was cancelled. */
+  async run<Result>(job: (signal: AbortSignal) => Promise<Result>): Promise<Result | null> {
+    this.cancel();
+    const cancellation = new AbortController();
+    const { signal, release } = joinSignals([this.#stop, cancellation.signal]);
+    const running = this.#ended.then(() => job(signal));
+    this.#cancellation = cancellation;
+    this.#ended = running.catch(() => undefined).finally(release);
+    const result = await running;
+    return cancellation.signal.aborted ? null : result;
+  }
+
+  cancel(): void {
+    this.#cancellation.abort();
+  }
+}
+
+function failed(cause: unknown): { readonly kind: "failed"; readonly failure: string } {
+  return { kind: "failed", failure: messageOf(cause) };
 }
 
 function describeFetchFailure(cause: unknown): string {

@@ -8,14 +8,17 @@ import { opendir, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { setImmediate } from "node:timers/promises";
-import { saveBackup, unfinishedPattern } from "../../cluster/backup/save-backup.ts";
+import { saveBackup, unfinishedPathOf, unfinishedPattern } from "../../cluster/backup/save-backup.ts";
 import {
   errorCode,
   makeDirectoryDurably,
   privateFileMode,
+  renameDurably,
   syncDirectory,
   syncParents,
+  withFile,
 } from "../../storage/disk/files.ts";
+import { changesSuffix } from "../changes/names.ts";
 import { isNodeBackupName, seriesOf } from "../decide/backup-name.ts";
 import { type CondenseOptions, condensedListing, namesPerSlice } from "../history/condense.ts";
 import type { Listing } from "../history/listing.ts";
@@ -87,11 +90,27 @@ export function directoryStore(directory: string): BackupStore {
         await removeUnfinished(directory);
         return void (await saveBackup(join(directory, name), async () => chunks));
       }
+      if (name.endsWith(changesSuffix)) return await writeAtomically(join(directory, name), chunks);
       await writeFile(join(directory, name), chunks, { mode: privateFileMode });
       await syncDirectory(directory);
     },
     delete: (name) => rm(join(directory, name), { force: true }),
   };
+}
+
+/** The file appears only once it is complete and durable. */
+async function writeAtomically(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  const temporary = unfinishedPathOf(path);
+  try {
+    await withFile(temporary, "wx", async (file) => {
+      for await (const chunk of chunks) await file.writeFile(chunk);
+      await file.sync();
+    });
+    await renameDurably(temporary, path);
+  } catch (cause) {
+    await rm(temporary, { force: true });
+    throw cause;
+  }
 }
 
 /** Unlike `readdir`, it reads a large directory in parts, between which the event loop runs. */

@@ -20,11 +20,13 @@ export interface StallOptions {
   readonly hasTimeLimits: boolean;
   /** The limit for all calls but the upload of a backup. Default: 2 minutes. */
   readonly stallMs?: number;
+  /** The limit for the upload of a backup. Default: 15 minutes. */
+  readonly uploadStallMs?: number;
 }
 
 export function watchedStore(
   store: BackupStore,
-  { warn, hasTimeLimits, stallMs = stallMsMax }: StallOptions,
+  { warn, hasTimeLimits, stallMs = stallMsMax, uploadStallMs = uploadStallMsMax }: StallOptions,
 ): BackupStore {
   const watch = (action: string, signal: AbortSignal, limitMs = stallMs): WatchedCall =>
     new WatchedCall(signal, hasTimeLimits ? limitMs : null, () =>
@@ -39,7 +41,7 @@ export function watchedStore(
       yield* watch(`read ${name}`, signal).iterate((own) => store.read(name, own));
     },
     write(name, chunks, signal) {
-      const call = watch(`write ${name}`, signal, name.endsWith(".balsa") ? uploadStallMsMax : stallMs);
+      const call = watch(`write ${name}`, signal, name.endsWith(".balsa") ? uploadStallMs : stallMs);
       return call.run((own) => store.write(name, call.supply(chunks), own));
     },
     delete: (name, signal) => watch(`delete ${name}`, signal).run((own) => store.delete(name, own)),

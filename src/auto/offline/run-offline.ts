@@ -7,6 +7,7 @@ import { type LogLine, loggerOf } from "../../base/logger.ts";
 import { withStoppedNode } from "../../cluster/host/directory-claim.ts";
 import { lastEntryOf, withInlineLog } from "../../cluster/offline/inline-log.ts";
 import { recover, type Survivor } from "../../cluster/offline/recover.ts";
+import { foldBackup } from "../../storage/backup/fold.ts";
 import { readIdentity, resolveLayout } from "../../storage/directory/data-directory.ts";
 import { type FinalBackup, saveFinalBackup } from "../backups/final-backup.ts";
 import { isMajority } from "../backups/replacing.ts";
@@ -39,6 +40,7 @@ export async function runOffline(task: OfflineTask | ExitTask, write: (line: Log
   if (task.kind === "finalBackup") return await saveFinalBackup(task.final, loggerOf(write));
   if (task.kind === "restore") return await writeRestoredNode(task);
   if (task.kind === "finalFile") return await writeFinalFile(task);
+  if (task.kind === "fold") return await foldBackup(task);
   if (task.kind === "readLogEnd") return await withStoppedNode(task.root, readLogEnd);
   await recover({
     data: task.root,

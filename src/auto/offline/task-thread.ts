@@ -6,6 +6,7 @@
 
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { threadOptions, withPreloads } from "../../actors/runtime/preloads.ts";
+import { onAbort } from "../../base/async/abort.ts";
 import { shareLookups } from "../../base/dns/lookup.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type LogLine } from "../../base/logger.ts";
@@ -46,15 +47,18 @@ export function skipPreloadsInTasks(): void {
   loadsPreloads = false;
 }
 
-/** Resolves once the thread has ended. Drops the task's log lines. */
-export async function awaitTask<Value>(task: ThreadTask): Promise<TaskResult<Value>> {
+/** Resolves once the thread has ended. Drops the task's log lines. `signal` ends the thread, and the task fails. */
+export async function awaitTask<Value>(task: ThreadTask, signal?: AbortSignal): Promise<TaskResult<Value>> {
   const { worker, port } = startThread(task);
+  let unsubscribe = (): void => undefined;
   const result = await new Promise<TaskResult<Value>>((resolve) => {
+    unsubscribe = onAbort(signal, () => resolve({ kind: "failed", reason: "it was cancelled" }));
     worker.on("error", (cause) => resolve(ended(messageOf(cause))));
     port.on("message", (message: TaskMessage<Value>) => {
       if (message.kind === "done" || message.kind === "failed") resolve(message);
     });
   });
+  unsubscribe();
   port.close();
   await worker.terminate();
   return result;

@@ -1,11 +1,12 @@
 /**
  * @module
- * The main thread's side of the work on a stopped node's files.
+ * The main thread's side of the work on a stopped node's files, and on backups.
  */
 
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import type { LaterBackup } from "../../cluster/offline/later-backup.ts";
+import type { FoldResult, FoldTask } from "../../storage/backup/fold.ts";
 import type { Series } from "../decide/backup-name.ts";
 import { type Founding, type LogPosition } from "../decide/types.ts";
 import { awaitTask } from "./task-thread.ts";
@@ -62,7 +63,8 @@ export type OfflineTask =
   | { readonly kind: "readLogEnd"; readonly root: string }
   | ({ readonly kind: "replace"; readonly root: string } & Conversion)
   | ({ readonly kind: "restore" } & RestoreTask)
-  | ({ readonly kind: "finalFile" } & FinalTask);
+  | ({ readonly kind: "finalFile" } & FinalTask)
+  | ({ readonly kind: "fold" } & FoldTask);
 
 /** The last entry on disk. */
 export function readLogEnd(root: string): Promise<LogPosition> {
@@ -84,8 +86,13 @@ export function saveFinalFile(task: FinalTask): Promise<FinalFile> {
   return runOnThread({ kind: "finalFile", ...task });
 }
 
-async function runOnThread<Value>(plan: OfflineTask): Promise<Value> {
-  const result = await awaitTask<Value>({ thread: "offline", plan });
+/** As `foldBackup`. */
+export function foldOnThread(task: FoldTask, signal: AbortSignal): Promise<FoldResult> {
+  return runOnThread({ kind: "fold", ...task }, signal);
+}
+
+async function runOnThread<Value>(plan: OfflineTask, signal?: AbortSignal): Promise<Value> {
+  const result = await awaitTask<Value>({ thread: "offline", plan }, signal);
   if (result.kind === "failed") throw new StartError(result.reason);
   return result.value;
 }

@@ -12,6 +12,10 @@ import { orStorageError, privateFileMode, renameDurably } from "../../storage/di
 /** Matches the suffix of a backup's temporary file. */
 export const unfinishedPattern: RegExp = /\.[0-9a-f]{8}\.unfinished$/;
 
+export function unfinishedPathOf(path: string): string {
+  return `${path}.${randomBytes(4).toString("hex")}.unfinished`;
+}
+
 /** Stdout or a pipe. The backup is verified as it passes, so a failure leaves a part of it there. */
 export interface BackupSink {
   readonly write: (chunk: Uint8Array) => Promise<void>;
@@ -55,7 +59,7 @@ async function saveToFile(
 ): Promise<VerifiedBackup> {
   const found = await stat(path).catch(() => undefined);
   if (found?.isFile() === false) throw new StorageError(`cannot write ${path}: it is no file`);
-  const temporary = `${path}.${randomBytes(4).toString("hex")}.unfinished`;
+  const temporary = unfinishedPathOf(path);
   const file = await orStorageError(`cannot write ${path}`, () => open(temporary, "wx", privateFileMode));
   try {
     try {

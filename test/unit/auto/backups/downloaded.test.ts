@@ -15,6 +15,7 @@ describe("a backup that was fetched for a recovery", () => {
       secret: undefined,
       directory: { workPath: (part: string) => part } as InstanceDirectory,
       node: () => null,
+      shippingNode: () => null,
       log: { debug: ignore, info: ignore, warn: ignore, error: ignore },
       step: ignore,
     });
