@@ -11,16 +11,17 @@ import { replaceOptions } from "./backup-program.ts";
 import type { DestinationCommandName } from "./destination-command.ts";
 
 const listHelp = `
-Prints each cluster that has used this name and destination, the current one first, with its parent and its backups. Then
-it prints the backup that a founding would restore, the backups that may hold writes which the current cluster lacks, and
-the conflicts between clusters. It changes nothing.
+Prints each cluster that has used this name and destination, the current one first, with its parent, its backups, and
+how far its change files reach. Then it prints what a founding would restore, the backups that may hold writes which the
+current cluster lacks, and the conflicts between clusters. It changes nothing.
 
 Example:
   balsa backups list --name shop --backup-dir s3://acme-backups/shop`;
 
 const verifyHelp = `
-Reads the whole backup that a founding would restore, or with --all every backup of this name. Fails (exit 1) if one is
-damaged or cannot be read, or if there is none. It changes nothing.
+Reads the whole backup that a founding would restore, and folds its change files in a temporary directory. With --all, it
+reads every backup and change file of this name. Fails (exit 1) if a file is damaged, missing or unreadable, or if there is
+no backup. It changes nothing.
 
 Example:
   balsa backups verify --all --name shop --backup-dir s3://acme-backups/shop`;

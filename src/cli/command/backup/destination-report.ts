@@ -3,6 +3,8 @@
  * What `balsa backups list` prints about the history of a series.
  */
 
+import { type Chain, chainFrom, changesOf } from "../../../auto/changes/chain.ts";
+import { foundingChain } from "../../../auto/changes/fold-plan.ts";
 import type { NamedBackup } from "../../../auto/decide/backup-name.ts";
 import { alternativesOf, lackedBackups, openConflicts } from "../../../auto/history/descent.ts";
 import {
@@ -10,6 +12,7 @@ import {
   currentCluster,
   type History,
   isDismissed,
+  latestPeriodic,
   parentIds,
   restorableCluster,
 } from "../../../auto/history/history.ts";
@@ -20,6 +23,17 @@ interface BackupReport {
   readonly term: number;
   readonly index: number;
   readonly final: boolean;
+}
+
+/** A chain of change files, and the state that its last file reaches. */
+interface ChangesReport {
+  /** The periodic backup that it continues. */
+  readonly base: string;
+  readonly files: number;
+  readonly time: string;
+  readonly term: number;
+  readonly index: number;
+  readonly revision: number;
 }
 
 interface ClusterReport {
@@ -37,6 +51,7 @@ interface ClusterReport {
     readonly complete: boolean;
   } | null;
   readonly backups: readonly BackupReport[];
+  readonly changes?: ChangesReport;
 }
 
 /** The output of `--json`. */
@@ -45,6 +60,8 @@ export interface HistoryReport {
   readonly current: string | null;
   /** The backup that a founding would restore. Null if there is none, or if a conflict is open. */
   readonly restores: string | null;
+  /** Present if a founding would fold these changes, and restore the result in place of `restores`. */
+  readonly folds?: ChangesReport;
   /** The backups that may hold writes which the current cluster lacks. */
   readonly lacked: readonly { readonly file: string; readonly dismissed: boolean }[];
   /** For each open conflict, the ids of the clusters to choose from. */
@@ -57,10 +74,12 @@ export function reportOf(history: History): HistoryReport {
   const pairs = openConflicts(history).map((conflict) => alternativesOf(history, conflict).map((one) => one.clusterId));
   const lacked = current === undefined ? [] : lackedBackups(history, current);
   const clusters = [...history.clusters.values()];
+  const folds = pairs.length > 0 ? undefined : changesReportOf(foundingChain(history.names));
   return {
-    clusters: clusters.map((cluster) => clusterReportOf(cluster, parents.has(cluster.clusterId))),
+    clusters: clusters.map((cluster) => clusterReportOf(history, cluster, parents.has(cluster.clusterId))),
     current: current?.clusterId ?? null,
     restores: pairs.length > 0 ? null : (restorableCluster(history)?.backups[0]?.name ?? null),
+    ...(folds && { folds }),
     lacked: lacked.map((backup) => ({ file: backup.name, dismissed: isDismissed(history, backup) })),
     // Several files may record one conflict.
     conflicts: [...new Map(pairs.map((pair) => [pair.toSorted().join(), pair])).values()],
@@ -68,9 +87,11 @@ export function reportOf(history: History): HistoryReport {
 }
 
 /** A parent has run, even if its start marker and its backups have been pruned since. */
-function clusterReportOf(cluster: ClusterHistory, isParent: boolean): ClusterReport {
+function clusterReportOf({ names }: History, cluster: ClusterHistory, isParent: boolean): ClusterReport {
   const { clusterId, generation, hasRun, origin, backups } = cluster;
   const parent = origin?.parent ?? null;
+  const base = latestPeriodic(cluster);
+  const changes = base && changesReportOf(chainFrom(base, changesOf(names, clusterId).files));
   return {
     clusterId,
     generation,
@@ -83,7 +104,16 @@ function clusterReportOf(cluster: ClusterHistory, isParent: boolean): ClusterRep
       complete: parent.isComplete,
     },
     backups: backups.map(backupReportOf),
+    ...(changes && { changes }),
   };
+}
+
+function changesReportOf(chain: Chain | null): ChangesReport | undefined {
+  const last = chain?.files.at(-1);
+  if (chain === null || last === undefined) return undefined;
+  const { timeMs, term, index, revision } = last;
+  const time = new Date(timeMs).toISOString();
+  return { base: chain.base.name, files: chain.files.length, time, term, index, revision };
 }
 
 function backupReportOf({ name, timeMs, term, index, final }: NamedBackup): BackupReport {
@@ -105,13 +135,14 @@ export function reportLines(report: HistoryReport, flags: string): string[] {
   return lines;
 }
 
-export function describeNextFounding({ restores, conflicts }: HistoryReport): string {
+export function describeNextFounding({ restores, folds, conflicts }: HistoryReport): string {
   if (conflicts.length > 0) return "A founding would wait until a cluster is chosen.";
+  if (folds !== undefined) return `A founding would restore the changes up to ${folds.time}, on top of ${folds.base}`;
   return restores === null ? "There is no backup to restore." : `A founding would restore ${restores}`;
 }
 
 function clusterLines(cluster: ClusterReport, isCurrent: boolean): string[] {
-  const { clusterId, generation, hasRun, backups } = cluster;
+  const { clusterId, generation, hasRun, backups, changes } = cluster;
   const backupLines = backups.map(
     ({ file, time, term, index, final }) =>
       `  ${final ? "final backup" : "backup"} of ${time}, at term ${term}, index ${index}\n    ${file}`,
@@ -119,8 +150,13 @@ function clusterLines(cluster: ClusterReport, isCurrent: boolean): string[] {
   return [
     `cluster ${clusterId}, generation ${generation}${isCurrent ? " (current)" : ""}${hasRun ? "" : " (no file shows a start)"}`,
     `  parent: ${parentText(cluster)}`,
+    ...(changes === undefined ? [] : [changesLine(changes)]),
     ...(backupLines.length === 0 ? ["  no backups"] : backupLines),
   ];
+}
+
+function changesLine({ files, time, term, index }: ChangesReport): string {
+  return `  changes up to ${time}, at term ${term}, index ${index}, in ${files} ${files === 1 ? "file" : "files"}`;
 }
 
 function parentText({ hasRecord, parent }: ClusterReport): string {

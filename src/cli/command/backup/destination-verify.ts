@@ -1,24 +1,28 @@
 /**
  * @module
- * `balsa backups verify`: reads the backup that a founding would restore, or every backup of a series.
+ * `balsa backups verify`: reads the backup and the changes that a founding would restore, or all those of a series.
  */
 
+import { allChanges } from "../../../auto/changes/chain.ts";
+import { foundingChain } from "../../../auto/changes/fold-plan.ts";
 import { rankBackups } from "../../../auto/decide/backup-name.ts";
 import type { History } from "../../../auto/history/history.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
-import { BackupFormatError } from "../../../storage/backup/backup-file.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, printNotice } from "../io/open-client.ts";
 import { printRows } from "../io/print.ts";
-import { fileErrorMessage, verifyWithProgress } from "./backup-print.ts";
+import { verifyWithProgress } from "./backup-print.ts";
 import { backupInputOf } from "./backup-stream.ts";
+import {
+  changesProblem,
+  failedVerification,
+  fileAfterGap,
+  gapVerification,
+  type Verification,
+  verifyChain,
+} from "./destination-changes.ts";
 import { reportOf } from "./destination-report.ts";
 import { conflictError, historyOf, pathOf, type SeriesLocation } from "./series.ts";
-
-type Verification = { readonly file: string } & (
-  | { readonly is: "sound"; readonly revision: number; readonly keys: number; readonly bytes: number }
-  | { readonly is: "damaged" | "unreadable"; readonly problem: string }
-);
 
 /** Returns the exit code. Throws a StartError if there is no backup to read. */
 export async function verifyBackups(series: SeriesLocation, flags: Flags): Promise<number> {
@@ -33,16 +37,37 @@ export async function verifyBackups(series: SeriesLocation, flags: Flags): Promi
   return results.every(({ is }) => is === "sound") ? 0 : 1;
 }
 
-/** A running cluster may prune a backup after the listing. That is no fault, since a newer backup has replaced it. */
+/**
+ * A running cluster may prune a file after the listing. That is no fault, since a newer backup has replaced it. A listing
+ * may also miss a change file that arrives meanwhile, and show the next.
+ */
 async function verifyListed(series: SeriesLocation, history: History, isAll: boolean): Promise<Verification[]> {
   const files = isAll ? rankBackups(history.names).map(({ name }) => name) : restoredFiles(series, history);
   if (files.length === 0) throw new StartError(`${series.destination} has no backup to verify`);
+  // First, because change files are pruned sooner than backups.
+  const changes = await verifyListedChanges(series, history, isAll);
   const results: Verification[] = [];
   for (const file of files) results.push(await verify(series, file));
-  if (results.every(({ is }) => is !== "unreadable")) return results;
+  results.push(...changes.filter(({ file }) => !files.includes(file)));
+  const gap = fileAfterGap(history);
+  if (gap === undefined && results.every(({ is }) => is !== "unreadable")) return results;
   const later = await historyOf(series);
   const remaining = results.filter(({ file, is }) => is !== "unreadable" || later.names.has(file));
+  if (gap !== undefined && gap.name === fileAfterGap(later)?.name) remaining.push(gapVerification(series, gap));
   return remaining.length > 0 ? remaining : await verifyListed(series, later, isAll);
+}
+
+/** One result for the chain that a founding would fold. With `isAll`, also one for each other file that is not sound. */
+async function verifyListedChanges(series: SeriesLocation, history: History, isAll: boolean): Promise<Verification[]> {
+  const chain = foundingChain(history.names);
+  const folded = chain === null ? undefined : await verifyChain(series, chain);
+  const results = folded === undefined ? [] : [folded];
+  const checked = new Set(folded?.is === "sound" ? chain?.files.map(({ name }) => name) : [folded?.file]);
+  for (const { name } of isAll ? allChanges(history.names) : []) {
+    const problem = checked.has(name) ? null : await changesProblem(series, name);
+    if (problem !== null) results.push(problem);
+  }
+  return results;
 }
 
 function restoredFiles(series: SeriesLocation, history: History): string[] {
@@ -57,8 +82,6 @@ async function verify(series: SeriesLocation, file: string): Promise<Verificatio
     const { revision, keys, bytes } = await verifyWithProgress(input, file);
     return { file, is: "sound", revision, keys, bytes };
   } catch (cause) {
-    const problem = fileErrorMessage(cause);
-    if (problem === undefined) throw cause;
-    return { file, is: cause instanceof BackupFormatError ? "damaged" : "unreadable", problem };
+    return failedVerification(file, cause);
   }
 }
