@@ -3,6 +3,7 @@
  * The I/O of an instance's node: starts and stops it, observes it, and has its HTTP port serve the instance's report.
  */
 
+import { roleNumbers } from "../actors/protocol/status.ts";
 import type { InstanceReport } from "../actors/runtime/context.ts";
 import type { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { sleep } from "../base/async/timer.ts";
@@ -211,7 +212,9 @@ export function progressOf(counters: Pick<SharedCounters, "get">): Progress {
   return {
     appliedIndex: counters.get("appliedIndex"),
     revision: counters.get("revisionApplied"),
+    metadataIndex: counters.get("metadataIndex"),
     term: counters.get("term"),
+    isLeader: counters.get("role") === roleNumbers.leader,
     election: ledTerm === 0 ? null : { term: ledTerm, inherited },
   };
 }

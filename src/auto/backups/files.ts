@@ -4,6 +4,7 @@
  * records their results. Callers state what they need in every step, so a failed request is simply needed again.
  */
 
+import { isAboutChanges } from "../changes/names.ts";
 import { parseBackupName, tagOf } from "../decide/backup-name.ts";
 import { type Assessment, assess } from "../history/assess.ts";
 import type { Listing } from "../history/listing.ts";
@@ -70,6 +71,8 @@ export function applyChange(files: FilesState, name: string, change: "added" | "
   files.listing = { ...listing, older: without(listing.older), ownOlder: without(listing.ownOlder) };
   if (change === "added") files.names.add(name);
   else files.names.delete(name);
+  // No assessment depends on these files, and one arrives each second.
+  if (isAboutChanges(name)) return;
   // An assessment after each of many deletions would take quadratic time. None of them makes another one wrong.
   const expired = files.assessed?.assessment.member?.expired ?? [];
   if (change === "added" || expired.findLast((other) => isListed(files, other)) === undefined) files.assessed = null;

@@ -4,6 +4,8 @@
  * (docs/architecture/backups.md). No marker shows that, and the cluster may use the same terms and indexes again.
  */
 
+import { changesOf } from "../changes/chain.ts";
+import { changesSuffix, type NamedChanges } from "../changes/names.ts";
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
 import type { MemberAssessment } from "../history/assess.ts";
@@ -16,6 +18,15 @@ import type { BackupsStep, NodeRun, VoterView } from "./state.ts";
 const relistMs = 10_000;
 /** A voter that has caught up has applied a peer's backup within this time, and a leader has committed its entries. */
 const settleMs = 5_000;
+/** How many change files are marked at once. */
+const markersMax = 16;
+
+interface Bound extends LogBound {
+  /** The bound of a voter that has caught up may rest on clocks. With a file each second, a slight skew would matter. */
+  readonly holdsForChanges: boolean;
+}
+
+type Candidates = Pick<MemberAssessment, "cluster" | "expired">;
 
 /** Call it in every step. Returns whether all abandoned backups that the node can tell are marked. */
 export function ensureAbandonedMarked(step: BackupsStep): boolean {
@@ -27,34 +38,57 @@ export function ensureAbandonedMarked(step: BackupsStep): boolean {
   if (!ensureListedAfter(step, Number.NEGATIVE_INFINITY, relistMs)) return false;
   const cluster = assessmentOf(state, step)?.member?.cluster;
   if (cluster === undefined) return false;
-  const beyond = boundsOf(step, run).flatMap((bound) => backupsBeyond(cluster, bound));
-  run.abandoned = [...new Set(beyond.map(({ name }) => name + abandonedSuffix))];
-  run.isRolledBack ||= beyond.length > 0;
-  const isMarked = ensureMarkers(step, run.abandoned);
+  const bounds = boundsOf(step, run);
+  const backups = markersOf(bounds.flatMap((bound) => backupsBeyond(cluster, bound)));
+  const changes = markersOf(
+    changesBeyond(
+      step,
+      cluster,
+      bounds.filter(({ holdsForChanges }) => holdsForChanges),
+    ),
+  );
+  run.abandoned = [...backups, ...changes];
+  run.isRolledBack ||= run.abandoned.length > 0;
+  const isMarked = ensureMarkers(step, [...backups, ...changes.slice(0, markersMax)]);
   run.hasCompared ||= isMarked && voter !== null;
   return isMarked;
 }
 
+function markersOf(files: readonly NamedBackup[]): string[] {
+  return [...new Set(files.map(({ name }) => name + abandonedSuffix))];
+}
+
+/** The unmarked change files that contradict a bound, the least advanced first. Each holds only committed entries. */
+function changesBeyond(
+  { state }: BackupsStep,
+  { clusterId }: ClusterHistory,
+  bounds: readonly LogBound[],
+): NamedChanges[] {
+  return changesOf(state.files.names, clusterId).files.filter((file) =>
+    bounds.some(({ end, covers }) => (file.term > end.term || file.index > end.index) && covers(file)),
+  );
+}
+
 /** What the node knows about the end of its cluster's log at earlier times. These facts never become outdated. */
-function boundsOf(step: BackupsStep, run: NodeRun): LogBound[] {
+function boundsOf(step: BackupsStep, run: NodeRun): Bound[] {
   const { state, election, node } = step;
   const { caughtUp } = run;
   const saved = state.saving.last;
-  const bounds: LogBound[] = [];
+  const bounds: Bound[] = [];
   const isEarlier = (backup: NamedBackup): boolean => precedesStart(step, run, backup);
   // A leader has every entry that was committed before its election (§5.4), and has led its term alone. The bound is
   // exact, so it shows even a single lost write, however many writes have followed.
   if (election !== null) {
     const covers = (backup: NamedBackup): boolean => backup.term < election.term || isEarlier(backup);
-    bounds.push({ end: election.inherited, unusedTerm: election.term, covers });
+    bounds.push({ end: election.inherited, unusedTerm: election.term, covers, holdsForChanges: true });
   }
   // A follower may have a destination of its own, or a leader of an earlier release.
   if (caughtUp !== null && caughtUp.clusterId === node?.clusterId)
-    bounds.push({ end: caughtUp, unusedTerm: caughtUp.term + 1, covers: isEarlier });
+    bounds.push({ end: caughtUp, unusedTerm: caughtUp.term + 1, covers: isEarlier, holdsForChanges: false });
   // A periodic backup is linearizable. This bound needs no clock, and also covers a backup that has arrived late.
   if (saved !== null && saved.clusterId === node?.clusterId) {
     const covers = (backup: NamedBackup): boolean => wasListedBy(step, backup, saved.atMs - settleMs);
-    bounds.push({ end: saved, unusedTerm: saved.term, covers });
+    bounds.push({ end: saved, unusedTerm: saved.term, covers, holdsForChanges: true });
   }
   return bounds;
 }
@@ -87,11 +121,12 @@ function wasInFirstListing(step: BackupsStep, backup: Pick<NamedBackup, "name">)
 export function needsBackupForRollback(step: BackupsStep, voter: VoterView, cluster: ClusterHistory): boolean {
   const latest = latestPeriodic(cluster);
   if (step.state.run?.isRolledBack === true && latest !== undefined && wasInFirstListing(step, latest)) return true;
-  return isBehind(voter, cluster, (backup) => wasListedBy(step, backup, step.nowMs - settleMs));
+  return isBehind(step, voter, cluster, (backup) => wasListedBy(step, backup, step.nowMs - settleMs));
 }
 
-function isBehind({ term, appliedIndex }: VoterView, cluster: ClusterHistory, covers: LogBound["covers"]): boolean {
-  return backupsBeyond(cluster, { end: { term, index: appliedIndex }, unusedTerm: term, covers }).length > 0;
+function isBehind(step: BackupsStep, voter: VoterView, cluster: ClusterHistory, covers: LogBound["covers"]): boolean {
+  const bound = { end: { term: voter.term, index: voter.appliedIndex }, unusedTerm: voter.term, covers };
+  return backupsBeyond(cluster, bound).length > 0 || changesBeyond(step, cluster, [bound]).length > 0;
 }
 
 /**
@@ -99,20 +134,16 @@ function isBehind({ term, appliedIndex }: VoterView, cluster: ClusterHistory, co
  * than to this voter. Returns whether all other voters have compared the backups of the first listing, and a later
  * listing has shown their markers. Starts that listing if one of these backups has expired.
  */
-export function ensureAllCompared(
-  step: BackupsStep,
-  voter: VoterView,
-  { cluster, expired }: MemberAssessment,
-): boolean {
+export function ensureAllCompared(step: BackupsStep, voter: VoterView, { cluster, expired }: Candidates): boolean {
   const { state, situation, nowMs } = step;
   const { run } = state;
   if (run === null || voter.voters.length === 1) return true;
-  if (isBehind(voter, cluster, () => true)) return false;
+  if (isBehind(step, voter, cluster, () => true)) return false;
   const isWaiting = peersOf(situation).some(
     ({ node, isComparing }) => isComparing && voter.voters.includes(node?.id ?? ""),
   );
   run.allComparedAtMs = isWaiting ? null : (run.allComparedAtMs ?? nowMs);
-  if (run.allComparedAtMs === null || !expired.some((name) => awaitsComparison(step, name))) return false;
+  if (run.allComparedAtMs === null || !expired.some((name) => awaitsComparison(step, cluster, name))) return false;
   return ensureListedAfter(step, run.allComparedAtMs, relistMs);
 }
 
@@ -124,17 +155,20 @@ export function ensureAllCompared(
 export function deletableFiles(
   step: BackupsStep,
   voter: VoterView,
-  { cluster, expired }: MemberAssessment,
+  { cluster, expired }: Candidates,
   haveAllCompared: boolean,
 ): readonly string[] {
-  if (isBehind(voter, cluster, () => true)) return expired.filter((name) => !isBackup(name));
-  return haveAllCompared ? expired : expired.filter((name) => !awaitsComparison(step, name));
+  if (isBehind(step, voter, cluster, () => true)) return expired.filter((name) => !holdsData(name));
+  return haveAllCompared ? expired : expired.filter((name) => !awaitsComparison(step, cluster, name));
 }
 
-function awaitsComparison(step: BackupsStep, name: string): boolean {
-  return isBackup(name) && wasInFirstListing(step, { name });
+/** A change file also waits for the backup that replaces it, which may be from before a rollback. */
+function awaitsComparison(step: BackupsStep, cluster: ClusterHistory, name: string): boolean {
+  if (holdsData(name) && wasInFirstListing(step, { name })) return true;
+  const latest = name.endsWith(changesSuffix) ? latestPeriodic(cluster) : undefined;
+  return latest !== undefined && wasInFirstListing(step, latest);
 }
 
-function isBackup(name: string): boolean {
-  return name.endsWith(".balsa");
+function holdsData(name: string): boolean {
+  return name.endsWith(".balsa") || name.endsWith(changesSuffix);
 }

@@ -6,10 +6,12 @@
  */
 
 import { seeSymptom } from "../../base/errors/symptoms.ts";
+import { foldLacked, pendingFold } from "../changes/folding.ts";
+import { expiredChanges } from "../changes/pruning.ts";
 import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
 import { comparePositions } from "../decide/types.ts";
-import type { MemberAssessment } from "../history/assess.ts";
+import type { Assessment, MemberAssessment } from "../history/assess.ts";
 import { latestPeriodic } from "../history/history.ts";
 import {
   applyChange,
@@ -41,6 +43,8 @@ const minuteMs = 60_000;
 const busyShareMax = 0.05;
 /** The quickest of this many backups stands for their cost, so that a slow upload or two cause no pause. */
 const durationsMax = 3;
+/** The least time between two backups that shipping calls for. */
+const shippingPaceMsMin = 5_000;
 
 /** `isMarked` is false while abandoned backups lack their markers. The voter then neither saves nor prunes. */
 export function stepVoter(step: BackupsStep, voter: VoterView, isMarked: boolean): void {
@@ -62,18 +66,27 @@ export function stepVoter(step: BackupsStep, voter: VoterView, isMarked: boolean
   const newestMs = member === null ? null : (latestPeriodic(member.cluster)?.timeMs ?? null);
   if (newestMs !== saving.shownNewestMs) effects.push({ kind: "showNewest", timeMs: newestMs });
   saving.shownNewestMs = newestMs;
-  if (!isMarked || member === null) return;
+  if (!isMarked || assessment === null || member === null) return;
   ensureMarkers(step, Object.values(member.missing).flat());
   for (const backup of member.lacked.filter(({ name }) => !saving.reported.has(name)))
     effects.push({ kind: "log", level: "error", message: `${lackedBackupError(config, backup)}. ${seeSymptom.alarm}` });
   saving.reported = new Set(member.lacked.map(({ name }) => name));
   saveIfDue(step, voter, member);
   limitRecentStates(step, member);
-  const haveAllCompared = ensureAllCompared(step, voter, member);
-  const expired = deletableFiles(step, voter, member, haveAllCompared);
+  foldLacked(step);
+  const candidates = { cluster: member.cluster, expired: expiredFiles(step, assessment, member) };
+  const haveAllCompared = ensureAllCompared(step, voter, candidates);
+  const expired = deletableFiles(step, voter, candidates, haveAllCompared);
   // A store that denies deletions gathers keep-alive files, which all count as expired. Trying each would send a failing
   // request for every file. So only one of them is tried: once its deletion succeeds, the store allows deletions again.
   prune(step, locked ? expired.filter((name) => !name.endsWith(".alive") || name === deniedKeepAlive(step)) : expired);
+}
+
+/** Files go one at a time, so keep-alive files precede the many change files. A pending fold keeps all that it needs. */
+function expiredFiles(step: BackupsStep, assessment: Assessment, member: MemberAssessment): string[] {
+  const fold = pendingFold(step);
+  const needed = new Set(fold === null ? [] : [fold.base, ...fold.files].map(({ name }) => name));
+  return [...member.expired, ...expiredChanges(step, assessment)].filter((name) => !needed.has(name));
 }
 
 /** Gets what the limits of the recent states depend on, and logs once that a limit applies. */
@@ -94,7 +107,8 @@ function saveIfDue(step: BackupsStep, voter: VoterView, member: MemberAssessment
   if (peersOf(situation).some(({ isBackingUp }) => isBackingUp === true)) saving.peerBusyAtMs = nowMs;
   if (saving.savingSinceMs !== null || nowMs < saving.retryAtMs) return;
   const isInterval = isIntervalDue(step, voter, member);
-  const isDue = isNeeded(step, voter, member) || isInterval || isMinuteDue(step, voter, member);
+  const isDue =
+    isNeeded(step, voter, member) || isInterval || isMinuteDue(step, voter, member) || isDueForShipping(step);
   saving.dueAtMs = isDue ? (saving.dueAtMs ?? nowMs) : null;
   if (saving.dueAtMs === null) return;
   // A peer's backup is listed by the time that the peer stops showing it.
@@ -159,6 +173,15 @@ function isMinuteDue(step: BackupsStep, { healthy }: VoterView, member: MemberAs
   return ageMs >= paceMsOf(saving.durationsMs);
 }
 
+function isDueForShipping({ state: { saving, shipping }, nowMs }: BackupsStep): boolean {
+  if (shipping.wants === null) return false;
+  return saving.last === null || nowMs - saving.last.atMs >= shippingPaceMsOf(Math.min(...saving.durationsMs));
+}
+
+function shippingPaceMsOf(durationMs: number): number {
+  return Math.max(shippingPaceMsMin, durationMs / busyShareMax);
+}
+
 /** The time between the backups of each minute. */
 function paceMsOf(durationsMs: readonly number[]): number {
   return durationsMs.length < durationsMax ? minuteMs : Math.max(minuteMs, Math.min(...durationsMs) / busyShareMax);
@@ -186,7 +209,8 @@ export function onSaved(step: BackupsStep, { backup, failure }: Extract<BackupsI
   const atMs = saving.savingSinceMs ?? nowMs;
   saving.savingSinceMs = null;
   if (failure !== null) {
-    saving.retryAtMs = nowMs + Math.min(config.everyMs, listMs);
+    const bridgeMs = state.shipping.wants === "bridge" ? shippingPaceMsOf(nowMs - atMs) : listMs;
+    saving.retryAtMs = nowMs + Math.min(config.everyMs, listMs, bridgeMs);
     return onSaveFailed(step, failure);
   }
   if (backup === null) return;

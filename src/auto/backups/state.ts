@@ -3,6 +3,7 @@
  * The state, inputs and effects of `stepBackups`, which is all that an instance does with its destination.
  */
 
+import { type FoldingState, initialFolding } from "../changes/fold-state.ts";
 import type { BackupFacts, Series } from "../decide/backup-name.ts";
 import type { Lineage, LogPosition, Situation } from "../decide/types.ts";
 import type { Assessment } from "../history/assess.ts";
@@ -41,7 +42,7 @@ export interface BackupsContext {
 }
 
 export interface ShipperView {
-  /** `standIn`: the leader is closing or missing. */
+  /** `standIn`: the leader is missing, or a voter is closing, which may be the leader. */
   readonly role: "leader" | "standIn" | "follower";
   readonly appliedIndex: number;
   readonly revision: number;
@@ -272,6 +273,32 @@ export interface SavingState {
   readonly reportedLimits: Set<string>;
 }
 
+export interface ShippingState {
+  /** Since when the instance has had a role that ships; null while it has none. */
+  sinceMs: number | null;
+  /** The uploads in flight by id: when each started, and the file that it continues. */
+  readonly uploads: Map<number, { readonly atMs: number; readonly after: string }>;
+  lastId: number;
+  /** The earliest start of the next upload, and when the next tick is needed. */
+  nextAtMs: number;
+  dueAtMs: number;
+  /** The uploads that have failed since the last success. */
+  failures: number;
+  loggedFailureAtMs: number;
+  /** The backup whose revision was last requested. */
+  header: { readonly name: string; readonly revision: number | null; readonly retryAtMs: number } | null;
+  /** The end of a chain that no change file can continue. */
+  unreachable: string | null;
+  /** The backup that shipping calls for. It cannot continue without a `bridge`. A `base` shortens the chain. */
+  wants: "bridge" | "base" | null;
+  /** The sizes of the chain's files. */
+  sizes: Map<string, number>;
+  /** The end of the chain that the node was last shown. */
+  shown: string | null;
+  /** Whether too many files are listed to add one. */
+  isFull: boolean;
+}
+
 export interface BackupsState {
   readonly config: BackupsConfig;
   readonly files: FilesState;
@@ -281,6 +308,8 @@ export interface BackupsState {
   start: StartCheck | null;
   run: NodeRun | null;
   readonly saving: SavingState;
+  readonly shipping: ShippingState;
+  readonly folding: FoldingState;
 }
 
 const never = Number.NEGATIVE_INFINITY;
@@ -340,5 +369,25 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       reported: new Set(),
       reportedLimits: new Set(),
     },
+    shipping: initialShipping(),
+    folding: initialFolding(),
+  };
+}
+
+function initialShipping(): ShippingState {
+  return {
+    sinceMs: null,
+    uploads: new Map(),
+    lastId: 0,
+    nextAtMs: never,
+    dueAtMs: Number.POSITIVE_INFINITY,
+    failures: 0,
+    loggedFailureAtMs: never,
+    header: null,
+    unreachable: null,
+    wants: null,
+    sizes: new Map(),
+    shown: null,
+    isFull: false,
   };
 }

@@ -4,6 +4,8 @@
  * (docs/architecture/backups.md).
  */
 
+import { onFolded } from "../changes/folding.ts";
+import { onHeaderRead, onShipped, ship } from "../changes/shipping.ts";
 import { assessmentOf, onAttemptEnded, onListEnded, onListed, onMeasured } from "./files.ts";
 import { noteKeepAlive } from "./keep-alive.ts";
 import { lackedBackupError, twoClustersAlarm } from "./messages.ts";
@@ -24,10 +26,17 @@ export function stepBackups(step: BackupsStep, input: BackupsInput): void {
     if (step.node === null) forgetNode(state);
     finishStart(step);
     const isMarked = ensureAbandonedMarked(step);
+    ship(step, true);
     if (voter === null) state.saving.shownNewestMs = undefined;
     else stepVoter(step, voter, isMarked);
   }
   assessmentOf(state, step);
+}
+
+/** Takes the place of `stepBackups` while the node stops for good. It still acknowledges the requests that are open. */
+export function stepStopping(step: BackupsStep, input: BackupsInput): void {
+  if (input.kind === "tick") ship(step, false);
+  else if (input.kind === "shipped" || input.kind === "headerRead") onInput(step, input);
 }
 
 function forgetNode(state: BackupsState): void {
@@ -56,9 +65,11 @@ function onInput(step: BackupsStep, input: BackupsInput): void {
     case "saved":
       return onSaved(step, input);
     case "shipped":
+      return onShipped(step, input);
     case "headerRead":
+      return onHeaderRead(step, input.name, input.revision);
     case "folded":
-      return;
+      return onFolded(step, input);
   }
 }
 

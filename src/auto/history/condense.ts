@@ -4,6 +4,7 @@
  * in a short time on the app's thread. A hidden file is not deleted, and appears once others have gone.
  */
 
+import { changesSuffix, type NamedChanges, parseChangesName } from "../changes/names.ts";
 import { abandonedSuffix, lateSuffix, type NamedBackup, parseBackupName, seriesOf } from "../decide/backup-name.ts";
 import { comparePositions } from "../decide/types.ts";
 import { type Listing, sortListing } from "./listing.ts";
@@ -23,6 +24,8 @@ export type Sliced<Result> = Generator<void, Result, void>;
 
 export const namesPerSlice = 1_000;
 const supersededDefault = 1_000;
+/** More than the number of files at which shipping stops, so that hiding does not keep it going. */
+const coveredChangesMax = 4_000;
 const hourMs = 3_600_000;
 
 /** A keep-alive file or a periodic backup. A later file of the same writer and period supersedes it. */
@@ -44,8 +47,8 @@ export function* condensedListing(
   const own: string[] = [];
   const others: string[] = [];
   yield* inSlices(files, (file) => (file.startsWith(prefix) ? own : others).push(file));
-  const ownShown = yield* condense(own, periodMs, supersededMax);
-  const othersShown = yield* condense(others, periodMs, supersededMax);
+  const ownShown = yield* condense(yield* withoutOldChanges(own), periodMs, supersededMax);
+  const othersShown = yield* condense(yield* withoutOldChanges(others), periodMs, supersededMax);
   return { ...sortListing([...ownShown, ...othersShown], name, isAlone), hidden: own.length - ownShown.length };
 }
 
@@ -85,6 +88,35 @@ function* condense(names: readonly string[], periodMs: number, supersededMax: nu
     if (timeMs >= fromMs || (backupOf !== null && (needed.has(name) || rolledBack.has(backupOf)))) shown.add(name);
   });
   return [...shown, ...[...latestOfPeriod.values()].map(({ name }) => name)];
+}
+
+/** Hides all but the newest of the change files that a periodic backup covers, unless their cluster was rolled back. */
+function* withoutOldChanges(names: readonly string[]): Sliced<readonly string[]> {
+  if (names.length <= coveredChangesMax || !names.some((name) => name.endsWith(changesSuffix))) return names;
+  const files: NamedChanges[] = [];
+  const bestOfCluster = new Map<string, NamedBackup>();
+  const rolledBack = new Set<string | undefined>();
+  yield* inSlices(names, (name) => {
+    const marked = name.endsWith(abandonedSuffix) ? name.slice(0, -abandonedSuffix.length) : null;
+    if (marked !== null) rolledBack.add((parseChangesName(marked) ?? parseBackupName(marked))?.clusterId);
+    const [file, backup] = [parseChangesName(name), parseBackupName(name)];
+    if (file !== null) files.push(file);
+    if (backup?.final === null && isAhead(backup, bestOfCluster.get(backup.clusterId)))
+      bestOfCluster.set(backup.clusterId, backup);
+  });
+  const covered: NamedChanges[] = [];
+  yield* inSlices(files, (file) => {
+    const best = rolledBack.has(file.clusterId) ? undefined : bestOfCluster.get(file.clusterId);
+    if (best !== undefined && comparePositions(file, best) <= 0) covered.push(file);
+  });
+  const times = new Float64Array(covered.length);
+  yield* inSlices(covered, ({ timeMs }, at) => void (times[at] = timeMs));
+  const fromMs = times.sort().at(-coveredChangesMax) ?? 0;
+  const hidden = new Set<string>();
+  yield* inSlices(covered, ({ name, timeMs }) => void (timeMs < fromMs && hidden.add(name)));
+  const shown: string[] = [];
+  yield* inSlices(names, (name) => void (hidden.has(name) || shown.push(name)));
+  return shown;
 }
 
 function versionOf(name: string, periodMs: number): Version | null {

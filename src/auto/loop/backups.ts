@@ -12,15 +12,17 @@ import {
   uncheckedMarkers,
 } from "../backups/starting.ts";
 import type { BackupsContext, BackupsInput, BackupsState, BackupsStep } from "../backups/state.ts";
-import { stepBackups } from "../backups/step.ts";
+import { stepBackups, stepStopping } from "../backups/step.ts";
+import { peersOf } from "../decide/survey.ts";
+import type { Situation } from "../decide/types.ts";
 import type { Context, LoopState, Step } from "./state.ts";
 import { situationOf } from "./views.ts";
 
-/** Does nothing without the option, or once the node stops for good. */
+/** Does nothing without the option, and only ships once the node stops for good. */
 export function onBackupsInput(step: Step, input: BackupsInput): void {
   const { backups, phase } = step.state;
-  if (backups === null || phase === "loading" || phase === "stopping" || phase === "ended") return;
-  withBackups(step, backups, (inner) => stepBackups(inner, input));
+  if (backups === null || phase === "loading" || phase === "ended") return;
+  withBackups(step, backups, (inner) => (phase === "stopping" ? stepStopping : stepBackups)(inner, input));
 }
 
 /** Whether the node may start now. A node that joins gets all its data from a leader, and so needs no check. */
@@ -47,19 +49,40 @@ export function recordedNode({ node, record: { stage } }: LoopState): BackupsCon
 export function withBackups<Result>(step: Step, state: BackupsState, run: (inner: BackupsStep) => Result): Result {
   const node = recordedNode(step.state);
   const voter = node && voterOf(step.state, step);
+  const situation = situationOf(step.state, step);
   const inner: BackupsStep = {
     state,
     effects: [],
     nowMs: step.nowMs,
-    situation: situationOf(step.state, step),
+    situation,
     node,
     voter,
     election: node && (step.progress?.election ?? null),
-    shipper: null,
+    shipper: node && shipperOf(step.state, step, situation),
   };
   const result = run(inner);
   for (const effect of inner.effects) step.effects.push(effect.kind === "log" ? effect : { kind: "backups", effect });
   return result;
+}
+
+function shipperOf(state: LoopState, { progress }: Context, situation: Situation): BackupsContext["shipper"] {
+  const { node, phase, isHandedOver } = state;
+  if (node === null || progress === null) return null;
+  const { isLeader, appliedIndex, revision, metadataIndex } = progress;
+  if (isLeader) return { role: "leader", appliedIndex, revision, metadataIndex };
+  // A node that stops is no longer observed.
+  const isVoter = phase === "stopping" ? !node.isStandby && !isHandedOver : node.observation.state === "voter";
+  if (!isVoter) return null;
+  const standsIn = !node.observation.hasLeader || isVoterClosing(situation, node.clusterId);
+  return { role: standsIn ? "standIn" : "follower", appliedIndex, revision, metadataIndex };
+}
+
+/** No status shows which voter leads. A closing process may block its event loop at any moment. */
+function isVoterClosing(situation: Situation, clusterId: string): boolean {
+  if (situation.process.mode === "closing") return true;
+  return peersOf(situation).some(
+    ({ mode, node }) => mode === "closing" && node?.clusterId === clusterId && node.state === "voter",
+  );
 }
 
 function voterOf({ node }: LoopState, { progress }: Context): BackupsContext["voter"] {

@@ -144,6 +144,9 @@ export interface Progress {
   readonly term: number;
   readonly appliedIndex: number;
   readonly revision: number;
+  /** An index by which the metadata last changed. */
+  readonly metadataIndex: number;
+  readonly isLeader: boolean;
   readonly election: Election | null;
 }
 

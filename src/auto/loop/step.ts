@@ -101,6 +101,9 @@ function onTick(step: Step): void {
   } else {
     act(step);
   }
+  // An upload that waited for the usual pause would be up to half a second late.
+  const shipAtMs = state.backups?.shipping.dueAtMs ?? nowMs;
+  if (shipAtMs > nowMs) state.dueAtMs = Math.min(state.dueAtMs, shipAtMs);
 }
 
 function onChange(step: Step): void {

@@ -324,6 +324,8 @@ export class Host {
       term: core.state.currentTerm,
       appliedIndex: core.disk.appliedIndex,
       revision: cores.revisionOf(core),
+      metadataIndex: 0,
+      isLeader: core.state.role === "leader",
       election: core.election,
     };
     return { nowMs, wallMs: this.#wallMs, unusedId, progress };

@@ -1,0 +1,53 @@
+/**
+ * @module
+ * Which change files the leader may delete (docs/architecture/continuous-backup.md).
+ */
+
+import type { BackupsStep } from "../backups/state.ts";
+import { abandonedSuffix } from "../decide/backup-name.ts";
+import { comparePositions, type LogPosition } from "../decide/types.ts";
+import type { Assessment } from "../history/assess.ts";
+import { ancestry, type ClusterHistory, type History, latestPeriodic } from "../history/history.ts";
+import { allChanges } from "./chain.ts";
+import { changesSuffix, type NamedChanges } from "./names.ts";
+
+/** While the deletion of this many files fails, no further one is tried. */
+const deniedMax = 3;
+
+/** The files whose writes a listed periodic backup holds, oldest first, and the markers of files that have gone. */
+export function expiredChanges({ state, shipper }: BackupsStep, { history, conflict, member }: Assessment): string[] {
+  if (shipper?.role !== "leader" || member === null || latestPeriodic(member.cluster) === undefined) return [];
+  const { names, attempts } = state.files;
+  const { cluster, successor } = member;
+  const included = includedPositions(history, cluster);
+  const isExpired = (file: NamedChanges): boolean => {
+    const owner = history.clusters.get(file.clusterId);
+    // An operator may still choose another cluster.
+    if (file.clusterId !== cluster.clusterId && (conflict !== null || successor !== undefined)) return false;
+    if (names.has(file.name + abandonedSuffix)) return owner !== undefined && isFolded(file, owner);
+    return reaches(owner && latestPeriodic(owner), file) || reaches(included.get(file.clusterId), file);
+  };
+  const files = allChanges(names).filter(isExpired);
+  const markers = [...names].filter(
+    (name) => name.endsWith(changesSuffix + abandonedSuffix) && !names.has(name.slice(0, -abandonedSuffix.length)),
+  );
+  const expired = [...files.sort((a, b) => a.timeMs - b.timeMs).map(({ name }) => name), ...markers];
+  // Each failure is followed by a listing, and a store that denies deletions gathers thousands of these files.
+  const denied = expired.filter((name) => (attempts.get(name)?.failures ?? 0) > 0);
+  return denied.length < deniedMax ? expired : denied;
+}
+
+/** For each ancestor, the position from which its child has started. */
+function includedPositions(history: History, cluster: ClusterHistory): Map<string, LogPosition> {
+  const parents = ancestry(history, cluster).flatMap(({ origin }) => origin?.parent ?? []);
+  return new Map(parents.map((parent) => [parent.clusterId, parent]));
+}
+
+/** The time keeps a backup from before an earlier rollback from standing for the files of a later one. */
+function isFolded(file: NamedChanges, { abandoned }: ClusterHistory): boolean {
+  return abandoned.some((backup) => backup.final === null && reaches(backup, file) && backup.timeMs >= file.timeMs);
+}
+
+function reaches(end: LogPosition | undefined, file: LogPosition): boolean {
+  return end !== undefined && comparePositions(file, end) <= 0;
+}

@@ -1,0 +1,148 @@
+/**
+ * @module
+ * When a voter uploads a change file (docs/architecture/continuous-backup.md). It keeps no position of its own: each file
+ * starts at the end of the chain in its picture of the destination.
+ */
+
+import { silenceMsOf } from "../backups/attempts.ts";
+import { applyChange, assessmentOf, ensureListedAfter } from "../backups/files.ts";
+import type { BackupsInput, BackupsStep, ShipperView, ShippingState } from "../backups/state.ts";
+import type { NamedBackup } from "../decide/backup-name.ts";
+import { type ClusterHistory, latestPeriodic } from "../history/history.ts";
+import { type Chain, chainFrom, changesOf, endOf } from "./chain.ts";
+
+/** The least time between the starts of two uploads. */
+export const shipMs = 1_000;
+const retryMsMax = 5_000;
+const uploadsMax = 2;
+const logMs = 60_000;
+/** A backup is due once the chain has this many files, or outweighs both its base and this many bytes. */
+const chainFilesMax = 600;
+const chainBytesMin = 16 * 2 ** 20;
+/** While this many files of the cluster are listed, no further one is added. */
+export const listedFilesMax = 3_600;
+
+/** Call it in every tick, after the comparison with the node's log. Unless `mayList`, the last listing has to do. */
+export function ship(step: BackupsStep, mayList: boolean): void {
+  const { state, shipper, nowMs } = step;
+  const { shipping, run } = state;
+  shipping.dueAtMs = Number.POSITIVE_INFINITY;
+  shipping.wants = null;
+  if (shipper === null) forgetNode(shipping);
+  if (state.config.continuous !== true || shipper === null || shipper.role === "follower") {
+    shipping.sinceMs = null;
+    return;
+  }
+  shipping.sinceMs ??= nowMs;
+  shipping.dueAtMs = nowMs < shipping.nextAtMs ? shipping.nextAtMs : nowMs + shipMs / 2;
+  // A listing that starts in the step in which the role begins is recent enough.
+  if (mayList && !ensureListedAfter(step, shipping.sinceMs - 1)) return;
+  const cluster = assessmentOf(state, step)?.member?.cluster;
+  if (cluster === undefined || run?.hasCompared !== true || run.abandoned.length > 0) return;
+  const base = latestPeriodic(cluster);
+  if (base !== undefined) continueChain(step, shipper, cluster, base);
+  // Another voter may be saving the first backup.
+  else if (mayList) ensureListedAfter(step, state.files.listedAtMs + shipMs);
+}
+
+/** The requests of a node that has stopped may never end, and the next node has counters of its own. */
+function forgetNode(shipping: ShippingState): void {
+  shipping.uploads.clear();
+  shipping.shown = null;
+  shipping.unreachable = null;
+  if (shipping.header?.revision === null) shipping.header = null;
+}
+
+function continueChain(step: BackupsStep, shipper: ShipperView, cluster: ClusterHistory, base: NamedBackup): void {
+  const { state, effects, nowMs } = step;
+  const { shipping } = state;
+  const { files } = changesOf(state.files.names, cluster.clusterId);
+  const chain = chainFrom(base, files);
+  const end = endOf(chain);
+  const revision = chain.files.at(-1)?.revision ?? revisionOf(step, base);
+  if (shipping.unreachable === end.name) shipping.wants = "bridge";
+  else if (shipper.role === "leader" && isLong(step, chain)) shipping.wants = "base";
+  if (revision === null || shipper.appliedIndex < end.index) return;
+  if (shipping.shown !== end.name) effects.push({ kind: "showSaved", revision, index: end.index });
+  shipping.shown = end.name;
+  const isChanged = shipper.revision !== revision || shipper.metadataIndex > end.index;
+  if (!isChanged || shipper.appliedIndex === end.index || shipping.wants === "bridge") return;
+  if (!hasRoom(step, files.length) || !mayUpload(shipping, nowMs)) return;
+  const id = ++shipping.lastId;
+  const facts = { line: base.line, generation: cluster.generation, clusterId: cluster.clusterId };
+  effects.push({ kind: "ship", id, afterIndex: end.index, afterRevision: revision, facts });
+  shipping.uploads.set(id, { atMs: nowMs, after: end.name });
+  shipping.nextAtMs = nowMs + shipMs;
+  shipping.dueAtMs = shipping.nextAtMs;
+}
+
+/** A backup's name lacks its revision. Null until the header has been read. */
+function revisionOf(
+  { state: { shipping, saving }, effects, nowMs }: BackupsStep,
+  { name }: NamedBackup,
+): number | null {
+  if (saving.last?.name === name) return saving.last.revision;
+  if (shipping.header?.name !== name || nowMs >= shipping.header.retryAtMs) {
+    shipping.header = { name, revision: null, retryAtMs: Number.POSITIVE_INFINITY };
+    effects.push({ kind: "readHeader", name });
+  }
+  return shipping.header.revision;
+}
+
+/** A listing has no sizes, so only this instance's uploads have a weight. */
+function isLong({ state: { shipping, saving, files } }: BackupsStep, chain: Chain): boolean {
+  const sizes = chain.files.map(({ name }): [string, number] => [name, shipping.sizes.get(name) ?? 0]);
+  shipping.sizes = new Map(sizes);
+  const bytes = sizes.reduce((sum, [, size]) => sum + size, 0);
+  const baseBytes = files.sizes.get(chain.base.name)?.bytes ?? saving.last?.bytes ?? 0;
+  return chain.files.length >= chainFilesMax || bytes > Math.max(baseBytes, chainBytesMin);
+}
+
+function hasRoom({ state: { shipping, config }, effects }: BackupsStep, listed: number): boolean {
+  const isFull = listed >= listedFilesMax;
+  if (isFull && !shipping.isFull) {
+    const message =
+      `continuous backup has stopped, because ${config.location} holds ${listed} change files of this cluster. ` +
+      "It continues once old files can be deleted";
+    effects.push({ kind: "log", level: "error", message });
+  }
+  shipping.isFull = isFull;
+  return !isFull;
+}
+
+/** A silent upload may only be slow, so it continues beside the next one. */
+function mayUpload({ uploads, nextAtMs }: ShippingState, nowMs: number): boolean {
+  const areSilent = [...uploads.values()].every(({ atMs }) => nowMs - atMs >= silenceMsOf(0));
+  return nowMs >= nextAtMs && uploads.size < uploadsMax && areSilent;
+}
+
+export function onShipped(step: BackupsStep, { id, result }: Extract<BackupsInput, { kind: "shipped" }>): void {
+  const { shipping, files } = step.state;
+  const upload = shipping.uploads.get(id);
+  shipping.uploads.delete(id);
+  if (result.kind === "written") {
+    applyChange(files, result.name, "added");
+    if (step.shipper?.role === "leader") shipping.sizes.set(result.name, result.bytes);
+    shipping.failures = 0;
+  }
+  if (upload === undefined) return;
+  if (result.kind === "needsBackup") shipping.unreachable = upload.after;
+  if (result.kind === "failed") onFailed(step, upload.atMs, result.failure);
+}
+
+/** A single failure is not logged: the next file covers its span, and a node that stops causes one. */
+function onFailed({ state: { shipping, config }, effects, nowMs }: BackupsStep, atMs: number, failure: string): void {
+  shipping.nextAtMs = Math.max(shipping.nextAtMs, atMs + Math.min(shipMs * 2 ** shipping.failures, retryMsMax));
+  shipping.failures += 1;
+  if (shipping.failures === 1 || nowMs < shipping.loggedFailureAtMs + logMs) return;
+  shipping.loggedFailureAtMs = nowMs;
+  const message = `the latest changes could not be saved in ${config.location}: ${failure}`;
+  effects.push({ kind: "log", level: "error", message });
+}
+
+/** A backup whose header cannot be read may be damaged. So another one is saved, unless a retry succeeds first. */
+export function onHeaderRead({ state: { shipping }, nowMs }: BackupsStep, name: string, revision: number | null): void {
+  if (shipping.header?.name !== name) return;
+  shipping.header = { name, revision, retryAtMs: revision === null ? nowMs + retryMsMax : Number.POSITIVE_INFINITY };
+  shipping.unreachable = revision === null ? name : null;
+}
