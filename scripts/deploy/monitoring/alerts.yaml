@@ -96,6 +96,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has no backup from the last 25 hours. Read the node's log."
+      # BalsaAlarm warns first. Only the leader exports the series.
+      - alert: BalsaBackupLag
+        expr: max by (job) (balsa_backup_lag_seconds) > 10
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Recent changes are not backed up. Read the leader's log, and check the backup destination."
+          runbook: 'docs/operate/symptoms.md, "An alarm"'
       - alert: BalsaCertificateExpires
         expr: balsa_certificate_expiry_time_seconds - time() < 14 * 86400
         labels: { severity: warning }

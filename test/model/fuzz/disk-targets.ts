@@ -9,6 +9,7 @@ import { encodeChunk } from "../../../src/kv/rows/history.ts";
 import { leaseKey } from "../../../src/kv/rows/keys.ts";
 import { decodeBatchRow, decodeMeta, emptyMeta, encodeBatchRow, encodeMeta } from "../../../src/kv/rows/meta.ts";
 import { decodeRecord, encodeDeleted, encodeValue } from "../../../src/kv/rows/record.ts";
+import { ChangesEncoder } from "../../../src/storage/backup/changes-format.ts";
 import { BackupEncoder } from "../../../src/storage/backup/chunks.ts";
 import { formatVersions } from "../../../src/storage/backup/format.ts";
 import { findFault, firstLink, openRecord, sealRecord } from "../../../src/storage/log/record.ts";
@@ -157,6 +158,27 @@ async function readSegment(bytes: Uint8Array): Promise<unknown> {
 }
 
 /** A complete backup with two keys, a lease and a cache group. */
+export function sampleChanges(): Uint8Array {
+  const encoder = new ChangesEncoder();
+  return Buffer.concat([
+    encoder.head({
+      ...{ clusterId: "c1", revision: 9, time: "2026-01-01T00:00:00.000Z", appliedIndex: 12, keepsTtls: true },
+      ...{ appliedTerm: 2, stateHash: 77, afterIndex: 4, afterRevision: 2 },
+    }),
+    encoder.keys([
+      { key: Buffer.from("deleted"), value: null },
+      { ...record, key },
+      { ...record, key: Buffer.from("other"), leaseId: 0, expiresAt: 2 ** 40 },
+    ]),
+    encoder.leases([
+      { leaseId: 128, ttlMs: 5_000, implicit: true, remainingMs: 70 },
+      { leaseId: -1n, ttlMs: 5_000, implicit: false },
+    ]),
+    encoder.metadata([{ space: "caches", name: Buffer.from("group"), value: Buffer.from("settings") }]),
+    encoder.end(),
+  ]);
+}
+
 export function sampleBackup(): Uint8Array {
   const encoder = new BackupEncoder();
   const header = { clusterId: "c1", revision: 9, time: "2026-01-01T00:00:00.000Z", appliedIndex: 12 };

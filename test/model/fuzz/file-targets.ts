@@ -1,15 +1,17 @@
 /**
  * @module
- * Fuzz targets that read a file by name: snapshots, backups, LevelDB tables, and a directory's identity.
+ * Fuzz targets that read a file by name: snapshots, backups, change files, LevelDB tables, and a directory's identity.
  */
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { isMainThread } from "node:worker_threads";
 import { Level } from "level";
 import { emptyMeta } from "../../../src/kv/rows/meta.ts";
 import { type BackupBlock, readBackup } from "../../../src/storage/backup/backup-file.ts";
+import { type ChangesBlock, ChangesFile } from "../../../src/storage/backup/changes-file.ts";
 import { openDataDirectory, writeIdentity } from "../../../src/storage/directory/data-directory.ts";
 import { PeerRecordFile } from "../../../src/storage/directory/peer-record-file.ts";
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
@@ -19,7 +21,7 @@ import { stateDatabaseOptions } from "../../../src/storage/state/generation.ts";
 import { inspectTable } from "../../../src/storage/state/verify/table-file.ts";
 import { MemoryStateStorage } from "../../support/memory-state-storage.ts";
 import { snapshotAt } from "../../unit/storage/log/fixtures.ts";
-import { sampleBackup } from "./disk-targets.ts";
+import { sampleBackup, sampleChanges } from "./disk-targets.ts";
 import { rejected, type Target } from "./target.ts";
 
 /**
@@ -60,6 +62,22 @@ export const fileTargets: readonly Target[] = [
     },
     isSealed: true,
     isSlow: true,
+  },
+  {
+    name: "change files",
+    valid: [sampleChanges()],
+    read: async (bytes) => {
+      const blocks: ChangesBlock[] = [];
+      try {
+        const changes = await ChangesFile.open({ name: "file", read: () => Readable.from([bytes]) });
+        for await (const block of changes.blocks()) blocks.push(block);
+        return [changes.header, blocks];
+      } catch (error) {
+        if (error instanceof Error && error.name === "BackupFormatError") return rejected;
+        throw error;
+      }
+    },
+    isSealed: true,
   },
   {
     name: "tables of LevelDB",

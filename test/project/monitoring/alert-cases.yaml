@@ -197,6 +197,22 @@ tests:
               summary: "n1 has no backup from the last 25 hours. Read the node's log."
   - interval: 1m
     input_series:
+      - series: 'balsa_backup_lag_seconds{job="balsa-good",instance="n1"}'
+        values: 1x28 15 75
+      - series: 'balsa_backup_lag_seconds{job="balsa",instance="n1"}'
+        values: 0+60x27 stale
+      - series: 'balsa_backup_lag_seconds{job="balsa",instance="n2"}'
+        values: _x28 20+60x2
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaBackupLag
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: critical }
+            exp_annotations:
+              summary: "Recent changes are not backed up. Read the leader's log, and check the backup destination."
+              runbook: 'docs/operate/symptoms.md, "An alarm"'
+  - interval: 1m
+    input_series:
       - series: 'balsa_certificate_expiry_time_seconds{job="balsa-good",instance="n1",port="peer"}'
         values: 1300000x30
       - series: 'balsa_certificate_expiry_time_seconds{job="balsa",instance="n1",port="peer"}'

@@ -197,16 +197,20 @@ describe("change files", () => {
       await expectFoldsToState(chain);
     });
 
-    it("keeps more leases than it sorts in memory", async () => {
-      const ids = Array.from({ length: 34_000 }, (_, at) => 1 + ((at * 7_919) % 34_000));
-      for (const [at, leaseId] of ids.entries()) {
-        apply({ kind: "leaseGrant", ttlMs: 5_000, leaseId });
-        put(`key/${at}`, "", leaseId);
-      }
-      expect(await files.fold(base, [await changes(base)])).to.include({ kind: "folded" });
-      const folded = (await contentOf(files.output)).leases.map(({ leaseId }) => leaseId);
-      expect(folded.join()).to.equal(ids.toSorted((one, other) => one - other).join());
-    }).timeout(120_000);
+    for (const [count, title] of [
+      [600, "keeps several blocks of leases"],
+      [34_000, "keeps more leases than it sorts in memory @slow"],
+    ] as const)
+      it(title, async () => {
+        const ids = Array.from({ length: count }, (_, at) => 1 + ((at * 7_919) % count));
+        for (const [at, leaseId] of ids.entries()) {
+          apply({ kind: "leaseGrant", ttlMs: 5_000, leaseId });
+          put(`key/${at}`, "", leaseId);
+        }
+        expect(await files.fold(base, [await changes(base)])).to.include({ kind: "folded" });
+        const folded = (await contentOf(files.output)).leases.map(({ leaseId }) => leaseId);
+        expect(folded.join()).to.equal(ids.toSorted((one, other) => one - other).join());
+      }).timeout(120_000);
 
     it("takes its time from the last file", async () => {
       const header = { ...(await headerOf(await sample())), time: "2020-01-02T03:04:05.000Z" };
