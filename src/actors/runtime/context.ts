@@ -3,10 +3,10 @@
  * What an actor receives when its thread starts.
  */
 
+import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
-import type { ChangesRequest, ChangesResult } from "../../storage/backup/changes-format.ts";
 import type { Channel } from "./channel.ts";
 import type { SharedCounters } from "./shared-counters.ts";
 

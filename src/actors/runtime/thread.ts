@@ -4,11 +4,11 @@
  */
 
 import { isMainThread, type MessagePort, type Worker, workerData } from "node:worker_threads";
+import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
 import { codeOf, isError } from "../../base/errors/caught.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
-import type { ChangesRequest, ChangesResult } from "../../storage/backup/changes-format.ts";
 import type { BufferGrowth } from "./buffer-collection.ts";
 import type {
   ActorName,

@@ -8,11 +8,11 @@ import { MessageChannel, type MessagePort, type ResourceLimits, Worker } from "n
 import { expose, type Remote, wrap } from "comlink";
 import { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
+import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
 import { shareLookups } from "../../base/dns/lookup.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
-import type { ChangesRequest, ChangesResult } from "../../storage/backup/changes-format.ts";
 import type { BufferGrowth } from "./buffer-collection.ts";
 import type { Channel } from "./channel.ts";
 import {

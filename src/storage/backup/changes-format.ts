@@ -1,7 +1,7 @@
 /**
  * @module
- * The format of a change file, and the request for one. The file holds the keys that have changed since a revision, as
- * of one read view. It advances any state of its cluster from `afterIndex` on to its own.
+ * The format of a change file, which holds the keys that have changed since a revision, as of one read view.
+ * It advances any state of its cluster from `afterIndex` on to its own.
  *
  * | part | |
  * |---|---|
@@ -21,33 +21,14 @@
  */
 
 import { createHash } from "node:crypto";
+import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
 import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { itemToWire } from "../../kv/result-fields.ts";
 import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import { encodeBlock, leaseToWire, metadataItemToWire } from "./chunks.ts";
 import { type BackupHeader, type BackupKey, type BackupLease, blockKinds } from "./format.ts";
 
-export interface ChangesRequest {
-  /** The log index and the revision of the state that the file continues. */
-  readonly afterIndex: number;
-  readonly afterRevision: number;
-  readonly withTokens: boolean;
-}
-
-export type ChangesResult =
-  | {
-      readonly kind: "file";
-      readonly clusterId: string;
-      /** The term and index of the last entry that the file includes. */
-      readonly term: number;
-      readonly index: number;
-      readonly revision: number;
-      readonly bytes: Uint8Array;
-    }
-  /** The node has applied nothing beyond `afterIndex`, or its state was replaced during the read. */
-  | { readonly kind: "behind" }
-  /** The history does not reach `afterRevision`, or the changes are too large. */
-  | { readonly kind: "needsBackup" };
+export type { ChangesRequest, ChangesResult };
 
 export interface ChangesHeader extends BackupHeader, Pick<ChangesRequest, "afterIndex" | "afterRevision"> {
   readonly appliedTerm: number;

@@ -33,8 +33,7 @@ export interface ChangesSource {
   readonly pause: () => Promise<void>;
 }
 
-const historyBytesPerStep = 1024 * 1024;
-const encodedBytesPerStep = 256 * 1024;
+const bytesPerStep = 256 * 1024;
 const leasesPerStep = 256;
 /** What a key counts beside its own bytes until its record is read: about its cost on the heap. */
 const keyOverheadBytes = 64;
@@ -56,7 +55,7 @@ export async function encodeChanges(
     for await (const chunk of chunksOf(view, request, source)) {
       chunks.push(chunk);
       bytes += chunk.length;
-      if (bytes < encodedBytesPerStep) continue;
+      if (bytes < bytesPerStep) continue;
       bytes = 0;
       await source.pause();
     }
@@ -116,7 +115,7 @@ async function readRecords(view: ReadView, after: number, source: ChangesSource)
   const records = new Records();
   let bytes = 0;
   for (let position = afterRevision(after); ; await source.pause()) {
-    const read = await view.changes({ after: position, ranges: null, isWanted, bytesMax: historyBytesPerStep });
+    const read = await view.changes({ after: position, ranges: null, isWanted, bytesMax: bytesPerStep });
     for (const { key, record, revision } of read.changes) {
       bytes += key.length + recordHeaderBytes + (record?.value.length ?? 0);
       if (bytes > source.bytesMax) throw new TooLargeError();
