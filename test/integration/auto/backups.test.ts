@@ -6,38 +6,13 @@ import { pipeline } from "node:stream/promises";
 import { expect } from "chai";
 import { formatBackupName, rankBackups, seriesOf, tagOf } from "../../../src/auto/decide/backup-name.ts";
 import { newSecret, secretCaPem } from "../../../src/base/tls/secret-credentials.ts";
-import type { AutoInstance, BackupStore } from "../../../src/index.ts";
+import type { AutoInstance } from "../../../src/index.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
 import { BackupEncoder } from "../../../src/storage/backup/chunks.ts";
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
 import { Instances } from "../../support/cluster/instances.ts";
+import { MemoryStore } from "../../support/cluster/memory-store.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
-
-/** A store in memory that can be made unreachable. */
-class MemoryStore implements BackupStore {
-  readonly location = "memory";
-  readonly files = new Map<string, Buffer>();
-  isReachable = true;
-
-  async *list(): AsyncIterable<string> {
-    if (!this.isReachable) throw new Error("the store is down");
-    yield* [...this.files.keys()];
-  }
-
-  async *read(name: string): AsyncIterable<Uint8Array> {
-    yield this.files.get(name) ?? expect.fail(`${name} is missing`);
-  }
-
-  async write(name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const parts: Uint8Array[] = [];
-    for await (const chunk of chunks) parts.push(chunk);
-    this.files.set(name, Buffer.concat(parts));
-  }
-
-  async delete(name: string): Promise<void> {
-    this.files.delete(name);
-  }
-}
 
 describe("the backups of auto", function () {
   this.timeout(180_000);
