@@ -148,12 +148,12 @@ describe("auto without peers", () => {
       const continuous = { BALSA_BACKUP_CONTINUOUS: "true" };
       const env = { ...backupVariables, ...continuous };
       expect(knownVariables).to.include.members(Object.keys(continuous));
-      expect((await complete(env)).backups).to.include({ continuous: true });
-      expect((await complete(env, { backups: { continuous: false } })).backups).to.not.have.property("continuous");
       expect(await errorOf(env, { backups: { restore: false } })).to.include("needs backups.restore");
       expect(await errorOf(continuous)).to.include("needs backups.restore");
       expect(await errorOf(env, { backups: { continuous: "yes" } })).to.include("backups.continuous is");
       expect(await errorOf({ ...env, BALSA_BACKUP_CONTINUOUS: "yes" })).to.match(/^BALSA_BACKUP_CONTINUOUS /);
+      expect((await complete(env)).backups).to.include({ continuous: true });
+      expect((await complete(env, { backups: { continuous: false } })).backups).to.not.have.property("continuous");
       expect((await complete({}, { backups: { restore: true, continuous: true } })).skipsBackups).to.equal(true);
     });
 
