@@ -43,7 +43,9 @@ export function onListed(files: FilesState, { names, ...listing }: Listing, nowM
   files.listedAtMs = nowMs;
   files.firstListedAtMs ??= nowMs;
   files.listing = listing;
-  files.names = new Set(names);
+  // The same set, so that its change files are not parsed again (changes/chain.ts).
+  files.names.clear();
+  for (const name of names) files.names.add(name);
   files.assessed = null;
   onListEnded(files, null, nowMs);
   for (const [name, change] of files.changes) applyChange(files, name, change);

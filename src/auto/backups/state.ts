@@ -147,7 +147,7 @@ export interface BackupsStep extends BackupsContext {
 export interface FilesState {
   /** The last listing, and the files of its series with the instance's own changes since. */
   listing: Omit<Listing, "names"> | null;
-  names: Set<string>;
+  readonly names: Set<string>;
   /** When that listing started and ended. */
   listedFromMs: number;
   listedAtMs: number;

@@ -5,7 +5,7 @@
 
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { comparePositions, type LogPosition } from "../decide/types.ts";
-import { changesSuffix, type NamedChanges, parseChangesName } from "./names.ts";
+import { type NamedChanges, parseChangesName } from "./names.ts";
 
 export interface Chain {
   readonly base: NamedBackup;
@@ -15,30 +15,51 @@ export interface Chain {
 
 /** Both lists have the least advanced file first. */
 export interface ClusterChanges {
-  readonly files: NamedChanges[];
+  readonly files: readonly NamedChanges[];
   /** Further files, from before all the cluster's disks were rolled back. */
-  readonly abandoned: NamedChanges[];
+  readonly abandoned: readonly NamedChanges[];
 }
 
-/** Every step reads the same set of names, which may hold thousands of change files. */
-const parsed = new WeakMap<ReadonlySet<string>, ReadonlyMap<string, NamedChanges | null>>();
+interface Reading {
+  /** The names at that time, which show whether it is outdated. */
+  readonly names: readonly string[];
+  readonly byName: ReadonlyMap<string, NamedChanges>;
+  readonly files: readonly NamedChanges[];
+  readonly byCluster: Map<string, ClusterChanges>;
+}
+
+/** Each step reads the same set several times, and the set may hold thousands of change files. */
+const readings = new WeakMap<ReadonlySet<string>, Reading>();
+
+function readingOf(set: ReadonlySet<string>): Reading {
+  const names = [...set];
+  const last = readings.get(set);
+  if (last?.names.length === names.length && last.names.every((name, at) => name === names[at])) return last;
+  const byName = new Map<string, NamedChanges>();
+  for (const name of names) {
+    const file = last?.byName.get(name) ?? parseChangesName(name);
+    if (file !== null) byName.set(name, file);
+  }
+  const reading = { names, byName, files: [...byName.values()].sort(byPosition), byCluster: new Map() };
+  readings.set(set, reading);
+  return reading;
+}
 
 export function changesOf(names: ReadonlySet<string>, clusterId: string): ClusterChanges {
-  const changes: ClusterChanges = { files: [], abandoned: [] };
-  for (const file of allChanges(names))
-    if (file.clusterId === clusterId)
-      (names.has(file.name + abandonedSuffix) ? changes.abandoned : changes.files).push(file);
-  return { files: changes.files.sort(byPosition), abandoned: changes.abandoned.sort(byPosition) };
+  const { files: all, byCluster } = readingOf(names);
+  const known = byCluster.get(clusterId);
+  if (known !== undefined) return known;
+  const files: NamedChanges[] = [];
+  const abandoned: NamedChanges[] = [];
+  for (const file of all)
+    if (file.clusterId === clusterId) (names.has(file.name + abandonedSuffix) ? abandoned : files).push(file);
+  byCluster.set(clusterId, { files, abandoned });
+  return { files, abandoned };
 }
 
-/** The change files of all clusters, in no particular order. */
-export function allChanges(names: ReadonlySet<string>): NamedChanges[] {
-  const known = parsed.get(names);
-  const files = new Map<string, NamedChanges | null>();
-  for (const name of names)
-    if (name.endsWith(changesSuffix)) files.set(name, known?.get(name) ?? parseChangesName(name));
-  parsed.set(names, files);
-  return [...files.values()].filter((file) => file !== null);
+/** The change files of all clusters. */
+export function allChanges(names: ReadonlySet<string>): readonly NamedChanges[] {
+  return readingOf(names).files;
 }
 
 /** Each file of the chain is the one that reaches furthest from the end so far. So the order of `files` does not matter. */

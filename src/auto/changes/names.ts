@@ -43,7 +43,7 @@ export function parseChangesName(name: string): NamedChanges | null {
 }
 
 /** The name of the periodic backup that results from folding a chain which ends in this file. */
-export function foldNameOf(file: NamedChanges): string {
+export function foldNameOf(file: Pick<NamedChanges, "name">): string {
   return file.name.replace(endPattern, backupSuffix);
 }
 

@@ -12,7 +12,7 @@ import { autoBugs, find } from "./planted.ts";
 import { simulate } from "./simulation.ts";
 
 const usage = `Usage: npm run sim:auto -- [--seed FIRST] [--seeds COUNT] [--founding-only | --deploys | --fleets | --late]
-                           [--trace] [--planted [--only TEXT]]
+                           [--continuous on|off] [--trace] [--planted [--only TEXT]]
 
   --seed           the first seed (default 1)
   --seeds          how many seeds to run (default 1000; with --planted, 50000 for each bug of the foundings)
@@ -20,6 +20,7 @@ const usage = `Usage: npm run sim:auto -- [--seed FIRST] [--seeds COUNT] [--foun
   --deploys        simulate whole deploys instead of foundings under faults
   --fleets         simulate several fleets that share a destination for backups
   --late           simulate deploys whose newcomers are too late for the hand-over
+  --continuous     with --fleets or --late: turn continuous backup on or off (default: on in half of the seeds)
   --trace          print the events of one seed
   --planted        plant each bug, and print the first seed that finds it
   --only           only the bugs whose names contain this text`;
@@ -32,6 +33,7 @@ const { values } = parseArgs({
     deploys: { type: "boolean", default: false },
     fleets: { type: "boolean", default: false },
     late: { type: "boolean", default: false },
+    continuous: { type: "string" },
     trace: { type: "boolean", default: false },
     planted: { type: "boolean", default: false },
     only: { type: "string", default: "" },
@@ -81,18 +83,23 @@ const first = Number(values.seed);
 const count = values.trace
   ? 1
   : Number(values.seeds ?? (values.planted && !values.deploys && !values.fleets && !values.late ? 50_000 : 1_000));
-if (values.help || !Number.isSafeInteger(first) || !Number.isSafeInteger(count) || count < 1) {
+const fleets = {
+  traces: values.trace,
+  continuous: values.continuous === undefined ? undefined : values.continuous === "on",
+};
+const isSwitch = ["on", "off", undefined].includes(values.continuous);
+if (values.help || !isSwitch || !Number.isSafeInteger(first) || !Number.isSafeInteger(count) || count < 1) {
   print(usage);
   process.exitCode = values.help ? 0 : 2;
 } else if (values.late) {
   const campaign = { first, count, print };
   const hasPassed = values.planted
     ? await findBugs(campaign, values.only, lateBugs, findLateBug)
-    : runFleets(campaign, values.trace, simulateLateDeploy);
+    : runFleets(campaign, fleets, simulateLateDeploy);
   process.exitCode = hasPassed ? 0 : 1;
 } else if (values.fleets) {
   const campaign = { first, count, print };
-  const hasPassed = values.planted ? await findFleetsBugs(campaign, values.only) : runFleets(campaign, values.trace);
+  const hasPassed = values.planted ? await findFleetsBugs(campaign, values.only) : runFleets(campaign, fleets);
   process.exitCode = hasPassed ? 0 : 1;
 } else if (values.deploys) {
   const campaign = { first, count, print };

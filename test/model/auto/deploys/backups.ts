@@ -12,6 +12,7 @@ import type { LogPosition } from "../../../../src/auto/decide/types.ts";
 import { type FinalOutcome, msUntilKill, type StopTime } from "../../../../src/auto/hand-over/ending.ts";
 import { condensedListing } from "../../../../src/auto/history/condense.ts";
 import type { Listing } from "../../../../src/auto/history/listing.ts";
+import { type ChangesHost, fold, ship } from "./changes.ts";
 import type { Core } from "./cores.ts";
 import type { Contents, Sender, StoredBackup } from "./store.ts";
 import { type Destination, type Disk, epochMs, pause, type Work, type World } from "./world.ts";
@@ -28,11 +29,13 @@ export class SimBackups {
   readonly #disk: Disk;
   readonly #step: (input: BackupsInput) => void;
   readonly #loop: Sender;
+  readonly #shipping: Sender;
   #download: Sender;
+  #fold: Sender;
   readonly #senders: Sender[] = [];
 
   constructor(world: World, destination: Destination, disk: Disk, step: (input: BackupsInput) => void) {
-    const { isAlone, everyMs, hasInterval, keep, recentBytes } = destination.plan;
+    const { isAlone, everyMs, hasInterval, keep, recentBytes, continuous } = destination.plan;
     const series = seriesOf("app", isAlone);
     const place = { location: "the bucket", commandTarget: "s3://bucket" };
     this.config = {
@@ -45,13 +48,16 @@ export class SimBackups {
       keep,
       recentBytes,
       restore: true,
+      continuous,
     };
     this.#world = world;
     this.#destination = destination;
     this.#disk = disk;
     this.#step = step;
     this.#loop = this.#newSender();
+    this.#shipping = this.#newSender();
     this.#download = this.#newSender();
+    this.#fold = this.#newSender();
   }
 
   get wallMs(): number {
@@ -59,10 +65,13 @@ export class SimBackups {
     return epochMs + this.#world.nowMs + store.skippedMs + plan.skewMs;
   }
 
-  /** Ends the loop's requests. */
+  /** Ends the loop's requests, except for shipping. */
   stop(): void {
-    this.#loop.isAborted = true;
-    this.#download.isAborted = true;
+    for (const sender of [this.#loop, this.#download, this.#fold]) sender.isAborted = true;
+  }
+
+  endShipping(): void {
+    this.#shipping.isAborted = true;
   }
 
   /** Ends all requests so far, because their thread has stopped. */
@@ -92,6 +101,7 @@ export class SimBackups {
         return this.#fetch(effect.name, (failure) => step({ ...effect, kind: "fetched", failure }));
       case "discard":
         this.#download.isAborted = true;
+        this.#fold.isAborted = true;
         this.#disk.download = null;
         return;
       case "save": {
@@ -101,7 +111,7 @@ export class SimBackups {
           ...file.position,
           clusterId: effect.facts.clusterId,
           name: file.name,
-          revision: file.contents.writes.size,
+          revision: file.contents.revision,
           bytes: 1,
         };
         return store.write(this.#loop, file.name, file.contents, (failure) =>
@@ -112,13 +122,31 @@ export class SimBackups {
         return store.read(this.#loop, effect.name, (backup) =>
           step({ ...effect, kind: "measured", bytes: typeof backup === "string" ? null : 1 }),
         );
-      case "showNewest":
       case "ship":
+        return ship(this.#changesHost, this.#shipping, core, effect);
       case "readHeader":
-      case "showSaved":
+        return store.read(this.#shipping, effect.name, (backup) =>
+          step({ ...effect, kind: "headerRead", revision: typeof backup === "string" ? null : backup.revision }),
+        );
       case "fold":
+        this.#fold.isAborted = true;
+        this.#fold = this.#newSender();
+        return fold(this.#changesHost, this.#fold, effect);
+      case "showNewest":
+      case "showSaved":
         return;
     }
+  }
+
+  get #changesHost(): ChangesHost {
+    return {
+      world: this.#world,
+      destination: this.#destination,
+      series: this.config.series,
+      wallMs: () => this.wallMs,
+      contentsOf: (core) => this.#contents(core, this.#world.cores.writesOf(core), null),
+      step: this.#step,
+    };
   }
 
   /** The backup that a founding starts from, or why it cannot be fetched. */
@@ -249,13 +277,16 @@ export class SimBackups {
     if (leader === undefined || core?.alive !== true) return null;
     const position = { term: leader.state.currentTerm, index: leader.disk.appliedIndex };
     const name = formatBackupName(this.config.series, { ...facts, ...position, timeMs: this.wallMs, final: null });
-    return { name, position, contents: this.#contents(core, cores.writesOf(leader), null) };
+    const contents = { ...this.#contents(core, cores.writesOf(leader), null), revision: cores.revisionOf(leader) };
+    return { name, position, contents };
   }
 
-  #contents({ clusterId, lastConfiguration }: Core, writes: ReadonlySet<string>, finalOf: string | null): Contents {
+  #contents(core: Core, writes: ReadonlySet<string>, finalOf: string | null): Contents {
+    const { clusterId, lastConfiguration } = core;
     const { isAlone, skewMs } = this.#destination.plan;
     const times = { madeAtMs: this.#world.nowMs, wallMs: this.wallMs - skewMs };
-    return { clusterId, isAlone, writes, ...times, finalOf, voters: lastConfiguration.voters };
+    const revision = this.#world.cores.revisionOf(core);
+    return { clusterId, isAlone, writes, revision, ...times, finalOf, voters: lastConfiguration.voters };
   }
 
   #fetch(name: string, onEnd: (failure: string | null) => void): void {

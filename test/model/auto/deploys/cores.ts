@@ -30,6 +30,8 @@ export class Core extends CoreNode {
   /** When it last had nearly all that its leader has committed. */
   freshAtMs: number = -Infinity;
   startedAtMs = 0;
+  /** Its applied index at that time. The metadata counts as changed by then. */
+  startedAtIndex = 0;
   /** When it last ran without knowing a leader. */
   leaderlessAtMs = 0;
   /** The first that it has won since it started. */
@@ -40,6 +42,11 @@ export class Core extends CoreNode {
   get storedEnd(): LogPosition {
     const { entries, startTerm, startIndex } = this.disk;
     return { term: entries.at(-1)?.term ?? startTerm, index: startIndex + entries.length };
+  }
+
+  get appliedEnd(): LogPosition {
+    const { entries, startTerm, startIndex, appliedIndex } = this.disk;
+    return { term: entries[appliedIndex - startIndex - 1]?.term ?? startTerm, index: appliedIndex };
   }
 
   get unapplied(): Entry[] {
@@ -118,6 +125,12 @@ export class Cores {
     return writes;
   }
 
+  writesAfter({ disk }: Core, revision: number): string[] {
+    return disk.applied.flatMap((entry) =>
+      entry.kind === "command" && entry.index > revision ? writeIn(entry.command) : [],
+    );
+  }
+
   /** Changes with every applied write. */
   revisionOf({ disk }: Core): number {
     return disk.applied.findLast(({ kind }) => kind === "command")?.index ?? 0;
@@ -135,6 +148,7 @@ export class Cores {
   start(core: Core): void {
     core.startedAtMs = this.#nowMs;
     core.restart();
+    core.startedAtIndex = core.disk.appliedIndex;
     core.proposed.clear();
     core.election = null;
     core.freshAtMs = -Infinity;

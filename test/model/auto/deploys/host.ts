@@ -202,6 +202,10 @@ export class Host {
     return this.#world.nowMs < this.#blockedUntilMs;
   }
 
+  get hasEventLoop(): boolean {
+    return this.phase === "running" && !this.isPaused && !this.isBlocked;
+  }
+
   /** A synchronous call of the app. The node's threads continue. */
   block(ms: number): void {
     this.#world.log(`${this.address} blocks its event loop for ${ms} ms`);
@@ -324,7 +328,7 @@ export class Host {
       term: core.state.currentTerm,
       appliedIndex: core.disk.appliedIndex,
       revision: cores.revisionOf(core),
-      metadataIndex: 0,
+      metadataIndex: core.startedAtIndex,
       isLeader: core.state.role === "leader",
       election: core.election,
     };
@@ -505,6 +509,7 @@ export class Host {
   #onLoopEnded(): void {
     const { result } = this.state;
     if (result !== null && "error" in result) throw result.error;
+    this.#backups?.endShipping();
     this.phase = "idle";
     this.#work = this.#idle();
   }

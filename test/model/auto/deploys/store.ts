@@ -5,11 +5,14 @@
 
 import type { Random } from "../../../../scripts/stage/random.ts";
 
-/** What a backup really holds, whatever its name claims. */
+/** What a backup or a change file really holds, whatever its name claims. */
 export interface Contents {
   readonly clusterId: string;
   readonly isAlone: boolean;
   readonly writes: ReadonlySet<string>;
+  readonly revision: number;
+  /** A change file has only these writes. `writes` is then the whole state that it was made from. */
+  readonly changed?: readonly string[] | undefined;
   readonly madeAtMs: number;
   /** The same time by a wall clock without an error. */
   readonly wallMs: number;
@@ -69,6 +72,7 @@ interface Episode {
 }
 
 const timeoutMs = 120_000;
+export const damagedText = "it is damaged";
 
 export class Store {
   readonly plan: StorePlan;
@@ -76,6 +80,7 @@ export class Store {
   readonly files: Map<string, StoredBackup | null> = new Map();
   /** Every backup that has ever arrived. */
   readonly arrived: StoredBackup[] = [];
+  readonly arrivedChanges: StoredBackup[] = [];
   /** The latest backup that each sender has started to upload. */
   readonly #uploads = new Map<Sender, Contents>();
   /** The names of the backups that fail their verification. */
@@ -97,6 +102,14 @@ export class Store {
   }
 
   get backups(): StoredBackup[] {
+    return this.#stored.filter(({ changed }) => changed === undefined);
+  }
+
+  get changes(): StoredBackup[] {
+    return this.#stored.filter(({ changed }) => changed !== undefined);
+  }
+
+  get #stored(): StoredBackup[] {
     return [...this.files.values()].filter((file) => file !== null);
   }
 
@@ -150,7 +163,7 @@ export class Store {
       return null;
     };
     this.#send(sender, false, apply, (failure) =>
-      reply(failure ?? (this.damaged.has(name) ? "it is damaged" : (backup ?? "there is no such file"))),
+      reply(failure ?? (this.damaged.has(name) ? damagedText : (backup ?? "there is no such file"))),
     );
   }
 
@@ -162,6 +175,12 @@ export class Store {
     };
     if (contents !== null) this.#uploads.set(sender, contents);
     this.#send(sender, contents !== null, apply, reply);
+  }
+
+  /** Replies in the next tick, without a request. */
+  later(sender: Sender, reply: () => void): void {
+    const times = { sentAtMs: this.#nowMs, applyAtMs: this.#nowMs, replyAtMs: this.#nowMs };
+    this.#requests.push({ sender, outlivesSender: false, apply: null, failure: null, ...times, reply });
   }
 
   /** `onDeleted` gets the backup just after it has gone. */
@@ -180,7 +199,7 @@ export class Store {
 
   add(name: string, contents: Contents | null): void {
     const backup = contents && { ...contents, name, arrivedAtMs: this.#nowMs };
-    if (backup !== null) this.arrived.push(backup);
+    if (backup !== null) (backup.changed === undefined ? this.arrived : this.arrivedChanges).push(backup);
     if (!name.endsWith(".alive")) this.#log(`the store has ${name}`);
     this.files.set(name, backup);
   }

@@ -23,6 +23,8 @@ export interface Peer {
   /** Null unless its node runs. */
   readonly core: Core | null;
   readonly secret: number;
+  /** False while its process is paused, is blocked, or exits. */
+  readonly hasEventLoop: boolean;
   wake(): void;
 }
 
@@ -42,6 +44,9 @@ export interface BackupPlan {
   readonly keep: number;
   /** Each backup takes one byte. */
   readonly recentBytes: number;
+  readonly continuous?: boolean;
+  /** How many writes a node's history reaches back. Default: all. */
+  readonly historyWrites?: number;
   /** Whether `grace` is set. */
   readonly hasGrace: boolean;
   /** Whether the wall clocks of fleets differ, and the error of this fleet's. */
@@ -83,6 +88,9 @@ export interface Witness {
   logged(clusterId: string | undefined, message: string): void;
   created(world: World, creation: Creation): void;
   deleted(world: World, backup: StoredBackup, pruner: Core | null): void;
+  readChanges(core: Core, isHistoryDropped: boolean): void;
+  /** `inputs` are the base and the change files. The fold is uploaded afterwards, if its hash `isMatching`. */
+  folded(name: string, inputs: readonly StoredBackup[], isMatching: boolean): void;
   ended(world: World, end: ProcessEnd): void;
 }
 

@@ -7,6 +7,7 @@
 import type { Core, Cores } from "../deploys/cores.ts";
 import type { Store, StoredBackup } from "../deploys/store.ts";
 import { type Creation, epochMs, type ProcessEnd, type Witness, type World } from "../deploys/world.ts";
+import { ContinuousChecker } from "./continuous.ts";
 import { checkEnd } from "./endings.ts";
 import { type Cluster, hasWarned, isUnmarked, type Ledger } from "./ledger.ts";
 import { ampleBytes } from "./plan.ts";
@@ -22,6 +23,7 @@ const noticeMs = 10_000;
 const searchMs = 10_000;
 
 export class Checker implements Witness {
+  readonly continuous: ContinuousChecker;
   readonly #ledger: Ledger;
   readonly #store: Store;
   readonly #cores: Cores;
@@ -34,6 +36,7 @@ export class Checker implements Witness {
     this.#ledger = ledger;
     this.#store = store;
     this.#cores = cores;
+    this.continuous = new ContinuousChecker(ledger, store, cores);
   }
 
   /** Call it after every tick. */
@@ -44,6 +47,7 @@ export class Checker implements Witness {
       cluster.upSinceMs = all.some(({ clusterId }) => clusterId === cluster.id) ? (cluster.upSinceMs ?? nowMs) : null;
     for (const { clusterId, write } of acknowledged.slice(this.#checkedWrites)) this.#acknowledged(clusterId, write);
     this.#checkedWrites = acknowledged.length;
+    this.continuous.tick(nowMs, worlds);
     for (const world of worlds) {
       const times = this.#listedAtMs.get(world) ?? new Map<string, number>();
       this.#listedAtMs.set(world, times);
@@ -90,6 +94,7 @@ export class Checker implements Witness {
 
   deleted(world: World, backup: StoredBackup, pruner: Core | null): void {
     if (pruner === null) return this.#ledger.fail("pruning loses nothing", `${backup.name} was pruned without a node`);
+    if (backup.changed !== undefined) return this.continuous.deleted(backup);
     const ledger = this.#ledger;
     const { name, isAlone, finalOf } = backup;
     const remaining = this.#store.backups.filter((other) => other.isAlone === isAlone);
@@ -111,23 +116,35 @@ export class Checker implements Witness {
       ledger.fail("evidence stays", `${name} was pruned, although its voter has not run since`);
   }
 
+  readChanges(core: Core, isHistoryDropped: boolean): void {
+    this.continuous.readChanges(core, isHistoryDropped);
+  }
+
+  folded(name: string, inputs: readonly StoredBackup[], isMatching: boolean): void {
+    this.continuous.folded(name, inputs, isMatching);
+  }
+
   ended(world: World, end: ProcessEnd): void {
     checkEnd(this.#ledger, this.#store, world, end);
   }
 
-  /** Only a backup from before a rollback of its cluster may be marked as abandoned. */
+  /** Only a file from before a rollback of its cluster may be marked as abandoned. */
   checkAbandonedMarkers(): void {
-    for (const { name, clusterId, madeAtMs } of this.#store.arrived)
+    for (const { name, clusterId, madeAtMs } of [...this.#store.arrived, ...this.#store.arrivedChanges])
       if (this.#store.files.has(`${name}.abandoned`) && madeAtMs > (this.#ledger.rolledBackAtMs.get(clusterId) ?? -1))
         this.#ledger.fail("no rollback is imagined", `${name} is marked as abandoned`);
   }
 
-  /** The first backup from before a rollback that no line names; undefined if there is none. */
+  /** The first file from before a rollback that is not marked, or whose loss no line names; undefined if there is none. */
   unnamedRollback(): string | undefined {
     const warnings = [...this.#ledger.warnings];
     const isNamed = (name: string): boolean =>
       this.#store.files.has(`${name}.abandoned`) && warnings.some((text) => text.includes(name));
-    return [...this.#ledger.abandoned].find((name) => !isNamed(name) && !this.#ledger.movedAway.has(name));
+    const backup = [...this.#ledger.abandoned].find((name) => !isNamed(name) && !this.#ledger.movedAway.has(name));
+    const { files } = this.#store;
+    const isUnnamed = ([name, write]: [string, string]): boolean =>
+      (files.has(name) && !files.has(`${name}.abandoned`)) || !this.continuous.isNamed(write);
+    return backup ?? [...this.#ledger.abandonedChanges].findLast(isUnnamed)?.[0];
   }
 
   /** The first write that the only serving cluster lacks, and whose loss no line names; null if there is none. */
@@ -150,6 +167,7 @@ export class Checker implements Witness {
     if (warnings.some((text) => text.includes(`balsa backups choose ${cluster.id}`))) return true;
     const holders = this.#store.backups.filter(({ writes }) => writes.has(write));
     if (holders.length > 0) return holders.some(({ name }) => warnings.some((text) => text.includes(name)));
+    if (!this.continuous.isNamed(write)) return false;
     let next: Cluster | undefined;
     for (let one = serving; one !== undefined && one.foundedAtMs > cluster.foundedAtMs; one = one.parent) next = one;
     return isUnmarked(cluster) || (next !== undefined && hasWarned(next, /may be gone|starts empty|a replacement/));
@@ -157,6 +175,7 @@ export class Checker implements Witness {
 
   #checkOrigin(world: World, cluster: Cluster, previous: Cluster): void {
     const ledger = this.#ledger;
+    this.continuous.checkLoss(cluster, previous);
     const isMissed = (write: string): boolean => ledger.has(previous, write) && !cluster.inherited.has(write);
     const restorable = this.#store.backups.filter(({ name }) => !this.#store.files.has(`${name}.abandoned`));
     for (const { name, writes, arrivedAtMs } of restorable)
@@ -175,6 +194,7 @@ export class Checker implements Witness {
   #checkRecovery(cluster: Cluster, parent: Cluster): void {
     const ledger = this.#ledger;
     if (ledger.rolledBackAtMs.has(parent.id) || hasWarned(parent, /^could not check/)) return;
+    if (!ledger.hasForked && !hasWarned(parent, /^could not fold/)) this.continuous.checkLoss(cluster, parent);
     for (const { name, clusterId, writes, arrivedAtMs } of this.#store.backups) {
       if (clusterId !== parent.id || arrivedAtMs > cluster.foundedAtMs - searchMs) continue;
       if (ledger.acknowledgedAmong(writes).some((write) => !cluster.inherited.has(write)))

@@ -11,6 +11,9 @@ export type Invariant =
   | "no running cluster is replaced"
   | "old disks serve no old data"
   | "no write is lost"
+  | "a kill costs a second"
+  | "a chain adds up"
+  | "abandoned writes stay away"
   | "pruning loses nothing"
   | "restarts keep the history"
   | "recent states stay"
@@ -65,6 +68,10 @@ export class Ledger {
   readonly warnings: Set<string> = new Set();
   /** The names of the backups that prove the loss of writes by a rollback of all disks. */
   readonly abandoned: Set<string> = new Set();
+  /** The change files that hold such writes, each with the last of them. */
+  readonly abandonedChanges: Map<string, string> = new Map();
+  /** How many clusters have lacked writes of a predecessor that owed them others. */
+  boundedLosses = 0;
   /** When the disks of each cluster were last rolled back. */
   readonly rolledBackAtMs: Map<string, number> = new Map();
   /** The names of the backups that the operator has moved away. */

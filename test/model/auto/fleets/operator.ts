@@ -32,7 +32,10 @@ export class Operator {
     const hosts = fleet.running.flatMap(({ instance }) => instance ?? []);
     const advice = hosts.map(({ lastWait }) => lastWait).join("\n");
     const choices = [...advice.matchAll(/`balsa backups choose (\w+)/g)].map(([, clusterId = ""]) => clusterId);
-    const [, damaged] = /cannot restore (\S+) from the bucket: it is damaged/.exec(advice) ?? [];
+    const [, damaged] =
+      /cannot restore (\S+) from the bucket: it is damaged/.exec(advice) ??
+      /(\S+) in the bucket, and keeps trying: that backup is damaged/.exec(advice) ??
+      [];
     if (damaged !== undefined) this.#moveAway(fleet, damaged);
     else if (choices.length > 0) this.#choose(fleet, this.#random.pick(choices), advice);
     else if (advice.includes("balsa recover")) this.#recover(fleet, hosts);

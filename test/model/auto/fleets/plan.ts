@@ -3,7 +3,7 @@
  * The run of one seed: production's platform and options, the store, and the stories.
  */
 
-import type { Random } from "../../../../scripts/stage/random.ts";
+import { Random } from "../../../../scripts/stage/random.ts";
 import type { Expect } from "../../../../src/auto/decide/types.ts";
 import { drawPlan, drawStopDelays, type Ending, endings, type Plan } from "../deploys/plan.ts";
 import { type Fault, faults, type StorePlan } from "../deploys/store.ts";
@@ -29,7 +29,9 @@ export const storyNames = [
   "damage",
   "hoursPass",
 ] as const;
-export type StoryName = (typeof storyNames)[number];
+/** Only runs with continuous backup draw these. */
+const continuousStories = ["briefRollback", "briefRollback", "killAll", "damagedChanges"] as const;
+export type StoryName = (typeof storyNames)[number] | (typeof continuousStories)[number];
 
 /** These need a list that can show further processes. */
 const listStories: readonly StoryName[] = ["surge", "stuckNewcomer", "changedSecret"];
@@ -54,6 +56,18 @@ export function drawSlowStops(random: Random): Partial<FleetsPlan> {
   const delays = drawStopDelays(random);
   if (random.below(5) > 0) return delays;
   return { ...delays, endings: ["ignore"], hasGrace: true, graceMs: random.pick([10_000, 10_000, 30_000]) };
+}
+
+/**
+ * Turns continuous backup on in half of the seeds, unless `isOn` decides. It has a random stream of its own, so the rest
+ * of the plan is the same either way. Unless the plan has no story, one more follows.
+ */
+export function withContinuous(plan: FleetsPlan, seed: number, isOn?: boolean): FleetsPlan {
+  const random = new Random(Math.imul(seed, 0xc2b2ae35));
+  const isDrawn = random.next() < 0.5;
+  if (!(isOn ?? isDrawn)) return plan;
+  const stories = plan.stories.length === 0 ? [] : [...plan.stories, random.pick(continuousStories)];
+  return { ...plan, continuous: true, historyWrites: random.pick([20, 1e9, 1e9]), stories };
 }
 
 /** `given` replaces parts of what is drawn. */

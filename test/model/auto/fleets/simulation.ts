@@ -7,13 +7,15 @@ import { Random } from "../../../../scripts/stage/random.ts";
 import { copyMsOf } from "../deploys/plan.ts";
 import type { Work } from "../deploys/world.ts";
 import { type Invariant, Ledger, Violation } from "./ledger.ts";
-import { drawFleetsPlan, drawSlowStops, type FleetsPlan } from "./plan.ts";
+import { drawFleetsPlan, drawSlowStops, type FleetsPlan, withContinuous } from "./plan.ts";
 import { Stage } from "./stage.ts";
 import { stories } from "./stories.ts";
 
 export interface FleetsOptions {
   /** Replaces parts of the drawn plan. Stops then have only the delays that it names. */
   readonly plan?: Partial<FleetsPlan> | undefined;
+  /** Whether continuous backup is on, unless `plan` is given. Default: in half of the seeds. */
+  readonly continuous?: boolean | undefined;
   readonly only?: Invariant | undefined;
   readonly log?: (line: string) => void;
 }
@@ -26,16 +28,15 @@ export interface FleetsResult {
     Record<
       "writes" | "lost" | "clusters" | "pruned" | "forks" | "recoveries" | "choices" | "removals" | "abandoned",
       number
-    >
+    > &
+      Record<"continuous" | "shipped" | "abandonedChanges" | "boundedLosses", number>
   >;
 }
 
-/** A voter lists the destination at least once a minute. */
-const reportMs = 65_000;
-
 export function simulateFleets(seed: number, options: FleetsOptions = {}): FleetsResult {
   const random = new Random(Math.imul(seed, 0x9e3779b1));
-  const plan = drawFleetsPlan(random, options.plan ?? drawSlowStops(new Random(Math.imul(seed, 0x85ebca6b))));
+  const drawn = drawFleetsPlan(random, options.plan ?? drawSlowStops(new Random(Math.imul(seed, 0x85ebca6b))));
+  const plan = options.plan === undefined ? withContinuous(drawn, seed, options.continuous) : drawn;
   options.log?.(JSON.stringify(plan));
   const ledger = new Ledger(options.only);
   const stage = new Stage(plan, random, ledger, options.log);
@@ -55,6 +56,10 @@ export function simulateFleets(seed: number, options: FleetsOptions = {}): Fleet
     forks: Number(ledger.hasForked),
     abandoned: ledger.abandoned.size,
     ...operator.counts,
+    continuous: Number(plan.continuous === true),
+    shipped: store.arrivedChanges.length,
+    abandonedChanges: ledger.abandonedChanges.size,
+    boundedLosses: ledger.boundedLosses,
   };
   return { plan, violation, counts };
 }
@@ -88,7 +93,7 @@ function* play(stage: Stage, plan: FleetsPlan, ledger: Ledger): Work<void> {
   yield* stage.pause(5_000);
   stage.isBusy = false;
   let loss: string | null = null;
-  for (let waitedMs = 0; waitedMs <= reportMs; waitedMs += 5_000) {
+  for (let waitedMs = 0; waitedMs <= stage.reportMs; waitedMs += 5_000) {
     yield* stage.pause(waitedMs === 0 ? 500 : 5_000);
     const [leader] = (yield* serve()) ? cores.leaders : [];
     loss = leader === undefined ? null : stage.checker.unnamedLoss(leader);

@@ -46,6 +46,11 @@ export class Stage {
     this.production = this.newFleet("production", false);
   }
 
+  /** The time by which a line names a loss. A voter lists once a minute, and folds change files 30 s after it saw them. */
+  get reportMs(): number {
+    return this.#plan.continuous === true ? 100_000 : 65_000;
+  }
+
   newFleet(name: string, isAlone: boolean): Fleet {
     const { random, cores, store, checker, log } = this;
     const plan = this.#plan;

@@ -169,7 +169,7 @@ export const stories: Readonly<Record<StoryName, Story>> = {
 
   /** All volumes return to a snapshot, which was taken while the cluster ran or was stopped. The store may be down. */
   *oldDisks(stage) {
-    const { production, random, cores, store, ledger, checker } = stage;
+    const { production, random, cores, store, ledger } = stage;
     const clusterId = cores.leaders.find(({ id }) =>
       stage.voters().some(({ disk }) => disk.core?.id === id),
     )?.clusterId;
@@ -189,8 +189,7 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     yield* stage.until(() => !store.hasRequestFrom(stage.nowMs), Infinity);
     const disks = putBack();
     const undone = cores.acknowledged.slice(writesBefore).map(({ write }) => write);
-    noteRollback(ledger, cores, { disks, undone, store });
-    ledger.rolledBackAtMs.set(clusterId, stage.nowMs);
+    noteRollback(stage, { clusterId, disks, undone });
     if (random.below(2) === 0) store.startFault(random.pick(["down", "hung"] as const), random.pick([9_000, 25_000]));
     stage.isBusy = random.below(4) > 0;
     // The last instance may start late, and then be the only one that reaches the store.
@@ -199,9 +198,7 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     production.start({ disks: disks.slice(0, 1) });
     if (!(yield* stage.untilServing())) return;
     yield* stage.until(() => store.faultMsSince(stage.nowMs - 25_000) === 0, Infinity);
-    yield* stage.until(() => checker.unnamedRollback() === undefined, 65_000);
-    const unnamed = checker.unnamedRollback();
-    if (unnamed !== undefined) ledger.fail("a rollback is noticed", `no line names ${unnamed}`);
+    yield* requireNoticed(stage);
     // The abandoned backups also have writes from before the snapshot, which no founding gets until the next backup.
     yield* stage.pause(10_000);
   },
@@ -231,4 +228,55 @@ export const stories: Readonly<Record<StoryName, Story>> = {
       yield* stage.pause(2_000);
     }
   },
+
+  /** All are killed, at a moment that no backup is timed for. */
+  *killAll(stage) {
+    yield* stage.pause(stage.random.below(stage.random.pick([3_000, 70_000])));
+    yield* stage.stop(stage.production, { ending: "kill" });
+    stage.production.start();
+  },
+
+  /** The volumes return by seconds, which only change files show. All may be killed soon after, and lose their disks. */
+  *briefRollback(stage) {
+    const { production, random, cores, store, ledger } = stage;
+    const clusterId = ledger.ranked(false)[0]?.id;
+    if (clusterId === undefined || stage.voters().some(({ disk }) => disk.core?.clusterId !== clusterId)) return;
+    const putBack = snapshotOf(production.running.map(({ disk }) => disk));
+    const writesBefore = cores.acknowledged.length;
+    // After a restart, both histories use the same term.
+    if (random.below(2) === 0) production.start({ disks: yield* stage.stop(production, { ending: "kill" }) });
+    if (!(yield* stage.untilServing()) || ledger.ranked(false)[0]?.id !== clusterId) return;
+    stage.isBusy = true;
+    yield* stage.pause(1_000 + random.below(random.pick([2_000, 12_000])));
+    yield* stage.stop(production, { ending: "kill" });
+    yield* stage.until(() => !store.hasRequestFrom(stage.nowMs), Infinity);
+    const disks = putBack();
+    noteRollback(stage, { clusterId, disks, undone: cores.acknowledged.slice(writesBefore).map(({ write }) => write) });
+    stage.isBusy = random.below(4) > 0;
+    stage.mayStartFault();
+    production.start({ disks });
+    if (!(yield* stage.untilServing())) return;
+    // A rollback can go unnoticed if the first leader stops before it has reached the store.
+    yield* stage.until(() => store.faultMsSince(stage.nowMs - 25_000) === 0, Infinity);
+    if (random.below(3) === 0) yield* requireNoticed(stage);
+    yield* stage.pause(1_000 + random.below(random.pick([3_000, 40_000])));
+    yield* stage.stop(production, { ending: "kill" });
+    production.start();
+  },
+
+  /** All are killed, and one of the latest change files turns out to be damaged. */
+  *damagedChanges(stage) {
+    const { production, random, store } = stage;
+    yield* stage.stop(production, { ending: "kill" });
+    const file = store.changes.filter(({ isAlone }) => !isAlone).at(-1 - random.below(5));
+    if (file !== undefined) store.damaged.add(file.name);
+    production.start();
+  },
 };
+
+function* requireNoticed(stage: Stage): Work<void> {
+  const { checker, ledger } = stage;
+  yield* stage.until(() => checker.unnamedRollback() === undefined, stage.reportMs);
+  const unnamed = checker.unnamedRollback();
+  if (unnamed !== undefined) ledger.fail("a rollback is noticed", `no line names ${unnamed}`);
+}

@@ -3,10 +3,9 @@
  * Snapshots of all volumes of a fleet, and what their return undoes.
  */
 
-import type { Cores } from "../deploys/cores.ts";
-import type { Store, StoredBackup } from "../deploys/store.ts";
+import type { StoredBackup } from "../deploys/store.ts";
 import type { Disk } from "../deploys/world.ts";
-import type { Ledger } from "./ledger.ts";
+import type { Stage } from "./stage.ts";
 
 /** Copies the disks now. The result puts the copies back, once their processes have ended. */
 export function snapshotOf(disks: readonly Disk[]): () => Disk[] {
@@ -23,10 +22,11 @@ export function snapshotOf(disks: readonly Disk[]): () => Disk[] {
  * backups proves nothing, since its last entries look like uncommitted ones.
  */
 export function noteRollback(
-  ledger: Ledger,
-  cores: Cores,
-  { disks, undone, store }: { disks: readonly Disk[]; undone: readonly string[]; store: Store },
+  { ledger, cores, store, checker, nowMs }: Stage,
+  { clusterId, disks, undone }: { clusterId: string; disks: readonly Disk[]; undone: readonly string[] },
 ): void {
+  ledger.rolledBackAtMs.set(clusterId, nowMs);
+  checker.continuous.rolledBack(clusterId);
   const logged = new Set(disks.flatMap(({ core }) => (core === null ? [] : [...cores.writesOf(core, "logged")])));
   const lost = undone.filter((write) => !logged.has(write));
   const holders = store.backups.filter(({ writes }) => lost.some((write) => writes.has(write)));
@@ -39,6 +39,10 @@ export function noteRollback(
     store.plan.ignoresDeletions && one.finalOf === null && one !== lastPeriodic;
   if (holders.some(isProof))
     for (const { name } of holders.filter((one) => !isHideable(one))) ledger.abandoned.add(name);
+  for (const { name, writes } of store.changes) {
+    const last = lost.findLast((write) => writes.has(write));
+    if (last !== undefined) ledger.abandonedChanges.set(name, last);
+  }
   for (const write of undone) {
     const acknowledged = ledger.writes.get(write)?.cluster.acknowledged ?? [];
     acknowledged.splice(acknowledged.indexOf(write), 1);

@@ -7,7 +7,7 @@ import { Random } from "../../../../scripts/stage/random.ts";
 import { copyMsOf, drawStopDelays } from "../deploys/plan.ts";
 import type { Work } from "../deploys/world.ts";
 import { Ledger, Violation } from "../fleets/ledger.ts";
-import { drawFleetsPlan, type FleetsPlan } from "../fleets/plan.ts";
+import { drawFleetsPlan, type FleetsPlan, withContinuous } from "../fleets/plan.ts";
 import type { FleetsOptions } from "../fleets/simulation.ts";
 import { Stage } from "../fleets/stage.ts";
 import { LateChecker } from "./checker.ts";
@@ -28,7 +28,7 @@ export interface LateOptions extends FleetsOptions {
 export interface LateResult {
   /** The check that failed; null if none did. */
   readonly violation: string | null;
-  readonly counts: Readonly<Record<"writes" | "founded" | "converted" | "withdrawn", number>>;
+  readonly counts: Readonly<Record<"writes" | "founded" | "converted" | "withdrawn" | "continuous", number>>;
 }
 
 export function simulateLateDeploy(seed: number, options: LateOptions = {}): LateResult {
@@ -39,7 +39,8 @@ export function simulateLateDeploy(seed: number, options: LateOptions = {}): Lat
   const race = { hasSecondDeploy, hasPunctual };
   // The kill is late enough for every drawn delay, because these scenarios need the old voters' final backups.
   const delays = { ...drawStopDelays(new Random(Math.imul(seed, 0x85ebca6b))), lateKillMs: 25_000 };
-  const plan = drawFleetsPlan(random, { ...drawOrderlyPlan(random, scenario), ...(options.plan ?? delays) });
+  const drawn = drawFleetsPlan(random, { ...drawOrderlyPlan(random, scenario), ...(options.plan ?? delays) });
+  const plan = options.plan === undefined ? withContinuous(drawn, seed, options.continuous) : drawn;
   options.log?.(JSON.stringify({ scenario, ...race, ...plan }));
   const stage = new Stage(plan, random, new Ledger(options.only), options.log);
   const checker = new LateChecker(stage);
@@ -55,7 +56,8 @@ export function simulateLateDeploy(seed: number, options: LateOptions = {}): Lat
   const { claims, replacements } = checker;
   const founded = replacements.filter(({ id }) => claims.get(id) === "founded").length;
   const attempts = { founded, converted: replacements.length - founded, withdrawn: claims.size - replacements.length };
-  return { violation, counts: { writes: stage.ledger.writes.size, ...attempts } };
+  const continuous = Number(plan.continuous === true);
+  return { violation, counts: { writes: stage.ledger.writes.size, ...attempts, continuous } };
 }
 
 /** Every stop leaves time for a final backup, and the store fails only if the scenario says so. */
