@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { before, describe, it } from "mocha";
 import { storyNames } from "./plan.ts";
 import { findFleetsBug, fleetsBugs } from "./planted.ts";
+import { changesBugs } from "./planted-changes.ts";
 import { type FleetsResult, simulateFleets } from "./simulation.ts";
 
 const seeds = 30;
@@ -13,12 +14,12 @@ describe("simulated fleets on one destination", function () {
     let results: FleetsResult[] = [];
 
     before(() => {
-      results = Array.from({ length: seeds }, (_, index) => simulateFleets(index + 1));
+      results = Array.from({ length: seeds }, (_, index) => simulateFleets(index + 1, { continuous: false }));
     });
 
     it("prune no write that the cluster lacks, name every loss, and serve in the end", () => {
       for (const [index, { violation, counts }] of results.entries()) {
-        expect(violation, `npm run sim:auto -- --fleets --seed ${index + 1} --trace`).to.equal(null);
+        expect(violation, `npm run sim:auto -- --fleets --continuous off --seed ${index + 1} --trace`).to.equal(null);
         expect(counts.writes).to.be.above(0);
       }
     });
@@ -40,7 +41,25 @@ describe("simulated fleets on one destination", function () {
   });
 
   it("report the loss if, without `grace`, the kill comes during the wait for an open request", () => {
-    expect(simulateFleets(841_405).violation).to.equal(null);
+    expect(simulateFleets(841_405, { continuous: false }).violation).to.equal(null);
+  });
+
+  it("lose only the last second in that case with continuous backup", () => {
+    const { violation, counts } = simulateFleets(841_405, { continuous: true });
+    expect([violation, counts.boundedLosses > 0]).to.eql([null, true]);
+  });
+
+  it("keep every owed write with continuous backup, through rollbacks, kills and damage", () => {
+    const stories = ["briefRollback", "killAll", "damagedChanges"] as const;
+    const results = [1, 2, 3, 4].map((seed) =>
+      simulateFleets(seed, { plan: { continuous: true, replicas: 3, stories } }),
+    );
+    expect(results.map(({ violation }) => violation)).to.eql([null, null, null, null]);
+    for (const kind of ["shipped", "abandonedChanges", "boundedLosses"] as const)
+      expect(
+        results.some(({ counts }) => counts[kind] > 0),
+        kind,
+      ).to.equal(true);
   });
 
   it("repeat the same events for the same seed", () => {
@@ -52,7 +71,7 @@ describe("simulated fleets on one destination", function () {
     expect(second).to.deep.equal(first);
   });
 
-  for (const bug of fleetsBugs) {
+  for (const bug of [...fleetsBugs, ...changesBugs]) {
     it(`show the planted bug: ${bug.name}`, async () => {
       expect(await findFleetsBug(bug, bug.seed, 300)).to.not.equal(null);
     });

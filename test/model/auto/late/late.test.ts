@@ -19,15 +19,15 @@ describe("simulated late deploys", function () {
   });
 
   it("recover if the voters stop just before the last newcomer is ready", () => {
-    expect(simulateLateDeploy(841_446).violation).to.equal(null);
+    expect(simulateLateDeploy(841_446, { continuous: false }).violation).to.equal(null);
   });
 
   it("count a punctual voter and a paused one as a paused majority", () => {
-    expect(simulateLateDeploy(842_114).violation).to.equal(null);
+    expect(simulateLateDeploy(842_114, { continuous: false }).violation).to.equal(null);
   });
 
   it("finish a snapshot whose sender was paused", () => {
-    expect(simulateLateDeploy(120_165_875).violation).to.equal(null);
+    expect(simulateLateDeploy(120_165_875, { continuous: false }).violation).to.equal(null);
   });
 
   for (const bug of lateBugs) {

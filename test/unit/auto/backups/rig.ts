@@ -170,9 +170,14 @@ export class Rig {
     if (effect.kind === "mark" && this.hangs-- > 0) return null;
     if (effect.kind === "measure") return { kind: "measured", name: effect.name, bytes: failure === null ? 10 : null };
     if (effect.kind === "fetch") return { kind: "fetched", name: effect.name, failure };
-    if (effect.kind !== "mark" && effect.kind !== "delete") return null;
+    if (effect.kind !== "mark" && effect.kind !== "delete") return this.respond(effect);
     if (failure === null) this.files[effect.kind === "mark" ? "add" : "delete"](effect.name);
     return { kind: effect.kind === "mark" ? "marked" : "deleted", name: effect.name, failure };
+  }
+
+  /** The result of any other effect. */
+  protected respond(_effect: BackupsEffect): BackupsInput | null {
+    return null;
   }
 
   count(kind: BackupsEffect["kind"]): number {
