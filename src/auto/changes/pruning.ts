@@ -9,12 +9,12 @@ import { comparePositions, type LogPosition } from "../decide/types.ts";
 import type { Assessment } from "../history/assess.ts";
 import { ancestry, type ClusterHistory, type History, latestPeriodic } from "../history/history.ts";
 import { allChanges } from "./chain.ts";
-import { changesSuffix, type NamedChanges } from "./names.ts";
+import type { NamedChanges } from "./names.ts";
 
 /** While the deletion of this many files fails, no further one is tried. */
 const deniedMax = 3;
 
-/** The files whose writes a listed periodic backup holds, oldest first, and the markers of files that have gone. */
+/** The files whose writes a listed periodic backup holds, oldest first. */
 export function expiredChanges({ state, shipper }: BackupsStep, { history, conflict, member }: Assessment): string[] {
   if (shipper?.role !== "leader" || member === null || latestPeriodic(member.cluster) === undefined) return [];
   const { names, attempts } = state.files;
@@ -24,14 +24,12 @@ export function expiredChanges({ state, shipper }: BackupsStep, { history, confl
     const owner = history.clusters.get(file.clusterId);
     // An operator may still choose another cluster.
     if (file.clusterId !== cluster.clusterId && (conflict !== null || successor !== undefined)) return false;
-    if (names.has(file.name + abandonedSuffix)) return owner !== undefined && isFolded(file, owner);
+    // Positions recur after each rollback, so no name proves that an abandoned backup is of this file's history.
+    if (names.has(file.name + abandonedSuffix)) return false;
     return reaches(owner && latestPeriodic(owner), file) || reaches(included.get(file.clusterId), file);
   };
   const files = allChanges(names).filter(isExpired);
-  const markers = [...names].filter(
-    (name) => name.endsWith(changesSuffix + abandonedSuffix) && !names.has(name.slice(0, -abandonedSuffix.length)),
-  );
-  const expired = [...files.sort((a, b) => a.timeMs - b.timeMs).map(({ name }) => name), ...markers];
+  const expired = files.sort((a, b) => a.timeMs - b.timeMs).map(({ name }) => name);
   // Each failure is followed by a listing, and a store that denies deletions gathers thousands of these files.
   const denied = expired.filter((name) => (attempts.get(name)?.failures ?? 0) > 0);
   return denied.length < deniedMax ? expired : denied;
@@ -41,11 +39,6 @@ export function expiredChanges({ state, shipper }: BackupsStep, { history, confl
 function includedPositions(history: History, cluster: ClusterHistory): Map<string, LogPosition> {
   const parents = ancestry(history, cluster).flatMap(({ origin }) => origin?.parent ?? []);
   return new Map(parents.map((parent) => [parent.clusterId, parent]));
-}
-
-/** The time keeps a backup from before an earlier rollback from standing for the files of a later one. */
-function isFolded(file: NamedChanges, { abandoned }: ClusterHistory): boolean {
-  return abandoned.some((backup) => backup.final === null && reaches(backup, file) && backup.timeMs >= file.timeMs);
 }
 
 function reaches(end: LogPosition | undefined, file: LogPosition): boolean {

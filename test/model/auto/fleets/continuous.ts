@@ -106,11 +106,10 @@ export class ContinuousChecker {
       ledger.fail("abandoned writes stay away", `${name} is not marked, and has ${abandoned.name}`);
   }
 
-  /** A periodic backup has to hold the file's writes, even those that a rollback has undone. */
+  /** A periodic backup that a founding could restore has to hold the file's writes. */
   deleted({ name, changed = [] }: StoredBackup): void {
     const { files, backups } = this.#store;
-    const isMarked = (file: string): boolean => files.has(`${file}.abandoned`);
-    const holders = backups.filter((backup) => backup.finalOf === null && (isMarked(name) || !isMarked(backup.name)));
+    const holders = backups.filter((backup) => backup.finalOf === null && !files.has(`${backup.name}.abandoned`));
     const lost = changed.find((write) => !holders.some(({ writes }) => writes.has(write)));
     if (lost !== undefined) this.#ledger.fail("pruning loses nothing", `no backup has ${lost} of ${name}`);
   }

@@ -220,10 +220,10 @@ describe("the pruning of change files", () => {
     expect(keptOf(new ShipRig(files, 1, {}, 2))).to.eql([changes(7, 8)]);
   });
 
-  it("removes an abandoned file and its marker only for an abandoned backup that is as late", () => {
-    const [folded, later] = [changes(1, 3, { timeMs: 5 }), changes(1, 2, { timeMs: 9 })];
-    const files = [...crashed, backup(1, 9), ...abandoned(folded, later, backup(1, 3, { timeMs: 5 }))];
-    expect(keptOf(new ShipRig(files, 9))).to.eql(abandoned(later));
+  it("spares an abandoned file, since a later abandoned backup may be from before another rollback", () => {
+    const kept = abandoned(changes(1, 3, { timeMs: 5 }));
+    const files = [...crashed, backup(1, 9), ...kept, ...abandoned(backup(1, 4, { timeMs: 9 }))];
+    expect(keptOf(new ShipRig(files, 9))).to.eql(kept);
   });
 
   it("spares the file that a pending fold needs as a bridge", () => {
