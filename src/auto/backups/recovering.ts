@@ -8,7 +8,7 @@
 import { type Chain, endOf } from "../changes/chain.ts";
 import { describeFiles, describeFold } from "../changes/fold-messages.ts";
 import { chainAhead, changesBeyond } from "../changes/fold-plan.ts";
-import { cancelFold, foldingOf, startFold } from "../changes/folding.ts";
+import { cancelFold, startFold } from "../changes/folding.ts";
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { comparePositions, type LogPosition } from "../decide/types.ts";
 import { isDismissed } from "../history/history.ts";
@@ -79,7 +79,7 @@ export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: Lo
 
 /** Returns the chain that is being folded; null once none is left, or a fold has failed. */
 function continueFolding(step: BackupsStep, search: BackupSearch, logEnd: LogPosition): Chain | null {
-  const { running, failed } = foldingOf(step.state);
+  const { running, failed } = step.state.folding;
   if (search.fold !== null && running === search.fold) return running;
   if (search.fold !== null && failed?.chain === search.fold) {
     search.problems.push(`could not fold ${describeFold(step.state.config, failed.chain)}: ${failed.failure}`);
@@ -98,7 +98,7 @@ function chainBeyond(step: BackupsStep, logEnd: LogPosition): Chain | null {
   const { cluster } = assessment.member;
   const names = namesWithMarkers(state);
   const backups = cluster.backups.filter(({ name }) => !names.has(name + abandonedSuffix));
-  const chain = chainAhead(names, { ...cluster, backups }, foldingOf(state).unusable);
+  const chain = chainAhead(names, { ...cluster, backups }, state.folding.unusable);
   if (chain === null || isDismissed(assessment.history, endOf(chain))) return null;
   return comparePositions(endOf(chain), logEnd) > 0 ? chain : null;
 }

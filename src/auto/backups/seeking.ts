@@ -6,7 +6,7 @@
 
 import { unrestoredError } from "../changes/fold-messages.ts";
 import { changesBeyond } from "../changes/fold-plan.ts";
-import { cancelFold, chainBeforeFounding, ensureFolded, foldingOf, foldObstacle } from "../changes/folding.ts";
+import { cancelFold, chainBeforeFounding, ensureFolded, foldObstacle } from "../changes/folding.ts";
 import { parseBackupName } from "../decide/backup-name.ts";
 import { foundingToCheck } from "../decide/founding.ts";
 import { isClaimAbandoned, replacedClusterId } from "../decide/late-deploy.ts";
@@ -167,7 +167,7 @@ export function concludeFounding(step: BackupsStep): void {
   if (seeking.check !== null && seeking.check.clusterId !== clusterId) withdraw(step, seeking.check);
   seeking.withdrawals = seeking.withdrawals.filter((name) => !isListed(files, name));
   ensureMarkers(step, seeking.withdrawals);
-  foldingOf(state).isSettled = stage.kind === "settled";
+  state.folding.isSettled = stage.kind === "settled";
   if (stage.kind !== "settled") return;
   seeking.quiet = null;
   if (stage.founding !== null && seeking.founded?.clusterId !== stage.clusterId)
@@ -175,7 +175,7 @@ export function concludeFounding(step: BackupsStep): void {
   if (stage.founding === null && seeking.mayHaveDownload) {
     seeking.fetch = null;
     seeking.mayHaveDownload = false;
-    foldingOf(state).running = null;
+    state.folding.running = null;
     effects.push({ kind: "discard" });
   }
   if (seeking.founded?.isAnnounced !== false || !ensureListedAfter(step, Number.NEGATIVE_INFINITY)) return;

@@ -21,15 +21,11 @@ import {
   strandedError,
 } from "./fold-messages.ts";
 import { chainAhead, foldOf, type LackedChanges, lackedChanges } from "./fold-plan.ts";
-import { type CachedPlan, type FoldingState, initialFolding } from "./fold-state.ts";
+import type { CachedPlan } from "./fold-state.ts";
 
 const retryMs = 10_000;
 /** A running cluster does not depend on its fold, and each attempt downloads a whole backup. */
 const lackedRetryMsMax = 3_600_000;
-
-export function foldingOf(state: BackupsState & { folding?: FoldingState }): FoldingState {
-  return (state.folding ??= initialFolding());
-}
 
 /** Change files come and go without a new assessment, so the number of names counts too. */
 function cached<Plan>(
@@ -39,7 +35,7 @@ function cached<Plan>(
   makePlan: () => Plan,
 ): CachedPlan<Plan> {
   const nameCount = state.files.names.size;
-  const unusableCount = foldingOf(state).unusable.size;
+  const unusableCount = state.folding.unusable.size;
   if (last?.assessment === assessment && last.nameCount === nameCount && last.unusableCount === unusableCount)
     return last;
   return { assessment, nameCount, unusableCount, plan: makePlan() };
@@ -47,7 +43,7 @@ function cached<Plan>(
 
 /** What a founding has to fold first. An open conflict is the caller's concern. */
 export function chainBeforeFounding(state: BackupsState, assessment: Assessment): Chain | null {
-  const { plans, unusable, isSettled } = foldingOf(state);
+  const { plans, unusable, isSettled } = state.folding;
   const { parent, isBorrowed } = assessment.founding;
   if (isSettled || parent === undefined || isBorrowed) return null;
   plans.founding = cached(state, assessment, plans.founding, () => chainAhead(state.files.names, parent, unusable));
@@ -56,7 +52,7 @@ export function chainBeforeFounding(state: BackupsState, assessment: Assessment)
 
 /** Why a founding waits for this chain. */
 export function foldObstacle(state: BackupsState, chain: Chain, isInUse: boolean): string {
-  const { running, failed } = foldingOf(state);
+  const { running, failed } = state.folding;
   const { config } = state;
   if (isInUse) return inUseObstacle(config);
   if (failed !== null && foldOf(failed.chain) === foldOf(chain))
@@ -66,7 +62,7 @@ export function foldObstacle(state: BackupsState, chain: Chain, isInUse: boolean
 
 /** Starts the fold when that is due. A retry follows a listing, which may show that another instance has uploaded it. */
 export function ensureFolded(step: BackupsStep, chain: Chain, pauseMs: number = retryMs): void {
-  const { running, failed } = foldingOf(step.state);
+  const { running, failed } = step.state.folding;
   if (running !== null && foldOf(running) === foldOf(chain)) return;
   if (failed === null || ensureListedAfter(step, failed.atMs + pauseMs)) startFold(step, chain, false);
 }
@@ -74,14 +70,14 @@ export function ensureFolded(step: BackupsStep, chain: Chain, pauseMs: number = 
 /** It replaces a fold in flight. */
 export function startFold(step: BackupsStep, chain: Chain, isForRecovery: boolean): void {
   cancelFold(step);
-  foldingOf(step.state).running = chain;
+  step.state.folding.running = chain;
   const files = { name: foldOf(chain), base: chain.base.name, changes: chain.files.map(({ name }) => name) };
   step.effects.push({ kind: "fold", ...files, ...(isForRecovery && { isForRecovery }) });
 }
 
 /** That also removes a downloaded backup. */
 export function cancelFold({ state, effects }: BackupsStep): void {
-  const folding = foldingOf(state);
+  const folding = state.folding;
   if (folding.running === null) return;
   folding.running = null;
   state.seeking.fetch = null;
@@ -91,7 +87,7 @@ export function cancelFold({ state, effects }: BackupsStep): void {
 export function onFolded(step: BackupsStep, { name, result }: Extract<BackupsInput, { kind: "folded" }>): void {
   const { state, effects } = step;
   const { config, files } = state;
-  const folding = foldingOf(state);
+  const folding = state.folding;
   const chain = folding.running;
   if (chain === null || foldOf(chain) !== name) return;
   folding.running = null;
@@ -120,7 +116,7 @@ function bestName(step: BackupsStep): string | undefined {
 
 /** A founding shows the failure as its obstacle. */
 function onFoldFailed({ state, effects, nowMs }: BackupsStep, chain: Chain, failure: string): void {
-  const folding = foldingOf(state);
+  const folding = state.folding;
   const count = folding.failed !== null && foldOf(folding.failed.chain) === foldOf(chain) ? folding.failed.count : 0;
   folding.failed = { chain, failure, atMs: nowMs, count: count + 1 };
   if (folding.isSettled)
@@ -133,7 +129,7 @@ function onFoldFailed({ state, effects, nowMs }: BackupsStep, chain: Chain, fail
 
 function lackedOf(step: BackupsStep): readonly LackedChanges[] {
   const { state } = step;
-  const { plans, unusable } = foldingOf(state);
+  const { plans, unusable } = state.folding;
   const assessment = assessmentOf(state, step);
   if (assessment === null || assessment.member === null) return [];
   const { history, member } = assessment;
@@ -154,7 +150,7 @@ export function pendingFold(step: BackupsStep): Chain | null {
  */
 export function foldLacked(step: BackupsStep): void {
   const { state, effects } = step;
-  const { running, failed, reported } = foldingOf(state);
+  const { running, failed, reported } = state.folding;
   const assessment = assessmentOf(state, step);
   if (step.shipper?.role !== "leader" || running !== null || assessment?.conflict !== null) return;
   for (const { files, chain, isAbandoned, isReached } of lackedOf(step)) {

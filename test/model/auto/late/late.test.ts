@@ -8,14 +8,21 @@ describe("simulated late deploys", function () {
   this.timeout(300_000);
 
   it("keep one history and need no operator, with and without data at the newcomers", () => {
-    const results = Array.from({ length: 3 * scenarioNames.length }, (_, index) => simulateLateDeploy(index + 1));
+    const results = Array.from({ length: 3 * scenarioNames.length }, (_, index) =>
+      simulateLateDeploy(index + 1, { continuous: false }),
+    );
     for (const [index, { violation }] of results.entries())
-      expect(violation, `npm run sim:auto -- --late --seed ${index + 1} --trace`).to.equal(null);
+      expect(violation, `npm run sim:auto -- --late --continuous off --seed ${index + 1} --trace`).to.equal(null);
     for (const kind of ["founded", "converted", "withdrawn"] as const)
       expect(
         results.some(({ counts }) => counts[kind] > 0),
         kind,
       ).to.equal(true);
+  });
+
+  it("keep one history with continuous backup", () => {
+    for (const seed of [1, 2, 3, 4, 10])
+      expect(simulateLateDeploy(seed, { continuous: true }).violation, `seed ${seed}`).to.equal(null);
   });
 
   it("recover if the voters stop just before the last newcomer is ready", () => {

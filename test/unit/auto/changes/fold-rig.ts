@@ -5,7 +5,7 @@
 
 import type { BackupsStep, FoldOutcome } from "../../../../src/auto/backups/state.ts";
 import { foldOf } from "../../../../src/auto/changes/fold-plan.ts";
-import { foldingOf, foldLacked, onFolded } from "../../../../src/auto/changes/folding.ts";
+import { foldLacked, onFolded } from "../../../../src/auto/changes/folding.ts";
 import { type ChangesFacts, formatChangesName } from "../../../../src/auto/changes/names.ts";
 import { backup, clusterOf, series } from "../backups/files.ts";
 import { Rig } from "../backups/rig.ts";
@@ -49,7 +49,7 @@ export class FoldRig extends Rig {
   }
 
   #endFold(step: BackupsStep): void {
-    const chain = foldingOf(this.state).running;
+    const chain = this.state.folding.running;
     if (chain === null) return;
     const inputs = [chain.base, ...chain.files].map((file) => file.name);
     const fold = { name: foldOf(chain), inputs, atMs: this.nowMs };
