@@ -20,7 +20,8 @@ export type Part =
   | "redis"
   | "socket.io"
   | "queues"
-  | "lines";
+  | "lines"
+  | "continuous";
 
 const parts: readonly Part[] = [
   "open",
@@ -36,6 +37,7 @@ const parts: readonly Part[] = [
   "socket.io",
   "queues",
   "lines",
+  "continuous",
 ];
 const workloadNames = workloads.map(({ name }) => name);
 const appWorkloadNames = appWorkloads.map(({ name }) => name);
@@ -44,7 +46,8 @@ export const usage: string = `npm run bench                        Balsa beside 
     --parts A,B              ${parts.join(", ")} (default all)
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
-    --rounds N               slices of each store, for each workload (default 3); lines has 8 pairs in each
+    --rounds N               slices of each store, for each workload (default 3); lines has 8 pairs in each,
+                             and continuous 4
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
                              lines: items of the blocked line, beside a hundredth as many lines

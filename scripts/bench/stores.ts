@@ -16,6 +16,7 @@ import type { Part, StoresOptions } from "./options.ts";
 import { benchHeavyRequests } from "./ranges/heavy.ts";
 import { measureListings } from "./ranges/listing.ts";
 import { benchScans } from "./ranges/scans.ts";
+import { benchContinuous } from "./recipes/continuous.ts";
 import { benchLines } from "./recipes/lines.ts";
 import { benchQueues, benchRedis, benchSocketIo } from "./redis/part.ts";
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
@@ -48,8 +49,9 @@ const titles: Readonly<Record<Part, string>> = {
   "socket.io": "Three Socket.IO servers, on `auto` with a secret and on `@socket.io/redis-adapter`",
   queues: "A queue with items of 200 bytes and three instances, on `auto` with a secret and on BullMQ",
   lines: "Queue items of 200 bytes with and without ordering keys, 64 at a time, without TLS",
+  continuous: "Puts of 256 bytes with and without continuous backups to a directory, without TLS",
 };
-const withoutEtcd: readonly Part[] = ["aged", "redis", "socket.io", "queues", "lines"];
+const withoutEtcd: readonly Part[] = ["aged", "redis", "socket.io", "queues", "lines", "continuous"];
 
 /** Writes each part as soon as it is measured. Returns false if a leader changed, snapshots are lacking, or age slows a call. */
 export async function benchStores(
@@ -103,6 +105,7 @@ async function runPart(
   if (part === "socket.io") return { stores: [], text: await benchSocketIo(stage, options), holds: true };
   if (part === "queues") return { stores: [], text: await benchQueues(stage, options), holds: true };
   if (part === "lines") return { stores: [], text: await benchLines(stage, options), holds: true };
+  if (part === "continuous") return { stores: [], text: await benchContinuous(stage, options), holds: true };
   if (part === "aged") return { stores: [], ...(await benchAged(stage, options)) };
   const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);
   if (part === "listing") {

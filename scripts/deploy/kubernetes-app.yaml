@@ -51,6 +51,9 @@ spec:
       containers:
         - name: shop
           image: shop
+          # Continuous backups, without which the data ends with the pods. README.md creates this ConfigMap.
+          envFrom:
+            - configMapRef: { name: shop-backups, optional: true }
           env:
             - name: BALSA_SECRET
               valueFrom: { secretKeyRef: { name: shop-balsa, key: secret } }

@@ -57,6 +57,9 @@ spec:
       containers:
         - name: shop-api
           image: shop-api
+          # Continuous backups, without which the data ends with the pods. README.md creates this ConfigMap.
+          envFrom:
+            - configMapRef: { name: shop-backups, optional: true }
           env:
             - name: BALSA_SECRET
               valueFrom: { secretKeyRef: { name: shop-balsa, key: secret } }
@@ -120,6 +123,9 @@ spec:
       containers:
         - name: shop-worker
           image: shop-worker
+          # Continuous backups, without which the data ends with the pods. README.md creates this ConfigMap.
+          envFrom:
+            - configMapRef: { name: shop-backups, optional: true }
           env:
             - name: BALSA_SECRET
               valueFrom: { secretKeyRef: { name: shop-balsa, key: secret } }

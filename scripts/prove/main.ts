@@ -14,6 +14,7 @@ import { lines } from "./apps/lines/lines.ts";
 import { auth } from "./auth/auth.ts";
 import { auto } from "./auto/auto.ts";
 import { catchUp } from "./auto/catch-up.ts";
+import { kills } from "./auto/kills.ts";
 import { largeBackups } from "./backups/large-backups.ts";
 import { deploy } from "./deploy/deploy.ts";
 import { etcd } from "./etcd/etcd.ts";
@@ -70,6 +71,7 @@ export const experiments: readonly Experiment[] = [
   auth,
   auto,
   catchUp,
+  kills,
   largeBackups,
   apps,
   lines,

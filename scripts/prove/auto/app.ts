@@ -10,7 +10,7 @@ import type * as library from "../../../src/index.ts";
 import type { AppReport, AppSettings, Destination } from "./deployment.ts";
 import { runWriter } from "./writer.ts";
 
-const { name, dnsServer, options, entry, bootMs, onSigterm, destination } = JSON.parse(
+const { name, dnsServer, options, entry, bootMs, onSigterm, destination, isContinuous } = JSON.parse(
   process.env["APP_SETTINGS"] ?? "",
 ) as AppSettings;
 
@@ -20,7 +20,7 @@ function report(line: AppReport): void {
 
 /** Periodic backups are frequent, so that they and the pruning coincide with the final ones. */
 async function backupsIn(place: Destination): Promise<library.AutoBackups> {
-  const schedule = { everyMs: 2_000, keep: 3, restore: true };
+  const schedule = { restore: true, ...(isContinuous === true ? { continuous: true } : { everyMs: 2_000, keep: 3 }) };
   if (place.kind === "directory") return { ...schedule, directory: place.directory };
   if (place.kind === "url") return { ...schedule, directory: `s3://${place.bucket}/by-url` };
   const { S3Client } = await import("@aws-sdk/client-s3");

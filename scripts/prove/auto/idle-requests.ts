@@ -1,22 +1,22 @@
 /**
  * @module
- * `node dist/scripts/prove/auto/idle-requests.js [SECONDS]`: counts the requests that three idle voters with `restore`
- * send to a bucket. A proxy on loopback counts them, and passes them on to a real S3 server.
+ * `node dist/scripts/prove/auto/idle-requests.js [SECONDS] [writes]`: counts the requests that three idle voters with
+ * continuous backups send to a bucket. With `writes`, a client writes ten times a second.
+ * A proxy on loopback counts them, and passes them on to a real S3 server.
  */
 
 import { once } from "node:events";
 import { createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { guardRequest } from "../../../src/base/http/guard-request.ts";
-import { freePorts } from "../../stage/ports.ts";
+import { BalsaClient } from "../../../src/client/index.ts";
+import { startAutoCluster } from "../../stage/auto-cluster.ts";
 import { type S3Server, s3ServerProblem, s3VariablesOf, startS3Server } from "../../stage/s3-server.ts";
-import { eventually, Stage } from "../../stage/stage.ts";
+import { Stage } from "../../stage/stage.ts";
 import { formatCount, renderTable } from "../../stage/table.ts";
+import { runWriter } from "./writer.ts";
 
-const voters = 3;
-const readyMsMax = 60_000;
 /** The founding and its first backup are not counted. */
 const settleMs = 20_000;
 const secondsPerDay = 86_400;
@@ -43,25 +43,14 @@ async function startProxy(stage: Stage, endpoint: string, onRequest: (kind: stri
 async function countRequests(stage: Stage, server: S3Server, seconds: number): Promise<readonly string[]> {
   const kinds: string[] = [];
   const endpoint = await startProxy(stage, server.config.endpoint, (kind) => kinds.push(kind));
-  const addresses = (await freePorts(2 * voters)).map((port) => `127.0.0.1:${port}`);
-  const peers = addresses.slice(0, voters);
-  const env = {
+  const { endpoints } = await startAutoCluster(stage, "idle", {
     ...s3VariablesOf({ ...server.config, endpoint }),
-    BALSA_AUTO: "idle",
-    BALSA_PEER: peers.join(),
     BALSA_BACKUP_DIR: `s3://${server.bucket}/idle`,
-    BALSA_BACKUP_RESTORE: "true",
-  };
-  let ready = 0;
-  const onLog = (line: string): void => {
-    if (line.includes('"ready"')) ready++;
-    if (!line.includes('"level":"info"')) console.error(line);
-  };
-  for (const [at, http] of peers.entries()) {
-    const args = ["--http", http, "--raft", addresses[voters + at] ?? "", "--data", join(stage.directory, String(at))];
-    stage.spawn({ id: http, args, env, onLog });
-  }
-  if (!(await eventually(readyMsMax, () => ready === voters))) throw new Error("the instances did not become ready");
+    BALSA_BACKUP_CONTINUOUS: "true",
+  });
+  await using client = new BalsaClient({ endpoints });
+  const writer = { name: "w", pauseMs: 100, signal: new AbortController().signal, onAcknowledged: () => undefined };
+  if (process.argv[3] === "writes") void runWriter(client, writer);
   await sleep(settleMs);
   const skipped = kinds.length;
   await sleep(seconds * 1_000);

@@ -18,7 +18,9 @@ const valueBytes = 10_000;
 const sampleMs = 20;
 /** A backup that is held in memory would add 858 MiB. Equal runs differ by up to 150 MiB. */
 const growthMiBMax = 300;
-const phases = ["periodic backup", "final backup", "restore"] as const;
+const phases = ["periodic backup", "final backup", "restore", "fold and restore"] as const;
+/** Folding may take this much more memory than a restore alone. */
+const foldShareMax = 1.25;
 
 /** The peaks are in MiB. */
 interface Usage {
@@ -38,13 +40,20 @@ export const largeBackups: Experiment = {
   claim: "An app saves and restores a backup of 1 GB in bounded memory.",
   does:
     "an instance of auto with a store that stalls saves a periodic and a final backup, loses its disk, restores, and " +
-    "reads every key; once with 1 GB, and once with a tenth of that",
+    "reads every key. Then it is killed with continuous backups, and restores again; once with 1 GB, and once with a tenth of that",
   async run(stage, { keys = 100_000 }) {
     const small = await measure(stage, Math.ceil(keys / 10));
     const large = await measure(stage, keys);
+    const peakOf = (phase: string): number => large.usage.get(phase)?.anonymous ?? Number.NaN;
     return [
       atLeast("backups that are larger than all values", 2, large.bytes.filter((n) => n > keys * valueBytes).length),
       ...phases.flatMap((phase) => compare(phase, small, large)),
+      atMost(
+        "fold and restore: beside a restore",
+        Math.round(foldShareMax * peakOf("restore")),
+        peakOf("fold and restore"),
+        " MiB",
+      ),
     ];
   },
 };
@@ -70,8 +79,11 @@ async function measure(stage: Stage, keys: number): Promise<Run> {
   );
   await rm(data, { recursive: true });
   const restoring = await runApp(stage, { ...settings, task: "restore" });
+  await runApp(stage, { ...settings, task: "change" });
+  await rm(data, { recursive: true });
+  const folding = await runApp(stage, { ...settings, task: "fold" });
   for (const directory of [data, destination]) await rm(directory, { recursive: true });
-  return { usage: new Map([...saving, ...restoring]), bytes };
+  return { usage: new Map([...saving, ...restoring, ...folding]), bytes };
 }
 
 /** Each task has its own process, because the allocator keeps what an earlier one has freed. */
@@ -94,7 +106,7 @@ async function runApp(stage: Stage, settings: AppSettings): Promise<ReadonlyMap<
     });
   }, sampleMs);
   const { code, stderr } = await app.exited.finally(() => clearInterval(timer));
-  if (code !== 0 || /^error /m.test(stderr))
+  if (code !== (settings.task === "change" ? null : 0) || /^error /m.test(stderr))
     throw new Error(`the app failed to ${settings.task}: ${stderr.slice(-2_000)}`);
   return usage;
 }

@@ -22,6 +22,7 @@ describe("the bench's command line", () => {
       "socket.io",
       "queues",
       "lines",
+      "continuous",
     ];
     expect(parseOptions([])).to.deep.equal({
       parts,
@@ -82,7 +83,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
     [
       ["--parts", "open,closed"],
-      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, lines, not "closed"/,
+      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, lines, continuous, not "closed"/,
     ],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],
