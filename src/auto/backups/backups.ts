@@ -18,6 +18,7 @@ import { BackupFormatError } from "../../storage/backup/source.ts";
 import { isAccessible, makeDirectoryDurably, openModeWarning, removeDurably } from "../../storage/disk/files.ts";
 import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
 import { downloadsMax, foldAndUpload, headerOf, shipChanges } from "../changes/transfer.ts";
+import { Uploads } from "../changes/uploads.ts";
 import { type BackupFacts, type NamedBackup, parseBackupName, seriesOf } from "../decide/backup-name.ts";
 import type { Founding } from "../decide/types.ts";
 import type { InstanceDirectory } from "../directory.ts";
@@ -53,6 +54,7 @@ export class Backups {
   readonly config: BackupsConfig;
   readonly #dependencies: BackupsDependencies;
   readonly #store: BackupStore;
+  readonly #uploads: Uploads;
   /** `#stop` ends all but shipping, which `#end` ends. */
   readonly #stop = new AbortController();
   readonly #end = new AbortController();
@@ -71,6 +73,7 @@ export class Backups {
       // Each call to a hung file system blocks a thread of libuv's pool, which the node and the program need.
       hasTimeLimits: directoryOf(destination) === null,
     });
+    this.#uploads = new Uploads(directoryOf(destination) !== null);
     const location = locationOf(this.#store);
     const commandTarget = typeof destination === "string" || location.startsWith("s3://") ? location : null;
     const series = seriesOf(name, isAlone);
@@ -184,7 +187,7 @@ export class Backups {
     const { node, shippingNode, plan } = this.#dependencies;
     const source = shippingNode();
     if (source === null) return { kind: "behind" };
-    const shipment = { ...effect, series: this.config.series, tokens: plan.tokens };
+    const shipment = { ...effect, series: this.config.series, tokens: plan.tokens, uploads: this.#uploads };
     // The end of the node is no failure of the destination.
     return await shipChanges(source, this.#store, shipment, signal).catch(
       (cause: unknown): ShipResult => (node() === source ? failed(cause) : { kind: "behind" }),

@@ -192,7 +192,9 @@ export function concludeFounding(step: BackupsStep): void {
 
 function reportUnrestored({ state: { files, config }, effects }: BackupsStep, restored: string): void {
   const backup = parseBackupName(restored);
-  const beyond = backup === null ? [] : changesBeyond(files.names, backup.clusterId, backup);
+  // An instance that runs alone may restore a backup of the other series, which it never folds.
+  const names = new Set([...files.names, ...(files.listing?.otherSeries ?? [])]);
+  const beyond = backup === null ? [] : changesBeyond(names, backup.clusterId, backup);
   if (beyond.length > 0)
     effects.push({ kind: "log", level: "error", message: unrestoredError(config, restored, beyond) });
 }

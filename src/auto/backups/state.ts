@@ -83,7 +83,10 @@ export type BackupsInput =
 
 export type ShipResult =
   | { readonly kind: "written"; readonly name: string; readonly bytes: number }
-  /** `behind`: the node has applied nothing further. `needsBackup`: its history is too short, or the changes too large. */
+  /**
+   * `behind`: the node has applied nothing further, or an upload needs more time. `needsBackup`: its history is too short,
+   * or the changes too large.
+   */
   | { readonly kind: "behind" | "needsBackup" }
   | { readonly kind: "failed"; readonly failure: string };
 

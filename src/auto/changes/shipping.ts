@@ -42,7 +42,12 @@ export function ship(step: BackupsStep, mayList: boolean): void {
   const base = latestPeriodic(cluster);
   if (base !== undefined) continueChain(step, shipper, cluster, base);
   // Another voter may be saving the first backup.
-  else if (mayList) ensureListedAfter(step, state.files.listedAtMs + shipMs);
+  else if (mayList) ensureListedAfter(step, state.files.listedAtMs + firstBackupPollMs(nowMs - shipping.sinceMs));
+}
+
+/** The listings slow down, because the first backup may keep failing. */
+function firstBackupPollMs(waitedMs: number): number {
+  return waitedMs < 10_000 ? shipMs : 10_000;
 }
 
 /** The requests of a node that has stopped may never end, and the next node has counters of its own. */

@@ -17,6 +17,7 @@ import type { FoldOutcome, ShipResult, StoreEffect } from "../backups/state.ts";
 import { parseBackupName, type Series } from "../decide/backup-name.ts";
 import { foldOnThread } from "../offline/thread.ts";
 import { formatChangesName, parseChangesName } from "./names.ts";
+import type { Uploads } from "./uploads.ts";
 
 const chunkBytes = 2 ** 20;
 /** A chain has hundreds of small files, and each request to a bucket waits for its response. */
@@ -25,21 +26,23 @@ export const downloadsMax = 8;
 export interface Shipment extends Omit<Extract<StoreEffect, { kind: "ship" }>, "kind" | "id"> {
   readonly series: Series;
   readonly tokens: boolean;
+  readonly uploads: Uploads;
 }
 
 /** Throws if the node has stopped, or the upload fails. */
 export async function shipChanges(
   node: Pick<RunningNode, "readChanges">,
   store: BackupStore,
-  { afterIndex, afterRevision, facts, series, tokens }: Shipment,
+  { afterIndex, afterRevision, facts, series, tokens, uploads }: Shipment,
   signal: AbortSignal,
 ): Promise<ShipResult> {
+  if (!uploads.mayStart) return { kind: "behind" };
   const file = await node.readChanges({ afterIndex, afterRevision, withTokens: tokens });
   if (file.kind !== "file") return file;
   const { clusterId, term, index, revision, bytes } = file;
   if (clusterId !== facts.clusterId) throw new Error(`the node now belongs to the cluster ${clusterId}`);
   const name = formatChangesName(series, { ...facts, term, index, revision, after: afterIndex, timeMs: Date.now() });
-  await store.write(name, chunksOf(bytes), signal);
+  await uploads.run(bytes.byteLength, () => store.write(name, chunksOf(bytes), signal));
   return { kind: "written", name, bytes: bytes.byteLength };
 }
 
