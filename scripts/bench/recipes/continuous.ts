@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { BalsaClient } from "../../../src/client/index.ts";
-import { startAutoCluster } from "../../stage/auto-cluster.ts";
+import { startAutoCluster } from "../../stage/load/auto-cluster.ts";
 import type { Stage } from "../../stage/stage.ts";
 import { settle } from "../settle.ts";
 import { alternate, renderRows, type Variant } from "./pairs.ts";

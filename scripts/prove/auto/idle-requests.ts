@@ -11,7 +11,7 @@ import type { AddressInfo } from "node:net";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { guardRequest } from "../../../src/base/http/guard-request.ts";
 import { BalsaClient } from "../../../src/client/index.ts";
-import { startAutoCluster } from "../../stage/auto-cluster.ts";
+import { startAutoCluster } from "../../stage/load/auto-cluster.ts";
 import { type S3Server, s3ServerProblem, s3VariablesOf, startS3Server } from "../../stage/s3-server.ts";
 import { Stage } from "../../stage/stage.ts";
 import { formatCount, renderTable } from "../../stage/table.ts";

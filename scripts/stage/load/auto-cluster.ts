@@ -4,8 +4,8 @@
  */
 
 import { join } from "node:path";
-import { freePorts } from "./ports.ts";
-import { eventually, type Stage } from "./stage.ts";
+import { freePorts } from "../ports.ts";
+import { eventually, type Stage } from "../stage.ts";
 
 const voters = 3;
 const readyMsMax = 60_000;
