@@ -7,8 +7,9 @@ import { examine } from "../../../cluster/offline/examine.ts";
 import { readSettings } from "../args/config-file.ts";
 import type { Flags } from "../args/resolve.ts";
 import { doctorSettings } from "../args/settings.ts";
-import { listingOutputOf, withProgressText } from "../io/open-client.ts";
+import { listingOutputOf } from "../io/open-client.ts";
 import { print, printJson } from "../io/print.ts";
+import { withProgressText } from "../io/progress.ts";
 import { printTable } from "../io/table.ts";
 
 /** Returns the exit code: 0 if the directory is intact, else 1. Throws a StartError if it cannot be examined. */

@@ -9,16 +9,9 @@ import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { withoutCall } from "../../../client/support/call-error.ts";
 import { checkAddress, type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, promptOf } from "../io/confirm.ts";
-import {
-  listingOutputOf,
-  openClient,
-  outputOf,
-  printNotice,
-  runAndClose,
-  textFlag,
-  withProgressText,
-} from "../io/open-client.ts";
+import { listingOutputOf, openClient, outputOf, printNotice, runAndClose, textFlag } from "../io/open-client.ts";
 import { printDone, printMember, printMembers } from "../io/print.ts";
+import { withProgressText } from "../io/progress.ts";
 import { orError } from "../status/survey.ts";
 
 export type MemberCommandName = "list" | "add" | "remove" | "promote" | "update" | "replace" | "transfer";

@@ -26,7 +26,8 @@ import { secretOf } from "../args/secret-flags.ts";
 import { clientSettings, restoreSettings } from "../args/settings.ts";
 import { printFields, updateReadProgress } from "../backup/backup-print.ts";
 import { confirmLoss } from "../io/confirm.ts";
-import { listFlag, openClient, outputOf, printNotice, textFlag, withProgressText } from "../io/open-client.ts";
+import { listFlag, openClient, outputOf, printNotice, textFlag } from "../io/open-client.ts";
+import { withProgressText } from "../io/progress.ts";
 import { isSameAddress } from "../status/survey.ts";
 import { awaitFounding, forgettingNotice, originNotice } from "./recover-founding.ts";
 

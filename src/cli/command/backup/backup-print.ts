@@ -7,8 +7,9 @@ import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import { BackupFormatError, readBackup, type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
 import { type BackupInput, nameOfBackup } from "../../../storage/backup/source.ts";
-import { type Progress, printNotice, withProgressText } from "../io/open-client.ts";
+import { printNotice } from "../io/open-client.ts";
 import { type OutputFormat, printResult } from "../io/print.ts";
+import { type Progress, withProgressText } from "../io/progress.ts";
 import { StdoutFailure } from "../io/stdout.ts";
 
 /** Sets the progress text to how much of the file has been read. */

@@ -55,7 +55,8 @@ Examples:
   balsa serve --id n1 --data ./data/n1
 
   balsa snapshot restore backup.balsa --into http://127.0.0.1:8091 --prefix restored/
-  balsa snapshot restore backup.balsa --into http://127.0.0.1:8091 --replace --only orders/`;
+  balsa snapshot restore backup.balsa --into http://127.0.0.1:8091 --replace --only orders/
+  balsa snapshot restore backup.balsa --into http://127.0.0.1:8091 --replace --only config/ --dry-run --values`;
 
 const exportHelp = `
 Prints one line of JSON per key, all as of one revision. Bytes that are not UTF-8 are in keyBase64 and valueBase64.
@@ -86,6 +87,7 @@ export function replaceOptions(condition = ""): Option[] {
     listOption("--only <prefix>", `${condition}change only the keys with this prefix (may be repeated)`),
     new Option("--with-expiring", `${condition}also change the keys that have an expiry, or their own ttl`),
     new Option("--dry-run", `${condition}only print what would change`),
+    new Option("--values", `${condition}also list each change, with the present value and the backup's`),
     yesOption(`${condition}do not ask; required without a terminal`),
   ];
 }

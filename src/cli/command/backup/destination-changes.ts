@@ -16,7 +16,7 @@ import { messageOf } from "../../../base/errors/caught.ts";
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import { BackupFormatError, readBackup } from "../../../storage/backup/backup-file.ts";
 import { foldBackup, verifyChanges } from "../../../storage/backup/fold.ts";
-import { withProgressText } from "../io/open-client.ts";
+import { withProgressText } from "../io/progress.ts";
 import { fileErrorMessage } from "./backup-print.ts";
 import { backupInputOf, writableDirectory } from "./backup-stream.ts";
 import { pathOf, type SeriesLocation, signal } from "./series.ts";

@@ -18,13 +18,12 @@ import {
   levelOf,
   listingOutputOf,
   outputOf,
-  type Progress,
   printNotice,
   textFlag,
   untilInterrupted,
   withClient,
-  withProgressText,
 } from "../io/open-client.ts";
+import { type Progress, withProgressText } from "../io/progress.ts";
 import {
   backupSummaryOf,
   lineOf,
@@ -171,7 +170,7 @@ function checkReplaceFlags(flags: Flags): void {
   const firstOf = (...names: string[]): string | undefined =>
     names.find((name) => flags[flagAttribute({ name })] !== undefined);
   if (flags["replace"] !== true) {
-    const name = firstOf("dry-run", "only", "with-expiring", "yes");
+    const name = firstOf("dry-run", "only", "with-expiring", "values", "yes");
     if (name !== undefined) throw new UsageError(`--${name} works only with --into and --replace`);
     return;
   }

@@ -20,7 +20,6 @@ import {
   listingOutputOf,
   numberFlag,
   outputOf,
-  type Progress,
   printNotice,
   rangeOf,
   readStdin,
@@ -29,6 +28,7 @@ import {
 } from "../io/open-client.ts";
 import { printDone, printResult, printValue } from "../io/print.ts";
 import { ItemPrinter, printTransaction } from "../io/print-items.ts";
+import type { Progress } from "../io/progress.ts";
 import { runHealth, runStatus } from "../status/status-command.ts";
 import { RowPrinter, readRows } from "./list-folders.ts";
 

@@ -13,16 +13,10 @@ import { withoutCall } from "../../../client/support/call-error.ts";
 import { unitAdvice } from "../args/option.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, promptOf, unconfirmedKeysMax } from "../io/confirm.ts";
-import {
-  listingOutputOf,
-  outputOf,
-  type Progress,
-  printError,
-  untilInterrupted,
-  withClient,
-} from "../io/open-client.ts";
+import { listingOutputOf, outputOf, printError, untilInterrupted, withClient } from "../io/open-client.ts";
 import { printDone, printResult } from "../io/print.ts";
 import { printLeases, printRenewed } from "../io/print-items.ts";
+import type { Progress } from "../io/progress.ts";
 
 export type LeaseCommandName = "grant" | "keepalive" | "list" | "get" | "revoke";
 

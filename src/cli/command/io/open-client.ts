@@ -12,7 +12,6 @@ import type { KeyRange, ReadLevel } from "../../../client/call/range.ts";
 import { withoutCall } from "../../../client/support/call-error.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import { type LocalEndpoint, makeLocalClient } from "../../../cluster/host/local-access.ts";
-import { withProgress } from "../../../cluster/launch/progress.ts";
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import { readSettings } from "../args/config-file.ts";
 import { claimStdin, isStream } from "../args/file-name.ts";
@@ -26,6 +25,7 @@ import { findAloneNode } from "./alone-node.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import { findLocalPeers } from "./local-peers.ts";
 import type { OutputFormat } from "./print.ts";
+import { type Progress, withProgressText } from "./progress.ts";
 import { safeText } from "./terminal.ts";
 
 /**
@@ -42,20 +42,6 @@ export async function withClient(
   const waiting = `waiting for a response from ${client.endpoints.map(({ host }) => host).join(", ")}`;
   return await withProgressText(waiting, (progress) =>
     runAndClose(flags, client, writes, () => work(client, progress)),
-  );
-}
-
-/** The text that a terminal shows during a slow command. Empty text shows nothing. */
-export interface Progress {
-  text: string;
-}
-
-/** Shows `text` while `work` runs. `work` may replace the text. */
-export function withProgressText<Result>(text: string, work: (progress: Progress) => Promise<Result>): Promise<Result> {
-  const progress = { text };
-  return withProgress(
-    () => progress.text,
-    () => work(progress),
   );
 }
 

@@ -7,7 +7,8 @@ import { parseJsonText } from "../../../base/json/parse.ts";
 import { decodeJsonText } from "../../../base/json/text.ts";
 import { isStdin } from "../args/file-name.ts";
 import { UsageError } from "../args/resolve.ts";
-import { type Progress, readStdin } from "../io/open-client.ts";
+import { readStdin } from "../io/open-client.ts";
+import type { Progress } from "../io/progress.ts";
 import { escapeLine } from "../io/terminal.ts";
 
 /** Throws a UsageError unless a worker would get the value as it was written. */
