@@ -11,6 +11,7 @@ import { OptionError } from "./support/call-error.ts";
 import { FetchTransport } from "./transport/fetch-transport.ts";
 
 export { BalsaError } from "../base/errors/balsa-error.ts";
+export { historyOf } from "./api/history.ts";
 export { addOperation } from "./recipes/queue/adding/add-operation.ts";
 export { PermanentError } from "./recipes/queue/failure.ts";
 export { textOf } from "./support/bytes.ts";

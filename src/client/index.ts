@@ -15,6 +15,7 @@ export type {
 } from "./api/caches.ts";
 export type { Change } from "./api/change.ts";
 export type { GrantedLease, HeldLease, HoldOptions } from "./api/held-lease.ts";
+export { type HistoryOptions, historyOf, type PastChange } from "./api/history.ts";
 export type { Item, KeyHead } from "./api/item.ts";
 export type { Lease, Leases } from "./api/leases.ts";
 export type { Page } from "./api/listing.ts";

@@ -19,6 +19,10 @@ export function setInternalsOf(client: object, internals: ClientInternals): void
   byClient.set(client, internals);
 }
 
+export function hasInternals(client: unknown): boolean {
+  return typeof client === "object" && client !== null && byClient.has(client);
+}
+
 export function internalsOf(client: object): ClientInternals {
   const internals = byClient.get(client);
   if (internals === undefined) throw badRequest("the client has to come from the same copy of Balsa as the adapter");

@@ -29,7 +29,11 @@ export type Change =
 
 /** Throws a BalsaError `INTERNAL` for an unknown event kind: it may be a change, which must not be skipped. */
 export function changeOf({ id, event }: StreamEvent, data: string): Change {
-  const fields = objectOf(parseJsonLine(data), "event");
+  return changeIn(objectOf(parseJsonLine(data), "event"), id, event);
+}
+
+/** Like `changeOf`, for data that is already parsed. */
+export function changeIn(fields: JsonObject, id: string, event: string): Change {
   const revision = positionOf(id)?.revision ?? 0;
   const key = requiredBytesIn(fields, "key");
   if (event === "delete") return { revision, id, key, ...previousOf(fields), kind: "delete" };

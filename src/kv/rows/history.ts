@@ -205,6 +205,11 @@ export function lastRevisionOfChunk(row: Uint8Array): number {
   return uint64At(row, 21);
 }
 
+/** The cluster time of the batch that wrote a verified chunk, in milliseconds. */
+export function timeOfChunk(row: Uint8Array): number {
+  return uint64At(row, 13);
+}
+
 /** Verifies the chunk. Throws `RecordFormatError`. */
 export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32, gaps?: readonly Gap[]): ChunkSummary {
   verifyChunk(rowKey, row, crc32, gaps);
@@ -222,7 +227,7 @@ export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32
     deletions.push({ key, revision });
     deletedBytes += beforeBytes;
   }
-  return { time: uint64At(row, 13), lastRevision: uint64At(row, 21), deletions, deletedBytes, bytes, indexKeys };
+  return { time: timeOfChunk(row), lastRevision: lastRevisionOfChunk(row), deletions, deletedBytes, bytes, indexKeys };
 }
 
 /** Whether no change of a verified chunk deletes its key or uses the index. Reads only lengths, and allocates nothing. */

@@ -36,6 +36,7 @@ import { type Context, type ExchangeCall, type Target } from "./context.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import { type Method, withHead } from "./exchange/message.ts";
 import { parseQuery } from "./exchange/query.ts";
+import { listHistory } from "./keys/key-history.ts";
 import { countKeys, listKeys } from "./keys/key-lists.ts";
 import { getKey } from "./keys/key-reads.ts";
 import { getLease, grantLease, keepLeaseAlive, listLeases, revokeLease } from "./leases/leases.ts";
@@ -83,6 +84,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/key": { methods: { POST: data(putKeys) } },
   "/keys": { methods: { GET: data(listKeys), DELETE: data(deleteRange) } },
   "/count": { methods: { GET: data(countKeys) } },
+  "/history": { methods: { GET: data(listHistory) } },
   "/increment/*": { methods: { POST: data(incrementKey) } },
   "/txn": { methods: { POST: data(runTransaction) } },
   "/queue/take": { methods: { POST: data(takeItems) } },

@@ -17,6 +17,7 @@ import { badRequest } from "../parse/fields.ts";
 import type { Call } from "./auth/access.ts";
 import { type Dispatcher, type OnApplied, type WriteOptions } from "./dispatcher.ts";
 import { ageOf } from "./freshness.ts";
+import { fillHistory, type HistoryOptions, type OnHistory } from "./key-history.ts";
 import { RangeCounts } from "./ranges/counts.ts";
 import { FolderCursor, type Folders } from "./ranges/folders.ts";
 import { type BadRevision, Query, QueryPostponedError, type RangeListed, type TxnResults } from "./ranges/query.ts";
@@ -142,6 +143,22 @@ export class KvService {
     this.#reads.submit(call, read, async (view, ageMs) => {
       const revision = readableRevision(view, wanted);
       onCount({ revision, ageMs }, await this.#counts.count(this.#queryOf(call, view), range, revision));
+    });
+  }
+
+  /** Reads one page of a key's changes, newest first. */
+  history(call: Call, { key, level, position }: HistoryOptions, onHistory: OnHistory): void {
+    const accessRequest = { kind: "read", range: rangeOfKey(key) } as const;
+    this.#reads.submit(call, { level, revision: position?.revision, accessRequest }, async (view, ageMs) => {
+      const revision = readableRevision(view, position?.revision);
+      const since = position?.since ?? view.compactedRevision;
+      const walk = { key, since, from: position?.next };
+      await onHistory({
+        revision,
+        ageMs,
+        since,
+        fill: (page) => fillHistory(this.#dispatcher, call, view, walk, page),
+      });
     });
   }
 

@@ -98,6 +98,7 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
     queried("/keys", { prefix: "a", "max-mod-revision": 1 }),
     queried("/keys", { start: "a", end: "b" }),
   ],
+  "GET /history": [queried("/history", { key: "a" }), queried("/history", { keyBase64: "YQ==", limit: "1" })],
   "GET /count": [queried("/count", { prefix: "a" }), queried("/count", { start: "a", end: "b", revision: "1" })],
   "POST /txn": [transaction],
   "POST /queue/take": [

@@ -8,12 +8,15 @@
  *
  * A listing with a delimiter has version 2, which nodes before 0.9 reject. Between `to` and the last digest, it has the
  * delimiter, its length (1) and the length of the prefix (2).
+ *
+ * The cursor of a history has the three revisions of its position (8 each), and a digest of those and its key (8).
  */
 
 import { createHash } from "node:crypto";
 import { type KeyRange, putUint64, uint64At } from "../../../kv/rows/keys.ts";
 import type { Order } from "../../../kv/rows/row.ts";
 import { badRequest } from "../../parse/fields.ts";
+import type { HistoryPosition } from "../../service/key-history.ts";
 import type { Folders } from "../../service/ranges/folders.ts";
 
 /** What is listed. */
@@ -36,6 +39,7 @@ export const delimiterBytesMax = 255;
 const version = { flat: 1, withFolders: 2 } as const;
 const flag = { descending: 1, withoutValues: 2, unbounded: 4 } as const;
 const digestBytes = 8;
+const positionBytes = 24;
 const fromAt = 12 + digestBytes;
 
 export function encodeCursor({ range, order, values, folders, revision, digest }: ListingRemainder): string {
@@ -96,6 +100,24 @@ export function digestOf({ range, order, values, folders }: Listing): Buffer {
   const { from, to } = range;
   const shape = JSON.stringify([from.length, to?.length ?? null, order, values]);
   return hashOf("listing", Buffer.from(shape), from, to ?? new Uint8Array(0), encodeFolders(folders));
+}
+
+export function encodeHistoryCursor(key: Uint8Array, { revision, since, next }: HistoryPosition): string {
+  const content = Buffer.alloc(positionBytes);
+  for (const [index, each] of [revision, since, next].entries()) putUint64(content, 8 * index, each);
+  return Buffer.concat([content, hashOf("history", content, key)]).toString("base64url");
+}
+
+/** Throws BAD_REQUEST for any text that `encodeHistoryCursor` did not produce for this key. */
+export function decodeHistoryCursor(key: Uint8Array, text: string): HistoryPosition {
+  const bytes = Buffer.from(text, "base64url");
+  if (bytes.length === positionBytes + digestBytes) {
+    const position = { revision: uint64At(bytes, 0), since: uint64At(bytes, 8), next: uint64At(bytes, 16) };
+    const { revision, since, next } = position;
+    const isOrdered = since < next && next <= revision && Number.isSafeInteger(revision);
+    if (isOrdered && encodeHistoryCursor(key, position) === text) return position;
+  }
+  throw badRequest("the cursor was not issued for the history of this key, or it was altered");
 }
 
 function hashOf(what: string, ...parts: readonly Uint8Array[]): Buffer {

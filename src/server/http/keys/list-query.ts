@@ -63,9 +63,9 @@ function parseFolders(fields: Fields): Folders | undefined {
   return { delimiter, prefixLength: fields.bytes("prefix")?.length ?? 0 };
 }
 
-export function parseLimit(text: string | undefined): number | undefined {
+export function parseLimit(text: string | undefined, limitMax: number = rangeLimitMax): number | undefined {
   if (text === undefined) return undefined;
   const limit = /^\d{1,5}$/.test(text) ? Number(text) : 0;
-  if (limit >= 1 && limit <= rangeLimitMax) return limit;
-  throw badRequest(`limit takes a number from 1 to ${rangeLimitMax}`);
+  if (limit >= 1 && limit <= limitMax) return limit;
+  throw badRequest(`limit takes a number from 1 to ${limitMax}`);
 }

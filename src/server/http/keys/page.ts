@@ -8,13 +8,14 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { PageSink } from "../../service/reads.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 
-/** A page ends with the item that reaches this size, even if its item limit allows more. */
-const pageBytesMax = 16 * 1024 * 1024;
+const pageBytesDefault = 16 * 1024 * 1024;
 /** Text is encoded in chunks of this size. */
 const chunkLength = 64 * 1024;
 
 interface PageEnvelope {
   readonly revision: number | undefined;
+  /** Only for a history. */
+  readonly since?: number;
   /** The name of the JSON field that holds the items. */
   readonly name: string;
   /** Whether the page has the field `folders`. */
@@ -34,14 +35,22 @@ export class Page<Item> implements PageSink<Item> {
   readonly #exchange: Exchange;
   readonly #budget: ByteBudget;
   readonly #itemsMax: number;
+  readonly #bytesMax: number;
   readonly #encode: (item: Item) => string;
   readonly #items: Elements = { chunks: [], text: "", count: 0 };
   readonly #folders: Elements = { chunks: [], text: "", count: 0 };
   #bytes = 0;
   #responded = false;
 
-  /** `encode` returns JSON. */
-  constructor(exchange: Exchange, budget: ByteBudget, itemsMax: number, encode: (item: Item) => string) {
+  /** `encode` returns JSON. The page ends with the item that reaches `bytesMax`, even if `itemsMax` allows more. */
+  constructor(
+    exchange: Exchange,
+    budget: ByteBudget,
+    itemsMax: number,
+    encode: (item: Item) => string,
+    bytesMax: number = pageBytesDefault,
+  ) {
+    this.#bytesMax = bytesMax;
     this.#encode = encode;
     this.#exchange = exchange;
     this.#budget = budget;
@@ -50,7 +59,7 @@ export class Page<Item> implements PageSink<Item> {
 
   get isFull(): boolean {
     const bytes = this.#bytes + this.#items.text.length + this.#folders.text.length;
-    return this.#items.count + this.#folders.count >= this.#itemsMax || bytes >= pageBytesMax;
+    return this.#items.count + this.#folders.count >= this.#itemsMax || bytes >= this.#bytesMax;
   }
 
   /** Throws OVERLOADED. */
@@ -63,11 +72,11 @@ export class Page<Item> implements PageSink<Item> {
     this.#append(this.#folders, json);
   }
 
-  respond({ revision, name, hasFolders = false, rest }: PageEnvelope, headers: string[]): void {
+  respond({ revision, since, name, hasFolders = false, rest }: PageEnvelope, headers: string[]): void {
     this.#flushText(this.#items);
     if (hasFolders) this.#flushText(this.#folders);
     const folders = hasFolders ? [Buffer.from('],"folders":['), ...this.#folders.chunks] : [];
-    const before = `{${revision === undefined ? "" : `"revision":${revision},`}${JSON.stringify(name)}:[`;
+    const before = JSON.stringify({ revision, since, [name]: [] }).slice(0, -"]}".length);
     const after = rest === undefined ? "]}" : `],"cursor":${JSON.stringify(rest)}}`;
     headers.push("Content-Type", "application/json", "Cache-Control", "no-store");
     const reserved = this.#bytes;

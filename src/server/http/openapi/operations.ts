@@ -98,6 +98,13 @@ export const operations: Readonly<Record<string, Operation>> = {
     parameters: [...read, ...rangeParameters, "revision"],
     responses: { 200: fields({ count: integer, revision: integer }) },
   },
+  "GET /history": {
+    summary: "List the changes of a key, newest first",
+    parameters: [...read, "key", "keyBase64", "limit", "cursor"],
+    responses: {
+      200: fields({ revision: integer, since: integer, changes: listOf(ref("PastChange")), "cursor?": text }),
+    },
+  },
   "POST /increment/*": {
     summary: "Increment a counter",
     parameters: [...write, ...lifetime, "by", ...conditions],

@@ -78,6 +78,18 @@ export const schemas: Readonly<Record<string, Schema>> = {
     "folders?": listOf(object(bytes("key"))),
     "cursor?": text,
   }),
+  PastChange: object({
+    kind: oneOf("put", "delete"),
+    revision: integer,
+    "ageMs?": integer,
+    ...bytes("key", "value"),
+    "createRevision?": integer,
+    modRevision: integer,
+    "version?": integer,
+    "lease?": orNull(text),
+    "expires?": time,
+    "prev?": ref("Item"),
+  }),
   Compare: object({
     ...bytes("key"),
     target: oneOf("value", "version", "createRevision", "modRevision"),

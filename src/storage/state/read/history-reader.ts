@@ -15,6 +15,7 @@ import {
   decodeChange,
   lastRevisionOfChunk,
   type StoredChange,
+  timeOfChunk,
   verifyChunk,
 } from "../../../kv/rows/history.ts";
 import { RecordFinder } from "../../../kv/rows/history-index.ts";
@@ -30,6 +31,7 @@ import {
 } from "../../../kv/rows/keys.ts";
 import { type CurrentRecord, decodeRecord, RecordFormatError } from "../../../kv/rows/record.ts";
 import type { Scan } from "../../../kv/rows/row.ts";
+import type { PastChange } from "../../../kv/state-view.ts";
 import type { RowCursor, RowView } from "../state-storage.ts";
 import { readRow, withRows } from "./point-reads.ts";
 
@@ -112,18 +114,48 @@ export class HistoryReader {
     // A key created after the revision was absent or deleted before that, so skip its later versions.
     const isNewer = record.kind === "value" && record.createRevision > revision;
     const changedAt = isNewer ? record.createRevision : record.modRevision;
+    const found = await this.#find(key, changedAt, (change) => change.revision > revision);
+    if (found === undefined)
+      throw new RecordFormatError(`the history has lost what was changed at revision ${changedAt}`);
+    const { before } = found.change;
+    return before === null ? null : decodeRecord(key, before, crc32);
+  }
+
+  /** The key's change at exactly this revision; undefined if the history has none. Throws `RecordFormatError`. */
+  async changeAt(key: Uint8Array, revision: number): Promise<PastChange | undefined> {
+    const found = await this.#find(key, revision, (change) => change.revision === revision);
+    if (found === undefined) return undefined;
+    const { ordinal, after, before } = await this.decode(found.change);
+    return {
+      revision,
+      ordinal,
+      key,
+      record: after.kind === "value" ? after : null,
+      previous: before?.kind === "value" ? before : null,
+      previousRevision: before?.modRevision ?? 0,
+      time: timeOfChunk(found.chunk.value),
+    };
+  }
+
+  /** The key's first wanted change in a chunk that holds changes of the revision `changedAt`. */
+  async #find(
+    key: Uint8Array,
+    changedAt: number,
+    isWanted: (change: StoredChange) => boolean,
+  ): Promise<{ readonly chunk: HistoryChunk; readonly change: StoredChange } | undefined> {
     for (const chunk of this.#cached) {
       const mayHoldIt = chunk.first.revision <= changedAt && changedAt <= chunk.lastRevision;
-      const change = mayHoldIt ? this.#changesOf(chunk, key).find((each) => each.revision > revision) : undefined;
-      if (change !== undefined) return change.before === null ? null : decodeRecord(key, change.before, crc32);
+      const change = mayHoldIt ? this.#changesOf(chunk, key).find(isWanted) : undefined;
+      if (change !== undefined) return { chunk, change };
     }
     for await (const chunk of this.#chunksToSearch(key, changedAt)) {
-      const replaced = replacedAfter(chunk, key, revision);
-      if (replaced === undefined) continue;
-      this.#cached = [...this.#cached.slice(1 - cachedChunksMax), chunk];
-      return replaced;
+      for (const change of changesOfChunk(chunk.key, chunk.value)) {
+        if (!isWanted(change) || compareBytes(change.key, key) !== 0) continue;
+        this.#cached = [...this.#cached.slice(1 - cachedChunksMax), chunk];
+        return { chunk, change };
+      }
     }
-    throw new RecordFormatError(`the history has lost what was changed at revision ${changedAt}`);
+    return undefined;
   }
 
   /**

@@ -99,6 +99,11 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
     { target: "/count?prefix=a/", allowed: readers },
     { target: "/count?start=a/&end=a1", allowed: adminOnly },
   ],
+  "GET /history": [
+    { target: "/history?key=a/1", allowed: readers },
+    { target: "/history?key=a/1&level=stale", allowed: readers },
+    { target: "/history?key=a0", allowed: adminOnly },
+  ],
   "POST /queue/take": [
     {
       target: "/queue/take",

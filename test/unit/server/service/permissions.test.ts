@@ -76,6 +76,10 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   "kv.range": [["reader"], list(rangeOptions("a/"))],
   "kv.streamRange": [["reader"], ({ kv }, call, send) => kv.streamRange(call, rangeOptions("a/"), async () => send())],
   "kv.count": [["reader"], ({ kv }, call, send) => kv.count(call, rangeOptions("a/"), () => send())],
+  "kv.history": [
+    ["reader"],
+    ({ kv }, call, send) => kv.history(call, { key, level: stale, position: undefined }, async () => send()),
+  ],
   "kv.query": [["reader"], ({ kv }, call, send) => kv.query(call, rangeRead("a/"), stale, () => send())],
   "kv.queryTxn": [
     ["reader"],
