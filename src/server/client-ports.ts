@@ -19,7 +19,10 @@ import type { Service } from "./service/service.ts";
 import { CallMeter } from "./status/call-meter.ts";
 import type { Family } from "./status/family.ts";
 
-type Listener = Pick<HttpServer, "connections" | "listen" | "stop" | "setCredentials" | "setPeerCas">;
+type Listener = Pick<
+  HttpServer,
+  "connections" | "listen" | "stop" | "cutConnections" | "setCredentials" | "setPeerCas"
+>;
 
 /** `opened` resolves once an empty store has had its chance to move to revision 1. */
 export type CreateListener = (
@@ -97,6 +100,11 @@ export class ClientPorts {
   setPeerCas(caCertificates: string): void {
     this.http.setPeerCas(caCertificates);
     this.#etcd?.setPeerCas(caCertificates);
+  }
+
+  cutConnections(): void {
+    this.http.cutConnections();
+    this.#etcd?.cutConnections();
   }
 
   async stop(graceMs: number): Promise<void> {

@@ -82,6 +82,11 @@ export interface Supervisor {
 export interface RunningActor {
   /** Finishes the work in flight, and closes everything that the actor owns. Only ingress waits for requests. */
   stop(requestsMsMax?: number): Promise<void>;
+  /**
+   * Ingress only. Cuts the clients' connections while the thread exits, which a failure may do within a microtask. See
+   * `terminate.ts`.
+   */
+  onThreadExit?(): void;
   /** Called when the thread has become idle after a load, before its garbage is collected. */
   dropCaches?(): void;
   /** Raft actor only. Records the cluster time, as `stop` does. */

@@ -18,7 +18,9 @@ import { failureOf, type SupervisorControl, type ThreadControl, type ThreadData,
 /** Runs the actor of this thread until main stops it or it fails. A worker entry calls it once. */
 export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {
   const data = workerData as ThreadData;
-  adoptLatch(new TerminationLatch(data.latch));
+  const latch = new TerminationLatch(data.latch);
+  adoptLatch(latch);
+  process.on("exit", () => latch.announceExit());
   const counters = new SharedCounters(data.counters);
   const fail = (cause: unknown): void => endThread(data, cause, false);
   for (const event of ["uncaughtException", "unhandledRejection"])
@@ -29,6 +31,7 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
   watchEventLoop(counters, `loopDelay:${data.name}`, (lateMs) => logStall(supervisor, data.name, lateMs));
   const started = start(contextOf<Config>(data, forms, { counters, supervisor, fail }));
   expose(controlOf(started), endpointOf(data.control));
+  started.then((actor) => process.prependListener("exit", () => actor.onThreadExit?.())).catch(fail);
   started.then(() => main.started()).catch(fail);
   // A collection on the raft thread would delay heartbeats.
   if (data.name !== "raft" && canCollect()) started.then((actor) => collectWhenIdle(actor)).catch(fail);

@@ -1,6 +1,14 @@
 /**
  * @module
  * Terminates actor threads, each only when its `TerminationLatch` allows it.
+ *
+ * Node.js 20 may abort the whole process if a thread is terminated at the wrong moment:
+ *
+ * - within a call of `fs/promises` (`req_wrap_async != nullptr` in node_file.cc), of which a start makes many;
+ * - within a microtask, if an HTTP request is read before the event loop stops (`on_message_begin` in
+ *   node_http_parser.cc).
+ *
+ * So such a thread is first asked to exit between two tasks.
  */
 
 import type { Worker } from "node:worker_threads";
@@ -13,29 +21,41 @@ import { sleep } from "../../base/async/timer.ts";
  */
 const exitWaitMsMax = 30_000;
 
+/** How long a thread gets to exit by itself. */
+const exitGraceMs = 1_000;
+
+export interface Termination {
+  readonly latch: TerminationLatch;
+  readonly exited: Promise<void>;
+  /** Asks the thread to exit if terminating it could abort the process. Returns whether it has asked. */
+  readonly askToExit: () => boolean;
+}
+
 /** The running actor threads of all nodes in this process. */
-const threads = new Map<Worker, TerminationLatch>();
+const threads = new Map<Worker, Termination>();
 
 /** Call it once for each new thread. */
-export function registerThread(worker: Worker, latch: TerminationLatch): void {
-  if (threads.size === 0) process.on("exit", closeLatches);
-  threads.set(worker, latch);
+export function registerThread(worker: Worker, termination: Termination): void {
+  if (threads.size === 0) process.on("exit", onProcessExit);
+  threads.set(worker, termination);
   worker.once("exit", () => {
     threads.delete(worker);
-    if (threads.size === 0) process.off("exit", closeLatches);
+    if (threads.size === 0) process.off("exit", onProcessExit);
   });
 }
 
 /** Resolves when the thread has ended. */
 export async function terminateThread(worker: Worker): Promise<void> {
-  while (threads.get(worker)?.close() === false) await sleep(1);
+  const thread = threads.get(worker);
+  if (thread?.askToExit()) await Promise.race([thread.exited, sleep(exitGraceMs, undefined, { background: true })]);
+  while (threads.get(worker)?.latch.close() === false) await sleep(1);
   await worker.terminate();
 }
 
-/** For a main thread that will not return to its event loop. The thread runs no more JavaScript after this. */
-export function terminateThreadNow(worker: Worker): void {
-  threads.get(worker)?.close(exitWaitMsMax);
-  void worker.terminate();
+/** For a main thread that will not return to its event loop. The threads run no more JavaScript after this. */
+export function terminateThreadsNow(workers: readonly Worker[]): void {
+  prepareTermination(workers.flatMap((worker) => threads.get(worker) ?? []));
+  for (const worker of workers) void worker.terminate();
 }
 
 /** Terminates all threads. Returns false if one is still running after `waitMsMax`, blocked in a system call. */
@@ -46,6 +66,13 @@ export async function terminateAllThreads(waitMsMax: number): Promise<boolean> {
 }
 
 /** Node.js terminates the threads that are left when the process exits. */
-function closeLatches(): void {
-  for (const latch of threads.values()) latch.close(exitWaitMsMax);
+function onProcessExit(): void {
+  prepareTermination([...threads.values()]);
+}
+
+/** The latches close last, because a thread that blocks at its latch cannot exit. */
+function prepareTermination(all: readonly Termination[]): void {
+  const deadlineMs = performance.now() + exitGraceMs;
+  for (const { latch } of all.filter((thread) => thread.askToExit())) latch.awaitExit(deadlineMs - performance.now());
+  for (const { latch } of all) latch.close(exitWaitMsMax);
 }

@@ -29,7 +29,7 @@ import {
 import { endpointOf } from "./endpoint.ts";
 import { threadOptions, withPreloads } from "./preloads.ts";
 import { createCounterMemory, SharedCounters } from "./shared-counters.ts";
-import { registerThread, terminateThread, terminateThreadNow } from "./terminate.ts";
+import { registerThread, terminateThread, terminateThreadsNow } from "./terminate.ts";
 import {
   type Failure,
   failureOf,
@@ -83,12 +83,8 @@ interface Actor {
   readonly exited: Promise<void>;
   /** Resolves when the actor has started. */
   readonly started: Promise<void>;
-  readonly hasStarted: () => boolean;
   readonly ports: readonly MessagePort[];
 }
-
-/** How long a thread that is still starting gets to exit by itself. */
-const exitGraceMs = 1_000;
 
 /** The threads of one node. */
 export class Threads {
@@ -172,7 +168,7 @@ export class Threads {
   async terminate(): Promise<void> {
     this.#startShutdown();
     const actors = [...this.#actors.values()];
-    await Promise.all(actors.map(terminateActor));
+    await Promise.all(actors.map(({ worker }) => terminateThread(worker)));
     await Promise.all(actors.map((actor) => actor.exited));
     for (const actor of actors) for (const port of actor.ports) port.close();
     this.#ingressPort.close();
@@ -180,7 +176,7 @@ export class Threads {
 
   /** Like `terminate`, while the process exits. */
   terminateNow(): void {
-    for (const { worker } of this.#actors.values()) terminateThreadNow(worker);
+    terminateThreadsNow([...this.#actors.values()].map(({ worker }) => worker));
   }
 
   /** Ends one thread as if it had crashed. */
@@ -290,7 +286,6 @@ export class Threads {
       transferList: [...Object.values(channels), control.port2, supervisor.port2],
       resourceLimits: options.actors[name].limits,
     });
-    registerThread(worker, latch);
     const started = new Promise<void>((resolve) => {
       expose(supervisorFor(name, options.handlers, resolve), endpointOf(supervisor.port1));
     });
@@ -314,25 +309,17 @@ export class Threads {
       });
     });
     const remote = wrap<ThreadControl>(endpointOf(control.port1));
+    const askToExit = (): boolean => {
+      if (hasStarted && name !== "ingress") return false;
+      remote.exit().catch(() => undefined);
+      return true;
+    };
+    registerThread(worker, { latch, exited, askToExit });
     const ports = [control.port1, supervisor.port1];
     // Only the worker decides whether the process stays alive.
     for (const port of ports) port.unref();
-    return { worker, control: remote, exited, started, hasStarted: () => hasStarted, ports };
+    return { worker, control: remote, exited, started, ports };
   }
-}
-
-/**
- * Node.js 20 may abort the whole process if a thread is terminated within a call of `fs/promises` (`req_wrap_async != nullptr`
- * in node_file.cc). A start makes many such calls. So a thread that is starting is first asked to exit between two tasks.
- */
-async function terminateActor({ worker, control, exited, hasStarted }: Actor): Promise<void> {
-  if (!hasStarted())
-    await Promise.race([
-      control.exit().catch(() => undefined),
-      exited,
-      sleep(exitGraceMs, undefined, { background: true }),
-    ]);
-  await terminateThread(worker);
 }
 
 /** Creates one MessageChannel per pair of actors. Returns each actor's ports, keyed by the actor at the other end. */

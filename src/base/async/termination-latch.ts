@@ -8,13 +8,15 @@
 
 const held = 1;
 const closed = 2;
+/** The index of the word that `announceExit` sets. */
+const exitWord = 1;
 
 export class TerminationLatch {
   readonly memory: SharedArrayBuffer;
   readonly #cell: Int32Array;
 
   /** Both threads create a latch on the same `memory`. */
-  constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)) {
+  constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT)) {
     this.memory = memory;
     this.#cell = new Int32Array(memory);
   }
@@ -38,6 +40,17 @@ export class TerminationLatch {
     Atomics.or(this.#cell, 0, closed);
     Atomics.wait(this.#cell, 0, closed | held, waitMsMax);
     return Atomics.load(this.#cell, 0) === closed;
+  }
+
+  /** The thread calls this when it exits by itself. */
+  announceExit(): void {
+    Atomics.store(this.#cell, exitWord, 1);
+    Atomics.notify(this.#cell, exitWord);
+  }
+
+  /** Blocks until the thread has called `announceExit`, for at most `waitMsMax`. */
+  awaitExit(waitMsMax: number): void {
+    Atomics.wait(this.#cell, exitWord, 0, waitMsMax);
   }
 }
 

@@ -171,8 +171,12 @@ export class EtcdListener {
     this.#server.close();
     for (const call of calls.all) call.reset();
     for (const session of this.#sessions) session.destroy();
-    for (const socket of this.#sockets) socket.destroy();
+    this.cutConnections();
     await closed;
+  }
+
+  cutConnections(): void {
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   #sweep(): void {

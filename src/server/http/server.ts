@@ -136,8 +136,12 @@ export class HttpServer {
     while (this.#isBusy() && performance.now() < until) await sleep(drainPollMs);
     this.#server.close();
     this.#local?.reset();
-    for (const [socket] of this.#connections) socket.destroy();
+    this.cutConnections();
     await closed;
+  }
+
+  cutConnections(): void {
+    for (const [socket] of this.#connections) socket.destroy();
   }
 
   #isBusy(): boolean {
