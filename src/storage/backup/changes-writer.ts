@@ -2,14 +2,15 @@
  * @module
  * Encodes the changes since a revision as a change file, from one read view and in short steps.
  *
- * The records come from the history. A point read in a view that has waited takes an iteration of the event loop, in
- * which a busy node accepts many writes, so reading each key would never catch up.
+ * The history names the changed keys. Their records are the latest rows, or come from the history if a key has changed
+ * again. A point read in a view that has waited takes an iteration of the event loop, in which a busy node accepts many
+ * writes, so reading each key from the view would never catch up.
  */
 
 import { crc32 } from "node:zlib";
 import { afterRevision, bytesOfName, keyName } from "../../kv/rows/keys.ts";
 import { type LeaseId, leaseIdOf } from "../../kv/rows/lease-id.ts";
-import { encodeDeleted, encodeValue, recordHeaderBytes, recordOfRow } from "../../kv/rows/record.ts";
+import { encodeDeleted, encodeValue, recordOfRow } from "../../kv/rows/record.ts";
 import { type Lease, type ReadView, ReadViewClosedError } from "../../kv/state-view.ts";
 import {
   blocksOf,
@@ -97,7 +98,7 @@ async function readLastRevisions(
   view: ReadView,
   after: number,
   { bytesMax, pause }: ChangesSource,
-): Promise<ReadonlyMap<string, number>> {
+): Promise<Map<string, number>> {
   const revisions = new Map<string, number>();
   let bytes = 0;
   const query = { after, through: view.revision, rowsMax: Number.POSITIVE_INFINITY, pause };
@@ -110,16 +111,29 @@ async function readLastRevisions(
 }
 
 async function readRecords(view: ReadView, after: number, source: ChangesSource): Promise<Records> {
-  const revisions = await readLastRevisions(view, after, source);
-  const isWanted = (key: Uint8Array, revision: number): boolean => revisions.get(keyName(key)) === revision;
-  const records = new Records();
+  const missing = await readLastRevisions(view, after, source);
+  const records = new Records(source.bytesMax);
+  let firstMissing = Number.POSITIVE_INFINITY;
   let bytes = 0;
-  for (let position = afterRevision(after); ; await source.pause()) {
+  for (const [name, revision] of missing) {
+    const row = view.latestRow(bytesOfName(name), revision);
+    if (row === undefined) firstMissing = Math.min(firstMissing, revision);
+    else {
+      records.set(name, row);
+      missing.delete(name);
+    }
+    bytes += keyOverheadBytes + (row?.length ?? 0);
+    if (bytes < bytesPerStep) continue;
+    bytes = 0;
+    await source.pause();
+  }
+  if (missing.size === 0) return records;
+  const isWanted = (key: Uint8Array, revision: number): boolean => missing.get(keyName(key)) === revision;
+  for (let position = afterRevision(firstMissing - 1); ; await source.pause()) {
     const read = await view.changes({ after: position, ranges: null, isWanted, bytesMax: bytesPerStep });
     for (const { key, record, revision } of read.changes) {
-      bytes += key.length + recordHeaderBytes + (record?.value.length ?? 0);
-      if (bytes > source.bytesMax) throw new TooLargeError();
-      records.set(key, (record === null ? encodeDeleted(key, revision, crc32) : encodeValue(key, record, crc32)).row);
+      const { row } = record === null ? encodeDeleted(key, revision, crc32) : encodeValue(key, record, crc32);
+      records.set(keyName(key), row);
     }
     if (!read.more) return records;
     position = read.through;
@@ -149,19 +163,26 @@ class Records {
   readonly #offsets = new Map<string, number>();
   #rows = Buffer.allocUnsafe(16 * 1024);
   #end = 0;
+  #freeBytes: number;
+
+  constructor(bytesMax: number) {
+    this.#freeBytes = bytesMax;
+  }
 
   get names(): Iterable<string> {
     return this.#offsets.keys();
   }
 
-  set(key: Uint8Array, row: Uint8Array): void {
+  set(name: string, row: Uint8Array): void {
+    this.#freeBytes -= name.length + row.length;
+    if (this.#freeBytes < 0) throw new TooLargeError();
     const end = this.#end + 4 + row.length;
     if (end > this.#rows.length) {
       const grown = Buffer.allocUnsafe(Math.max(end, 2 * this.#rows.length));
       this.#rows.copy(grown, 0, 0, this.#end);
       this.#rows = grown;
     }
-    this.#offsets.set(keyName(key), this.#end);
+    this.#offsets.set(name, this.#end);
     this.#rows.set(row, this.#rows.writeUInt32BE(row.length, this.#end));
     this.#end = end;
   }

@@ -122,6 +122,18 @@ describe("change files", () => {
       expect(await contentOf(files.output)).to.deep.equal(await contentOf(backup.path));
     });
 
+    it("takes the records from the history if their keys have changed again", async () => {
+      const keys = Array.from({ length: 40 }, (_, at) => `key/${at}`);
+      for (const [at, key] of keys.entries()) put(key, new Uint8Array(at % 2 === 0 ? 100_000 : 1).fill(at));
+      const backup = await files.backup(state.readView());
+      const encoding = encode(base);
+      for (const key of keys.slice(3)) put(key, "later");
+      const result = await encoding;
+      if (result.kind !== "file") expect.fail(result.kind);
+      await files.fold(base, [{ ...result, path: await files.write(result.bytes) }]);
+      expect(await contentOf(files.output)).to.deep.equal(await contentOf(backup.path));
+    });
+
     it("sorts a long list in steps", async () => {
       const numbers = Array.from({ length: 20_001 }, (_, at) => (at * 7_919) % 10_007);
       const compare = (one: number, other: number): number => one - other;
