@@ -30,7 +30,9 @@ import { printDone, printResult, printValue } from "../io/print.ts";
 import { ItemPrinter, printTransaction } from "../io/print-items.ts";
 import type { Progress } from "../io/progress.ts";
 import { runHealth, runStatus } from "../status/status-command.ts";
+import { adviceOnJson, requireJson } from "./json-value.ts";
 import { RowPrinter, readRows } from "./list-folders.ts";
+import { searchKeys } from "./search-keys.ts";
 
 export type DataCommandName = "get" | "put" | "increment" | "del" | "keys" | "txn" | "compact" | "status" | "health";
 
@@ -83,6 +85,7 @@ async function put(
   progress: Progress,
 ): Promise<number> {
   const value = argument ?? (await readStdin("the value", progress));
+  if (flags["requireJson"] === true) requireJson(value);
   if (argument === undefined && value.length === 0) {
     printNotice(`no value was given, and stdin is empty: ${JSON.stringify(key)} gets an empty value`);
   }
@@ -94,6 +97,7 @@ async function put(
   };
   const result = await client.put(key, value, { ...lifetime, condition: conditionOf(flags) });
   printResult(outputOf(flags), "OK", { key, ...result }, ["key", "modRevision"]);
+  if (flags["requireJson"] !== true) printNotice(adviceOnJson(value));
   return 0;
 }
 
@@ -153,6 +157,16 @@ async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress
     const rows = readRows(client, range, { ...options, delimiter }, values);
     return await printAll(range, rows, new RowPrinter(output, values), progress);
   }
+  const text = textFlag(flags, "contains");
+  if (text === "") throw new UsageError("--contains is empty");
+  if (text !== undefined) {
+    const onSearched = (count: number): void => {
+      progress.text = `${count} keys searched so far`;
+    };
+    const all = client.list(range, { ...options, limit: undefined });
+    const matches = searchKeys(all, { text, limit: options.limit, values, onSearched });
+    return await printAll(range, matches, new ItemPrinter(output, values));
+  }
   const items = values ? client.list(range, options) : client.keys(range, options);
   return await printAll(range, items, new ItemPrinter(output, values), progress);
 }
@@ -161,13 +175,13 @@ async function printAll<Listed>(
   { prefix }: KeyRange,
   items: AsyncIterable<Listed>,
   printer: { print(item: Listed): Promise<boolean>; end(): Promise<void> | void },
-  progress: Progress,
+  progress?: Progress,
 ): Promise<number> {
   let count = 0;
   for await (const item of items) {
     if (!(await printer.print(item))) return 0;
     count += 1;
-    progress.text = `${count} keys so far`;
+    if (progress !== undefined) progress.text = `${count} keys so far`;
   }
   await printer.end();
   if (count === 0 && typeof prefix === "string") printNotice(adviceOnPattern(prefix));

@@ -55,8 +55,10 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
       new Option("--if-absent", "only if the key does not exist").conflicts(["ifPresent", "ifRevision"]),
       ifPresent,
       ifRevision.conflicts("ifPresent"),
+      new Option("--require-json", "reject a value that is not valid JSON"),
     ],
-    example: "balsa put config/port 8080\nbalsa put blob < file.bin\nbalsa put alive yes --ttl 30s --if-absent",
+    example:
+      "balsa put config/port 8080\nbalsa put blob < file.bin\nbalsa put alive yes --ttl 30s --if-absent\nbalsa put flags/checkout --require-json < checkout.json",
   },
   increment: {
     usage: "increment <key> [by]",
@@ -91,11 +93,15 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
       new Option("--reverse", "in descending order"),
       new Option("--values", "print each key on a line, then its value"),
       new Option("--delimiter <text>", "list one level: keys with this text after the prefix appear as folders"),
+      new Option("--contains <text>", "only keys whose name or value has this text, ignoring ASCII case").conflicts([
+        "count",
+        "delimiter",
+      ]),
       new Option("--count", "print only the number of keys").conflicts(["limit", "reverse", "values", "delimiter"]),
       ...readOptions,
     ],
     example:
-      "balsa keys config/\nbalsa keys --delimiter /\nbalsa keys users/ --count\nbalsa keys --start a --end n --values -o json   (one line per key)",
+      "balsa keys config/\nbalsa keys --delimiter /\nbalsa keys users/ --count\nbalsa keys config/ --contains db.internal\nbalsa keys --start a --end n --values -o json   (one line per key)",
   },
   txn: {
     usage: "txn [json]",
