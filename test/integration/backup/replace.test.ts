@@ -159,6 +159,26 @@ describe("a restore with --replace", function () {
     expect([await state(), readdirSync(cwd)]).to.eql([{ order: "open" }, []]);
   });
 
+  it("lists each change with both values only with --values", async () => {
+    await save({ "c/equal": "same", "c/gone": "back", "c/port": "old\u001b[2J", other: "1" });
+    await client.deleteRange({ prefix: "" });
+    await client.putAll({ "c/equal": "same", "c/new": "extra", "c/port": "hunter2" });
+    const preview = (...args: string[]) => replace("--dry-run", "--only", "c/", ...args);
+    const [plain, listed, json] = [await preview(), await preview("--values"), await preview("--values", "-o", "json")];
+    expect([plain.code, listed.code, json.code]).to.eql([0, 0, 0]);
+    expect(plain.stdout).to.not.include("hunter2");
+    const changes = "create c/gone\n  + back\ndelete c/new\n  - extra\nupdate c/port\n  - hunter2\n  + old\\u001b[2J\n";
+    expect(listed.stdout).to.equal(`${changes}\n${plain.stdout}`);
+    const lines: unknown[] = JSON.parse(`[${json.stdout.trim().split("\n").join()}]`);
+    expect(lines.pop()).to.have.property("plan");
+    expect(lines).to.eql([
+      { action: "create", key: "c/gone", after: "back" },
+      { action: "delete", key: "c/new", before: "extra" },
+      { action: "update", key: "c/port", before: "hunter2", after: "old\u001b[2J" },
+    ]);
+    expect(await cli("snapshot", "restore", file, "--into", node.httpUrl, "--values")).to.include({ code: 2 });
+  });
+
   it("skips and counts leases and expiries, and leaves queues and ticks", async () => {
     const expires = new Date("2100-01-01T00:00:00Z");
     await client.put("sessions/old", "ada", { expires });

@@ -40,6 +40,8 @@ export interface ComparedKey {
   readonly key: Uint8Array;
   /** The backup's key. Undefined if the key is to be absent. */
   readonly wanted: BackupKey | undefined;
+  /** Undefined if the key is absent now. */
+  readonly presentValue: Uint8Array | undefined;
   /** The time that the wanted key's own `ttl` had left when the present state was saved. */
   readonly ttlMs: number | undefined;
   /** Whether the key is not as in the backup, even if it is skipped. */
@@ -149,6 +151,7 @@ function compare(pair: Pair, rules: Rules): ComparedKey {
     kind: skipOf(pair, rules) ?? (differs ? change : "equal"),
     key,
     wanted,
+    presentValue: present?.value,
     ttlMs,
     differs,
     leaseId: present?.leaseId ?? 0,

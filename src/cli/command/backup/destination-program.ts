@@ -33,7 +33,8 @@ working directory, prints what would change, and asks. With the URL of another c
 
 Examples:
   balsa backups restore --at 10m --into http://127.0.0.1:8091 --name shop --backup-dir s3://acme-backups/shop
-  balsa backups restore --at 2030-01-31T12:00 --into http://127.0.0.1:8091 --only orders/ --dry-run`;
+  balsa backups restore --at 2030-01-31T12:00 --into http://127.0.0.1:8091 --only orders/ --dry-run
+  balsa backups restore --at 6d --into http://127.0.0.1:8091 --only config/ --dry-run --values`;
 
 const chooseHelp = `
 Makes this cluster the current one, and settles all conflicts so far. It adds one empty file, deletes nothing, and stops no

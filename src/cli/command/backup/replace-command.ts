@@ -21,6 +21,7 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirm, reportIfDeclined, terminalOf } from "../io/confirm.ts";
 import { listFlag, openClient, outputOf, printNotice, runAndClose, untilInterrupted } from "../io/open-client.ts";
 import { printJson } from "../io/print.ts";
+import { changeText } from "../io/print-change.ts";
 import { writeStdoutOrFail } from "../io/stdout.ts";
 import { safeText } from "../io/terminal.ts";
 import { printFields, sizeOf } from "./backup-print.ts";
@@ -36,6 +37,9 @@ import { type ComparedTtls, Comparison, type ComparisonOptions, type Scope } fro
 import { adviceOf, urlOf } from "./replace-advice.ts";
 import { countOf, type Plan, planOf, planText } from "./replace-plan.ts";
 import { ReplaceWriter } from "./replace-writer.ts";
+
+/** `--values` prints many small changes in one write. */
+const printedCharsMin = 32 * 1024;
 
 export interface ReplaceRequest extends Scope {
   readonly into: string;
@@ -187,11 +191,30 @@ class Replacement {
     this.#ttls = comparison.ttls;
     const plan = await withProgress(
       () => `comparing the keys: ${comparison.percent} %`,
-      () => planOf(comparison),
+      () => (this.#config.flags["values"] === true ? this.#listChanges(comparison) : planOf(comparison)),
     );
     const subject = { file: nameOfBackup(backup), time: this.#config.time ?? plan.backup.time };
     this.#report = { ...subject, plan };
     await this.#print(planText(plan, { ...subject, url: urlOf(client.endpoints), only, withExpiring }));
+    return plan;
+  }
+
+  /** Makes the plan, and meanwhile prints each change with both values. Throws if stdout fails. */
+  async #listChanges(comparison: Comparison): Promise<Plan> {
+    const { flags, signal } = this.#config;
+    const output = outputOf(flags);
+    let unprinted = "";
+    const flush = async (): Promise<void> => {
+      await writeStdoutOrFail(Buffer.from(unprinted));
+      unprinted = "";
+      signal.throwIfAborted();
+    };
+    const plan = await planOf(comparison, async (change) => {
+      unprinted += changeText(output, change, true);
+      if (unprinted.length >= printedCharsMin) await flush();
+    });
+    if (!this.#isJson && countOf(plan.total) > 0) unprinted += "\n";
+    await flush();
     return plan;
   }
 

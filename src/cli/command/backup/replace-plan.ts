@@ -6,6 +6,7 @@
 import { cronPrefix, reservedPrefix } from "../../../base/recipe-keys.ts";
 import type { BackupHeader } from "../../../storage/backup/format.ts";
 import { cellOfBytes } from "../io/print.ts";
+import type { PlannedChange } from "../io/print-change.ts";
 import { TerminalTable } from "../io/table.ts";
 import { escapeLine } from "../io/terminal.ts";
 import { type Comparison, type Scope } from "./comparison.ts";
@@ -35,18 +36,22 @@ export interface Plan {
   readonly skippedDiffering: number;
 }
 
-/** Reads the comparison to its end. */
-export async function planOf(comparison: Comparison): Promise<Plan> {
+/** Reads the comparison to its end. Waits for `onChange`, so a slow reader costs no memory. */
+export async function planOf(
+  comparison: Comparison,
+  onChange?: (change: PlannedChange) => Promise<void>,
+): Promise<Plan> {
   const segments = new LargestSegments();
   const total = noChanges();
   const unchanged = { equal: 0, leased: 0, expiring: 0 };
   let skippedDiffering = 0;
-  for await (const { kind, key, differs } of comparison.keys()) {
+  for await (const { kind, key, differs, presentValue, wanted } of comparison.keys()) {
     if (differs && (kind === "leased" || kind === "expiring")) skippedDiffering += 1;
     if (kind === "equal" || kind === "leased" || kind === "expiring") unchanged[kind] += 1;
     else {
       total[kind] += 1;
       segments.rowOf(key)[kind] += 1;
+      if (onChange !== undefined) await onChange({ action: kind, key, before: presentValue, after: wanted?.value });
     }
   }
   const { equal, ...skipped } = unchanged;
