@@ -1,12 +1,12 @@
 /**
  * @module
  * What `auto` writes to stderr if the program passes no `log`: warnings, errors, what it has long been waiting for,
- * and that it runs alone.
+ * that it runs alone, and writes to audited keys.
  */
 
 import { startBackgroundTimer } from "../base/async/timer.ts";
 import { seeSymptom } from "../base/errors/symptoms.ts";
-import { type LogLine } from "../base/logger.ts";
+import { auditedWrite, type LogFields, type LogLine } from "../base/logger.ts";
 import { alonePrefix } from "./setup/alone.ts";
 
 /** A usual start ends within this time, and prints nothing. */
@@ -22,10 +22,11 @@ export class DefaultLog {
     this.#write = write;
   }
 
-  readonly log = ({ level, message }: LogLine): void => {
+  readonly log = ({ level, message, fields }: LogLine): void => {
     if (level === "warn" || level === "error")
       this.#write(`balsa: ${level === "warn" ? "warning" : level}: ${message}`);
     else if (message.startsWith(alonePrefix)) this.#write(`balsa: ${message}`);
+    else if (message.startsWith(auditedWrite)) this.#write(`balsa: ${message}: ${auditText(fields)}`);
     else if (message.startsWith("waiting: ")) {
       this.#waitsFor = message;
       if (this.#phase === "waiting") this.#write(`balsa: ${message}`);
@@ -42,6 +43,15 @@ export class DefaultLog {
     this.#phase = "waiting";
     this.#write(`balsa: ${this.#waitsFor}. ${seeSymptom.waits}`);
   }
+}
+
+/** `keys` is JSON already. No key or caller can break the line, or control a terminal. */
+function auditText(fields: LogFields): string {
+  const pairs = Object.entries({ time: new Date().toISOString(), ...fields }).map(
+    ([name, value]) => `${name}=${name === "keys" ? value : JSON.stringify(value)}`,
+  );
+  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return pairs.join(" ").replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escaped);
 }
 
 /** Unlike `process.stderr`, the console ignores errors of its stream. */

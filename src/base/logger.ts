@@ -18,6 +18,9 @@ export interface LogLine {
   readonly fields: LogFields;
 }
 
+/** The start of each message about a write to a prefix of `auditPrefixes`. */
+export const auditedWrite = "a write to audited keys";
+
 /** For example `log.warn("the disk is slow")`. Each method also works as a callback. */
 export type Logger = Readonly<Record<LogLevel, (message: string, fields?: LogFields) => void>>;
 

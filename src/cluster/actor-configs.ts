@@ -128,6 +128,7 @@ function ingressConfig(config: NodeConfig): IngressConfig {
     consoleDirectory: options.ui === false ? undefined : consoleDirectory(),
     playgroundUrl: process.env["BALSA_PARENT_CONSOLE"],
     tokens: options.tokens ?? "off",
+    auditPrefixes: options.auditPrefixes,
     cacheOrigins: (options.cacheOrigins ?? []).map((url) => originUrl(url) ?? url),
     programCaches: programCachesOf(options.caches ?? {}),
     localTokenHash: config.localTokenHash,

@@ -52,6 +52,8 @@ export async function withVariables(setup: AutoSetup, env: Variables): Promise<A
     const address = setup[option] === undefined ? addressIn(env, variable) : undefined;
     if (address !== undefined) found[option] = address;
   }
+  const auditPrefixes = setup.auditPrefixes === undefined ? auditPrefixesIn(env) : undefined;
+  if (auditPrefixes !== undefined) found.auditPrefixes = auditPrefixes;
   const backups = backupsWith(setup.backups, env);
   if (backups !== undefined) found.backups = backups;
   return { ...setup, ...found };
@@ -101,6 +103,14 @@ function peersIn(env: Variables): readonly string[] | undefined {
   } catch {
     return rejectVariable("BALSA_PEER", text, "host:port of every instance, separated by commas, or dns:host:port");
   }
+}
+
+function auditPrefixesIn(env: Variables): readonly string[] | undefined {
+  const text = variableValue(env["BALSA_AUDIT_PREFIX"], "list");
+  if (text === undefined) return undefined;
+  return (
+    parseList(text) ?? rejectVariable("BALSA_AUDIT_PREFIX", text, "prefixes separated by commas, as config/,flags/")
+  );
 }
 
 function parseExpect(text: string): AutoSetup["expect"] {

@@ -70,6 +70,7 @@ const nodeExpectations: Expectations<StartOptions> = {
   ui: aBoolean,
   nodeToken: oneOf("what balsa token create prints", (value) => /^[\x21-\x7e]+$/.test(String(value))),
   tokens: oneOf('"off", "accepted" or "required"', (value) => tokenModes.some((mode) => mode === value)),
+  auditPrefixes: stringsLike("config/"),
   cacheOrigins: folderUrls,
   caches: oneOf("{ thumbnails: (key) => valueOf(key) }, or { thumbnails: { load, ttlMs: 60_000 } }", isCaches),
   valueBytesMax: aNumber(0, valueBytesMaxMax),

@@ -138,6 +138,11 @@ export interface NodeOptions {
   readonly tokens?: "off" | "accepted" | "required";
   /** An admin's token, sent to other nodes to join and for cache groups. Not needed with a certificate (`peerTls`). */
   readonly nodeToken?: string;
+  /**
+   * Each write that this node receives for keys with one of these prefixes is passed to `log`, with its caller and
+   * without values. Set it on all nodes. Default: none.
+   */
+  readonly auditPrefixes?: readonly string[] | undefined;
   /** The base URLs from which cache groups may load, such as `http://127.0.0.1:3000/images/`. */
   readonly cacheOrigins?: readonly string[];
   /**

@@ -11,7 +11,7 @@ import type { RpcBase } from "../rpc.ts";
 /** The lines name HTTP's statuses, so that one search finds the denials of both ports. */
 const denialStatuses: Partial<Record<ErrorCode, number>> = { UNAUTHENTICATED: 401, FORBIDDEN: 403 };
 
-export interface AuditedCall extends Pick<RpcBase, "sender" | "audit"> {
+export interface AuditedCall extends Pick<RpcBase, "sender" | "audit" | "isDenialLogged"> {
   readonly path: string;
   /** The client's address. */
   readonly from: string;
@@ -30,9 +30,11 @@ export function auditCall(writer: AuditWriter, call: AuditedCall, error: EtcdErr
 }
 
 /** Returns whether the error is a denial. */
-export function auditIfDenied(writer: AuditWriter, { path, sender, from }: AuditedCall, error: EtcdError): boolean {
+export function auditIfDenied(writer: AuditWriter, call: AuditedCall, error: EtcdError): boolean {
+  const { path, sender, from, isDenialLogged = false } = call;
   const status = denialStatuses[error.code];
   if (status === undefined) return false;
-  if (writer.countDenial(status)) writer.write(path, `was denied with ${status}`, { by: sender, from });
+  if (!isDenialLogged && writer.countDenial(status))
+    writer.write(path, `was denied with ${status}`, { by: sender, from });
   return true;
 }

@@ -106,7 +106,10 @@ export class Steps {
   #run<Value>(start: Start<Value>, onStep?: (step: Step) => void): Promise<Value> {
     const service = this.#service;
     return new Promise((resolve, reject) => {
-      const step = new Step(this.#rpc, service.clock.monotonic(), reject);
+      const step: Step = new Step(this.#rpc, service.clock.monotonic(), (error) => {
+        this.#rpc.isDenialLogged ||= step.isDenialLogged;
+        reject(error);
+      });
       const onCall = (call: Call): void => start(call, resolve);
       onStep?.(step);
       try {
@@ -152,6 +155,7 @@ class Step implements ServiceRequest {
   readonly authorization: string | undefined;
   isOpen = true;
   sender = "";
+  isDenialLogged = false;
   closing = false;
   ticket: Ticket | undefined = undefined;
   milestones: Milestones | null = null;

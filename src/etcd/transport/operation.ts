@@ -16,6 +16,7 @@ export abstract class EtcdRequest implements ServiceRequest {
   readonly connection: Socket;
   readonly authorization: string | undefined;
   sender = "";
+  isDenialLogged = false;
   closing = false;
   ticket: Ticket | undefined = undefined;
   milestones: Milestones | null = null;

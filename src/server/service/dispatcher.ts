@@ -10,6 +10,7 @@ import type { Idempotency, Operation } from "../../kv/command.ts";
 import type { Result } from "../../kv/result.ts";
 import type { Call } from "./auth/access.ts";
 import { principalOf, scopedTo } from "./auth/token-table.ts";
+import { WriteAudit } from "./auth/write-audit.ts";
 import type { Backend } from "./backend.ts";
 import { StateError } from "./errors.ts";
 import { tooStale } from "./freshness.ts";
@@ -94,6 +95,8 @@ export const linearizableRead: IngressRequest = { kind: "read", stale: false, mi
 export class Dispatcher {
   readonly backend: Backend;
   readonly options: ServiceOptions;
+  /** Undefined without audited prefixes. */
+  readonly audit: WriteAudit | undefined;
   readonly #gate: MemoryGate | undefined;
   #waiting = 0;
   #stopping = false;
@@ -101,6 +104,8 @@ export class Dispatcher {
   constructor(backend: Backend, options: ServiceOptions) {
     this.backend = backend;
     this.options = options;
+    const { auditPrefixes = [] } = options;
+    if (auditPrefixes.length > 0) this.audit = new WriteAudit(backend, auditPrefixes);
     if (options.commandMemoryMax !== undefined) this.#gate = new MemoryGate(backend, options.commandMemoryMax, options);
   }
 
@@ -153,6 +158,7 @@ export class Dispatcher {
     { redirect, idempotency }: WriteOptions,
     onApplied: OnApplied<Request>,
   ): void {
+    this.audit?.start(call.request, operation);
     const write = authorizedWrite(call, operation, redirect);
     const submission = idempotency === undefined ? write : { idempotency: scopedTo(call.grant, idempotency), ...write };
     const timeoutMs = this.timeoutMsOf(call);
@@ -185,6 +191,7 @@ export class Dispatcher {
     request.milestones = milestones;
     request.closing ||= this.#stopping;
     try {
+      this.audit?.onOutcome(request, outcome);
       if (outcome.kind === "redirect") return request.redirect(outcome.httpAddr);
       if (outcome.kind === "refused") {
         if (outcome.code === "TOO_STALE") throw tooStale(this.backend, outcome.detail);
@@ -196,7 +203,9 @@ export class Dispatcher {
     }
   }
 
-  cancel({ ticket }: ServiceRequest): void {
+  cancel(request: ServiceRequest): void {
+    const { ticket } = request;
+    this.audit?.onError(request, "CONNECTION_LOST");
     if (ticket instanceof CallTicket && this.#detach(ticket) !== undefined) this.backend.cancel(ticket);
   }
 
@@ -209,6 +218,7 @@ export class Dispatcher {
 
   /** Sends a BalsaError to the client. Any other error is a failure of this node, and stops it. */
   fail(request: ServiceRequest, error: unknown): void {
+    this.audit?.onError(request, error instanceof BalsaError ? error.code : "INTERNAL");
     if (error instanceof StateError) return request.sendError(error.code, error.message, error.revision);
     if (error instanceof BalsaError) return request.sendError(error.code, error.message, undefined, error);
     request.closing = true;

@@ -12,6 +12,7 @@ type ConfiguredOptions = Pick<
   | "localTokenHash"
   | "stateAgeMsMax"
   | "hasProgram"
+  | "auditPrefixes"
   | "cacheOrigins"
   | "programCaches"
   | "cacheConnectionsMax"

@@ -19,6 +19,8 @@ export interface ServiceRequest {
 
   /** Set by the service: the authenticated client, for the audit log. Empty if unknown. */
   sender: string;
+  /** Set by the service: the audit log has this request's denial already, so the protocol adds no line. */
+  isDenialLogged?: boolean | undefined;
   /** Set by the service when the node stops or fails: the connection should close after this response. */
   closing: boolean;
   /** Set by the service: the ticket of the last submission to the ingress actor. */

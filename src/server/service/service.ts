@@ -9,6 +9,7 @@
 
 import type { ServerClock } from "../../base/async/server-clock.ts";
 import { fingerprintOf } from "../../base/tls/fingerprint.ts";
+import type { Operation } from "../../kv/command.ts";
 import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import { Access } from "./auth/access.ts";
 import type { Backend } from "./backend.ts";
@@ -109,6 +110,11 @@ export class Service {
   /** Throws SHUTTING_DOWN after `stop`. */
   assertOpen(): void {
     this.#dispatcher.assertOpen();
+  }
+
+  /** For a write that reads first: it gets its line in the audit log even if those reads fail. */
+  expectWrite(request: ServiceRequest, operation: Operation): void {
+    this.#dispatcher.audit?.start(request, operation);
   }
 
   /** The client is gone. A write that was already proposed may still be applied. */

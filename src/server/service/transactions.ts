@@ -63,6 +63,7 @@ export class TransactionService {
     options: WriteOptions,
     onApplied: OnApplied<Request>,
   ): void {
+    this.#dispatcher.audit?.start(call.request, { kind: "rangeTxn", transaction });
     const deferrable = deferrableReads(transaction, this.#dispatcher.options);
     if (deferrable.size === 0) return this.#propose(call, transaction, options, onApplied);
     call.authorize({ kind: "operation", operation: { kind: "rangeTxn", transaction } });

@@ -22,6 +22,17 @@ describe("auto without a log", () => {
     ]);
   });
 
+  it("prints a write to audited keys as one line that cannot control a terminal", () => {
+    const lines: string[] = [];
+    const defaultLog = new DefaultLog((text) => lines.push(text));
+    defaultLog.endStart();
+    const fields = { by: "token a\nb", revision: 7, keys: '["c/\u009b"]' };
+    defaultLog.log({ ...line("info", "a write to audited keys was applied"), fields });
+    expect(lines.map((text) => text.replace(/time="\d{4}-\S+Z" /, ""))).to.eql([
+      String.raw`balsa: a write to audited keys was applied: by="token a\nb" revision=7 keys=["c/\u009b"]`,
+    ]);
+  });
+
   it("prints nothing about a start that ends in time", () => {
     const [clock, lines] = [useFakeClock(), [] as string[]];
     const defaultLog = new DefaultLog((text) => lines.push(text));

@@ -59,6 +59,14 @@ describe("auto without peers", () => {
     expect(await errorOf({ BALSA_GRACE_PERIOD: "10" })).to.include("BALSA_GRACE_PERIOD is");
   });
 
+  it("reads the audited prefixes, unless the call has some", async () => {
+    const env = { ...variables, BALSA_AUDIT_PREFIX: "config/, flags/" };
+    expect((await complete(env)).node.auditPrefixes).to.eql(["config/", "flags/"]);
+    expect((await complete(env, { auditPrefixes: [] })).node.auditPrefixes).to.eql([]);
+    expect(await errorOf({ BALSA_AUDIT_PREFIX: "a,,b" })).to.include("BALSA_AUDIT_PREFIX is");
+    expect(await errorOf(variables, { auditPrefixes: "config/" })).to.include("auditPrefixes");
+  });
+
   it("reads no variable if the call has peers", async () => {
     const env = new Proxy({}, { get: (_, name) => expect.fail(`read ${String(name)}`) });
     expect((await complete(env, { peers: ["127.0.0.1:8091"], expect: 1 })).node).to.eql({});

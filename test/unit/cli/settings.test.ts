@@ -1,6 +1,31 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { resolveSettings, type Sources } from "../../../src/cli/command/args/resolve.ts";
+import { serveSettings } from "../../../src/cli/command/args/settings.ts";
 import { misspeltVariables } from "../../../src/cli/command/args/variables.ts";
+import { nodeOptionsOf } from "../../../src/cli/command/serve/serve-options.ts";
+
+describe("--audit-prefix", () => {
+  function prefixesOf({ flags, env = {}, file }: Partial<Sources>): readonly string[] | undefined {
+    const sources = { flags: { id: "n1", data: "absent", bootstrap: true, ...flags }, env, file };
+    return nodeOptionsOf(resolveSettings(serveSettings, sources), () => undefined).auditPrefixes;
+  }
+
+  it("comes from flags, the variable or the file", () => {
+    const file = { path: "c.json", entries: { "audit-prefix": ["a/", "b/"] } };
+    for (const sources of [
+      { flags: { auditPrefix: ["a/", "b/"] } },
+      { env: { BALSA_AUDIT_PREFIX: "a/,b/" } },
+      { file },
+    ])
+      expect(prefixesOf(sources)).to.eql(["a/", "b/"]);
+  });
+
+  it("covers all keys for an empty flag, but none for an empty variable", () => {
+    expect(prefixesOf({ flags: { auditPrefix: ["a/", ""] } })).to.eql([""]);
+    expect(prefixesOf({ env: { BALSA_AUDIT_PREFIX: "" } })).to.equal(undefined);
+  });
+});
 
 describe("unknown environment variables", () => {
   it("are reported when they resemble a real one", () => {

@@ -31,6 +31,12 @@ const port = kind({ type: "count", placeholder: "port" });
 const text = kind({ type: "string", placeholder: "name" });
 const urls = kind({ type: "list", placeholder: "url" });
 
+/** A flag or a config file may give the empty prefix, which covers all keys. */
+function parsePrefixes(input: unknown): readonly string[] | undefined {
+  if (!Array.isArray(input) || !input.includes("")) return parseList(input);
+  return parseList(input.filter((prefix) => prefix !== "")) && [""];
+}
+
 const logLevel = text("log-level", "log lines of this level and above", {
   placeholder: "level",
   default: "info",
@@ -163,6 +169,10 @@ export const serveSettings: readonly Setting[] = [
   leaseReads,
   logLevel,
   logFormat,
+  list("audit-prefix", "log who writes keys with this prefix; set it on all nodes (may be repeated)", {
+    placeholder: "prefix",
+    parse: parsePrefixes,
+  }),
   duration("slow-request", "log requests that take longer, with the time of each stage; 0 turns this off", {
     default: defaults.slowRequestMs,
     defaultText: `${defaults.slowRequestMs / 1_000}s`,

@@ -156,6 +156,7 @@ function commonOptionsOf(
     ...(settings.has("snapshot-log-bytes") && {
       snapshotLogBytes: countWithin(settings, "snapshot-log-bytes", 64 * 1024),
     }),
+    ...(settings.has("audit-prefix") && { auditPrefixes: settings.list("audit-prefix") }),
     slowRequestMs: settings.count("slow-request"),
     log,
   };

@@ -20,7 +20,7 @@ export class AuditLog {
 
   /** The default `Exchange.audit`. All requests share this function, so an ordinary request allocates nothing. */
   readonly logIfDenied = (exchange: Exchange, status: number): void => {
-    if (isDenial(status) && this.#writer.countDenial(status))
+    if (isDenial(status) && !exchange.isDenialLogged && this.#writer.countDenial(status))
       this.#log(exchange, `was denied with ${status}`, addressOf(exchange));
   };
 

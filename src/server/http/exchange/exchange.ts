@@ -44,6 +44,7 @@ export class Exchange implements ServiceRequest {
   ticket: Ticket | undefined = undefined;
   milestones: Milestones | null = null;
   sender = "";
+  isDenialLogged = false;
   /** Called with the status, for the audit log. */
   audit: ((exchange: Exchange, status: number) => void) | undefined = undefined;
   /** The request's subject for the audit log, if the path does not show it. */

@@ -66,6 +66,7 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
       );
     const read: Read = (reads, onResult) => {
       exchange.blocksPipeline = true;
+      service.expectWrite(exchange, { kind: "txn", transaction });
       service.kv.readTxn(call, reads, level, (_, result) => {
         if (exchange.isOpen) onResult(result);
       });
