@@ -234,6 +234,16 @@ function testInterfaces(): void {
     expect(String((await callCli(["get", "cli", "--endpoints", urlAt("n3")])).stdout).trim()).to.equal("1");
   });
 
+  it("folders: a copy at one node is reverted at another", async () => {
+    await first.put("staging/limit", "20");
+    await first.put("production/limit", "10");
+    const run = (id: string, ...args: string[]) => callCli([...args, "--endpoints", urlAt(id)]);
+    expect(await run("n2", "copy", "staging/", "production/", "--yes")).to.include({ code: 0 });
+    expect(await run("n3", "diff", "staging/", "production/")).to.include({ code: 0 });
+    expect(await run("n3", "revert", "production/limit", "--yes")).to.include({ code: 0 });
+    expect(String((await run("n1", "history", "production/limit")).stdout)).to.match(/^.* 10\n.* 20\n.* 10\n$/);
+  });
+
   it("the console and the metrics: every node serves them", async () => {
     for (const { id } of cluster.nodes) {
       expect(await (await fetch(urlAt(id, "/ui"))).text()).to.include("<script");

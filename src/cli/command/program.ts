@@ -1,6 +1,7 @@
 /**
  * @module
- * The CLI's commands and exit codes: 0 for success, 1 for failure, 2 for invalid usage. `health` adds 3.
+ * The CLI's commands and exit codes: 0 for success, 1 for failure, 2 for invalid usage. `health`, `diff` and a
+ * plan's `--dry-run` add 3.
  */
 
 import { Argument, Command, CommanderError, Option } from "commander";
@@ -14,7 +15,7 @@ import type { MemberCommandName } from "./admin/member-command.ts";
 import { addTokenCommands } from "./admin/token-program.ts";
 import { arrange, warnOfHiddenValues } from "./args/arrange.ts";
 import { isBucketFile } from "./args/file-name.ts";
-import { addSettings, listOption, outputOption, yesOption } from "./args/option.ts";
+import { addSettings, isPathArgument, listOption, outputOption, yesOption } from "./args/option.ts";
 import { type Flags, pathFrom, UsageError } from "./args/resolve.ts";
 import {
   clientSettings,
@@ -31,6 +32,7 @@ import type { Shell } from "./completion/completion.ts";
 import { addCacheCommands } from "./data/cache-program.ts";
 import { addDataCommands } from "./data/data-program.ts";
 import { addRunCommands, type Run } from "./data/run-program.ts";
+import { addFolderCommands } from "./folder/folder-program.ts";
 import { exitIfOutputStalls } from "./io/full-pipes.ts";
 import { reportOutputErrors, writeOut } from "./io/stdout.ts";
 import { addQueueCommands } from "./queue/queue-program.ts";
@@ -163,6 +165,7 @@ export function makeProgram(run: Run): Command {
 
   program.commandsGroup("Data and members of a running cluster:");
   addDataCommands(program, run);
+  addFolderCommands(program, run);
   addCacheCommands(program, run);
   addQueueCommands(program, run);
   addRunCommands(program, run);
@@ -241,9 +244,9 @@ function resolvePathArguments(command: Command): void {
   }
   for (const [index, argument] of command.registeredArguments.entries()) {
     const value = command.args[index];
-    if (argument.name() !== "file" || value === undefined || value === "") continue;
+    if (!isPathArgument(argument) || value === undefined || value === "") continue;
     if (readsBuckets.has(command.name()) && isBucketFile(value)) continue;
-    const path = pathFrom(value, "file");
+    const path = pathFrom(value, argument.name());
     command.args[index] = path;
     command.processedArgs[index] = path;
   }

@@ -25,6 +25,7 @@ const completed: readonly (readonly [words: readonly string[], candidates: reado
   ],
   [["serve", "--log-format", "pr"], ["pretty"]],
   [["completion", "f"], ["fish"]],
+  [["apply", "a", "b/", "--del"], ["--delete"]],
   [["put", "lease", "gr"], []],
 ];
 
@@ -67,6 +68,11 @@ describe("balsa completion", () => {
       }
     });
   }
+
+  it("lets fish complete a path only for the commands that take one", () => {
+    const script = completionScript(makeProgram({ code: 0 }), "fish");
+    expect(script).to.include("-n '__balsa_at apply' -F\n").and.not.include("-n '__balsa_at copy' -F\n");
+  });
 
   it("gives zsh a script that it can read, with every command and option", function () {
     const program = makeProgram({ code: 0 });

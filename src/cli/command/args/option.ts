@@ -3,7 +3,7 @@
  * Options that several commands share, and the parsers of their values.
  */
 
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Argument, type Command, InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "../../../base/json/duration.ts";
 import { timeHint, timeMsMax } from "../../../base/json/time.ts";
 import { defaultTextOf, flagOf, type Setting, variableOf } from "./setting.ts";
@@ -45,6 +45,10 @@ function optionOf(setting: Setting): Option {
   }
   const flags = `${flagOf(setting)} <${setting.placeholder ?? "value"}>`;
   return setting.type === "list" ? listOption(flags, help) : new Option(flags, help);
+}
+
+export function isPathArgument(argument: Argument): boolean {
+  return argument.name() === "file" || argument.name() === "directory";
 }
 
 /** An option that may be repeated. */

@@ -5,6 +5,7 @@
 
 import { type Command, Option } from "commander";
 import { addSettings, levelOption, listOption, outputOption, yesOption } from "../args/option.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
 import { accessSettings, clientSettings, restoreSettings } from "../args/settings.ts";
 import type { SnapshotCommandName } from "./snapshot-command.ts";
 
@@ -62,8 +63,13 @@ const exportHelp = `
 Prints one line of JSON per key, all as of one revision. Bytes that are not UTF-8 are in keyBase64 and valueBase64.
 If stdout is an empty file, it is made readable only by its owner.
 
-Example:
-  balsa export config/ > config.jsonl`;
+With --dir, it writes a file for each key of a folder, which balsa apply reads back the same. The directory must be empty
+or new. It skips keys with a lease or an expiry, and names with a part that begins with a dot. It rejects a name that
+cannot be a file, and without --raw a value that is not plain text with LF line ends.
+
+Examples:
+  balsa export config/ > config.jsonl
+  balsa export config/ --dir ./config`;
 
 const importHelp = `
 The format is detected from the content:
@@ -124,13 +130,7 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
     .addHelpText("after", restoreHelp)
     .action(actionOf("restore", restore));
 
-  const exporting = program.command("export [prefix]").description("print keys and values as lines of JSON");
-  addSettings(exporting, clientSettings)
-    .addHelpText("after", exportHelp)
-    .action(async (prefix: string | undefined) => {
-      const { runExport } = await import("../import/copy-command.ts");
-      exit.code = await runExport(prefix ?? "", exporting.opts());
-    });
+  addExport(program, exit);
   const importing = program
     .command("import [file]")
     .description("store keys from JSON, etcd, Consul or .env; by default from stdin");
@@ -139,5 +139,26 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
     .action(async (file: string | undefined) => {
       const { runImport } = await import("../import/copy-command.ts");
       exit.code = await runImport(file, importing.opts());
+    });
+}
+
+function addExport(program: Command, exit: { code: number }): void {
+  const exporting = program
+    .command("export [prefix]")
+    .description("print keys and values as lines of JSON, or write them as files")
+    .option("--dir <directory>", "write a file for each key into this empty or new directory")
+    .option("--raw", "with --dir: write each value's bytes unchanged, without a final line feed");
+  addSettings(exporting, clientSettings)
+    .addHelpText("after", exportHelp)
+    .action(async (prefix: string | undefined, flags: Flags) => {
+      const directory = flags["dir"];
+      if (typeof directory === "string") {
+        const { runExportToDirectory } = await import("../folder/export-command.ts");
+        exit.code = await runExportToDirectory(prefix ?? "", directory, flags);
+        return;
+      }
+      if (flags["raw"] === true) throw new UsageError("--raw needs --dir");
+      const { runExport } = await import("../import/copy-command.ts");
+      exit.code = await runExport(prefix ?? "", flags);
     });
 }

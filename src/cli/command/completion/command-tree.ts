@@ -9,6 +9,8 @@ export interface CompletedCommand {
   readonly options: readonly CompletedOption[];
   /** Its subcommands, or the allowed values of its argument. */
   readonly commands: readonly { readonly name: string; readonly description: string }[];
+  /** Whether an argument is a file or a directory. */
+  readonly takesPath: boolean;
   /** Whether a command to run may follow `--`. */
   readonly runs: boolean;
 }

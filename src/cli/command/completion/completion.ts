@@ -4,6 +4,7 @@
  */
 
 import type { Command, Option } from "commander";
+import { isPathArgument } from "../args/option.ts";
 import { flagOf } from "../args/setting.ts";
 import { everySetting } from "../args/settings.ts";
 import { bashScript } from "./bash.ts";
@@ -34,6 +35,7 @@ function completedCommands(command: Command, path: string): readonly CompletedCo
     path,
     options: [...command.options.flatMap(completedOption), help],
     commands: path === "" ? [...named, { name: "help", description: "explain a command" }] : [...named, ...values],
+    takesPath: command.registeredArguments.some(isPathArgument),
     runs: command.usage().includes("[-- command…]"),
   };
   return [

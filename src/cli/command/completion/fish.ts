@@ -54,10 +54,11 @@ ${commands.flatMap(linesOf).join("\n")}
 `;
 }
 
-function linesOf({ path, options, commands }: CompletedCommand): readonly string[] {
+function linesOf({ path, options, commands, takesPath }: CompletedCommand): readonly string[] {
   const where = `complete -c balsa -n ${quoted(`__balsa_at ${path}`.trim())}`;
   return [
     ...commands.map(({ name, description }) => `${where} -a ${name} -d ${quoted(description)}`),
+    ...(takesPath ? [`${where} -F`] : []),
     ...options.map((option) => `${where} ${flagsOf(option)} -d ${quoted(option.description)}`),
   ];
 }

@@ -1,0 +1,36 @@
+/**
+ * @module
+ * The errors and the checks of arguments that the commands for folders share.
+ */
+
+import { isError } from "../../../base/errors/caught.ts";
+import { UsageError } from "../args/resolve.ts";
+import { printNotice } from "../io/open-client.ts";
+import { StdoutFailure } from "../io/stdout.ts";
+import { escapeLine } from "../io/terminal.ts";
+
+/** Input that a command rejects, with exit code 1. The message never has a value, which may be a secret. */
+export class FolderError extends Error {
+  override readonly name = "FolderError";
+}
+
+/** Throws a UsageError. An unset variable in a script must not select every key, nor `app` those of `apple/`. */
+export function folderOf(argument: string): Buffer {
+  if (argument.endsWith("/")) return Buffer.from(argument);
+  const advice = argument === "" ? "config/" : `${argument.replace(/\/?\*+$/, "")}/`;
+  const problem = argument === "" ? "the folder's name is empty" : `${JSON.stringify(argument)} is no folder`;
+  throw new UsageError(escapeLine(`${problem}: a folder ends in /, such as ${JSON.stringify(advice)}`));
+}
+
+/** Escapes in a pipe too, because a terminal may show a deploy's log. */
+export function notify(line: string): void {
+  printNotice(escapeLine(line));
+}
+
+/** Prints an expected failure, and returns its exit code. Throws any other. */
+export function reportFailure(cause: unknown, signal: AbortSignal): number {
+  if (signal.aborted) notify("interrupted");
+  else if (cause instanceof FolderError || (isError(cause) && "syscall" in cause)) notify(cause.message);
+  else if (!(cause instanceof StdoutFailure)) throw cause;
+  return 1;
+}

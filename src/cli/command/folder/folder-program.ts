@@ -1,0 +1,119 @@
+/**
+ * @module
+ * Defines `balsa history`, `revert`, `diff`, `copy`, `move` and `apply`: their arguments, options and examples.
+ */
+
+import { type Command, Option } from "commander";
+import { addSettings, levelOption, limitOf, outputOption, revisionOf, yesOption } from "../args/option.ts";
+import { clientSettings } from "../args/settings.ts";
+
+const planHelp = `It prints a plan, and asks. Up to 128 changes that fit one request are written in one revision, and only if none of
+their keys has changed (else exit 1). It skips names with a lease or an expiry, balsa/, and the ticks under cron/.`;
+
+const historyHelp = `
+Prints each change that the cluster still has, also across deletions: usually those of the last hour, or of the last
+10 000 revisions. A restore starts a new history. An age is a lower bound.
+
+Examples:
+  balsa history config/limit
+  balsa history config/limit --limit 1 -o json`;
+
+const revertHelp = `
+Without --to, it undoes the key's newest change, even a revert. It exits 1 if the history lacks that change or revision.
+${planHelp}
+
+Examples:
+  balsa revert config/limit
+  balsa revert config/limit --to 1042
+  balsa revert config/ --prefix --to 1042 --dry-run`;
+
+const diffHelp = `
+Like balsa copy --delete --dry-run. Folders end in /. Exits 0 if they are equal, and 3 if they differ.
+
+Examples:
+  balsa diff staging/ production/
+  balsa diff staging/ production/ --values -o json`;
+
+const copyHelp = `
+Folders end in /, and must not overlap.
+${planHelp}
+
+Examples:
+  balsa copy staging/ production/
+  balsa copy staging/ production/ --delete --yes`;
+
+const moveHelp = `
+Folders end in /, and must not overlap. Each key moves in one transaction, which holds 64 keys.
+${planHelp}
+
+Examples:
+  balsa move config/mail/ config/smtp/
+  balsa move users/ accounts/ --no-atomic --yes`;
+
+const applyHelp = `
+The file db/host becomes the key <prefix>db/host. Files are text: a byte order mark and one final line feed are dropped,
+UTF-16 is decoded, and CRLF becomes LF. Names that begin with a dot are skipped. balsa export --dir writes such files.
+${planHelp}
+
+Examples:
+  balsa apply ./config config/ --delete --dry-run
+  balsa apply ./config config/ --delete --yes`;
+
+const valuesOption = (): Option => new Option("--values", "print the values too; a terminal always gets them");
+const deleteOption = (): Option => new Option("--delete", "also delete the keys that the source lacks");
+
+function planOptions(): Option[] {
+  return [
+    new Option("--dry-run", "only print the plan (exit 3 if a key would change)"),
+    valuesOption(),
+    new Option("--no-atomic", "write a larger plan in several transactions, until a conflict"),
+    yesOption("do not ask; required without a terminal"),
+  ];
+}
+
+/** `exit.code` receives the command's exit code. */
+export function addFolderCommands(program: Command, exit: { code: number }): void {
+  const add = (usage: string, description: string, options: readonly Option[], help: string): Command => {
+    const command = program.command(usage).description(description).addHelpText("after", help);
+    for (const option of [...options, outputOption()]) command.addOption(option);
+    return addSettings(command, clientSettings);
+  };
+
+  const limit = new Option("--limit <n>", "print at most this many").argParser(limitOf);
+  const history = add("history <key>", "print a key's changes, newest first", [limit, levelOption()], historyHelp);
+  history.action(async (key: string) => {
+    const { runHistory } = await import("./history-command.ts");
+    exit.code = await runHistory(key, history.opts());
+  });
+
+  const revertOptions = [
+    new Option("--to <revision>", "return to the value as of this revision").argParser(revisionOf),
+    new Option("--prefix", "with --to: revert all keys of this folder"),
+    ...planOptions(),
+  ];
+  const revert = add("revert <key>", "undo a key's newest change, or go back to a revision", revertOptions, revertHelp);
+  revert.action(async (key: string) => {
+    const { runRevert } = await import("./revert-command.ts");
+    exit.code = await runRevert(key, revert.opts());
+  });
+
+  const copies = [
+    ["diff", "print what would make the second folder equal to the first", [valuesOption()], diffHelp],
+    ["copy", "give a folder the keys of another", [deleteOption(), ...planOptions()], copyHelp],
+    ["move", "give a folder the keys of another, and delete the originals", planOptions(), moveHelp],
+  ] as const;
+  for (const [name, description, options, help] of copies) {
+    const command = add(`${name} <from> <to>`, description, options, help);
+    command.action(async (from: string, to: string) => {
+      const { runCopy } = await import("./folder-command.ts");
+      exit.code = await runCopy(name, from, to, command.opts());
+    });
+  }
+
+  const applyOptions = [deleteOption(), new Option("--raw", "store each file's bytes unchanged"), ...planOptions()];
+  const apply = add("apply <directory> <prefix>", "store each file of a directory as a key", applyOptions, applyHelp);
+  apply.action(async (directory: string, prefix: string) => {
+    const { runApply } = await import("./folder-command.ts");
+    exit.code = await runApply(directory, prefix, apply.opts());
+  });
+}

@@ -1,0 +1,48 @@
+/**
+ * @module
+ * The names that the commands for folders neither write nor delete.
+ */
+
+import { cronPrefix, reservedPrefix } from "../../../base/recipe-keys.ts";
+import type { Item } from "../../../client/api/item.ts";
+import { isScheduleNote, isScheduleState } from "../backup/existing-keys.ts";
+import { keyName, quoteKey } from "../import/key-loader.ts";
+
+/** A key as it is or was stored, or as a file defines it. */
+export type Entry = Pick<Item, "key" | "value"> & Partial<Item>;
+
+export interface Skip {
+  readonly key: Uint8Array;
+  readonly reason: "reserved" | "lease" | "expiry" | "dot";
+}
+
+const reasons: Readonly<Record<Skip["reason"], string>> = {
+  reserved: "it is reserved for locks, queues and schedules",
+  lease: "it has or had a lease",
+  expiry: "it has or had an expiry",
+  dot: "a part of its name begins with a dot",
+};
+
+export function skipText({ key, reason }: Skip): string {
+  return `skipped ${quoteKey(key)}: ${reasons[reason]}`;
+}
+
+export function skipOf(entry: Entry | undefined): Skip | undefined {
+  if (entry === undefined) return undefined;
+  const { key, lease = null, expires } = entry;
+  if (isReserved(entry)) return { key, reason: "reserved" };
+  if (lease !== null) return { key, reason: "lease" };
+  return expires === undefined ? undefined : { key, reason: "expiry" };
+}
+
+/** For the commands with files. The folder's own name may have such a part. */
+export function dotSkipOf(key: Uint8Array, folder: Uint8Array): Skip | undefined {
+  return /(^|\/)\./.test(keyName(key.subarray(folder.length))) ? { key, reason: "dot" } : undefined;
+}
+
+/** The keys that `--replace` never changes. */
+function isReserved(entry: Entry): boolean {
+  const name = keyName(entry.key);
+  if (name.startsWith(reservedPrefix)) return true;
+  return name.startsWith(cronPrefix) && (isScheduleNote(entry.key) || isScheduleState(entry));
+}

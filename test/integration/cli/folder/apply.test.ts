@@ -1,0 +1,71 @@
+/**
+ * @module
+ * `balsa apply` and `balsa export --dir` on a real node.
+ */
+
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { FolderStage, numbered } from "../../../support/cluster/folder-stage.ts";
+
+describe("balsa apply and export --dir", function () {
+  this.timeout(120_000);
+  const stage = new FolderStage({ valueBytesMax: 1_000 });
+
+  it("an export applies without a change, and the skipped keys stay", async () => {
+    const revision = await stage.put({ "c/db/host": "db1", "c/empty": "", "c/.env": "x", "c/../up": "y", "c2/a": "z" });
+    await stage.client.put("c/alive", "yes", { ttl: "1h" });
+    const directory = stage.newPath();
+    const exported = await stage.run(["export", "c/", "--dir", directory]);
+    expect([exported.code, exported.out, exported.err.match(/skipped "/g)?.length]).to.eql([0, "", 3]);
+    expect(readdirSync(directory).sort()).to.eql(["db", "empty"]);
+    expect(readFileSync(join(directory, "db", "host"), "utf8")).to.equal("db1\n");
+    expect(await stage.run(["apply", directory, "c/", "--delete", "--yes"])).to.include({ code: 0, out: "" });
+    expect(await stage.revision()).to.equal(revision + 1);
+    expect((await stage.run(["export", "c/", "--dir", directory])).err).to.include("not empty");
+  });
+
+  it("export checks everything first, and --raw keeps the bytes", async () => {
+    await stage.put({ "c/a": "1", "c/b": "secret\r\n" });
+    const directory = stage.newPath();
+    const { code, err } = await stage.run(["export", "c/", "--dir", directory]);
+    expect([code, err.includes("--raw"), err.includes("secret"), existsSync(directory)]).to.eql([
+      1,
+      true,
+      false,
+      false,
+    ]);
+    expect((await stage.run(["export", "c/", "--dir", directory, "--raw"])).code).to.equal(0);
+    expect((await stage.run(["apply", directory, "d/", "--raw", "--yes"])).code).to.equal(0);
+    expect(await stage.state("d/")).to.eql({ "d/a": "1", "d/b": "secret\r\n" });
+  });
+
+  it("export needs a folder only with --dir", async () => {
+    await stage.put({ "c/a": "1" });
+    const dir = ["--dir", stage.newPath()];
+    for (const args of [dir, ["c", ...dir], ["c/", "--dir", ""], ["c/", "--raw"]])
+      expect((await stage.run(["export", ...args])).code, args.join(" ")).to.equal(2);
+    expect(JSON.parse((await stage.run(["export", "c"])).out)).to.include({ key: "c/a", value: "1" });
+  });
+
+  it("apply deletes only with --delete, and never for a missing or empty directory", async () => {
+    await stage.put({ "c/old": "1" });
+    for (const directory of [stage.newPath(), stage.directoryWith({}), stage.directoryWith({ ".git/HEAD": "" })])
+      expect((await stage.run(["apply", directory, "c/", "--delete", "--yes"])).code).to.equal(1);
+    expect(await stage.run(["apply", stage.newPath(), "c/", "--delete", "--dry-run"])).to.include({ code: 1, out: "" });
+    const directory = stage.directoryWith({ "db/port": "\ufeff5432\r\n" });
+    await stage.run(["apply", directory, "c/", "--yes"]);
+    expect(await stage.state()).to.eql({ "c/db/port": "5432", "c/old": "1" });
+    await stage.run(["apply", directory, "c/", "--yes", "--delete"]);
+    expect(await stage.state()).to.eql({ "c/db/port": "5432" });
+  });
+
+  it("apply writes nothing if any transaction has a value above the node's limit", async () => {
+    for (const name of ["0", "z"]) {
+      const directory = stage.directoryWith({ ...numbered("", 130), [name]: "v".repeat(1_001) });
+      const { code, err } = await stage.run(["apply", directory, "c/", "--yes", "--no-atomic"]);
+      expect([code, err.includes(`"c/${name}" is too large`), await stage.state()], err).to.eql([1, true, {}]);
+    }
+  });
+});
