@@ -60,7 +60,7 @@ export type {
 export type { TlsOptions } from "./check/client-options.ts";
 export type { Channel, ChannelOptions, SubscribeOptions } from "./recipes/channel/channel.ts";
 export type { Leader, Leadership } from "./recipes/election.ts";
-export type { Followed } from "./recipes/follow.ts";
+export type { Followed, FollowOptions } from "./recipes/follow.ts";
 export type { Lock } from "./recipes/lock.ts";
 export { addOperation } from "./recipes/queue/adding/add-operation.ts";
 export type { AddedItem } from "./recipes/queue/adding/adder.ts";

@@ -13,7 +13,7 @@ import { Publisher } from "./recipes/channel/publisher.ts";
 import { RelayFeed } from "./recipes/channel/relay-feed.ts";
 import { Deletions } from "./recipes/deletions.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
-import { type Followed, follow } from "./recipes/follow.ts";
+import { type Followed, type FollowOptions, follow, isFollowOptions } from "./recipes/follow.ts";
 import { type Lock, type LockedRun, lock, runLocked } from "./recipes/lock.ts";
 import type { FullQueue } from "./recipes/queue/queue-types.ts";
 import { workQueue } from "./recipes/queue/work-queue.ts";
@@ -40,15 +40,18 @@ export class RecipeClient extends KeyClient {
   }
 
   /**
-   * Loads the JSON values below a prefix into a map that stays current. Its keys lack the prefix.
+   * Loads the JSON values below a prefix into a map that stays current. Its keys lack the prefix. `parse` reads other
+   * formats.
    *
    * @example
    * const flags = await client.follow<boolean>("flags/");
    * if (flags.get("new-checkout") === true) console.log("enabled");
+   * const settings = await client.follow("config/", { parse: String });
    */
-  async follow<T = unknown>(prefix: string): Promise<Followed<T>> {
-    checkArguments(arguments, 1, "follow(prefix)");
-    return await runCall("follow", prefix, () => follow<T>(this.#tasks, prefix));
+  async follow<T = unknown>(prefix: string, options?: AddedOptions<FollowOptions<T>>): Promise<Followed<T>> {
+    const hasOptions = isFollowOptions(options);
+    checkArguments(arguments, hasOptions ? 2 : 1, "follow(prefix) or follow(prefix, { parse })");
+    return await runCall("follow", prefix, () => follow<T>(this.#tasks, prefix, hasOptions ? options : undefined));
   }
 
   /**

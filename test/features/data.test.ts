@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { RateLimiterBalsa } from "../../src/adapters/rate-limiter-flexible.ts";
-import { type BalsaClient, textOf } from "../../src/client/index.ts";
+import { type BalsaClient, historyOf, textOf } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/index.ts";
 import { callCli } from "../support/cluster/call-cli.ts";
 import { connectEtcd } from "../support/etcd/node.ts";
@@ -96,6 +96,18 @@ function testChanges(): void {
     const changes: string[] = [];
     for await (const { kind, key } of watch) if (changes.push(`${kind} ${textOf(key)}`) === 2) break;
     expect(changes).to.deep.equal(["put watch/b", "delete watch/a"]);
+  });
+
+  it("history: every node lists a key's changes, across its deletion", async () => {
+    await first.put("history", "1");
+    await second.delete("history");
+    await third.put("history", "2");
+    for (const { client } of cluster.nodes) {
+      const values: unknown[] = [];
+      for await (const change of historyOf(client, { key: "history" }))
+        values.push(change.kind === "put" ? textOf(change.item.value) : null);
+      expect(values).to.deep.equal(["2", null, "1"]);
+    }
   });
 
   it("leases: a revocation deletes the lease's keys", async () => {

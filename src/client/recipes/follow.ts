@@ -1,15 +1,18 @@
 /**
  * @module
- * A followed map: the JSON values below a prefix, in memory and always current.
+ * A followed map: the parsed values below a prefix, in memory and always current.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
+import { isObject } from "../call/response.ts";
 import { callListener, checkArguments, warnOfCallback } from "../check/arguments.ts";
+import { checkOptions } from "../check/options.ts";
 import { checkBytes } from "../check/value.ts";
 import { bindContext } from "../support/async-context.ts";
-import { badRequest, formatValue } from "../support/call-error.ts";
+import { textOf } from "../support/bytes.ts";
+import { badRequest, classOf, formatValue } from "../support/call-error.ts";
 import { claimOn, untilReplaced } from "../support/claims.ts";
 import { FailureLog } from "../support/failure-log.ts";
 import { decodeJson } from "../support/json-value.ts";
@@ -41,11 +44,32 @@ export interface Followed<T> extends ReadonlyMap<string, T> {
   close(): void;
 }
 
-export async function follow<T>(runtime: TaskRuntime, prefix: string): Promise<Followed<T>> {
+export interface FollowOptions<T> {
+  /**
+   * Replaces `JSON.parse`, so `String` follows plain text. `name` lacks the prefix. If it throws, the map keeps the key's
+   * last value, if it has one. If it returns undefined, the key counts as absent.
+   */
+  readonly parse?: ((text: string, name: string) => T | undefined) | undefined;
+}
+
+type Parse<T> = FollowOptions<T>["parse"];
+
+/** As a callback, `follow` may get an index or a job in place of its options. */
+export function isFollowOptions(second: unknown): boolean {
+  return isObject(second) && second["parse"] !== undefined;
+}
+
+export async function follow<T>(
+  runtime: TaskRuntime,
+  prefix: string,
+  options: FollowOptions<T> = {},
+): Promise<Followed<T>> {
+  checkOptions("follow", options, { known: ["parse"] });
+  if (options.parse !== undefined) checkFunction("parse", options.parse);
   if (typeof prefix !== "string") throw badRequest(`the prefix is ${formatValue(prefix)}, and has to be a string`);
   checkBytes("the prefix", prefix);
   if (runtime.link.closed) throw new BalsaError("UNREACHABLE", "this client is closed", "not-applied");
-  return await FollowedMap.open<T>(runtime, prefix);
+  return await FollowedMap.open<T>(runtime, prefix, options.parse && bindContext(options.parse));
 }
 
 /** The longest that `follow` waits for its watch after the listing. The map then starts as disconnected. */
@@ -55,19 +79,21 @@ const invalidWarningsMax = 10;
 
 export class FollowedMap<T> implements Followed<T> {
   readonly #prefix: string;
+  readonly #parse: Parse<T>;
   readonly #link: ClusterLink;
   readonly #mirror: Mirror;
   readonly #failures: FailureLog;
   readonly #closing = new AbortController();
   readonly #values = new Map<string, T>();
-  /** The keys whose value is not JSON. Each has had its warning. */
+  /** The keys whose value cannot be parsed. Each has had its warning. */
   readonly #invalid = new Set<string>();
   readonly #changeListeners = new Set<(key: string, value: T | undefined) => void>();
   readonly #connectionListeners = new Set<(isConnected: boolean) => void>();
   /** The map that a reloaded module has opened instead. Code that still has this map reads that one. */
   #successor: FollowedMap<T> | undefined;
 
-  private constructor(runtime: TaskRuntime, prefix: string) {
+  private constructor(runtime: TaskRuntime, prefix: string, parse: Parse<T>) {
+    this.#parse = parse;
     this.#prefix = prefix;
     this.#link = runtime.link;
     this.#failures = new FailureLog(this.#label, this.#link.clock);
@@ -82,8 +108,8 @@ export class FollowedMap<T> implements Followed<T> {
     onAbort(this.#closing.signal, unsubscribe);
   }
 
-  static async open<T>(runtime: TaskRuntime, prefix: string): Promise<FollowedMap<T>> {
-    const map = new FollowedMap<T>(runtime, prefix);
+  static async open<T>(runtime: TaskRuntime, prefix: string, parse?: Parse<T>): Promise<FollowedMap<T>> {
+    const map = new FollowedMap<T>(runtime, prefix, parse);
     const claim = claimOn(runtime.link, "listener", map.#label);
     onAbort(map.#closing.signal, () => claim?.release());
     try {
@@ -212,24 +238,41 @@ export class FollowedMap<T> implements Followed<T> {
     const changes: [string, T | undefined][] = [];
     for (const fullKey of fullKeys) {
       const key = fullKey.slice(this.#prefix.length);
-      const value = this.#parse(fullKey);
+      const wasInvalid = this.#invalid.delete(fullKey);
+      let value: T | undefined;
+      try {
+        value = this.#valueOf(fullKey, key);
+      } catch {
+        this.#invalid.add(fullKey);
+        if (!wasInvalid && this.#invalid.size <= invalidWarningsMax) this.#warnOfInvalid(fullKey, key);
+        if (this.#parse !== undefined) continue;
+      }
       if (value !== undefined) this.#values.set(key, value);
       if (value !== undefined || this.#values.delete(key)) changes.push([key, value]);
     }
     for (const [key, value] of changes) this.#notify(this.#changeListeners, key, value);
   }
 
-  #parse(fullKey: string): T | undefined {
+  #valueOf(fullKey: string, key: string): T | undefined {
     const item = this.#mirror.items.get(fullKey);
-    const wasInvalid = this.#invalid.delete(fullKey);
-    try {
-      return item === undefined ? undefined : decodeJson<T>(item.value);
-    } catch {
-      this.#invalid.add(fullKey);
-      const text = `${this.#label}: the value of ${formatValue(fullKey)} is not JSON, and counts as absent`;
-      if (!wasInvalid && this.#invalid.size <= invalidWarningsMax) warn(text);
-      return undefined;
-    }
+    if (item === undefined) return undefined;
+    const parse = this.#parse;
+    if (parse === undefined) return decodeJson<T>(item.value);
+    const value = parse(textOf(item.value), key);
+    // The promise of an async function becomes the value. If the program never reads it, its rejection would be fatal.
+    if (classOf(value) === "Promise") Promise.resolve(value).catch(() => undefined);
+    return value;
+  }
+
+  /** Quotes neither the value nor the error, which may hold a secret. */
+  #warnOfInvalid(fullKey: string, key: string): void {
+    const effect = this.#values.has(key) ? "the map keeps its last value" : "it counts as absent";
+    const value = `the value of ${formatValue(fullKey)}`;
+    const problem =
+      this.#parse === undefined
+        ? `${value} is not JSON, and counts as absent`
+        : `parse threw for ${value}, so ${effect}`;
+    warn(`${this.#label}: ${problem}`);
   }
 
   /** A listener that throws or rejects harms neither the map nor the other listeners. */

@@ -106,6 +106,26 @@ for (const [name, open] of [
       );
     });
 
+    it("returns the changes of one key, newest first", async () => {
+      const fresh = await open();
+      await fc.assert(
+        fc.asyncProperty(entries, batchSizes, async (log, sizes) => {
+          const { storage, view: openView } = await fresh();
+          await fill(storage, log, sizes);
+          const { changes, compactedRevision: after } = modelOf(log);
+          const view = new RowReadView(openView());
+          for (const key of new Set(changes.map((change) => change.key))) {
+            const found: unknown[] = [];
+            for await (const change of view.historyOf(Buffer.from(key, "latin1"), { from: undefined, after }))
+              found.unshift(changeOf(change));
+            expect(found).to.deep.equal(changes.filter((change) => change.key === key && change.revision > after));
+          }
+          await view.close();
+        }),
+        { numRuns },
+      );
+    });
+
     it("runs read-only transactions, and returns leases with their keys", async () => {
       const fresh = await open();
       await fc.assert(

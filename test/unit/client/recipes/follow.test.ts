@@ -151,3 +151,72 @@ describe("followed maps", () => {
     expect((await client.leases.list().next()).done).to.equal(true);
   });
 });
+
+describe("a followed map with parse", () => {
+  let cluster: MemoryCluster;
+  let client: BalsaClient;
+
+  beforeEach(async () => {
+    cluster = await memoryCluster();
+    client = cluster.client;
+  });
+
+  afterEach(() => cluster.close());
+
+  async function put(key: string, value: string): Promise<void> {
+    await client.put(key, value);
+    await cluster.advance(0);
+  }
+
+  function parsePort(text: string): number {
+    if (!/^\d+$/.test(text)) throw new Error(`${text} is no port`);
+    return Number(text);
+  }
+
+  it("follows plain text, and passes each name", async () => {
+    await client.putAll({ "f/host": "db1.example", "f/empty": "" });
+    const texts: Followed<string> = await client.follow("f/", { parse: String });
+    const named = await client.follow("f/", { parse: (text, name) => (text === "" ? undefined : `${name}=${text}`) });
+    await put("f/db/user", "ada");
+    expect(contentOf(texts)).to.deep.equal({ host: "db1.example", empty: "", "db/user": "ada" });
+    expect(contentOf(named)).to.deep.equal({ host: "host=db1.example", "db/user": "db/user=ada" });
+  });
+
+  it("keeps the last value if parse throws, which a new map lacks, and warns without the value", async () => {
+    await put("f/port", "80");
+    const map = await client.follow("f/", { parse: parsePort });
+    const seen: unknown[] = [];
+    map.onChange((_, value) => seen.push(value));
+    const warnings = await warningsDuring(async () => {
+      for (const value of ["secret", "secret too"]) await put("f/port", value);
+      const later = await client.follow("f/", { parse: parsePort });
+      expect([contentOf(map), contentOf(later)]).to.deep.equal([{ port: 80 }, {}]);
+    });
+    expect(warnings).to.have.length(2);
+    expect(warnings[0]).to.contain('parse threw for the value of "f/port", so the map keeps its last value');
+    expect(warnings[1]).to.contain("so it counts as absent");
+    expect(warnings.join()).not.to.match(/secret|no port/);
+    await client.delete("f/port");
+    await cluster.advance(0);
+    await put("f/port", "81");
+    expect(seen).to.deep.equal([undefined, 81]);
+  });
+
+  it("causes no unhandled rejection if parse is async", async () => {
+    await put("f/port", "none");
+    const map = await client.follow("f/", { parse: async (text) => parsePort(text) });
+    await cluster.advance("1s");
+    expect(String(await failureOf(map.get("port") ?? Promise.resolve()))).to.contain("no port");
+  });
+
+  it("rejects a parse that is no function or is misspelt, and still tolerates an index", async () => {
+    for (const options of [{ parse: "text" }, { parser: String }, String])
+      expect(await failureOf(client.follow("f/", options as never))).to.include({ code: "BAD_REQUEST" });
+    await put("f/a", "1");
+    const follow = client.follow.bind(client);
+    await warningsDuring(async () => {
+      const maps = [...["f/"].map(follow), ...Array.from(["f/", "f/"], follow), follow("f/", { parse: undefined })];
+      for (const map of maps) expect(contentOf(await map)).to.deep.equal({ a: 1 });
+    });
+  });
+});
