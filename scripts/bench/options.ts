@@ -21,7 +21,8 @@ export type Part =
   | "socket.io"
   | "queues"
   | "lines"
-  | "continuous";
+  | "continuous"
+  | "history";
 
 const parts: readonly Part[] = [
   "open",
@@ -38,6 +39,7 @@ const parts: readonly Part[] = [
   "queues",
   "lines",
   "continuous",
+  "history",
 ];
 const workloadNames = workloads.map(({ name }) => name);
 const appWorkloadNames = appWorkloads.map(({ name }) => name);
@@ -47,10 +49,11 @@ export const usage: string = `npm run bench                        Balsa beside 
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
     --rounds N               slices of each store, for each workload (default 3); lines has 8 pairs in each,
-                             and continuous 4
+                             and continuous and history 4
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
                              lines: items of the blocked line, beside a hundredth as many lines
+                             history: keys that are searched; a history lies among ten times and a tenth as many writes
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone

@@ -14,6 +14,7 @@ import { startEtcd } from "./etcd.ts";
 import { measureRounds, measureSlice, measureWorkload, type Run, startRun } from "./measure.ts";
 import type { Part, StoresOptions } from "./options.ts";
 import { benchHeavyRequests } from "./ranges/heavy.ts";
+import { benchHistory } from "./ranges/history.ts";
 import { measureListings } from "./ranges/listing.ts";
 import { benchScans } from "./ranges/scans.ts";
 import { benchContinuous } from "./recipes/continuous.ts";
@@ -50,8 +51,9 @@ const titles: Readonly<Record<Part, string>> = {
   queues: "A queue with items of 200 bytes and three instances, on `auto` with a secret and on BullMQ",
   lines: "Queue items of 200 bytes with and without ordering keys, 64 at a time, without TLS",
   continuous: "Puts of 256 bytes with and without continuous backups to a directory, without TLS",
+  history: "A key's history and a search, on one node with values of 100 bytes, without TLS",
 };
-const withoutEtcd: readonly Part[] = ["aged", "redis", "socket.io", "queues", "lines", "continuous"];
+const withoutEtcd: readonly Part[] = ["aged", "redis", "socket.io", "queues", "lines", "continuous", "history"];
 
 /** Writes each part as soon as it is measured. Returns false if a leader changed, snapshots are lacking, or age slows a call. */
 export async function benchStores(
@@ -106,6 +108,7 @@ async function runPart(
   if (part === "queues") return { stores: [], text: await benchQueues(stage, options), holds: true };
   if (part === "lines") return { stores: [], text: await benchLines(stage, options), holds: true };
   if (part === "continuous") return { stores: [], text: await benchContinuous(stage, options), holds: true };
+  if (part === "history") return { stores: [], text: await benchHistory(stage, options), holds: true };
   if (part === "aged") return { stores: [], ...(await benchAged(stage, options)) };
   const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);
   if (part === "listing") {
