@@ -95,7 +95,7 @@ class Run {
         expect(page.since).to.equal(this.#compacted);
         cursor = page.cursor;
         if (cursor !== undefined) expect(page.changes).to.have.length(limit);
-        listed.push(...page.changes.map(({ ageMs: _, ...change }) => change));
+        listed.push(...page.changes);
       } while (cursor !== undefined);
       const expected = changes.filter(({ revision }) => revision > this.#compacted).toReversed();
       expect(listed.map(textOfChange)).to.deep.equal(expected.map(textOfChange));
@@ -103,9 +103,10 @@ class Run {
   }
 }
 
-/** Comparing text is much faster than comparing bytes one by one. */
+/** Omits the age, which a watch lacks. Comparing text is much faster than comparing bytes one by one. */
 function textOfChange(change: Change): string {
   return JSON.stringify(change, function (this: Record<string, unknown>, name, value: unknown) {
+    if (name === "ageMs") return undefined;
     const field = this[name];
     return field instanceof Uint8Array ? Buffer.from(field).toString("base64") : value;
   });

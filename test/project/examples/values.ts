@@ -26,6 +26,10 @@ const flags = await client.follow<boolean>("flags/");
 if (flags.get("new-checkout") === true) console.log("enabled");
 flags.onChange((name, value) => console.log(`${name} is now ${value}`));
 
+const hosts = await client.follow("hosts/", { parse: String });
+const urls = await client.follow("urls/", { parse: (text) => new URL(text) });
+for (const [name, url] of urls) console.log(hosts.get(name), url.host);
+
 const mailer = client.singleton("mailer", ({ signal, held }) => {
   const timer = setInterval(() => sendMail(held), 60_000);
   signal.addEventListener("abort", () => clearInterval(timer));

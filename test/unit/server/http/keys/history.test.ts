@@ -44,7 +44,7 @@ describe("http: GET /history", () => {
     const one = { key: "a", value: "one", createRevision: 1, modRevision: 1, version: 1, lease: null };
     const { changes, ...rest } = await page("key=a");
     expect(rest).to.deep.equal({ revision: 4, since: 0 });
-    expect(changes.map(({ ageMs: _, ...change }) => change)).to.deep.equal([
+    expect(changes.map((change) => JSON.parse(JSON.stringify({ ...change, ageMs: undefined })))).to.deep.equal([
       { kind: "put", revision: 4, ...one, value: "four", createRevision: 4, modRevision: 4 },
       { kind: "delete", revision: 3, key: "a", modRevision: 3, prev: one },
       { kind: "put", revision: 1, ...one },
