@@ -34,7 +34,7 @@ describe("the console's bundle", () => {
   });
 
   it("keeps the licence notices of its libraries", () => {
-    for (const library of ["preact", "uplot"]) {
+    for (const library of ["preact", "uplot", "diff"]) {
       const licence = readFileSync(new URL(`../../../node_modules/${library}/LICENSE`, import.meta.url), "utf8");
       expect(read("console.js").includes(String(/Copyright.*\w/.exec(licence))), library).to.equal(true);
     }

@@ -7,6 +7,7 @@ import type { Caller } from "../../client/call/caller.ts";
 import { ClusterLink } from "../../client/call/cluster-link.ts";
 import { createCaller } from "../../client/call/member-follower.ts";
 import { type ClientOptions, checkClientOptions } from "../../client/check/client-options.ts";
+import { type ClientInternals, setInternalsOf } from "../../client/internals.ts";
 import { KeyClient } from "../../client/key-client.ts";
 import { type QueueControls, queueControls } from "../../client/recipes/queue/work-queue.ts";
 import { TaskRuntime } from "../../client/tasks/runtime.ts";
@@ -26,6 +27,8 @@ export class ConsoleClient extends KeyClient {
     this.read = link.read.bind(link);
     const tasks = new TaskRuntime(link);
     this.queue = (name) => queueControls(this, tasks, name);
+    // `historyPage` needs the link. The other internals serve channels, which the bundle omits.
+    setInternalsOf(this, { link, runtime: tasks } as ClientInternals);
   }
 
   close(): void {

@@ -104,7 +104,7 @@ describe("the console in Chromium", function () {
     await client.put("edit/colour", "red");
     await open("/keys");
     await link("edit/").click();
-    await link("edit/colour").click();
+    await link("colour").click();
     await button("Edit").click();
     await page.getByLabel("Value", { exact: true }).fill("green");
     await button("Save").click();
@@ -133,7 +133,11 @@ describe("the console in Chromium", function () {
     for (const [at, [key]] of cases.entries()) await client.put(key, `${at} ${markup}`);
     await open("/keys?prefix=hostile/&flat=true");
     for (const [at, [, shown]] of cases.entries()) {
-      await page.getByRole("table", { name: "Keys" }).getByRole("link").filter({ hasText: shown }).click();
+      await page
+        .getByRole("table", { name: "Keys" })
+        .getByRole("link")
+        .filter({ hasText: shown.slice("hostile/".length) })
+        .click();
       await shows(region("Content"), `${at} ${markup}`);
       expect(await region("Details").getByRole("heading").textContent()).to.equal(shown);
       expect(await page.locator("main img, main script").count()).to.equal(0);
@@ -147,7 +151,7 @@ describe("the console in Chromium", function () {
     await open("/keys");
     await link("private/").waitFor();
     await signIn(token);
-    await link("team/plan").click();
+    await link("plan").click();
     await shows(region("Content"), "ours");
     expect(await page.locator("main").textContent()).not.to.include("private");
     expect(await button("Edit").count()).to.equal(0);

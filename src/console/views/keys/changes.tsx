@@ -4,12 +4,17 @@
  */
 
 import type { VNode } from "preact";
-import { Badge, Button, Card, type Column, Empty, formatTime, KeyText, Table, type Tone } from "../../ui/index.ts";
+import { Badge, Button, Card, type Column, Empty, formatTime, Table, type Tone } from "../../ui/index.ts";
+import { ShortName } from "./key-table.tsx";
 import type { Live } from "./live.ts";
 import type { LoggedChange } from "./model/change-log.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 
-const tones: Readonly<Record<LoggedChange["kind"], Tone>> = { created: "good", changed: "info", deleted: "bad" };
+export const changeTones: Readonly<Record<LoggedChange["kind"], Tone>> = {
+  created: "good",
+  changed: "info",
+  deleted: "bad",
+};
 
 const descriptions: Readonly<Record<Live["state"], string>> = {
   live: "Watching the keys with this prefix.",
@@ -22,11 +27,11 @@ export function Changes({ route, live }: { readonly route: KeysRoute; readonly l
   const isPaused = live.state === "paused";
   const link = ({ key }: LoggedChange): VNode => (
     <a href={keysHref({ ...route, key, isNew: false })}>
-      <KeyText value={key} max={120} />
+      <ShortName name={key} route={route} />
     </a>
   );
   const columns: Column<LoggedChange>[] = [
-    { header: "Change", cell: ({ kind }) => <Badge tone={tones[kind]}>{kind}</Badge> },
+    { header: "Change", cell: ({ kind }) => <Badge tone={changeTones[kind]}>{kind}</Badge> },
     { header: "Name", cell: link },
     { header: "Revision", kind: "number", cell: ({ revision }) => revision },
     { header: "Seen", kind: "number", optional: true, cell: ({ receivedMs }) => formatTime(receivedMs).slice(-8) },

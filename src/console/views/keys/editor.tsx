@@ -1,20 +1,21 @@
 /**
  * @module
- * Edits or creates a key by compare-and-set. A conflict keeps the user's text, and shows the stored value beside it.
+ * Edits or creates a key by compare-and-set. A conflict keeps the user's text, and marks how it differs from the stored value.
  */
 
-import type { ComponentChildren, VNode } from "preact";
+import type { ComponentChildren, RefObject, VNode } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../../../client/api/item.ts";
 import { folderOf, isSame } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, mayWrite, useAction, useSession } from "../../api/index.ts";
 import { Button, Checkbox, Field, KeyText, Notice, navigate, Problem, Select } from "../../ui/index.ts";
+import { DiffView } from "./diff-view.tsx";
 import { type Edit, useEdit } from "./edits.ts";
 import { type Draft, draftAs, type Format, lineDraftOf, type Parsed, parseDraft } from "./model/draft.ts";
 import { readItem } from "./model/history.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
-import { isJson } from "./model/value-text.ts";
+import { holdsJson, isJson } from "./model/value-text.ts";
 import { saveKey } from "./model/writes.ts";
 import { Panel } from "./panel.tsx";
 import { ValueView } from "./value-view.tsx";
@@ -95,16 +96,20 @@ export function Editor({ name, edit, onEdit, onSaved, children }: EditorProps): 
   const { isBusy, error, run } = useAction();
   const [lastConflict, setConflict] = useState<Conflict>();
   const conflict = lastConflict && "bytes" in name && isSame(name.bytes, lastConflict.key) ? lastConflict : undefined;
-  const form = useRef<HTMLFormElement>(null);
-  useLayoutEffect(() => form.current?.querySelector<HTMLElement>("input, textarea")?.focus(), []);
+  const form = useFocusedForm();
   const save = async (base: KeyHead | undefined): Promise<void> => {
     const key = bytesOrThrow(name);
-    const value = bytesOrThrow(parseDraft(edit.draft));
+    const value = bytesOrThrow(parsed);
     if (await saveKey(session, { key, value, base })) return onSaved(key);
     if (!mayRead(session.identity, key)) throw new BalsaError("PRECONDITION_FAILED", "A key with this name exists.");
     const stored = await readItem(session.client, key, {});
     setConflict({ key, stored, isEqual: stored !== undefined && isSame(stored.value, value) });
   };
+  const replaced = conflict === undefined ? edit.base : conflict.stored;
+  const parsed = useMemo(() => parseDraft(edit.draft), [edit.draft]);
+  const typed = "bytes" in parsed ? parsed.bytes : undefined;
+  const wasJson = useMemo(() => replaced !== undefined && holdsJson(replaced.value), [replaced]);
+  const breaksJson = useMemo(() => wasJson && typed !== undefined && !holdsJson(typed), [wasJson, typed]);
   const onSubmit = (event: Event): void => {
     event.preventDefault();
     run(() => save(edit.base));
@@ -112,17 +117,39 @@ export function Editor({ name, edit, onEdit, onSaved, children }: EditorProps): 
   return (
     <form ref={form} class="stack" onSubmit={onSubmit}>
       {children}
-      <ValueField draft={edit.draft} isReadOnly={isBusy} onChange={(draft) => onEdit({ ...edit, draft })} />
-      {conflict !== undefined && <ConflictView conflict={conflict} base={edit.base} />}
+      {edit.restored !== undefined && (
+        <Notice title={`Restoring the value of revision ${edit.restored.modRevision}`}>
+          Nothing is written until you save. {restoredLifetimeOf(edit.restored, replaced)}
+        </Notice>
+      )}
+      <ValueField
+        draft={edit.draft}
+        isReadOnly={isBusy}
+        checksJson={!wasJson}
+        onChange={(draft) => onEdit({ ...edit, draft })}
+      />
+      {breaksJson && (
+        <Notice tone="warn" title="This is not valid JSON">
+          The stored value is JSON, so programs that parse it may fail.
+        </Notice>
+      )}
+      {conflict !== undefined && <ConflictNotice conflict={conflict} base={edit.base} />}
+      {(conflict ?? edit.restored) && replaced && typed && (
+        <DiffView before={replaced.value} after={typed} label="What saving changes" />
+      )}
+      {conflict?.stored !== undefined && (
+        <div class="value-view">
+          <h3>Stored now</h3>
+          <ValueView item={conflict.stored} label="Stored content" />
+        </div>
+      )}
       <Problem error={error} isWrite />
       <div class="row end">
-        <span class="muted small-text grow">
-          {lifetimeNoteOf(conflict === undefined ? edit.base : conflict.stored)}
-        </span>
+        <span class="muted small-text grow">{lifetimeNoteOf(replaced)}</span>
         <Button onClick={() => onEdit(undefined)}>Cancel</Button>
         {conflict === undefined ? (
           <Button key="save" type="submit" kind="primary" busy={isBusy}>
-            {children === undefined ? "Save" : "Create"}
+            {breaksJson ? "Save anyway" : children === undefined ? "Save" : "Create"}
           </Button>
         ) : (
           <Button key="overwrite" kind="danger" busy={isBusy} onClick={() => run(() => save(conflict.stored))}>
@@ -132,6 +159,16 @@ export function Editor({ name, edit, onEdit, onSaved, children }: EditorProps): 
       </div>
     </form>
   );
+}
+
+/** The form takes the focus when it opens, and shows its top, which may be a notice. */
+function useFocusedForm(): RefObject<HTMLFormElement | null> {
+  const form = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => {
+    form.current?.querySelector<HTMLElement>("input, textarea")?.focus();
+    form.current?.firstElementChild?.scrollIntoView({ block: "nearest" });
+  }, []);
+  return form;
 }
 
 function bytesOrThrow(parsed: Parsed): Uint8Array {
@@ -144,16 +181,28 @@ function lifetimeNoteOf(base: KeyHead | undefined): string {
   return base === undefined || base.lease === null ? "" : "The key keeps its lease.";
 }
 
+/** Only the value is restored: the version's lease may have ended, and its expiry may have passed. */
+function restoredLifetimeOf(version: KeyHead, replaced: KeyHead | undefined): string {
+  if (lifetimeNoteOf(replaced) !== "") return "The key's present lease or expiry stays.";
+  if (lifetimeNoteOf(version) === "") return "The key gets no lease or expiry.";
+  return `That version's ${version.expires === undefined ? "lease" : "expiry"} is not restored: the key stays until it is deleted.`;
+}
+
 interface ValueFieldProps {
   readonly draft: Draft;
   readonly isReadOnly: boolean;
+  /** Adds a hint to text that looks like a broken object or array. */
+  readonly checksJson: boolean;
   readonly onChange: (draft: Draft) => void;
 }
 
-function ValueField({ draft, isReadOnly, onChange }: ValueFieldProps): VNode {
+function ValueField({ draft, isReadOnly, checksJson, onChange }: ValueFieldProps): VNode {
   const [rejected, setRejected] = useState<{ draft: Draft; problem: string }>();
   const { format, text } = draft;
-  const isBrokenJson = useMemo(() => format !== "escaped" && /^\s*[[{]\s*["[{]/.test(text) && !isJson(text), [draft]);
+  const isBrokenJson = useMemo(
+    () => checksJson && format !== "escaped" && /^\s*[[{]\s*["[{]/.test(text) && !isJson(text),
+    [draft, checksJson],
+  );
   const convert = (next: Format): void => {
     const parsed = parseDraft(draft);
     if ("problem" in parsed) return setRejected({ draft, problem: parsed.problem });
@@ -180,20 +229,25 @@ function ValueField({ draft, isReadOnly, onChange }: ValueFieldProps): VNode {
   );
 }
 
-function ConflictView({ conflict, base }: { readonly conflict: Conflict; readonly base: KeyHead | undefined }): VNode {
+function ConflictNotice({
+  conflict,
+  base,
+}: {
+  readonly conflict: Conflict;
+  readonly base: KeyHead | undefined;
+}): VNode {
   const { stored, isEqual } = conflict;
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => element.current?.focus(), [conflict]);
   const what = stored === undefined ? "was deleted" : base === undefined ? "exists already" : "has changed";
   return (
-    <div ref={element} class="stack conflict" tabIndex={-1}>
+    <div ref={element} class="conflict" tabIndex={-1}>
       <Notice tone="warn" title={`Conflict: the key ${what}`}>
         {isEqual ? "It has the same value as yours. " : "Nothing was saved, and your text is kept above. "}
         {stored === undefined
           ? "Saving creates the key again, without a lease or expiry."
           : `Saving replaces the value of revision ${stored.modRevision}, shown below.`}
       </Notice>
-      {stored !== undefined && <ValueView item={stored} label="Stored content" />}
     </div>
   );
 }

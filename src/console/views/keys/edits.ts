@@ -5,14 +5,16 @@
  */
 
 import { useState } from "preact/hooks";
-import type { KeyHead } from "../../../client/api/item.ts";
+import type { Item } from "../../../client/api/item.ts";
 import { useSession } from "../../api/index.ts";
 import type { Draft } from "./model/draft.ts";
 
 export interface Edit {
   /** The key as the user saw it; undefined if it did not exist. */
-  readonly base: KeyHead | undefined;
+  readonly base: Item | undefined;
   readonly draft: Draft;
+  /** The earlier version that the draft started from. */
+  readonly restored?: Item | undefined;
   /** The name of a new key. */
   readonly name?: Draft;
 }

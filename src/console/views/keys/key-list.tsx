@@ -4,47 +4,29 @@
  */
 
 import type { VNode } from "preact";
-import { folderOf, isSame, outermost, startsWith } from "../../../client/inspect/key-bytes.ts";
+import { useMemo, useState } from "preact/hooks";
+import { outermost, startsWith } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, useAction, useSession } from "../../api/index.ts";
-import {
-  Badge,
-  Button,
-  type Column,
-  Empty,
-  Forbidden,
-  KeyText,
-  Loaded,
-  navigate,
-  Problem,
-  plural,
-  Table,
-} from "../../ui/index.ts";
+import { Button, Checkbox, Empty, Forbidden, Loaded, navigate, Problem, plural, Table } from "../../ui/index.ts";
+import { KeyTable, RowLink } from "./key-table.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
-import { previousFrom, type Row, type RowPage, readPage } from "./model/browse.ts";
+import { PageStarts, previousFrom, type RowPage, readPage } from "./model/browse.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
 import { PrefixForm } from "./prefix.tsx";
+import { SearchForm, SearchResults } from "./search.tsx";
 
 interface ListProps {
   readonly route: KeysRoute;
   readonly live: Live;
 }
 
-/** A longer folder is left out of its rows' names. */
-const folderBytesMax = 32;
-const nameBytesMax = 160;
-
-const icons = {
-  folder: "M1.8 3.5h4.4l1.5 1.8h6.5v7.2H1.8z",
-  key: "M3.8 1.8h5.4l3 3v9.4H3.8zM9 2v3h3",
-};
-
 export function KeyList({ route, live }: ListProps): VNode {
   const { identity } = useSession();
   return (
     <section class="card key-list" aria-label="Browse">
       <PrefixForm route={route} />
-      {mayRead(identity, route.prefix) ? <Rows route={route} live={live} /> : <ReadablePrefixes route={route} />}
+      {mayRead(identity, route.prefix) ? <Keys route={route} live={live} /> : <ReadablePrefixes route={route} />}
     </section>
   );
 }
@@ -56,31 +38,47 @@ function ReadablePrefixes({ route }: { readonly route: KeysRoute }): VNode {
   return <Table label="Keys" columns={[{ header: "Your token may read", cell }]} rows={roots} keyOf={hexOf} />;
 }
 
-function Rows({ route, live }: ListProps): VNode {
-  const { client } = useSession();
-  const { prefix, from, isFlat, key } = route;
-  const polled = useLiveLoad(
-    (options) => readPage(client, route, options),
-    { state: live.state, count: live.counts.all },
-    [keysHref({ prefix, from, isFlat })],
+/** The switch is not in the URL, so a link never opens with values on the screen. */
+function Keys({ route, live }: ListProps): VNode {
+  const [showsValues, setShowsValues] = useState(false);
+  const [{ text, run }, setSearch] = useState({ text: "", run: 0 });
+  return (
+    <>
+      <div class="prefix-form">
+        <SearchForm onSearch={(next) => setSearch((last) => ({ text: next, run: last.run + 1 }))} />
+        <Checkbox label="Show values" checked={showsValues} onChange={setShowsValues} />
+      </div>
+      {text === "" ? (
+        <Rows route={route} live={live} showsValues={showsValues} />
+      ) : (
+        <SearchResults key={`${run} ${hexOf(route.prefix)}`} route={route} text={text} showsValues={showsValues} />
+      )}
+    </>
   );
-  const columns: Column<Row>[] = [
-    { header: "Name", cell: (row) => <RowLink row={row} route={route} /> },
-    { header: "Revision", kind: "number", cell: (row) => row.kind === "key" && row.head.modRevision },
-  ];
-  const isOpen = (row: Row): boolean => row.kind === "key" && key !== undefined && isSame(row.name, key);
+}
+
+function Rows({ route, live, showsValues }: ListProps & { readonly showsValues: boolean }): VNode {
+  const { client } = useSession();
+  const { prefix, from, isFlat } = route;
+  // After an outage, a cluster that was bootstrapped again may use the same revisions for other values.
+  const starts = useMemo(() => new PageStarts(), [live.state === "connecting"]);
+  const polled = useLiveLoad(
+    async (options) => {
+      const page = await readPage(client, route, options);
+      return showsValues ? await starts.addTo(page, client, route, options) : page;
+    },
+    { state: live.state, count: live.counts.all },
+    [keysHref({ prefix, from, isFlat }), showsValues],
+  );
   return (
     <Loaded polled={polled}>
       {(page) => (
         <>
-          <Table
-            label="Keys"
-            columns={columns}
-            rows={page.rows}
-            keyOf={({ name }) => hexOf(name)}
-            rowClass={(row) => (isOpen(row) ? "selected" : undefined)}
-            empty={<NoRows route={route} />}
-          />
+          {page.rows.length === 0 ? (
+            <NoRows route={route} />
+          ) : (
+            <KeyTable route={route} rows={page.rows} showsValues={showsValues} />
+          )}
           {(page.rows.length > 0 || from !== undefined) && <Pager route={route} page={page} />}
         </>
       )}
@@ -95,26 +93,6 @@ function NoRows({ route: { prefix, from } }: { readonly route: KeysRoute }): VNo
     <Empty title="No keys yet">
       Create one here, or run <code>balsa put greeting hello</code>.
     </Empty>
-  );
-}
-
-function RowLink({ row, route }: { readonly row: Row; readonly route: KeysRoute }): VNode {
-  const folder = folderOf(route.prefix);
-  const rest = row.name.subarray(folder.length);
-  const target =
-    row.kind === "key" ? { ...route, key: row.name, isNew: false } : { prefix: row.name, isFlat: route.isFlat };
-  return (
-    <div class={`key-row ${row.kind}`}>
-      <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
-        <path d={icons[row.kind]} />
-      </svg>
-      <a href={keysHref(target)}>
-        <span class="muted">{folder.length > folderBytesMax ? "…/" : <KeyText value={folder} />}</span>
-        <KeyText value={rest} max={nameBytesMax} />
-      </a>
-      {row.kind === "key" && row.head.lease !== null && <Badge tone="info">leased</Badge>}
-      {row.kind === "key" && row.head.expires !== undefined && <Badge tone="info">expires</Badge>}
-    </div>
   );
 }
 

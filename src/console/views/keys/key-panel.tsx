@@ -11,10 +11,10 @@ import { mayRead, mayWrite, type Polled, useSession } from "../../api/index.ts";
 import { Button, Confirm, Empty, Facts, Forbidden, formatTime, KeyText, Loaded, navigate } from "../../ui/index.ts";
 import { Editor } from "./editor.tsx";
 import { useEdit } from "./edits.ts";
-import { HistoryCard } from "./history.tsx";
+import { HistoryCard, useHistory } from "./history.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
 import { draftOf } from "./model/draft.ts";
-import { type History, readHistory, readItem } from "./model/history.ts";
+import { readItem } from "./model/history.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
 import { deleteKey } from "./model/writes.ts";
@@ -26,15 +26,6 @@ interface KeyPanelProps {
   readonly route: KeysRoute;
   readonly live: Live;
 }
-
-interface KeyState {
-  /** Undefined if the key does not exist. */
-  readonly item: Item | undefined;
-  /** Stays when the key is deleted, so that it can be restored. */
-  readonly history: History | undefined;
-}
-
-const versionsStep = 5;
 
 export function KeyPanel(props: KeyPanelProps): VNode {
   if (mayRead(useSession().identity, props.name)) return <ReadableKey {...props} />;
@@ -49,12 +40,14 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
   const { client, identity } = useSession();
   // A save discards the loaded state, so that the next edit cannot start from the old value.
   const [saves, setSaves] = useState(0);
-  const { polled, showOlder } = useKeyState(name, live, saves);
-  const { item, history } = polled.data ?? {};
+  const polled = useItem(name, live, saves);
+  const item = polled.data?.item;
+  const history = useHistory(name, live);
   const [edit, setEdit] = useEdit(hexOf(name));
   const [deleting, setDeleting] = useState<Item>();
-  const mayEdit = edit === undefined && mayWrite(identity, name);
-  const startEdit = ({ value }: Item): void => setEdit({ base: item, draft: draftOf(value) });
+  const mayEdit = edit === undefined && polled.data !== undefined && mayWrite(identity, name);
+  const restore = (restored: Item, base: Item | undefined): void =>
+    setEdit({ base, restored, draft: draftOf(restored.value) });
   const onSaved = (): void => {
     setEdit(undefined);
     setSaves(saves + 1);
@@ -66,13 +59,14 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
   };
   const actions = mayEdit && item !== undefined && (
     <>
-      <Button onClick={() => startEdit(item)}>Edit</Button>
+      <Button onClick={() => setEdit({ base: item, draft: draftOf(item.value) })}>Edit</Button>
       <Button kind="danger" onClick={() => setDeleting(item)}>
         Delete
       </Button>
     </>
   );
-  const missing = <Empty title={history === undefined ? "This key does not exist" : "This key was deleted"} />;
+  const wasDeleted = (history.polled.data?.rows.length ?? 0) > 0;
+  const missing = <Empty title={wasDeleted ? "This key was deleted" : "This key does not exist"} />;
   return (
     <>
       <Panel title={<KeyText value={name} />} actions={actions} focusOn={edit === undefined}>
@@ -86,9 +80,7 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
         </Loaded>
         {edit !== undefined && <Editor name={{ bytes: name }} edit={edit} onEdit={setEdit} onSaved={onSaved} />}
       </Panel>
-      {history !== undefined && (
-        <HistoryCard history={history} onMore={showOlder} onRestore={mayEdit ? startEdit : undefined} />
-      )}
+      <HistoryCard {...history} current={item} onRestore={mayEdit ? restore : undefined} />
       {deleting !== undefined && (
         <Confirm
           title="Delete this key?"
@@ -107,32 +99,21 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
   );
 }
 
-function useKeyState(name: Uint8Array, live: Live, saves: number): { polled: Polled<KeyState>; showOlder: () => void } {
+/** `item` is undefined if the key does not exist. */
+function useItem(name: Uint8Array, live: Live, saves: number): Polled<{ item: Item | undefined }> {
   const { client } = useSession();
-  const loaded = useRef<{ count: number; history?: History }>({ count: versionsStep }).current;
-  const polled = useLiveLoad<KeyState>(
+  const last = useRef<Uint8Array>(undefined);
+  return useLiveLoad(
     async (options) => {
       const read = await readItem(client, name, options);
-      const items = loaded.history?.items ?? [];
-      const same = items.find(({ modRevision }) => modRevision === read?.modRevision);
-      // A cluster that was bootstrapped again uses the same revisions for other values.
-      const isOtherCluster = same !== undefined && read !== undefined && !isSame(same.value, read.value);
-      const known = isOtherCluster ? [] : items;
+      if (read === undefined) return { item: undefined };
       // An unchanged value stays the same object, so it is not rendered again.
-      const item = read && same && !isOtherCluster ? { ...read, value: same.value } : read;
-      const newest = item ?? known[0];
-      if (newest !== undefined)
-        loaded.history = await readHistory(client, newest, { count: loaded.count, known, signal: options.signal });
-      return { item, history: loaded.history };
+      if (last.current === undefined || !isSame(last.current, read.value)) last.current = read.value;
+      return { item: { ...read, value: last.current } };
     },
     { state: live.state, count: live.counts.key },
     [saves],
   );
-  const showOlder = (): void => {
-    loaded.count += 2 * versionsStep;
-    polled.refresh();
-  };
-  return { polled, showOlder };
 }
 
 function Metadata({ item }: { readonly item: Item }): VNode {

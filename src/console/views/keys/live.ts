@@ -63,18 +63,20 @@ export function useLive({ prefix, key }: KeysRoute): Live {
   };
 }
 
-/**
- * Like `usePoll`, but loads when `count` changes, and when the watch starts. It polls only while there is no watch.
- * Without a quorum it reads this node's own state, except with a token: the node may have missed its revocation.
- */
+/** Without a quorum, reads use this node's own state, except with a token: the node may have missed its revocation. */
+export function useReadLevel(): ScanOptions["level"] {
+  const isAnonymous = useSession().identity.name === null;
+  const isCutOff = useConnection().state === "no-quorum";
+  return isCutOff && isAnonymous ? "stale" : "linearizable";
+}
+
+/** Like `usePoll`, but loads when `count` changes, and when the watch starts. It polls only while there is no watch. */
 export function useLiveLoad<T>(
   load: (options: ScanOptions) => Promise<T>,
   { state, count }: { state: Live["state"]; count: number },
   inputs: readonly unknown[],
 ): Polled<T> {
-  const isAnonymous = useSession().identity.name === null;
-  const isCutOff = useConnection().state === "no-quorum";
-  const level: ScanOptions["level"] = isCutOff && isAnonymous ? "stale" : "linearizable";
+  const level = useReadLevel();
   const latest = useRef({ load, level, count, loading: 0 }).current;
   Object.assign(latest, { load, level });
   const trackedLoad = async (signal: AbortSignal): Promise<T> => {

@@ -11,7 +11,7 @@ import { type Draft, lineDraftOf, parseDraft } from "./model/draft.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
 
-const typingPauseMs = 250;
+export const typingPauseMs = 250;
 /** A longer path shows only its last folders. */
 const crumbsMax = 8;
 

@@ -8,7 +8,7 @@ import { useMemo, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { utf8Of } from "../../../client/inspect/key-bytes.ts";
 import { Button, formatBytes, KeyText } from "../../ui/index.ts";
-import { hexDumpOf, indentJson, kindOf } from "./model/value-text.ts";
+import { hexDumpOf, hexOf, indentJson, kindOf, startBytes, startOf } from "./model/value-text.ts";
 
 type Mode = "JSON" | "Text" | "Hex";
 
@@ -52,6 +52,18 @@ export function ValueView({ item, label }: { readonly item: Item; readonly label
           )}
         </div>
       )}
+    </div>
+  );
+}
+
+/** The start of a value in one line; as hex if it is binary. Shows nothing without a value. */
+export function ValueStart({ value }: { readonly value: Uint8Array | undefined }): VNode {
+  const start = value && startOf(value);
+  const isBinary = start?.some((byte) => byte === 0 || byte > 0xf4) === true;
+  return (
+    <div class="value-start muted">
+      {start?.length === 0 && <i>empty</i>}
+      {start && <KeyText value={isBinary ? hexOf(start) : start} max={startBytes} />}
     </div>
   );
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * The console's writes of a key, its history, and the log of live changes.
+ * The console's writes of a key, its read, and the log of live changes.
  */
 
 import { expect } from "chai";
@@ -11,7 +11,7 @@ import type { KeyClient } from "../../../../src/client/key-client.ts";
 import { bytesOf } from "../../../../src/client/support/bytes.ts";
 import { codeOf } from "../../../../src/console/api/api.ts";
 import { ChangeLog } from "../../../../src/console/views/keys/model/change-log.ts";
-import { readHistory, readItem } from "../../../../src/console/views/keys/model/history.ts";
+import { readItem } from "../../../../src/console/views/keys/model/history.ts";
 import { deleteKey, saveKey } from "../../../../src/console/views/keys/model/writes.ts";
 
 const key = bytesOf("a/../b");
@@ -79,30 +79,10 @@ describe("the console's writes", () => {
   });
 });
 
-describe("the console's history of a key", () => {
-  const readerFrom = (compacted: number): Pick<KeyClient, "listPage"> => ({
-    async listPage(_range, { revision = 100 } = {}) {
-      if (revision < compacted) throw new BalsaError("COMPACTED", "");
-      return { revision, items: [itemAt(Math.floor(revision / 10))] };
-    },
-  });
-  const read = async (compacted: number, count: number, known: Item[] = []): Promise<unknown[]> => {
-    const { items, end } = await readHistory(readerFrom(compacted), itemAt(4), { count, known });
-    return [...items.map(({ version }) => version), end];
-  };
-
-  it("ends at the creation, at compaction, or after the requested versions", async () => {
-    expect(await read(0, 4)).to.deep.equal([4, 3, 2, 1, "created"]);
-    expect(await read(30, 9)).to.deep.equal([4, 3, "compacted"]);
-    expect(await read(0, 2)).to.deep.equal([4, 3, "more"]);
-  });
-
-  it("reuses known versions, but not those from before a deletion", async () => {
-    expect(await read(99, 9, [itemAt(3), { ...itemAt(2), createRevision: 1 }])).to.deep.equal([4, 3, "compacted"]);
-  });
-
+describe("the console's read of a key", () => {
   it("does not mistake a longer key for a missing one", async () => {
-    expect(await readItem(readerFrom(0), bytesOf("a/"), {})).to.equal(undefined);
+    const listPage = async () => ({ revision: 10, items: [itemAt(1)] });
+    expect(await readItem({ listPage }, bytesOf("a/"), {})).to.equal(undefined);
   });
 });
 

@@ -1,18 +1,20 @@
 /**
  * @module
- * Pages of keys and folders. Each takes one request.
+ * Pages of keys and folders. Each takes one request, and more for the starts of its values.
  */
 
-import { headOf } from "../../../../client/api/item.ts";
-import { pageOf } from "../../../../client/api/listing.ts";
+import { headOf, itemOf, type KeyHead } from "../../../../client/api/item.ts";
+import { type Page, pageOf } from "../../../../client/api/listing.ts";
 import { expectJson } from "../../../../client/call/cluster-link.ts";
-import type { Order } from "../../../../client/call/range.ts";
-import { type Row, rowsOf } from "../../../../client/inspect/folder-rows.ts";
+import type { Order, ReadOptions } from "../../../../client/call/range.ts";
+import { type Row as ListedRow, rowsOf } from "../../../../client/inspect/folder-rows.ts";
 import { afterPrefix } from "../../../../client/inspect/key-bytes.ts";
 import { queryPair } from "../../../../client/support/bytes.ts";
 import type { ConsoleClient } from "../../../api/console-client.ts";
+import { hexOf, startOf } from "./value-text.ts";
 
-export type { Row };
+/** `start` is the start of a key's value, if that was read. */
+export type Row = ListedRow & { readonly start?: Uint8Array | undefined };
 
 /** Names a page. It holds no cursor, so a link to it outlasts compaction. */
 export interface PagePosition {
@@ -41,9 +43,34 @@ type Lister = Pick<ConsoleClient, "read">;
 export const pageRows = 50;
 
 export async function readPage(client: Lister, position: PagePosition, options: ScanOptions): Promise<RowPage> {
-  const bounds = { start: position.from };
-  const { rows, revision } = await scan(client, position, bounds, "asc", options);
-  return { rows: rows.slice(0, pageRows), next: rows[pageRows]?.name, revision };
+  const page = await scan(client, position, { start: position.from }, options, headOf);
+  const rows = rowsOf(page);
+  return { rows: rows.slice(0, pageRows), next: rows[pageRows]?.name, revision: page.revision };
+}
+
+/** Remembers the last page, so that a page that loads again transfers only the values that have changed. */
+export class PageStarts {
+  #known: ReadonlyMap<string, Uint8Array | undefined> = new Map();
+
+  async addTo(page: RowPage, client: Lister, position: PagePosition, options: ScanOptions): Promise<RowPage> {
+    const { rows, revision } = page;
+    const starts = new Map(this.#known);
+    const isMissing = (row: Row): boolean => row.kind === "key" && !starts.has(idOf(row.head));
+    // Large values end a response early.
+    for (const [at, row] of rows.entries()) {
+      if (!isMissing(row)) continue;
+      const part = { start: row.name, limit: rows.findLastIndex(isMissing) - at + 1, values: true };
+      const { items } = await scan(client, position, part, { ...options, revision }, itemOf);
+      for (const item of items) starts.set(idOf(item), startOf(item.value));
+    }
+    const ids = rows.map((row) => (row.kind === "key" ? idOf(row.head) : ""));
+    this.#known = new Map(ids.map((id) => [id, starts.get(id)]));
+    return { ...page, rows: rows.map((row, at) => ({ ...row, start: starts.get(ids[at] ?? "") })) };
+  }
+}
+
+function idOf({ key, modRevision }: KeyHead): string {
+  return `${modRevision} ${hexOf(key)}`;
 }
 
 /** The `from` of the page before this one; undefined if that is the first page. */
@@ -52,29 +79,32 @@ export async function previousFrom(
   position: PagePosition,
   options: ScanOptions,
 ): Promise<Uint8Array | undefined> {
-  const bounds = { end: position.from ?? position.prefix };
-  const { rows } = await scan(client, position, bounds, "desc", options);
+  const part: Part = { end: position.from ?? position.prefix, order: "desc" };
+  const rows = rowsOf(await scan(client, position, part, options, headOf), "desc");
   return rows.length > pageRows ? rows[pageRows - 1]?.name : undefined;
 }
 
-interface Bounds {
+interface Part {
   readonly start?: Uint8Array | undefined;
   readonly end?: Uint8Array | undefined;
+  readonly order?: Order;
+  /** Default: a page and one more row. */
+  readonly limit?: number;
+  readonly values?: boolean;
 }
 
-/** Reads a page and one more row, if there are as many. `keysPage` takes no bounds beside a prefix. */
-async function scan(
+/** `keysPage` takes no bounds beside a prefix. */
+async function scan<I>(
   client: Lister,
   { prefix, isFlat }: PagePosition,
-  { start, end }: Bounds,
-  order: Order,
-  options: ScanOptions,
-): Promise<{ rows: Row[]; revision: number }> {
-  const pairs = ["values=false", `order=${order}`, `limit=${pageRows + 1}`];
+  { start, end, order = "asc", limit = pageRows + 1, values = false }: Part,
+  options: ReadOptions,
+  parse: (value: unknown) => I,
+): Promise<Page<I>> {
+  const pairs = [`values=${values}`, `order=${order}`, `limit=${limit}`];
   if (!isFlat) pairs.push(queryPair("prefix", prefix), queryPair("delimiter", "/"));
   // Bounds that repeat the prefix would make the URL of a long one too long.
   const bounds = isFlat ? { start: start ?? prefix, end: end ?? afterPrefix(prefix) } : { start, end };
   for (const [name, bound] of Object.entries(bounds)) if (bound !== undefined) pairs.push(queryPair(name, bound));
-  const page = pageOf(expectJson(await client.read("/keys", pairs, options)), headOf);
-  return { rows: rowsOf(page, order), revision: page.revision };
+  return pageOf(expectJson(await client.read("/keys", pairs, options)), parse);
 }

@@ -19,6 +19,10 @@ const windowMs = 1_000;
 const costMax = 4 * 1024 * 1024;
 const changeCost = 4 * 1024;
 
+export function kindOfChange(change: Change): LoggedChange["kind"] {
+  return change.kind === "delete" ? "deleted" : change.item.version === 1 ? "created" : "changed";
+}
+
 export class ChangeLog {
   /** Newest first. */
   entries: readonly LoggedChange[] = [];
@@ -28,7 +32,7 @@ export class ChangeLog {
   /** Returns false if the changes of the last second exceed the limit. */
   add(change: Change, receivedMs: number): boolean {
     const { id, key, revision } = change;
-    const kind = change.kind === "delete" ? "deleted" : change.item.version === 1 ? "created" : "changed";
+    const kind = kindOfChange(change);
     this.entries = [{ id, kind, key, revision, receivedMs }, ...this.entries.slice(0, entriesMax - 1)];
     if (Math.abs(receivedMs - this.#windowStartMs) >= windowMs) {
       this.#windowStartMs = receivedMs;

@@ -17,6 +17,10 @@ export function kindOf(bytes: Uint8Array): ValueKind {
   return /^\s*[[{]/.test(text) && isJson(text) ? "json" : "text";
 }
 
+export function holdsJson(bytes: Uint8Array): boolean {
+  return isJson(utf8Of(bytes) ?? "");
+}
+
 export function isJson(text: string): boolean {
   try {
     JSON.parse(text);
@@ -55,6 +59,14 @@ function closingQuoteOf(json: string, opening: number): number {
   let at = opening + 1;
   while (at < json.length && json[at] !== '"') at += json[at] === "\\" ? 2 : 1;
   return at;
+}
+
+/** The bytes of a value that a list shows. */
+export const startBytes = 80;
+
+/** A copy, which does not keep a large value in memory. Its further bytes complete a character, and reveal the cut. */
+export function startOf(value: Uint8Array): Uint8Array {
+  return Uint8Array.from(value.subarray(0, startBytes + 4));
 }
 
 /** Two digits for each byte, separated by spaces. */

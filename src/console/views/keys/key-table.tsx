@@ -1,0 +1,72 @@
+/**
+ * @module
+ * Keys and folders as rows. Their names omit the open folder.
+ */
+
+import type { VNode } from "preact";
+import { folderOf, isSame } from "../../../client/inspect/key-bytes.ts";
+import { Badge, type Column, KeyText, Table } from "../../ui/index.ts";
+import type { Row } from "./model/browse.ts";
+import { type KeysRoute, keysHref } from "./model/keys-route.ts";
+import { hexOf } from "./model/value-text.ts";
+import { ValueStart } from "./value-view.tsx";
+
+interface TableProps {
+  readonly route: KeysRoute;
+  readonly rows: readonly Row[];
+  readonly showsValues: boolean;
+}
+
+const nameBytesMax = 160;
+
+const icons = {
+  folder: "M1.8 3.5h4.4l1.5 1.8h6.5v7.2H1.8z",
+  key: "M3.8 1.8h5.4l3 3v9.4H3.8zM9 2v3h3",
+};
+
+export function KeyTable({ route, rows, showsValues }: TableProps): VNode {
+  const { key } = route;
+  const nameCell = (row: Row): VNode => (
+    <>
+      <RowLink row={row} route={route} />
+      {showsValues && <ValueStart value={row.start} />}
+    </>
+  );
+  const columns: Column<Row>[] = [
+    { header: "Name", cell: nameCell },
+    { header: "Revision", kind: "number", cell: (row) => row.kind === "key" && row.head.modRevision },
+  ];
+  const isOpen = (row: Row): boolean => row.kind === "key" && key !== undefined && isSame(row.name, key);
+  return (
+    <Table
+      label="Keys"
+      columns={columns}
+      rows={rows}
+      keyOf={({ name }) => hexOf(name)}
+      rowClass={(row) => (isOpen(row) ? "selected" : undefined)}
+    />
+  );
+}
+
+export function RowLink({ row, route }: { readonly row: Row; readonly route: KeysRoute }): VNode {
+  const target =
+    row.kind === "key" ? { ...route, key: row.name, isNew: false } : { prefix: row.name, isFlat: route.isFlat };
+  return (
+    <div class={`key-row ${row.kind}`}>
+      <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
+        <path d={icons[row.kind]} />
+      </svg>
+      <a href={keysHref(target)}>
+        <ShortName name={row.name} route={route} />
+      </a>
+      {row.kind === "key" && row.head.lease !== null && <Badge tone="info">leased</Badge>}
+      {row.kind === "key" && row.head.expires !== undefined && <Badge tone="info">expires</Badge>}
+    </div>
+  );
+}
+
+/** A key that is named like the folder itself keeps its name, which would otherwise be empty. */
+export function ShortName({ name, route }: { readonly name: Uint8Array; readonly route: KeysRoute }): VNode {
+  const rest = name.subarray(folderOf(route.prefix).length);
+  return <KeyText value={rest.length > 0 ? rest : name} max={nameBytesMax} />;
+}

@@ -1,0 +1,100 @@
+/**
+ * @module
+ * The field "Search", and a search's progress and matches.
+ */
+
+import type { VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { useSession } from "../../api/index.ts";
+import { Button, Field, formatBytes, Problem, plural } from "../../ui/index.ts";
+import { KeyTable } from "./key-table.tsx";
+import { useReadLevel } from "./live.ts";
+import type { KeysRoute } from "./model/keys-route.ts";
+import { noProgress, searchRound } from "./model/search.ts";
+import { typingPauseMs } from "./prefix.tsx";
+
+/** Applies the text on Enter, and after a pause in typing. */
+export function SearchForm({ onSearch }: { readonly onSearch: (text: string) => void }): VNode {
+  const [draft, setDraft] = useState<{ text: string; isApplied: boolean }>({ text: "", isApplied: true });
+  const apply = (): void => {
+    setDraft((last) => (last === draft ? { ...draft, isApplied: true } : last));
+    onSearch(draft.text);
+  };
+  useEffect(() => {
+    const timer = draft.isApplied ? undefined : setTimeout(apply, typingPauseMs);
+    return () => clearTimeout(timer);
+  }, [draft]);
+  const onSubmit = (event: Event): void => {
+    event.preventDefault();
+    apply();
+  };
+  return (
+    <form class="field" onSubmit={onSubmit}>
+      <Field
+        label="Search"
+        mono
+        value={draft.text}
+        onInput={(text) => setDraft({ text, isApplied: false })}
+        placeholder="Name or value"
+      />
+    </form>
+  );
+}
+
+interface ResultsProps {
+  readonly route: KeysRoute;
+  readonly text: string;
+  readonly showsValues: boolean;
+}
+
+const rowsStep = 100;
+
+/** One search. Mount it again for another text or prefix. */
+export function SearchResults({ route, text, showsValues }: ResultsProps): VNode {
+  const { client } = useSession();
+  const level = useReadLevel();
+  const [progress, setProgress] = useState(noProgress);
+  const [{ phase, error }, setState] = useState<{ phase: "Searching" | "Paused" | "Stopped"; error?: unknown }>({
+    phase: "Searching",
+  });
+  const [rowsMax, setRowsMax] = useState(rowsStep);
+  const isRunning = phase === "Searching";
+  useEffect(() => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    const run = async (): Promise<void> => {
+      for await (const next of searchRound(client, { prefix: route.prefix, text }, progress, { level, signal })) {
+        signal.throwIfAborted();
+        setProgress(next);
+      }
+      setState({ phase: "Paused" });
+    };
+    if (isRunning) run().catch((cause: unknown) => signal.aborted || setState({ phase: "Stopped", error: cause }));
+    return () => controller.abort();
+  }, [isRunning]);
+  const { matches, keys, bytes, isComplete } = progress;
+  return (
+    <>
+      <div class="row pager">
+        <span class="small-text grow" role="status">
+          <strong>{isComplete ? "Done" : phase}:</strong> {plural(matches.length, "match", "matches")} in{" "}
+          {plural(keys, "key")} <span class="nowrap">({formatBytes(bytes)})</span>
+        </span>
+        {!isComplete && (
+          <Button small onClick={() => setState({ phase: isRunning ? "Stopped" : "Searching" })}>
+            {isRunning ? "Stop" : "Continue"}
+          </Button>
+        )}
+      </div>
+      <Problem error={error} />
+      {matches.length > 0 && <KeyTable route={route} rows={matches.slice(0, rowsMax)} showsValues={showsValues} />}
+      {matches.length > rowsMax && (
+        <div class="row">
+          <Button small onClick={() => setRowsMax(rowsMax + rowsStep)}>
+            Show more matches
+          </Button>
+        </div>
+      )}
+    </>
+  );
+}
