@@ -22,6 +22,7 @@ export const slowPaths: readonly string[] = [
   "test/project/docs-examples.test.ts",
   "test/project/failure-examples.test.ts",
   "test/project/from-redis.test.ts",
+  "test/project/guides",
   // Deployments, the package, and the tools that start nodes or builds.
   "test/project/app-examples.test.ts",
   "test/project/bench",

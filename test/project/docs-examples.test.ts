@@ -37,7 +37,6 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   cluster: { prints: "" },
   "cluster-tokens": { prints: "" },
   election: { prints: "host-1:8080\n" },
-  expires: { prints: "expires\n" },
   "failures/jobs": { prints: "sent may to ada\nwaiting\nretrying welcome, which failed with: no server\nwaiting\n" },
   "failures/order": { prints: "tenant-7 created\ntenant-7 paid\ntenant-7 shipped\ntenant-7 refunded\n" },
   "keys/history": { prints: "deleted\n20\n" },
@@ -48,7 +47,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   schedule: { prints: "" },
   secure: { prints: "" },
   "store-cache": { prints: "true\n" },
-  values: { prints: "ada,grace 1\nhttp://10.0.0.1:3000\n" },
+  values: { prints: "http://10.0.0.1:3000\n" },
   watch: { prints: "put config/port ", watches: "config/port" },
 };
 

@@ -8,20 +8,6 @@ import { BalsaClient } from "balsa/client";
 
 await using client = new BalsaClient({ endpoints: ["127.0.0.1:8091"] });
 
-await client.putJson("admins", ["ada"]);
-await client.update<string[]>("admins", (admins = []) => [...admins, "grace"]);
-const admins = await client.getJson<string[]>("admins");
-const attempts = await client.increment("logins/ada", 1, { expires: "15m" });
-
-console.log(`${admins?.join()} ${attempts}`);
-
-await client.increment("stock", 12);
-const left = await client.update<number>("stock", (stock = 0) => {
-  if (stock < 10) throw new Error("sold out");
-  return stock - 10;
-});
-if (left !== 2) throw new Error(`${left} are left`);
-
 const flags = await client.follow<boolean>("flags/");
 if (flags.get("new-checkout") === true) console.log("enabled");
 flags.onChange((name, value) => console.log(`${name} is now ${value}`));
