@@ -11,6 +11,7 @@ import { install } from "../../../scripts/install/project.ts";
 import type { Source } from "../../../scripts/install/source.ts";
 import { Child } from "../../../scripts/stage/child.ts";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
+import { patternOf } from "../../support/docs/shell-blocks.ts";
 import { until } from "../../support/until.ts";
 
 const root = new URL("../../../../", import.meta.url);
@@ -38,7 +39,7 @@ export async function followTutorial({ directory, tarball }: Source): Promise<vo
     for (const [at, { language, text }] of steps.entries()) {
       if (language === "text") continue;
       const next = steps[at + 1];
-      expect(await runStep(shell, text), text).to.match(toPattern(next?.language === "text" ? next.text : ""));
+      expect(await runStep(shell, text), text).to.match(patternOf(next?.language === "text" ? next.text : ""));
     }
     // Steps 6 and 7 are an ordinary restart. A slow request with the method DELETE is no such advice.
     expect(await runStep(shell, "grep -hE '[Dd]elete|balsa recover|[Ee]mpty directory' *.log\n")).to.equal("");
@@ -69,8 +70,4 @@ async function runStep(shell: Child, commands: string): Promise<string> {
     return text.endsWith(endOfStep) ? text.slice(0, -endOfStep.length) : undefined;
   };
   return await until(`these commands end: ${commands}`, printed, stepMsMax);
-}
-
-function toPattern(output: string): RegExp {
-  return new RegExp(`^${output.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&").replaceAll("…", ".+")}$`);
 }

@@ -1,0 +1,27 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { startCluster } from "../../../src/index.ts";
+import { expectToPrint, shellBlocksOf } from "../../support/docs/shell-blocks.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
+
+describe("the guide to configuration", () => {
+  let cwd: string;
+
+  before(async () => {
+    cwd = await mkdtemp(join(tmpdir(), "balsa-guide-"));
+  });
+
+  after(() => rm(cwd, { recursive: true, force: true }));
+
+  it("shows what its commands print", async function () {
+    skipOnWindows(this, "POSIX shell");
+    await using cluster = await startCluster({ nodes: 1 });
+    const env = { BALSA_ENDPOINTS: cluster.nodes.map(({ httpUrl }) => httpUrl).join() };
+    const blocks = shellBlocksOf("docs/guides/configuration.md");
+    expect(blocks.length).to.be.above(0);
+    for (const block of blocks) await expectToPrint(block, { cwd, env });
+  }).timeout(120_000);
+});
