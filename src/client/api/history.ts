@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { CallOptions } from "../call/call.ts";
-import { expectJson } from "../call/cluster-link.ts";
+import { type ClusterLink, expectJson } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import type { ReadOptions } from "../call/range.ts";
 import { hasCode } from "../call/response.ts";
@@ -75,11 +75,12 @@ export async function* historyOf(client: KeyClient, options: HistoryOptions): As
     checkArguments(given, 2, "historyOf(client, { key, ...options })");
     checkHistoryCall(client, options);
   });
+  const { link } = internalsOf(client);
   let remaining = Number(options.limit ?? Number.POSITIVE_INFINITY);
   let cursor: string | undefined;
   let cluster: KnownCluster | undefined;
   do {
-    const read = await readPage(client, { ...options, limit: Math.min(remaining, pageChangesMax), cursor }, cluster);
+    const read = await readPage(link, { ...options, limit: Math.min(remaining, pageChangesMax), cursor }, cluster);
     yield* read.page.changes;
     remaining -= read.page.changes.length;
     cursor = read.page.cursor;
@@ -87,10 +88,14 @@ export async function* historyOf(client: KeyClient, options: HistoryOptions): As
   } while (cursor !== undefined && remaining > 0);
 }
 
-/** Reads one page. For the command line and the console, which also need `since`. */
+/** Reads one page. For the command line, which also needs `since`. */
 export async function historyPage(client: KeyClient, options: HistoryPageOptions): Promise<HistoryPage> {
-  const cluster = options.cursor === undefined ? undefined : internalsOf(client).link.cluster;
-  return (await readPage(client, options, cluster)).page;
+  return await readHistoryPage(internalsOf(client).link, options);
+}
+
+/** Like `historyPage`, for the console, whose client has no internals. */
+export async function readHistoryPage(link: ClusterLink, options: HistoryPageOptions): Promise<HistoryPage> {
+  return (await readPage(link, options, options.cursor === undefined ? undefined : link.cluster)).page;
 }
 
 function checkHistoryCall(client: unknown, options: unknown): void {
@@ -108,12 +113,11 @@ function checkHistoryCall(client: unknown, options: unknown): void {
 
 /** A cursor holds revisions, so it is only valid in its `cluster`. */
 function readPage(
-  client: KeyClient,
+  link: ClusterLink,
   { key, limit, cursor, level, maxAgeMs, minRevision, signal, timeoutMs }: HistoryPageOptions,
   cluster: KnownCluster | undefined,
 ): Promise<{ readonly page: HistoryPage; readonly cluster: KnownCluster }> {
   return runCall("historyOf", key, async () => {
-    const { link } = internalsOf(client);
     const pairs = [queryPair("key", key)];
     if (limit !== undefined) pairs.push(`limit=${limit}`);
     if (cursor !== undefined) pairs.push(`cursor=${encodeURIComponent(cursor)}`);

@@ -3,19 +3,20 @@
  * The part of the client that the console needs. Without the other recipes, the bundle is much smaller.
  */
 
+import { type HistoryPage, type HistoryPageOptions, readHistoryPage } from "../../client/api/history.ts";
 import type { Caller } from "../../client/call/caller.ts";
 import { ClusterLink } from "../../client/call/cluster-link.ts";
 import { createCaller } from "../../client/call/member-follower.ts";
 import { type ClientOptions, checkClientOptions } from "../../client/check/client-options.ts";
-import { type ClientInternals, setInternalsOf } from "../../client/internals.ts";
 import { KeyClient } from "../../client/key-client.ts";
 import { type QueueControls, queueControls } from "../../client/recipes/queue/work-queue.ts";
-import { TaskRuntime } from "../../client/tasks/runtime.ts";
+import { TaskRequests } from "../../client/tasks/requests.ts";
 import { FetchTransport } from "../../client/transport/fetch-transport.ts";
 
 export class ConsoleClient extends KeyClient {
   readonly queue: (name: string) => QueueControls;
   readonly read: ClusterLink["read"];
+  readonly historyPage: (options: HistoryPageOptions) => Promise<HistoryPage>;
   readonly #caller: Caller;
 
   constructor(options: Pick<ClientOptions, "endpoints" | "token">) {
@@ -25,10 +26,9 @@ export class ConsoleClient extends KeyClient {
     super(link);
     this.#caller = caller;
     this.read = link.read.bind(link);
-    const tasks = new TaskRuntime(link);
-    this.queue = (name) => queueControls(this, tasks, name);
-    // `historyPage` needs the link. The other internals serve channels, which the bundle omits.
-    setInternalsOf(this, { link, runtime: tasks } as ClientInternals);
+    this.historyPage = (page) => readHistoryPage(link, page);
+    const requests = new TaskRequests(link);
+    this.queue = (name) => queueControls(this, requests, name);
   }
 
   close(): void {

@@ -5,10 +5,10 @@
 
 import { type Counted, countRange } from "../../api/count.ts";
 import type { ReadOptions } from "../../call/range.ts";
-import type { TaskRuntime } from "../../tasks/runtime.ts";
+import type { TaskRequests } from "../../tasks/requests.ts";
 
 export function countKeys(
-  { runtime }: { readonly runtime: TaskRuntime },
+  { runtime }: { readonly runtime: TaskRequests },
   prefix: string,
   options: Pick<ReadOptions, "revision" | "signal">,
 ): Promise<Counted> {

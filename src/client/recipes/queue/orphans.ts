@@ -9,6 +9,7 @@ import type { Item } from "../../api/item.ts";
 import { hasSucceeded, type OperationResult } from "../../api/transaction.ts";
 import type { KeyClient } from "../../key-client.ts";
 import { textOf } from "../../support/bytes.ts";
+import type { TaskRequests } from "../../tasks/requests.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import { countKeys } from "./count-keys.ts";
 import { isAbsent, isLastAttempt, QueueLayout, type Running, runningOf, writtenAt } from "./layout.ts";
@@ -16,9 +17,14 @@ import { isAbsent, isLastAttempt, QueueLayout, type Running, runningOf, writtenA
 /** What all parts of one queue work with. */
 export interface QueueContext {
   readonly client: KeyClient;
-  readonly runtime: TaskRuntime;
+  readonly runtime: TaskRequests;
   readonly clock: Clock;
   readonly layout: QueueLayout;
+}
+
+/** For the parts that also need leases, watches or a tracer. The console has none of those. */
+export interface FullQueueContext extends QueueContext {
+  readonly runtime: TaskRuntime;
 }
 
 export type StoredRecord = Pick<Item, "key" | "value" | "modRevision">;

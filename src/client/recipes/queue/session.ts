@@ -13,7 +13,7 @@ import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { TaskContext } from "../../tasks/task.ts";
 import { randomName } from "./layout.ts";
 import { isFullDisk } from "./monitors/space-watch.ts";
-import type { QueueContext } from "./orphans.ts";
+import type { FullQueueContext } from "./orphans.ts";
 
 /** Giving up after a lost response costs the items of that request an attempt. */
 const requestsAfterStopMax = 3;
@@ -32,7 +32,7 @@ interface OnFullDisk {
 export class Session {
   /** The worker's leased key. Its running items are orphans once it is gone. */
   readonly key: string;
-  readonly context: QueueContext;
+  readonly context: FullQueueContext;
   readonly task: TaskContext;
   readonly lease: LeaseShare;
   /** Fires when the running items are to stop: after `stop()` and the time that `drain` allows. */
@@ -42,7 +42,7 @@ export class Session {
   readonly #detach: () => void;
   #isRegistered = false;
 
-  constructor(context: QueueContext, task: TaskContext, lease: LeaseShare, interrupt: AbortSignal) {
+  constructor(context: FullQueueContext, task: TaskContext, lease: LeaseShare, interrupt: AbortSignal) {
     this.interrupt = interrupt;
     this.context = context;
     this.task = task;

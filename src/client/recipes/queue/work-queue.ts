@@ -9,6 +9,7 @@ import type { KeyClient } from "../../key-client.ts";
 import { badRequest, formatValue, runCall, runCallSync, withCallName } from "../../support/call-error.ts";
 import { warnOnce } from "../../support/warn.ts";
 import { prefixOf } from "../../tasks/options.ts";
+import type { TaskRequests } from "../../tasks/requests.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import { contextOfQueue } from "./adding/add-operation.ts";
 import { Adder } from "./adding/adder.ts";
@@ -58,7 +59,7 @@ export type QueueControls = Pick<
 >;
 
 /** `queue` has the controls. `method` makes further methods for it. */
-function open<T>(client: KeyClient, runtime: TaskRuntime, name: string) {
+function open<T, Runtime extends TaskRequests>(client: KeyClient, runtime: Runtime, name: string) {
   const layout = runCallSync("queue", name, () => new QueueLayout(prefixOf("queue", name)));
   const context = { client, runtime, clock: runtime.link.clock, layout };
   const label = `queue(${formatValue(name)})`;
@@ -87,12 +88,12 @@ function open<T>(client: KeyClient, runtime: TaskRuntime, name: string) {
   return { context, label, method, queue };
 }
 
-export function queueControls(client: KeyClient, runtime: TaskRuntime, name: string): QueueControls {
-  return open(client, runtime, name).queue;
+export function queueControls(client: KeyClient, requests: TaskRequests, name: string): QueueControls {
+  return open(client, requests, name).queue;
 }
 
 export function workQueue<T>(client: KeyClient, runtime: TaskRuntime, name: string): FullQueue<T> {
-  const { context, label, method, queue } = open<T>(client, runtime, name);
+  const { context, label, method, queue } = open<T, TaskRuntime>(client, runtime, name);
   const adder = new Adder(context);
   const others: Omit<FullQueue<T>, keyof QueueControls> = {
     add: method("add", (...given) => add(adder, given)),

@@ -12,18 +12,18 @@ import { expireDead } from "./dead-items.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { SpaceWatch } from "./monitors/space-watch.ts";
 import type { WorkSettings } from "./options.ts";
-import type { QueueContext } from "./orphans.ts";
+import type { FullQueueContext } from "./orphans.ts";
 import { Ticker } from "./repeats/ticker.ts";
 import { Session } from "./session.ts";
 
 export class Worker<T> {
-  readonly #context: QueueContext;
+  readonly #context: FullQueueContext;
   readonly #settings: WorkSettings;
   readonly #run: Run<T>;
   /** Includes those of lost sessions: they occupy no slot, but `stop()` awaits them. */
   readonly #attempts = new Set<Promise<unknown>>();
 
-  constructor(context: QueueContext, settings: WorkSettings, run: Run<T>) {
+  constructor(context: FullQueueContext, settings: WorkSettings, run: Run<T>) {
     this.#context = context;
     this.#settings = settings;
     this.#run = run;

@@ -7,12 +7,12 @@ import type { Operation } from "../../../api/transaction.ts";
 import { checkArguments } from "../../../check/arguments.ts";
 import { badRequest, formatValue, runCallSync } from "../../../support/call-error.ts";
 import type { AddOptions, ItemOptions } from "../options.ts";
-import type { QueueContext } from "../orphans.ts";
+import type { FullQueueContext } from "../orphans.ts";
 import type { WorkQueue } from "../queue-types.ts";
 import { mayReplace, newItem, putIfNew } from "./new-item.ts";
 
 /** The context of each queue that `client.queue` has returned. */
-export const contextOfQueue: WeakMap<object, QueueContext> = new WeakMap();
+export const contextOfQueue: WeakMap<object, FullQueueContext> = new WeakMap();
 
 /**
  * Returns an operation for `client.txn` or `job.done`, which adds the item if its branch commits. It sends nothing, and

@@ -14,7 +14,7 @@ import { clear, findSettled, type Settled, unchanged } from "../find.ts";
 import { deadOf, type Plan } from "../layout.ts";
 import { warnIfOwnOptionsAreIgnored } from "../options/old-cluster.ts";
 import type { ItemOptions } from "../options.ts";
-import type { QueueContext } from "../orphans.ts";
+import type { FullQueueContext } from "../orphans.ts";
 import { mayReplace, type NewItem, newItem, ownOf, putIfNew, putItem } from "./new-item.ts";
 
 export interface AddedItem {
@@ -43,11 +43,11 @@ const batchSizeMax = 64 * 1024;
 const batchesInFlightMax = 8;
 
 export class Adder {
-  readonly #context: QueueContext;
+  readonly #context: FullQueueContext;
   readonly #replacements: Replacements;
   #unsent: Addition[] = [];
 
-  constructor(context: QueueContext) {
+  constructor(context: FullQueueContext) {
     this.#context = context;
     this.#replacements = replacementsOf.get(context.runtime) ?? new Map<string, Addition[]>();
     replacementsOf.set(context.runtime, this.#replacements);

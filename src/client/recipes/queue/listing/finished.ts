@@ -14,7 +14,7 @@ import { warnOnce } from "../../../support/warn.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import { find, itemOf, outcomeOf, type QueueItem, stateOf } from "../find.ts";
 import { rejectMap } from "../options/other-queues.ts";
-import type { QueueContext } from "../orphans.ts";
+import type { FullQueueContext } from "../orphans.ts";
 import { ItemWatch, type Waiter } from "./item-watch.ts";
 
 export interface FinishedOptions {
@@ -29,7 +29,7 @@ type Outcome = Omit<QueueItem<unknown>, "value"> | undefined;
 
 const known = namesOf<FinishedOptions>({ waitMs: true, signal: true });
 
-export async function finished(context: QueueContext, id: string, options: FinishedOptions = {}): Promise<unknown> {
+export async function finished(context: FullQueueContext, id: string, options: FinishedOptions = {}): Promise<unknown> {
   rejectMap("finished", options, known);
   checkOptions("finished", options, {
     known,
@@ -57,7 +57,7 @@ function timedOut(waitMs: number): BalsaError {
   return new BalsaError("TIMEOUT", `the item has not finished within ${waitMs} ms, and may still run`);
 }
 
-async function waitFor(context: QueueContext, id: string, waitMs: number, given?: AbortSignal): Promise<Outcome> {
+async function waitFor(context: FullQueueContext, id: string, waitMs: number, given?: AbortSignal): Promise<Outcome> {
   const { clock, runtime } = context;
   const ending = new AbortController();
   const { signal } = joinSignals([given, ending.signal]);
@@ -77,7 +77,12 @@ async function waitFor(context: QueueContext, id: string, waitMs: number, given?
 }
 
 /** Reads and watches the item until it ends. Retries during an outage. */
-async function follow(context: QueueContext, watch: ItemWatch, waiter: Waiter, signal: AbortSignal): Promise<Outcome> {
+async function follow(
+  context: FullQueueContext,
+  watch: ItemWatch,
+  waiter: Waiter,
+  signal: AbortSignal,
+): Promise<Outcome> {
   for (;;) {
     try {
       const reading =
@@ -97,7 +102,7 @@ async function follow(context: QueueContext, watch: ItemWatch, waiter: Waiter, s
 }
 
 /** The end that the watch has reported. A read could miss it, since the item may be retried or added again at once. */
-async function reportedOutcome({ client, layout }: QueueContext, waiter: Waiter): Promise<Outcome> {
+async function reportedOutcome({ client, layout }: FullQueueContext, waiter: Waiter): Promise<Outcome> {
   for (let [end] = waiter.ends; end !== undefined; [end] = waiter.ends) {
     const revision = end.record.modRevision;
     // The end is not final if a value was pending. If that revision is compacted, the caller reads the item again.

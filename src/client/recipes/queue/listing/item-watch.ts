@@ -16,7 +16,7 @@ import { retryPauseMs } from "../../../tasks/requests.ts";
 import type { TaskRuntime } from "../../../tasks/runtime.ts";
 import { find, type Reading } from "../find.ts";
 import { runningOf, waitingOf } from "../layout.ts";
-import type { QueueContext } from "../orphans.ts";
+import type { FullQueueContext } from "../orphans.ts";
 import { readGroups } from "./read-groups.ts";
 
 export interface Waiter {
@@ -39,7 +39,7 @@ const readsMax = 16;
 const watches = new WeakMap<TaskRuntime, Map<string, ItemWatch>>();
 
 export class ItemWatch {
-  readonly #context: QueueContext;
+  readonly #context: FullQueueContext;
   /** The waiters by their id, and by their key. */
   readonly #byId = new Map<string, Set<Waiter>>();
   readonly #byKey = new Map<string, Set<Waiter>>();
@@ -55,12 +55,12 @@ export class ItemWatch {
   /** Counts the ends of the subscriptions. An earlier read is void, since revisions may have started again. */
   #epoch = 0;
 
-  private constructor(context: QueueContext) {
+  private constructor(context: FullQueueContext) {
     this.#context = context;
   }
 
   /** The client's watch of this queue. It lasts until its last waiter is deleted. */
-  static of(context: QueueContext): ItemWatch {
+  static of(context: FullQueueContext): ItemWatch {
     const byQueue = watches.get(context.runtime) ?? new Map<string, ItemWatch>();
     const watch = byQueue.get(context.layout.prefix) ?? new ItemWatch(context);
     watches.set(context.runtime, byQueue.set(context.layout.prefix, watch));

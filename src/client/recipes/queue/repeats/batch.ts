@@ -11,11 +11,11 @@ import type { TaskContext } from "../../../tasks/task.ts";
 import { readWithTime } from "../../schedule/cluster-time.ts";
 import { exists, isAbsent, writtenAt } from "../layout.ts";
 import { isFullDisk } from "../monitors/space-watch.ts";
-import type { QueueContext } from "../orphans.ts";
+import type { FullQueueContext } from "../orphans.ts";
 import { itemIdOf, progressOf, type RepeatKeys, ruleOf } from "./records.ts";
 import { blockedMinutes, type DueRepeat, type Entry, type Step, stepOf } from "./step.ts";
 
-export interface BatchContext extends QueueContext {
+export interface BatchContext extends FullQueueContext {
   readonly keys: RepeatKeys;
   readonly task: TaskContext;
   readonly startedAt: number;

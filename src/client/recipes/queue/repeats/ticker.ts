@@ -16,7 +16,7 @@ import { retryPauseMs } from "../../../tasks/requests.ts";
 import type { TaskContext } from "../../../tasks/task.ts";
 import { countKeys } from "../count-keys.ts";
 import { isFullDisk, type SpaceWatch } from "../monitors/space-watch.ts";
-import { despiteCompaction, type QueueContext } from "../orphans.ts";
+import { despiteCompaction, type FullQueueContext } from "../orphans.ts";
 import { pagesOf } from "../removal.ts";
 import { applyEntries, type BatchContext, batchesInFlightMax, batchRepeatsMax } from "./batch.ts";
 import { never, RepeatKeys } from "./records.ts";
@@ -51,7 +51,7 @@ export class Ticker {
   #unsubscribe: (() => void) | undefined;
   #running: Promise<void> | undefined;
 
-  constructor(context: QueueContext, task: TaskContext, space: SpaceWatch) {
+  constructor(context: FullQueueContext, task: TaskContext, space: SpaceWatch) {
     const keys = new RepeatKeys(context.layout.prefix);
     this.probe = { range: { prefix: keys.rules, limit: 1, values: false } };
     this.#space = space;

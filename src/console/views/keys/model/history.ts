@@ -3,11 +3,12 @@
  * Reads a key and its past changes.
  */
 
-import { historyPage, type PastChange } from "../../../../client/api/history.ts";
+import type { PastChange } from "../../../../client/api/history.ts";
 import type { Item } from "../../../../client/api/item.ts";
 import type { ReadOptions } from "../../../../client/call/range.ts";
 import { isSame } from "../../../../client/inspect/key-bytes.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
+import type { ConsoleClient } from "../../../api/console-client.ts";
 import type { ScanOptions } from "./browse.ts";
 import { kindOfChange, type LoggedChange } from "./change-log.ts";
 
@@ -46,7 +47,7 @@ export async function readItem(client: Reader, key: Uint8Array, options: ReadOpt
  * between calls, so neither a compaction nor a new change can leave a gap.
  */
 export async function readHistory(
-  client: KeyClient,
+  client: Pick<ConsoleClient, "historyPage">,
   key: Uint8Array,
   pages: number,
   options: ScanOptions,
@@ -55,7 +56,7 @@ export async function readHistory(
   let cursor: string | undefined;
   for (let requests = 1; ; requests++) {
     const limit = Math.min(pages * pageChanges - changes.length, requestChangesMax);
-    const page = await historyPage(client, { ...options, key, limit, cursor });
+    const page = await client.historyPage({ ...options, key, limit, cursor });
     changes.push(...page.changes);
     cursor = page.cursor;
     const hasMore = cursor !== undefined;
