@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { before, describe, it } from "mocha";
 import { batchType, encodeFrames } from "../../../src/base/batch/frames.ts";
 import type { LogFields, LogLine } from "../../../src/base/logger.ts";
+import { startCluster } from "../../../src/index.ts";
 import { base64 } from "../../support/etcd/method-call.ts";
 import { postJson, sharedEtcdNode } from "../../support/etcd/node.ts";
 import { untilTrue } from "../../support/until.ts";
@@ -81,5 +82,21 @@ describe("a node with audited prefixes", function () {
     const lines = await linesDuring(() => Promise.all([client.increment("c/count"), client.put("other", value)]));
     expect(lines).to.have.length(1);
     expect(lines[0]).to.include({ from: "local", keys: '["c/count"]' });
+  });
+});
+
+describe("startCluster with audited prefixes", function () {
+  this.timeout(60_000);
+
+  it("logs a write only on the node that receives it, also if that forwards it", async () => {
+    const lines: string[] = [];
+    await using cluster = await startCluster({
+      nodes: 2,
+      auditPrefixes: ["c/"],
+      log: (id, { fields }) => void ("keys" in fields && lines.push(`${id} ${fields["keys"]} ${fields["revision"]}`)),
+    });
+    for (const { id, client } of cluster.nodes) await client.put(`c/${id}`, "");
+    await untilTrue("both writes are logged", () => lines.length >= 2);
+    expect(lines).to.have.members(['n1 ["c/n1"] 1', 'n2 ["c/n2"] 2']);
   });
 });

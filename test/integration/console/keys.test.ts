@@ -191,6 +191,7 @@ function testEditor(): void {
       ["a", markup],
       ["mine", "c"],
     ]);
+    await shows(rows("History").first(), markup);
     await expectPlainAndNarrow();
   });
 
