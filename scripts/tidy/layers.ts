@@ -23,10 +23,11 @@ const belowProtocols = [...belowServer, "server/parse", "server/service", "serve
  * A name in a list also allows the layers below that folder. A folder that is not in the table may import nothing.
  */
 const layers: Readonly<Record<string, Layer>> = {
-  base: { code: [], types: [] },
+  base: { code: ["base"], types: [] },
+  "base/queue-format.ts": { code: [], types: [] },
   raft: { code: ["raft"], types: [] },
   "raft/members": { code: ["raft"], types: [] },
-  kv: { code: [], types: ["raft"] },
+  kv: { code: ["base/queue-format.ts"], types: ["raft"] },
   client: { code: ["base"], types: [] },
   console: { code: ["base", "client"], types: [] },
   storage: { code: ["base", "raft", "kv", "storage/format"], types: [] },

@@ -2,7 +2,34 @@
  * @module
  * The names of the keys that recipes and adapters write (docs/reference/formats.md). The name decides whether a nearly
  * full disk accepts a key, and what a restore does with it, so every new key has to be classified here.
+ * queue-format.ts has the names of a queue's keys.
  */
+
+import {
+  cancelledFolder,
+  changedKey,
+  deadFolder,
+  doneFolder,
+  gateKey,
+  heldFolder,
+  indexFolder,
+  itemFolder,
+  keptFolder,
+  leadFolder,
+  lineFolder,
+  nextFolder,
+  planFolder,
+  pointerFolder,
+  queuesPrefix,
+  rateKey,
+  repeatEntryFolder,
+  repeatProgressFolder,
+  repeatRuleFolder,
+  repeatSignalKey,
+  repeatValueFolder,
+  runningFolder,
+  timerFolder,
+} from "./queue-format.ts";
 
 /** The keys of locks, queues and schedules. */
 export const reservedPrefix = "balsa/";
@@ -10,8 +37,6 @@ export const reservedPrefix = "balsa/";
 export const cronPrefix = "cron/";
 /** Follows the key of a job's last tick, for the hash of the job. No encoded name ends with a bracket. */
 export const cronJobSuffix = "[job]";
-/** Starts the position of an item behind the front of its line. As a time, it is never due. */
-export const behindPrefix = "999999999999999-";
 
 /**
  * | kind | on a nearly full disk | a restore into a cluster that has the key |
@@ -37,45 +62,65 @@ export type QueueKeyKind =
 
 /** By what follows `balsa/queue/<name>/`: a folder with its slash, or a whole name. */
 const queueKeyKinds = new Map<string, QueueKeyKind>([
-  ["item/", "data"],
-  ["next/", "data"],
-  ["plan/", "data"],
-  ["done/", "data"],
-  ["kept/", "data"],
-  ["index/", "record"],
-  ["running/", "record"],
-  ["held/", "record"],
-  ["at/", "record"],
-  ["timer/", "record"],
-  ["line/", "record"],
-  ["lead/", "record"],
-  ["dead/", "record"],
-  ["cancelled/", "record"],
-  ["gate", "record"],
-  ["repeat/rule/", "repeatRule"],
-  ["repeat/data/", "repeatValue"],
-  ["repeat/last/", "repeatProgress"],
-  ["repeat/time/", "repeatEntry"],
-  ["index/repeats", "repeatSignal"],
-  ["rate", "rateWindow"],
+  [itemFolder, "data"],
+  [nextFolder, "data"],
+  [planFolder, "data"],
+  [doneFolder, "data"],
+  [keptFolder, "data"],
+  [indexFolder, "record"],
+  [runningFolder, "record"],
+  [heldFolder, "record"],
+  [pointerFolder, "record"],
+  [timerFolder, "record"],
+  [lineFolder, "record"],
+  [leadFolder, "record"],
+  [deadFolder, "record"],
+  [cancelledFolder, "record"],
+  [gateKey, "record"],
+  [repeatRuleFolder, "repeatRule"],
+  [repeatValueFolder, "repeatValue"],
+  [repeatProgressFolder, "repeatProgress"],
+  [repeatEntryFolder, "repeatEntry"],
+  [repeatSignalKey, "repeatSignal"],
+  [rateKey, "rateWindow"],
 ]);
 
-/** A queue's name is encoded, so it has only printable ASCII characters other than "/". */
-const queuePrefix = /^balsa\/queue\/[!-.0-~]+\//;
-const queueKey = /^balsa\/queue\/[^/]+\/(index\/repeats$|(?:repeat\/)?[^/]+\/?)/;
-const repeatValue = /^(balsa\/queue\/[^/]+\/repeat\/)data\//;
-const repeatRule = /^(balsa\/queue\/[^/]+\/)repeat\/rule\//;
-const unsettledItem = /^(balsa\/queue\/[^/]+\/)(?:running|plan)\//;
-const queueItem = /^(balsa\/queue\/[^/]+\/)item\//;
+/** The index at which the key's name within its queue starts. 0 for a key outside every queue. */
+function nameStartIn(key: string): number {
+  const slash = key.startsWith(queuesPrefix) ? key.indexOf("/", queuesPrefix.length) : -1;
+  return slash > queuesPrefix.length ? slash + 1 : 0;
+}
+
+/** The prefix of the key's queue, if the key is below this folder of it. */
+function queueAbove(folder: string, key: string): string | undefined {
+  const start = nameStartIn(key);
+  return start > 0 && key.startsWith(folder, start) ? key.slice(0, start) : undefined;
+}
+
+/** The key with the same name in another folder of its queue. Undefined unless `key` is below `from`. */
+function movedKey(key: string, from: string, to: string): string | undefined {
+  const queue = queueAbove(from, key);
+  return queue && queue + to + key.slice(queue.length + from.length);
+}
 
 /** Undefined for a key that no queue writes. */
 export function queueKeyKindOf(key: string): QueueKeyKind | undefined {
-  return queueKeyKinds.get(queueKey.exec(key)?.[1] ?? "");
+  const start = nameStartIn(key);
+  if (start === 0) return undefined;
+  const name = key.slice(start);
+  const folderEnd = name.indexOf("/") + 1;
+  if (folderEnd === 0 || name === repeatSignalKey) return queueKeyKinds.get(name);
+  // The folders of repeats have two parts.
+  return (
+    queueKeyKinds.get(name.slice(0, folderEnd)) ?? queueKeyKinds.get(name.slice(0, name.indexOf("/", folderEnd) + 1))
+  );
 }
 
 /** `balsa/queue/<name>/`. Undefined for a key outside every queue. */
 export function queuePrefixIn(key: string): string | undefined {
-  return queuePrefix.exec(key)?.[0];
+  const prefix = key.slice(0, nameStartIn(key));
+  // A queue's name is encoded, so it has only printable ASCII characters.
+  return /^[!-~]+$/.test(prefix) ? prefix : undefined;
 }
 
 /** Whether a queue writes this key only to coordinate, so that a nearly full disk accepts it. */
@@ -92,25 +137,25 @@ export function isRepeatOrRateKey(key: string): boolean {
 
 /** The key of the rule that a repeat's value belongs to. */
 export function ruleKeyOf(valueKey: string): string {
-  return valueKey.replace(repeatValue, "$1rule/");
+  return movedKey(valueKey, repeatValueFolder, repeatRuleFolder) ?? valueKey;
 }
 
 /** The key that wakes idle workers for a repeat's rule, a running item or a pending value. Otherwise undefined. */
 export function signalKeyOf(key: string): string | undefined {
-  const repeating = repeatRule.exec(key)?.[1];
-  if (repeating !== undefined) return `${repeating}index/repeats`;
-  const unsettled = unsettledItem.exec(key)?.[1];
-  return unsettled && `${unsettled}index/changed`;
+  const repeating = queueAbove(repeatRuleFolder, key);
+  if (repeating !== undefined) return repeating + repeatSignalKey;
+  const unsettled = queueAbove(runningFolder, key) ?? queueAbove(planFolder, key);
+  return unsettled && unsettled + changedKey;
 }
 
 /** The key that a queue has for each line that is not empty. */
 export function isLineKey(key: string): boolean {
-  return queueKey.exec(key)?.[1] === "line/";
+  return queueAbove(lineFolder, key) !== undefined;
 }
 
 /** The key in which a change of this item waits for the running attempt. Undefined unless `key` is an item's value. */
 export function changeKeyOf(key: string): string | undefined {
-  return queueItem.test(key) ? key.replace(queueItem, "$1next/") : undefined;
+  return movedKey(key, itemFolder, nextFolder);
 }
 
 export function isScheduleKey(key: string): boolean {

@@ -75,6 +75,14 @@ describe("the tidy check", () => {
     expect(findingsOf("src/cli/a.ts", `${header}const a = await import("../raft/step.ts");\n`)).to.have.length(1);
   });
 
+  it("lets kv import only a queue's format from base, and that module nothing", () => {
+    const from = (path: string, file: string): readonly string[] =>
+      findingsOf(`src/${file}`, `${header}import { a } from "${path}";\n`);
+    expect(from("../base/queue-format.ts", "kv/a.ts")).to.deep.equal([]);
+    expect(from("../base/logger.ts", "kv/a.ts")).to.deep.equal(["5: kv may not import code of base"]);
+    expect(from("./logger.ts", "base/queue-format.ts")).to.have.length(1);
+  });
+
   it("keeps HTTP out of the service, and the backend out of HTTP", () => {
     const from = (path: string, file: string): readonly string[] =>
       findingsOf(`src/server/${file}`, `${header}import type { A } from "${path}";\n`);

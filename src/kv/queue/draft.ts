@@ -7,6 +7,23 @@
  * the name that it gets when it is due.
  */
 
+import {
+  behindPrefix,
+  endOfBehind,
+  endOfFolder,
+  heldFolder,
+  isDelayed,
+  isSuspect,
+  itemFolder,
+  leadingTimeOf,
+  loweredPrefix,
+  pausedKey,
+  pointerFolder,
+  runningFolder,
+  timerFolder,
+  waitingFolder,
+  workerFolder,
+} from "../../base/queue-format.ts";
 import { linesClusterVersion, queueOptionsClusterVersion } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
 import type { DraftedChange } from "../machine/transaction-run.ts";
@@ -14,26 +31,23 @@ import type { Rejection } from "../result.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { NameRange } from "./heads.ts";
-import { itemRecordOf, ownFieldsOf, QueueKeys, waiting } from "./keys.ts";
-import { behindPrefix, Lines } from "./lines.ts";
+import { itemRecordOf, ownFieldsOf, QueueKeys } from "./keys.ts";
+import { Lines } from "./lines.ts";
 import { RateWindow } from "./rate.ts";
 import { prefixOfQueue, type Take, type TakenItem, type TakeResult } from "./take.ts";
 
-const timer = "timer/";
-/** "0" follows "/". Lowered priorities start with "~", behind any number of delayed items. */
 const waitingRanges: readonly NameRange[] = [
-  [waiting, `${waiting}~`],
-  [`${waiting}~`, "index/waiting0"],
+  [waitingFolder, waitingFolder + loweredPrefix],
+  [waitingFolder + loweredPrefix, endOfFolder(waitingFolder)],
 ];
-/** Since cluster version 15, a take does not read the items behind the fronts of lines. "." follows "-". */
+/** Since cluster version 15, a take does not read the items behind the fronts of lines. */
 const rangesAroundLines: readonly NameRange[] = [
-  [waiting, waiting + behindPrefix],
-  [waiting + behindPrefix.replace("-", "."), "index/waiting0"],
+  [waitingFolder, waitingFolder + behindPrefix],
+  [waitingFolder + endOfBehind, endOfFolder(waitingFolder)],
 ];
-const timerRange: NameRange = [timer, "timer0"];
-const heldRange: NameRange = ["held/", "held0"];
+const timerRange: NameRange = [timerFolder, endOfFolder(timerFolder)];
+const heldRange: NameRange = [heldFolder, endOfFolder(heldFolder)];
 
-const timeDigits = 15;
 /** The keys of a range that one command passes over, because they are not due, are suspects, or are malformed. */
 const skippedKeysMax = 1024;
 const renamedKeysMax = 256;
@@ -53,7 +67,7 @@ export interface TakeDraft {
 
 export function* draftTake(execution: Execution, take: Take): Steps<TakeDraft | Rejection> {
   const keys = new QueueKeys(execution, prefixOfQueue(take));
-  if (keys.get(`index/worker/${keyName(take.worker)}`)?.leaseId !== take.leaseId)
+  if (keys.get(workerFolder + keyName(take.worker))?.leaseId !== take.leaseId)
     return { kind: "leaseNotFound", leaseId: take.leaseId };
   const result = yield* new TakeRun(keys, take, execution).run();
   return { kind: "draft", result, changes: keys.changes() };
@@ -112,7 +126,7 @@ class TakeRun {
   *#vacate(slot: number, finished: number): Steps<void> {
     const keys = this.#keys;
     const name = `${this.#worker}/${slot}`;
-    const record = keys.get(`running/${name}`);
+    const record = keys.get(runningFolder + name);
     const running = itemRecordOf(record);
     if (record !== undefined && running !== undefined) {
       if (record.modRevision !== finished) {
@@ -120,10 +134,10 @@ class TakeRun {
         if (!this.#isResultFull) this.#addItem(slot, record.modRevision, record.value, running.id);
         return;
       }
-      this.#deletedBytes += keys.get(`item/${running.id}`)?.value.length ?? 0;
-      keys.delete(`item/${running.id}`);
-      keys.delete(`running/${name}`);
-      if (keys.delete(`held/${name}`)) this.#released++;
+      this.#deletedBytes += keys.get(itemFolder + running.id)?.value.length ?? 0;
+      keys.delete(itemFolder + running.id);
+      keys.delete(runningFolder + name);
+      if (keys.delete(heldFolder + name)) this.#released++;
       if (this.#lines !== undefined) yield* this.#lines.leave(running.id);
     }
     this.#free.push(slot);
@@ -132,7 +146,7 @@ class TakeRun {
   *#fill(): Steps<TakeResult["end"]> {
     if (this.#isResultFull) return "bound";
     if (!this.#take.fills || this.#free.length === 0) return "full";
-    if (this.#keys.get("index/paused") !== undefined) return "paused";
+    if (this.#keys.get(pausedKey) !== undefined) return "paused";
     const allowed = Math.min(yield* this.#allowedItems(), this.#window?.allowed ?? Number.POSITIVE_INFINITY);
     if (allowed <= 0) return "limit";
     if (!(yield* this.#renameDueItems())) return "bound";
@@ -165,20 +179,20 @@ class TakeRun {
     const head = keys.headOf(timerRange);
     yield* keys.load(head, renamedKeysMax + 1);
     for (const [at, timerName] of head.names.entries()) {
-      const name = timerName.slice(timer.length);
+      const name = timerName.slice(timerFolder.length);
       if (!this.#isDue(name)) break;
       if (at === renamedKeysMax) return false;
       const target = keys.get(timerName)?.value ?? noBytes;
-      const record = keys.get(waiting + name);
+      const record = keys.get(waitingFolder + name);
       keys.delete(timerName);
       const id = itemRecordOf(record)?.id;
       if (record === undefined || id === undefined || target.length === 0 || target.length > nameBytesMax) continue;
-      const renamed = waiting + keyName(target);
+      const renamed = waitingFolder + keyName(target);
       if (keys.get(renamed) !== undefined) continue;
-      keys.delete(waiting + name);
+      keys.delete(waitingFolder + name);
       keys.put(renamed, record.value);
       // Only an existing key is known to be within the limit on keys.
-      if (keys.get(`at/${id}`) !== undefined) keys.put(`at/${id}`, target);
+      if (keys.get(pointerFolder + id) !== undefined) keys.put(pointerFolder + id, target);
       this.#renamed.push(renamed);
     }
     this.#renamed.sort();
@@ -202,7 +216,7 @@ class TakeRun {
 
   #tryTake(waitingName: string): boolean {
     const keys = this.#keys;
-    const from = waitingName.slice(waiting.length);
+    const from = waitingName.slice(waitingFolder.length);
     if (!this.#isDue(from) || (isSuspect(from) && !this.#acceptsSuspect)) return false;
     const record = itemRecordOf(keys.get(waitingName));
     if (record === undefined) return false;
@@ -216,9 +230,9 @@ class TakeRun {
     if (this.#copiesOwn) Object.assign(fields, ownFieldsOf(record));
     const running = bytesOfName(JSON.stringify(fields));
     keys.delete(waitingName);
-    if (from !== id) keys.delete(`at/${id}`);
-    keys.put(`running/${this.#worker}/${slot}`, running);
-    keys.put(`held/${this.#worker}/${slot}`, noBytes, leaseId);
+    if (from !== id) keys.delete(pointerFolder + id);
+    keys.put(`${runningFolder}${this.#worker}/${slot}`, running);
+    keys.put(`${heldFolder}${this.#worker}/${slot}`, noBytes, leaseId);
     if (isSuspect(from)) this.#acceptsSuspect = false;
     this.#addItem(slot, this.#revision, running, id);
     return true;
@@ -226,20 +240,16 @@ class TakeRun {
 
   /** An item without a delay is always due, whatever its adder's clock. Notes the time of one that is not. */
   #isDue(name: string): boolean {
-    if (!name.endsWith("-delayed")) return true;
-    const time = Number(name.slice(0, timeDigits));
+    if (!isDelayed(name)) return true;
+    const time = leadingTimeOf(name);
     if (!Number.isSafeInteger(time) || time <= this.#take.now) return true;
     this.#nextTime = Math.min(this.#nextTime, time);
     return false;
   }
 
   #addItem(slot: number, fence: number, running: Uint8Array, id: string): void {
-    const value = this.#keys.get(`item/${id}`)?.value ?? null;
+    const value = this.#keys.get(itemFolder + id)?.value ?? null;
     this.#items.push({ slot, fence, running, value });
     this.#resultBytes += running.length + (value?.length ?? 0);
   }
-}
-
-function isSuspect(name: string): boolean {
-  return name.includes("-suspect");
 }

@@ -14,8 +14,6 @@ import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Head, NameRange } from "./heads.ts";
 
-export const waiting = "index/waiting/";
-
 /** The keys by which a head grows at a time. */
 const loadedKeys = 500;
 

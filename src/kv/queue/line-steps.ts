@@ -4,13 +4,14 @@
  * item's value, or the put of its dead key, ends the item. Every release ends items that way, so all advance lines.
  */
 
+import { deadFolder, itemFolder, waitingFolder } from "../../base/queue-format.ts";
 import type { Execution } from "../machine/execution.ts";
 import type { Draft, DraftedChange } from "../machine/transaction-run.ts";
 import type { TransactionResult } from "../result.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Transaction, TransactionOperation } from "../transaction.ts";
-import { QueueKeys, waiting } from "./keys.ts";
+import { QueueKeys } from "./keys.ts";
 import { type LineItem, Lines, lineItemOf } from "./lines.ts";
 import { queuePrefixOfKey } from "./take.ts";
 
@@ -27,10 +28,10 @@ export function lineStepOf(operation: TransactionOperation): LineStep | undefine
   const key = keyName(operation.key);
   const [prefix, name] = [key.slice(0, queue.length), key.slice(queue.length)];
   if (operation.kind === "put" && operation.joinsLine === true) {
-    const item = name.startsWith(waiting) ? lineItemOf(operation.value) : undefined;
-    return item && { kind: "join", prefix, item, position: name.slice(waiting.length) };
+    const item = name.startsWith(waitingFolder) ? lineItemOf(operation.value) : undefined;
+    return item && { kind: "join", prefix, item, position: name.slice(waitingFolder.length) };
   }
-  const folder = operation.kind === "put" ? "dead/" : "item/";
+  const folder = operation.kind === "put" ? deadFolder : itemFolder;
   return name.startsWith(folder) ? { kind: "leave", prefix, id: name.slice(folder.length) } : undefined;
 }
 

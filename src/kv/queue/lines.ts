@@ -7,9 +7,20 @@
  * release can count, find and remove them, and none takes them.
  */
 
+import {
+  deadFolder,
+  frontPosition,
+  itemFolder,
+  leadFolder,
+  lineFolder,
+  numberBehind,
+  pointerFolder,
+  positionBehind,
+  waitingFolder,
+} from "../../base/queue-format.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
-import { itemRecordOf, type QueueKeys, waiting } from "./keys.ts";
+import { itemRecordOf, type QueueKeys } from "./keys.ts";
 
 /** The value of `line/<line>`: the front's id and number, and the highest number in the line. */
 interface Line {
@@ -27,12 +38,8 @@ export interface LineItem {
   readonly record: Uint8Array;
 }
 
-/** Starts the position of an item behind the front. */
-export const behindPrefix = "999999999999999-";
 /** An ordering key of up to 256 bytes, in base64url. */
 const linePattern = /^[\w-]{1,342}$/;
-const numberDigits = 16;
-const delayedSuffix = "-delayed";
 
 /** Undefined unless `record` is the value of a waiting key, and names a line. */
 export function lineItemOf(record: Uint8Array): LineItem | undefined {
@@ -44,7 +51,7 @@ export function lineItemOf(record: Uint8Array): LineItem | undefined {
 
 /** The length of the longest key that the item may get, without its queue's prefix. */
 export function nameBytesOf({ id, line }: LineItem): number {
-  return Math.max(`lead/${id}`.length, (waiting + positionBehind(line, Number.MAX_SAFE_INTEGER, 0)).length);
+  return Math.max((leadFolder + id).length, (waitingFolder + positionBehind(line, Number.MAX_SAFE_INTEGER, 0)).length);
 }
 
 export class Lines {
@@ -72,95 +79,85 @@ export class Lines {
       return void this.#putFront(item, position, { id, since: this.#revision, first: 1, last: 1 });
     let last = line.last + 1;
     // A restore may have set the counter back.
-    while (this.#keys.get(waiting + positionBehind(name, line.since, last)) !== undefined) last++;
+    while (this.#keys.get(waitingFolder + positionBehind(name, line.since, last)) !== undefined) last++;
     this.#putWaiting(item, positionBehind(name, line.since, last));
     this.#write(name, { ...line, last });
   }
 
   /** Advances the line of an item that is done, dead or removed. Does nothing unless the item is a front. */
   *leave(id: string): Steps<void> {
-    const lead = this.#keys.get(`lead/${id}`);
+    const lead = this.#keys.get(leadFolder + id);
     if (lead === undefined) return;
     const name = keyName(lead.value);
     const line = this.#read(name);
     if (line?.id === id) yield* this.#advance(name, line);
-    else this.#keys.delete(`lead/${id}`);
+    else this.#keys.delete(leadFolder + id);
   }
 
   #hasEnded(id: string): boolean {
     const keys = this.#keys;
-    return keys.get(`item/${id}`) === undefined || keys.get(`dead/${id}`) !== undefined;
+    return keys.get(itemFolder + id) === undefined || keys.get(deadFolder + id) !== undefined;
   }
 
   /** Replaces the front with the next item. Returns undefined if the line is then empty. */
   *#advance(name: string, line: Line): Steps<Line | undefined> {
     const keys = this.#keys;
-    const lead = keys.get(`lead/${line.id}`);
-    if (lead !== undefined && keyName(lead.value) === name) keys.delete(`lead/${line.id}`);
+    const lead = keys.get(leadFolder + line.id);
+    if (lead !== undefined && keyName(lead.value) === name) keys.delete(leadFolder + line.id);
     const next = yield* this.#nextOf(name, line);
-    if (next === undefined) return void keys.delete(`line/${name}`);
+    if (next === undefined) return void keys.delete(lineFolder + name);
     const position = this.#newPosition();
-    keys.delete(waiting + positionBehind(name, line.since, next.number));
-    this.advanced.push(waiting + position);
+    keys.delete(waitingFolder + positionBehind(name, line.since, next.number));
+    this.advanced.push(waitingFolder + position);
     return this.#putFront(next, position, { ...line, id: next.id, first: next.number });
   }
 
   /** Scans only over the gap that removed items have left. */
   *#nextOf(name: string, { since, first, last }: Line): Steps<(LineItem & { readonly number: number }) | undefined> {
     if (first >= last) return undefined;
-    const keyOf = (number: number): string => waiting + positionBehind(name, since, number);
+    const keyOf = (number: number): string => waitingFolder + positionBehind(name, since, number);
     const itemAt = (number: number) => {
       const record = this.#keys.get(keyOf(number));
       const item = record && lineItemOf(record.value);
       return item?.line === name ? { ...item, number } : undefined;
     };
-    const numberOf = (key: string): number => Number(key.slice(0, -delayedSuffix.length).slice(-numberDigits));
     return (
-      itemAt(first + 1) ?? (yield* this.#keys.find([keyOf(first + 1), keyOf(last + 1)], (key) => itemAt(numberOf(key))))
+      itemAt(first + 1) ??
+      (yield* this.#keys.find([keyOf(first + 1), keyOf(last + 1)], (key) => itemAt(numberBehind(key))))
     );
   }
 
-  /** Has the form of a client's position, and follows those of the same millisecond. */
   #newPosition(): string {
     for (;;) {
-      const unique = digitsOf(this.#revision, numberDigits) + digitsOf(this.#positions++, 8);
-      const position = `${digitsOf(this.#now, 15)}-zzzzzzzz-${unique}`;
+      const position = frontPosition(this.#now, this.#revision, this.#positions++);
       // An imported position may be from the same revision of another cluster.
-      if (this.#keys.get(waiting + position) === undefined) return position;
+      if (this.#keys.get(waitingFolder + position) === undefined) return position;
     }
   }
 
   #putFront(item: LineItem, position: string, line: Line): Line {
     this.#putWaiting(item, position);
-    this.#keys.put(`lead/${item.id}`, bytesOfName(item.line));
+    this.#keys.put(leadFolder + item.id, bytesOfName(item.line));
     this.#write(item.line, line);
     return line;
   }
 
   /** The pointer keeps its `createRevision`, by which `clear` knows since when the item has waited. */
   #putWaiting({ id, record }: LineItem, position: string): void {
-    this.#keys.put(waiting + position, record);
-    if (position !== id) this.#keys.update(`at/${id}`, bytesOfName(position));
+    this.#keys.put(waitingFolder + position, record);
+    if (position !== id) this.#keys.update(pointerFolder + id, bytesOfName(position));
   }
 
   #read(name: string): Line | undefined {
-    const fields = itemRecordOf(this.#keys.get(`line/${name}`));
+    const fields = itemRecordOf(this.#keys.get(lineFolder + name));
     if (fields === undefined) return undefined;
     const { id, since, first, last } = fields;
     return typeof since === "number" && isNumber(first) && isNumber(last) ? { id, since, first, last } : undefined;
   }
 
   #write(name: string, line: Line): void {
-    this.#keys.update(`line/${name}`, bytesOfName(JSON.stringify(line)));
+    this.#keys.update(lineFolder + name, bytesOfName(JSON.stringify(line)));
   }
-}
-
-function positionBehind(line: string, since: number, number: number): string {
-  return `${behindPrefix}${line}.${since}.${digitsOf(number, numberDigits)}${delayedSuffix}`;
-}
-
-function digitsOf(number: number, length: number): string {
-  return String(number).padStart(length, "0");
 }
 
 /** Leaves room to count on without a loss of precision. */

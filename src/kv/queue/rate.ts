@@ -6,13 +6,13 @@
  * cluster. So the value holds the revision that wrote it, and a key with any other `modRevision` is no window.
  */
 
+import { rateKey } from "../../base/queue-format.ts";
 import type { Execution } from "../machine/execution.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import type { QueueKeys } from "./keys.ts";
 import type { Rate } from "./take.ts";
 
-const rateKey = "rate";
 const windowPattern = /^\{"start":(\d+),"perMs":(\d+),"taken":(\d+),"revision":(\d+)\}$/;
 const windowBytesMax = 128;
 

@@ -6,11 +6,9 @@
  * transactions of the client, so they can change without a cluster version.
  */
 
+import { queuesPrefix } from "../../base/queue-format.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
-
-/** The start of every queue's keys. */
-export const queuesPrefix = "balsa/queue/";
 
 /** The slots of one command. */
 export const takeSlotsMax = 256;

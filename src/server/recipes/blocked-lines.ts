@@ -4,8 +4,9 @@
  * reading looks only at the keys that have changed.
  */
 
+import { endOfBehind, endOfFolder } from "../../base/queue-format.ts";
 import { utf8Of } from "../../client/inspect/key-bytes.ts";
-import { endOfFolder, type QueueLayout, runningOf, waitingOf } from "../../client/recipes/queue/layout.ts";
+import { type QueueLayout, runningOf, waitingOf } from "../../client/recipes/queue/layout.ts";
 import type { StoredRecord } from "../../client/recipes/queue/orphans.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import type { PacedReader } from "./paced-reader.ts";
@@ -71,7 +72,7 @@ export async function findFailedFronts(reader: PacedReader, layout: QueueLayout)
   // "." follows the "-" that ends `behind`.
   const ranges = [
     [layout.waiting, layout.behind],
-    [`${layout.behind.slice(0, -1)}.`, endOfFolder(layout.waiting)],
+    [layout.waiting + endOfBehind, endOfFolder(layout.waiting)],
   ] as const;
   for (const [start, end] of ranges)
     for await (const { key, value } of reader.recordsBetween(start, end))

@@ -4,7 +4,7 @@
  * counters by which the state machine keeps the order.
  */
 
-import { behindPrefix } from "../../../../src/base/recipe-keys.ts";
+import { behindPrefix } from "../../../../src/base/queue-format.ts";
 import { type BalsaClient, type Change, textOf } from "../../../../src/client/index.ts";
 import { ledgerPrefix, queuePrefix, type Value } from "./workload.ts";
 

@@ -5,7 +5,16 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { behindPrefix } from "../../../base/recipe-keys.ts";
+import {
+  behindPrefix,
+  deadFolder,
+  itemFolder,
+  leadFolder,
+  lineFolder,
+  lineKeyOf,
+  pointerFolder,
+  waitingFolder,
+} from "../../../base/queue-format.ts";
 import type { Operation } from "../../../client/api/transaction.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { parseJson } from "../../../client/support/parse-json.ts";
@@ -27,9 +36,6 @@ interface Line {
   last: number;
 }
 
-const waiting = "index/waiting/";
-const behind = waiting + behindPrefix;
-const lineKey = new RegExp(`^(?:line/|${behind})([\\w-]+)(?:\\.(\\d+)\\.(\\d+)-delayed)?$`);
 /** Each takes up to two of a transaction's 128 operations. */
 const deletionsMax = 50;
 
@@ -75,14 +81,14 @@ export async function readIdsInLines(client: BalsaClient, queue: string): Promis
 async function readLines(client: BalsaClient, queue: string): Promise<Map<string, Line>> {
   const lines = new Map<string, Line>();
   // In this order, an item that reaches the front meanwhile is not missed.
-  for (const start of [behind, "line/"])
+  for (const start of [waitingFolder + behindPrefix, lineFolder])
     for await (const item of client.list({ prefix: queue + start })) addToLines(lines, queue, item);
   return lines;
 }
 
 /** Ignores all keys but a line's own, and those of the items behind its front. */
 function addToLines(lines: Map<string, Line>, queue: string, item: Pick<LoadedKey, "key" | "value">): void {
-  const [, name, since, number] = lineKey.exec(keyName(item.key).slice(queue.length)) ?? [];
+  const { line: name, since, number } = lineKeyOf(keyName(item.key).slice(queue.length)) ?? {};
   if (name === undefined) return;
   const record = itemRecordOf(item);
   if (record === undefined) return;
@@ -100,18 +106,21 @@ function itemRecordOf({ value }: Pick<LoadedKey, "value">): ItemRecord | undefin
 
 /** The id of the item that a held key belongs to, or "". A line's own key belongs to its front. */
 function idOf(queue: string, item: LoadedKey): string {
-  return (
-    /^(?:at|lead)\/(.*)/s.exec(Buffer.from(item.key).toString("utf8", queue.length))?.[1] ??
-    itemRecordOf(item)?.id ??
-    ""
-  );
+  return idBelow([pointerFolder, leadFolder], queue, item.key) ?? itemRecordOf(item)?.id ?? "";
+}
+
+/** The id in a key of the queue. Undefined unless the key is below one of `folders`. */
+export function idBelow(folders: readonly string[], queue: string, key: Uint8Array): string | undefined {
+  const name = Buffer.from(key).toString("utf8", queue.length);
+  const folder = folders.find((start) => name.startsWith(start));
+  return folder && name.slice(folder.length);
 }
 
 /** Sends an append in a branch that never runs. Unlike `/status`, that needs no further permission. */
 async function requireLines(client: BalsaClient, queue: string): Promise<void> {
   const value = JSON.stringify({ id: "probe", attempts: 0, own: { line: "probe" } });
   try {
-    await client.txn({ else: [{ put: { key: `${queue}${waiting}probe`, value, joinsLine: true } }] });
+    await client.txn({ else: [{ put: { key: `${queue}${waitingFolder}probe`, value, joinsLine: true } }] });
   } catch (cause) {
     // A node before 0.10 does not know the field.
     if (!(cause instanceof BalsaError) || !/need cluster version|joinsLine.*unknown/.test(cause.message)) throw cause;
@@ -130,7 +139,7 @@ function conflictError(queue: string, line: string): BalsaError {
 async function deleteDeadKeys(client: BalsaClient, queue: string, ids: readonly string[]): Promise<void> {
   for (let at = 0; at < ids.length; at += deletionsMax)
     await client.txn({
-      then: ids.slice(at, at + deletionsMax).map((id) => ({ delete: { key: `${queue}dead/${id}` } })),
+      then: ids.slice(at, at + deletionsMax).map((id) => ({ delete: { key: queue + deadFolder + id } })),
     });
 }
 
@@ -138,7 +147,7 @@ async function deleteDeadKeys(client: BalsaClient, queue: string, ids: readonly 
 async function deleteRevivedValues(client: BalsaClient, queue: string, ids: readonly string[]): Promise<void> {
   for (let at = 0; at < ids.length; at += deletionsMax) {
     const deletions = ids.slice(at, at + deletionsMax).map((id): Operation => {
-      const key = `${queue}item/${id}`;
+      const key = queue + itemFolder + id;
       return { txn: { if: [{ key, target: "version", op: "=", operand: 1 }], then: [{ delete: { key } }] } };
     });
     await client.txn({ then: deletions });

@@ -4,18 +4,30 @@
  * running items and repeats, and so would be loaded too early.
  */
 
-import { behindPrefix, queueKeyKindOf, queuePrefixIn, signalKeyOf } from "../../../base/recipe-keys.ts";
+import {
+  behindPrefix,
+  deadFolder,
+  itemFolder,
+  leadFolder,
+  lineFolder,
+  planFolder,
+  pointerFolder,
+  runningFolder,
+  timerFolder,
+  waitingFolder,
+} from "../../../base/queue-format.ts";
+import { queueKeyKindOf, queuePrefixIn, signalKeyOf } from "../../../base/recipe-keys.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { type KeyLoader, keyName, type LoadedKey } from "./key-loader.ts";
-import { readIdsInLines, reconcileLines } from "./queue-lines.ts";
+import { idBelow, readIdsInLines, reconcileLines } from "./queue-lines.ts";
 
 /** The keys that are stored after the rest of their queue, in this order. A key has the first stage that matches. */
 const stages: readonly (readonly string[])[] = [
   // A line has to be complete before its front can end.
-  ["at/", `index/waiting/${behindPrefix}`, "lead/", "line/"],
+  [pointerFolder, waitingFolder + behindPrefix, leadFolder, lineFolder],
   // A pending value replaces a running item only if it has a later revision.
-  ["running/"],
-  ["index/waiting/", "timer/", "plan/"],
+  [runningFolder],
+  [waitingFolder, timerFolder, planFolder],
 ];
 
 export class QueueOrder {
@@ -42,7 +54,7 @@ export class QueueOrder {
     const queue = queuePrefixIn(name);
     // Exports and backups are sorted, so that queue is complete. A later failure must not leave it without positions.
     if (this.#queue !== undefined && this.#queue !== queue) await this.#storeHeld();
-    if (queue !== undefined && name.startsWith("dead/", queue.length)) await this.#noteDead(queue, item);
+    if (queue !== undefined && name.startsWith(deadFolder, queue.length)) await this.#noteDead(queue, item);
     if (this.#isRetried(item)) return void this.outdated++;
     if (queue === undefined || stageOf(queue, name) < 0) return await this.#loader.add(item);
     this.#queue = queue;
@@ -63,7 +75,7 @@ export class QueueOrder {
   async #noteDead(queue: string, { key }: LoadedKey): Promise<void> {
     if (this.#live?.queue !== queue)
       this.#live = { queue, ids: await readIdsInLines(this.#client, queue), retried: new Set() };
-    const id = Buffer.from(key).toString("utf8", `${queue}dead/`.length);
+    const id = Buffer.from(key).toString("utf8", queue.length + deadFolder.length);
     if (this.#live.ids.has(id)) this.#live.retried.add(id);
   }
 
@@ -71,7 +83,7 @@ export class QueueOrder {
   #isRetried({ key }: LoadedKey): boolean {
     const live = this.#live;
     if (live === undefined || live.retried.size === 0 || !keyName(key).startsWith(live.queue)) return false;
-    const id = /^(?:at|dead|item)\/(.*)/s.exec(Buffer.from(key).toString("utf8", live.queue.length))?.[1];
+    const id = idBelow([pointerFolder, deadFolder, itemFolder], live.queue, key);
     return id !== undefined && live.retried.has(id);
   }
 

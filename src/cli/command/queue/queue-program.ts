@@ -5,7 +5,7 @@
 
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { shellWord } from "../../../base/errors/shell-word.ts";
-import { priorityMax } from "../../../client/recipes/queue/layout.ts";
+import { priorityMax } from "../../../base/queue-format.ts";
 import { durationOrZeroOf, jsonOption, limitOf, yesOption } from "../args/option.ts";
 import { addCommand, type CommandSpec } from "../data/data-program.ts";
 import type { Run } from "../data/run-program.ts";

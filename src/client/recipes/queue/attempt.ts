@@ -6,6 +6,7 @@
 import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
+import { wasPostponed } from "../../../base/queue-format.ts";
 import {
   type Compare,
   hasSucceeded,
@@ -23,7 +24,16 @@ import { abortError, isAbortOf } from "../../tasks/abort-error.ts";
 import type { Turn, TurnControl } from "../../tasks/task.ts";
 import type { TracedOperation } from "../../tasks/tracer.ts";
 import { isPermanent } from "./failure.ts";
-import { cancelledTtlMs, doneRecord, exists, isLastAttempt, shortReasonOf, wasPostponed, writtenAt } from "./layout.ts";
+import {
+  cancelledTtlMs,
+  doneRecord,
+  exists,
+  giveBack,
+  isLastAttempt,
+  postpone,
+  shortReasonOf,
+  writtenAt,
+} from "./layout.ts";
 import type { SlotCheck } from "./monitors/slot-check.ts";
 import type { SpaceWatch } from "./monitors/space-watch.ts";
 import { orderingKeyIn } from "./options/ordering-key.ts";
@@ -324,7 +334,7 @@ export class Attempt {
   /** Returns the item to the queue without counting the attempt. */
   async #giveBack(): Promise<void> {
     const { layout, clock } = this.#session.context;
-    await this.#endUnfinished(layout.giveBack(this.#taken.running, clock.now()));
+    await this.#endUnfinished(giveBack(layout, this.#taken.running, clock.now()));
   }
 
   /** Reports a final failure only once it is recorded, because a pending value keeps the item from being dead. */
@@ -362,7 +372,7 @@ export class Attempt {
   async #postpone(cause: unknown): Promise<void> {
     const { layout, clock } = this.#session.context;
     this.#report(cause, false);
-    await this.#endUnfinished(layout.postpone(this.#taken.running, clock.now()));
+    await this.#endUnfinished(postpone(layout, this.#taken.running, clock.now()));
   }
 
   async #hasDied({ succeeded, results }: Decision): Promise<boolean> {

@@ -7,11 +7,11 @@
 import { onAbort } from "../../../base/async/abort.ts";
 import type { ClockTimer } from "../../../base/async/clock.ts";
 import { sleep } from "../../../base/async/timer.ts";
+import { isSuspect } from "../../../base/queue-format.ts";
 import { keysIn } from "../../api/transaction.ts";
 import { isUnsupported } from "../../call/optional-routes.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import type { SlotState, Slots } from "./attempt.ts";
-import { isSuspect } from "./layout.ts";
 import { IdleWatch } from "./monitors/idle-watch.ts";
 import { SlotCheck } from "./monitors/slot-check.ts";
 import type { SpaceWatch } from "./monitors/space-watch.ts";

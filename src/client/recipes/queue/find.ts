@@ -3,6 +3,7 @@
  * Finds an item by its id, in whichever state it is, and completes what an ended attempt has left to do.
  */
 
+import { positionOfId } from "../../../base/queue-format.ts";
 import type { Item, KeyHead } from "../../api/item.ts";
 import { type Compare, itemIn, type Operation } from "../../api/transaction.ts";
 import { isObject } from "../../call/response.ts";
@@ -127,7 +128,7 @@ async function locate(context: QueueContext, id: string, keys: Keys, revision: n
       ? { state: "waiting", item, key: textOf(candidate.key), waiting }
       : undefined;
   };
-  const name = pointer === undefined ? /^\d{15}-\w{8}-\w{24}$/.exec(id)?.[0] : textOf(pointer.value);
+  const name = pointer === undefined ? positionOfId(id) : textOf(pointer.value);
   const named = name === undefined ? undefined : asWaiting(await client.getItem(layout.waiting + name, { revision }));
   if (named !== undefined) return named;
 

@@ -1,11 +1,42 @@
 /**
  * @module
- * The keys of a work queue, and the operations that move an item between its states. docs/reference/formats.md describes
- * them. The state machine's take (src/kv/queue) reads the same keys.
+ * The records of a work queue, and the operations that move an item between its states. docs/reference/formats.md
+ * describes them. The state machine's take (src/kv/queue) reads the same keys.
  */
 
 import { timeMsMax } from "../../../base/json/time.ts";
-import { behindPrefix } from "../../../base/recipe-keys.ts";
+import {
+  behindPrefix,
+  cancelledFolder,
+  changedKey,
+  deadFolder,
+  delayedPosition,
+  doneFolder,
+  duePosition,
+  formerDelayedPosition,
+  heldFolder,
+  indexFolder,
+  isDelayed,
+  isSuspect,
+  itemFolder,
+  keptFolder,
+  leadFolder,
+  lineFolder,
+  markedPosition,
+  nextFolder,
+  pausedKey,
+  plainPosition,
+  planFolder,
+  pointerFolder,
+  runningFolder,
+  startOfTime,
+  timeAndSequenceOf,
+  timeOf,
+  timerFolder,
+  waitingFolder,
+  wasPostponed,
+  workerFolder,
+} from "../../../base/queue-format.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
 import { type KeyRange } from "../../call/range.ts";
 import { isObject } from "../../call/response.ts";
@@ -80,14 +111,9 @@ export interface Plan extends Position {
   readonly priority?: number | undefined;
 }
 
-export const priorityMax = 100;
 /** The time to live of the marker that `cancel` leaves for an attempt. */
 export const cancelledTtlMs = 600_000;
 
-const timeDigits = 15;
-const delayedSuffix = "-delayed";
-const suspectMark = "-suspect";
-const postponedMark = "-postponed";
 /** A postponed item is due after this time, so that it also follows items from a clock that is slightly ahead. */
 const postponedMs = 1_000;
 /** Doubling stops at a day. A longer `backoff` is kept as it is. */
@@ -95,66 +121,51 @@ const doubledMsMax = 86_400_000;
 const errorLengthMax = 4_096;
 const shortErrorLengthMax = 512;
 
+/** The whole keys and prefixes of one queue. src/base/queue-format.ts describes each of them. */
 export class QueueLayout {
   readonly prefix: string;
-  /** The prefix of the values, by id. */
   readonly items: string;
-  /** The prefix that idle workers watch. It contains `waiting`, `workers`, `paused` and `changed`. */
   readonly index: string;
-  /** The prefix of the waiting items, in the order in which they are taken. */
   readonly waiting: string;
   /** The part of `waiting` with the items behind the fronts of their lines. */
   readonly behind: string;
-  /** The prefix of the keys that name each line's front, by line. */
   readonly lines: string;
-  /** The prefix of the keys that are created when an item becomes a front, by id. */
   readonly leads: string;
-  /** The prefix of the workers' leased keys. */
   readonly workers: string;
-  /** The key that exists while the queue is paused. */
   readonly paused: string;
-  /** The prefix of the waiting keys' names, by id. A name that equals its id is not stored. */
   readonly pointers: string;
-  /** The prefix of the names that delayed items with a priority get when they are due, by their current name. */
   readonly timers: string;
-  /** The prefix of the running items, by `<worker>/<slot>`. They outlive their worker. */
   readonly running: string;
-  /** The prefix of the leased keys that `Job.held` compares, by `<worker>/<slot>`. */
   readonly held: string;
-  /** The prefix of the dead items' errors, by id. */
   readonly dead: string;
-  /** The prefix of the done items' results, by id. They expire, as do their values below `kept`. */
   readonly done: string;
   readonly kept: string;
-  /** The prefix of each pending value's `Plan`, by id. The values themselves are below `next`. */
   readonly plans: string;
   readonly next: string;
-  /** The key that is written with a new pending value, so that idle workers notice it. */
   readonly changed: string;
-  /** The prefix of the markers that `cancel` leaves for an attempt, by `<worker>/<slot>`. */
   readonly cancelled: string;
 
   constructor(prefix: string) {
     this.prefix = prefix;
-    this.items = `${prefix}item/`;
-    this.index = `${prefix}index/`;
-    this.waiting = `${this.index}waiting/`;
+    this.items = prefix + itemFolder;
+    this.index = prefix + indexFolder;
+    this.waiting = prefix + waitingFolder;
     this.behind = this.waiting + behindPrefix;
-    this.lines = `${prefix}line/`;
-    this.leads = `${prefix}lead/`;
-    this.workers = `${this.index}worker/`;
-    this.paused = `${this.index}paused`;
-    this.pointers = `${prefix}at/`;
-    this.timers = `${prefix}timer/`;
-    this.running = `${prefix}running/`;
-    this.held = `${prefix}held/`;
-    this.dead = `${prefix}dead/`;
-    this.done = `${prefix}done/`;
-    this.kept = `${prefix}kept/`;
-    this.plans = `${prefix}plan/`;
-    this.next = `${prefix}next/`;
-    this.changed = `${this.index}changed`;
-    this.cancelled = `${prefix}cancelled/`;
+    this.lines = prefix + lineFolder;
+    this.leads = prefix + leadFolder;
+    this.workers = prefix + workerFolder;
+    this.paused = prefix + pausedKey;
+    this.pointers = prefix + pointerFolder;
+    this.timers = prefix + timerFolder;
+    this.running = prefix + runningFolder;
+    this.held = prefix + heldFolder;
+    this.dead = prefix + deadFolder;
+    this.done = prefix + doneFolder;
+    this.kept = prefix + keptFolder;
+    this.plans = prefix + planFolder;
+    this.next = prefix + nextFolder;
+    this.changed = prefix + changedKey;
+    this.cancelled = prefix + cancelledFolder;
   }
 
   get queueName(): string {
@@ -177,27 +188,20 @@ export class QueueLayout {
   /** Gives an item a position, with at most three operations. Its key is unique, so no attempt is taken twice. */
   enqueue(waiting: Waiting, position: Position): Operation[] {
     const { id, priority = 0 } = waiting;
-    const { isDelayed = false, isSuspect = false, wasPostponed = false, lane = priority } = position;
-    const marked = position.name + (wasPostponed ? postponedMark : "") + (isSuspect ? suspectMark : "");
-    const dueName = laneOf(lane) + marked;
-    // Release 0.3 reads a delayed item's time from the start of its name.
-    const name = isDelayed ? marked + delayedSuffix : dueName;
+    const { lane = priority } = position;
+    const marked = markedPosition(position.name, position.wasPostponed, position.isSuspect);
+    const dueName = duePosition(marked, lane);
+    const name = position.isDelayed ? delayedPosition(marked) : dueName;
     const value = JSON.stringify({ ...waiting, priority: priority || undefined });
     const operations: Operation[] = [{ put: { key: this.waiting + name, value } }];
     if (name !== id) operations.push({ put: { key: this.pointers + id, value: name } });
-    if (isDelayed && lane !== 0) operations.push({ put: { key: this.timers + name, value: dueName } });
+    if (position.isDelayed && lane !== 0) operations.push({ put: { key: this.timers + name, value: dueName } });
     return operations;
   }
 
   /** Removes a waiting key, but leaves the item's pointer. */
   dequeue(key: string): Operation[] {
     return [{ delete: { key } }, { delete: { key: this.timers + key.slice(this.waiting.length) } }];
-  }
-
-  /** The timer that an item with a priority had, if a take has moved it to this waiting key. */
-  formerTimerOf(key: string): string | undefined {
-    const marked = /^[+~]\d{3}-(.+)/.exec(key.slice(this.waiting.length))?.[1];
-    return marked && this.timers + marked + delayedSuffix;
   }
 
   /** Forgets that an item of this id is done. */
@@ -213,12 +217,7 @@ export class QueueLayout {
   /** When a waiting key's delay or backoff ends. Negative infinity if it has none, as behind the front of a line. */
   delayEndOf(key: string): number {
     if (key.startsWith(this.behind)) return Number.NEGATIVE_INFINITY;
-    return key.endsWith(delayedSuffix) ? timeOf(key.slice(this.waiting.length)) : Number.NEGATIVE_INFINITY;
-  }
-
-  /** The range with all items that are delayed beyond `time`. */
-  waitingAfter(time: number): KeyRange {
-    return { start: this.waiting + digitsOf(time + 1), end: this.behind };
+    return isDelayed(key) ? timeOf(key.slice(this.waiting.length)) : Number.NEGATIVE_INFINITY;
   }
 
   /** Records a failed attempt: the item waits for its backoff, or is dead. */
@@ -235,21 +234,6 @@ export class QueueLayout {
     const delayMs = pauseMsAfter(running);
     const position = { name: uniqueName(now + delayMs), isDelayed: delayMs > 0, isSuspect: cause === "crash" };
     return this.enqueue({ id, ...failed }, { ...position, wasPostponed: wasPostponed(from) });
-  }
-
-  /** Returns a running item to its position, without counting the attempt. */
-  giveBack({ id, attempt, priority, own, from = "" }: Running, now: number): Operation[] {
-    const timeAndSequence = timeOf(from) <= now ? /\d{15}-\w{8}-/.exec(from)?.[0] : undefined;
-    const name = timeAndSequence ? timeAndSequence + randomName() : uniqueName(Math.min(now, timeOf(from)));
-    const position = { name, isSuspect: isSuspect(from), wasPostponed: wasPostponed(from) };
-    return this.enqueue({ id, attempts: attempt - 1, priority, own }, position);
-  }
-
-  /** Returns a running item behind the waiting ones, without a raised priority, and without counting the attempt. */
-  postpone({ id, attempt, priority = 0, own, from }: Running, now: number): Operation[] {
-    const marks = { isDelayed: true, isSuspect: isSuspect(from), wasPostponed: true };
-    const position = { name: uniqueName(now + postponedMs), lane: Math.min(priority, 0), ...marks };
-    return this.enqueue({ id, attempts: attempt - 1, priority, own }, position);
   }
 
   /** Ends an unsuccessful attempt with `operations`. Drops the item instead if a pending value is newer than `fence`. */
@@ -274,6 +258,42 @@ export class QueueLayout {
   }
 }
 
+// The next four are not methods, so that the console's bundle omits them.
+
+/** The range with all items that are delayed beyond `time`. */
+export function waitingAfter(layout: QueueLayout, time: number): KeyRange {
+  return { start: layout.waiting + startOfTime(time + 1), end: layout.behind };
+}
+
+/** The timer that an item with a priority had, if a take has moved it to this waiting key. */
+export function formerTimerOf(layout: QueueLayout, key: string): string | undefined {
+  const former = formerDelayedPosition(key.slice(layout.waiting.length));
+  return former && layout.timers + former;
+}
+
+/** Returns a running item to its position, without counting the attempt. */
+export function giveBack(
+  layout: QueueLayout,
+  { id, attempt, priority, own, from = "" }: Running,
+  now: number,
+): Operation[] {
+  const timeAndSequence = timeOf(from) <= now ? timeAndSequenceOf(from) : undefined;
+  const name = timeAndSequence ? timeAndSequence + randomName() : uniqueName(Math.min(now, timeOf(from)));
+  const position = { name, isSuspect: isSuspect(from), wasPostponed: wasPostponed(from) };
+  return layout.enqueue({ id, attempts: attempt - 1, priority, own }, position);
+}
+
+/** Returns a running item behind the waiting ones, without a raised priority, and without counting the attempt. */
+export function postpone(
+  layout: QueueLayout,
+  { id, attempt, priority = 0, own, from }: Running,
+  now: number,
+): Operation[] {
+  const marks = { isDelayed: true, isSuspect: isSuspect(from), wasPostponed: true };
+  const position = { name: uniqueName(now + postponedMs), lane: Math.min(priority, 0), ...marks };
+  return layout.enqueue({ id, attempts: attempt - 1, priority, own }, position);
+}
+
 function pauseMsAfter({ attempt, backoffMs, own }: Running): number {
   if (own?.isFixed === true) return backoffMs;
   return Math.max(backoffMs, Math.min(backoffMs * 2 ** Math.min(attempt - 1, 32), doubledMsMax));
@@ -284,55 +304,13 @@ export function shortReasonOf({ error }: Pick<Dead, "error">): Pick<Dead, "error
   return { error: error.slice(0, shortErrorLengthMax), stack: undefined };
 }
 
-/** Sorts higher priorities first: "+" precedes the digits of a time, and "~" follows them. */
-function laneOf(priority: number): string {
-  if (priority === 0) return "";
-  return `${priority > 0 ? "+" : "~"}${String(priorityMax - priority).padStart(3, "0")}-`;
-}
-
-/**
- * The lowest name that sorts after all waiting keys of this name's priority. "." follows "-", and ":" follows the digits.
- *
- * @example
- * startOfNextPriority("+095-001767225600000-…"); // "+095."
- * startOfNextPriority("001767225600000-…"); // ":"
- */
-export function startOfNextPriority(name: string): string {
-  const lane = /^[+~]\d{3}(?=-)/.exec(name)?.[0];
-  if (lane !== undefined) return `${lane}.`;
-  // A name that no queue wrote has no priority, so only that name is skipped.
-  return /^\d/.test(name) ? ":" : `${name}\0`;
-}
-
-/** The lowest key that sorts after all keys below `folder`, which ends with a slash. "0" follows "/". */
-export function endOfFolder(folder: string): string {
-  return `${folder.slice(0, -1)}0`;
-}
-
-/** The time by which a waiting key's name is ordered. */
-export function timeOf(name: string): number {
-  return Number(name.replace(/^[+~]\d{3}-/, "").slice(0, timeDigits)) || 0;
-}
-
-export function isSuspect(name: string | undefined): boolean {
-  return name?.includes(suspectMark) === true;
-}
-
-export function wasPostponed(name: string | undefined): boolean {
-  return name?.includes(postponedMark) === true;
-}
-
 /** Orders the items that this process adds within one millisecond. */
 let sequence = 0;
 
 /** A name that sorts by `time`. It also serves as the id of an item that was given none. */
 export function uniqueName(time: number): string {
   sequence = (sequence + 1) % 36 ** 8;
-  return `${digitsOf(time)}-${sequence.toString(36).padStart(8, "0")}-${randomName()}`;
-}
-
-function digitsOf(time: number): string {
-  return String(Math.max(0, Math.floor(time))).padStart(timeDigits, "0");
+  return plainPosition(time, sequence, randomName());
 }
 
 export function isLastAttempt({ attempt, attemptsMax }: Running): boolean {

@@ -4,6 +4,7 @@
  */
 
 import { timeMsMax } from "../../../base/json/time.ts";
+import { priorityMax } from "../../../base/queue-format.ts";
 import { isObject } from "../../call/response.ts";
 import { checkOptions, type OptionNames } from "../../check/options.ts";
 import { checkBytes, durationMsOf } from "../../check/value.ts";
@@ -11,7 +12,7 @@ import { badRequest, classOf, formatValue, isPlain } from "../../support/call-er
 import type { Widened } from "../../support/widened.ts";
 import { checkFunction, checkTaskOptions } from "../../tasks/options.ts";
 import type { TaskOptions } from "../../tasks/task.ts";
-import { type OwnOptions, priorityMax } from "./layout.ts";
+import { type OwnOptions } from "./layout.ts";
 import { lineOf } from "./options/ordering-key.ts";
 import {
   checkDeduplication,

@@ -5,6 +5,7 @@
 
 import type { Clock } from "../../../base/async/clock.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { workerFolder } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
 import { hasSucceeded, type OperationResult } from "../../api/transaction.ts";
 import type { KeyClient } from "../../key-client.ts";
@@ -12,7 +13,7 @@ import { textOf } from "../../support/bytes.ts";
 import type { TaskRequests } from "../../tasks/requests.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import { countKeys } from "./count-keys.ts";
-import { isAbsent, isLastAttempt, QueueLayout, type Running, runningOf, writtenAt } from "./layout.ts";
+import { giveBack, isAbsent, isLastAttempt, QueueLayout, type Running, runningOf, writtenAt } from "./layout.ts";
 
 /** What all parts of one queue work with. */
 export interface QueueContext {
@@ -153,8 +154,9 @@ function hasRecordedFailure(recovery: OperationResult | undefined): boolean {
 
 /** The queue of a worker's key; undefined for any other key. */
 export function layoutOfWorker(key: string): QueueLayout | undefined {
-  const prefix = /^(.*)index\/worker\/[^/]+$/s.exec(key)?.[1];
-  return prefix === undefined ? undefined : new QueueLayout(prefix);
+  const folder = key.slice(0, key.lastIndexOf("/") + 1);
+  if (folder === key || !folder.endsWith(workerFolder)) return undefined;
+  return new QueueLayout(folder.slice(0, -workerFolder.length));
 }
 
 /**
@@ -172,7 +174,7 @@ export async function giveBackItems(context: QueueContext, workerKey: string): P
       then: [
         { delete: { key } },
         { delete: { key: layout.held + layout.slotOf(textOf(key)) } },
-        layout.unlessReplaced(running.id, modRevision, layout.giveBack(running, clock.now())),
+        layout.unlessReplaced(running.id, modRevision, giveBack(layout, running, clock.now())),
       ],
     });
   }

@@ -13,7 +13,7 @@ import type { KeyRange } from "../../call/range.ts";
 import { textOf } from "../../support/bytes.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
 import { clear, find, type Reading, stateOf, unchanged } from "./find.ts";
-import { cancelledTtlMs, isAbsent, type QueueLayout, waitingOf, writtenAt } from "./layout.ts";
+import { cancelledTtlMs, formerTimerOf, isAbsent, type QueueLayout, waitingOf, writtenAt } from "./layout.ts";
 import { listRunning, type QueueContext } from "./orphans.ts";
 import { listPending } from "./pending-values.ts";
 
@@ -132,7 +132,7 @@ async function wasMoved({ client, layout }: QueueContext, { key, value }: Item, 
     const pointer = await client.getItem(layout.pointers + waiting.id);
     return pointer !== undefined && pointer.createRevision <= revision;
   }
-  const timer = layout.formerTimerOf(textOf(key));
+  const timer = formerTimerOf(layout, textOf(key));
   try {
     return timer !== undefined && (await client.getItem(timer, { revision })) !== undefined;
   } catch (cause) {

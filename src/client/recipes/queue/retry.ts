@@ -4,11 +4,12 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { isSuspect, wasPostponed } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
 import { isObject } from "../../call/response.ts";
 import { checkOptions } from "../../check/options.ts";
 import { type Found, findSettled, unchanged } from "./find.ts";
-import { deadOf, isSuspect, uniqueName, wasPostponed, writtenAt } from "./layout.ts";
+import { deadOf, uniqueName, writtenAt } from "./layout.ts";
 import { listRunning, type QueueContext, recover } from "./orphans.ts";
 
 /** As a callback, `retry` may get an index or a job in place of its options. */

@@ -4,10 +4,11 @@
  * for the same item, and a delayed item gets no priority. It honours an item's own options, and ignores a rate.
  */
 
+import { gateKey, isSuspect } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
 import { type Compare, itemIn, keysIn, type Operation, type OperationResult } from "../../api/transaction.ts";
 import { textOf } from "../../support/bytes.ts";
-import { exists, isSuspect, type Running, runningOf, waitingOf, writtenAt } from "./layout.ts";
+import { exists, type Running, runningOf, waitingOf, writtenAt } from "./layout.ts";
 import { type Session, unregistered } from "./session.ts";
 import { type FreeSlot, type Taken, type TakeRequest, type TakeResponse, warnOfIgnoredRate } from "./take.ts";
 
@@ -26,7 +27,7 @@ export async function takeByTransaction(session: Session, request: TakeRequest):
   if (!request.fills || slot === undefined) return { revision, end: "full", nextTime: never, items: [] };
 
   // Each take under a limit writes the gate, so that two workers cannot both take the last free share.
-  const gate = `${layout.prefix}gate`;
+  const gate = layout.prefix + gateKey;
   const lowered = `${layout.waiting}~`;
   const read = await session.txn({
     then: [

@@ -4,17 +4,10 @@
  * first key of each is read.
  */
 
+import { endOfFolder, startOfNextPriority, timeOf } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
 import { textOf } from "../../support/bytes.ts";
-import {
-  endOfFolder,
-  isLastAttempt,
-  planOf,
-  type QueueLayout,
-  runningOf,
-  startOfNextPriority,
-  timeOf,
-} from "./layout.ts";
+import { isLastAttempt, planOf, type QueueLayout, runningOf } from "./layout.ts";
 import { listRunning, type Orphan, type QueueContext, type StoredRecord } from "./orphans.ts";
 
 /** Reads the first key of a range. */

@@ -4,11 +4,12 @@
  * listing has yet to read, perhaps for one that it has passed. So it is listed by the key that it had behind the front.
  */
 
+import { endOfFolder, lineBehind, positionBehind } from "../../../../base/queue-format.ts";
 import type { Item } from "../../../api/item.ts";
 import { isObject } from "../../../call/response.ts";
 import { textOf } from "../../../support/bytes.ts";
 import { parseJson } from "../../../support/parse-json.ts";
-import { endOfFolder, type QueueLayout } from "../layout.ts";
+import { type QueueLayout } from "../layout.ts";
 import type { QueueContext } from "../orphans.ts";
 
 export interface Front {
@@ -28,8 +29,8 @@ function frontOf(layout: QueueLayout, record: Item | undefined): Front | undefin
   const fields = record && parseJson(record.value);
   if (record === undefined || !isObject(fields) || typeof fields["id"] !== "string") return undefined;
   const line = textOf(record.key).slice(layout.lines.length);
-  const number = String(fields["first"]).padStart(16, "0");
-  return { id: fields["id"], formerKey: `${layout.behind}${line}.${Number(fields["since"])}.${number}-delayed` };
+  const position = positionBehind(line, Number(fields["since"]), String(fields["first"]));
+  return { id: fields["id"], formerKey: layout.waiting + position };
 }
 
 /**
@@ -55,8 +56,8 @@ async function* linesIn(
   { client, layout }: QueueContext,
   { after = "", last }: Span,
 ): AsyncGenerator<Item | undefined> {
-  const { behind, lines } = layout;
-  const lineOf = (key = "") => (key.startsWith(behind) ? key.slice(behind.length).split(".")[0] : undefined);
+  const { behind, lines, waiting } = layout;
+  const lineOf = (key = "") => (key.startsWith(behind) ? lineBehind(key.slice(waiting.length)) : undefined);
   const [from, to] = [lineOf(after), lineOf(last)];
   if ((from === undefined && after > behind) || (last !== undefined && last < behind)) return;
   // A waiting key has "." after the line's name, so there the line "a" follows the line "a-b".

@@ -4,6 +4,7 @@
  * are few: orphans, and items with a pending value whose attempt has ended.
  */
 
+import { timeOf } from "../../../../base/queue-format.ts";
 import type { Item, KeyHead } from "../../../api/item.ts";
 import { rangeAfter } from "../../../api/listing.ts";
 import type { KeyRange, Order } from "../../../call/range.ts";
@@ -11,7 +12,7 @@ import { bytesOf, compareBytes, textOf } from "../../../support/bytes.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
 import { countKeys } from "../count-keys.ts";
 import { type Found, find, isKept, itemOf, type QueueItem, readAt, stateOf, type View } from "../find.ts";
-import { finishedAtOf, isLastAttempt, runningOf, timeOf } from "../layout.ts";
+import { finishedAtOf, isLastAttempt, runningOf, waitingAfter } from "../layout.ts";
 import type { ListSettings } from "../options/list-options.ts";
 import { despiteCompaction, listRunning, type Orphan, type QueueContext, type RunningItems } from "../orphans.ts";
 import { listPending } from "../pending-values.ts";
@@ -153,7 +154,7 @@ function stateOfOrphan({ running }: Orphan): ListedState {
 }
 
 function rangeOf({ layout, clock }: QueueContext, state: ListedState): KeyRange {
-  return state === "delayed" ? layout.waitingAfter(clock.now()) : { prefix: layout[state] };
+  return state === "delayed" ? waitingAfter(layout, clock.now()) : { prefix: layout[state] };
 }
 
 /** Counts a state's keys. It lists delayed and done ones, since a node cannot tell whether they are due or still kept. */

@@ -3,6 +3,7 @@
  * Pages through the waiting keys of a queue, so that an item that only advances in its line appears once.
  */
 
+import { startOfLine } from "../../../../base/queue-format.ts";
 import type { Item } from "../../../api/item.ts";
 import { rangeAfter } from "../../../api/listing.ts";
 import { bytesOf, textOf } from "../../../support/bytes.ts";
@@ -55,7 +56,7 @@ export async function* candidatePages(
 ): AsyncGenerator<Candidate[]> {
   const { client, layout } = context;
   const line = orderingKey === undefined ? undefined : lineOf(orderingKey);
-  const whole = { prefix: line === undefined ? layout.waiting : `${layout.behind}${line}.` };
+  const whole = { prefix: line === undefined ? layout.waiting : layout.waiting + startOfLine(line) };
   let start = line === undefined ? undefined : 0;
   let after: string | undefined;
   do {

@@ -14,6 +14,14 @@
  */
 
 import { timeMsMax } from "../../../../base/json/time.ts";
+import {
+  repeatEntryFolder,
+  repeatProgressFolder,
+  repeatRuleFolder,
+  repeatSignalKey,
+  repeatValueFolder,
+  timeDigits,
+} from "../../../../base/queue-format.ts";
 import { isObject } from "../../../call/response.ts";
 import { parseJson } from "../../../support/parse-json.ts";
 import type { OwnOptions } from "../layout.ts";
@@ -43,7 +51,6 @@ export interface Progress {
   readonly reportAt?: number | undefined;
 }
 
-const timeDigits = 15;
 export const never: number = 10 ** timeDigits - 1;
 
 export class RepeatKeys {
@@ -55,11 +62,11 @@ export class RepeatKeys {
 
   /** `prefix` is that of the queue. */
   constructor(prefix: string) {
-    this.values = `${prefix}repeat/data/`;
-    this.progress = `${prefix}repeat/last/`;
-    this.rules = `${prefix}repeat/rule/`;
-    this.entries = `${prefix}repeat/time/`;
-    this.changed = `${prefix}index/repeats`;
+    this.values = prefix + repeatValueFolder;
+    this.progress = prefix + repeatProgressFolder;
+    this.rules = prefix + repeatRuleFolder;
+    this.entries = prefix + repeatEntryFolder;
+    this.changed = prefix + repeatSignalKey;
   }
 
   entry(time: number, id: string): string {

@@ -3,6 +3,7 @@
  * Stores, removes and lists the repeats of a queue. Workers add their items: see `ticker.ts`.
  */
 
+import { priorityMax } from "../../../../base/queue-format.ts";
 import { keyBytesMax } from "../../../api/listing.ts";
 import type { Operation } from "../../../api/transaction.ts";
 import { isRejected } from "../../../call/call.ts";
@@ -17,7 +18,7 @@ import { describeStoredTick, isTooFarAhead, readWithTime, type TimedRead } from 
 import { zoneNameIn, zoneOf } from "../../schedule/options.ts";
 import { floorOf, isSameExpression } from "../../schedule/record.ts";
 import { Ticks } from "../../schedule/ticks.ts";
-import { priorityMax, writtenAt } from "../layout.ts";
+import { writtenAt } from "../layout.ts";
 import { warnIfOwnOptionsAreIgnored } from "../options/old-cluster.ts";
 import { rejectMap } from "../options/other-queues.ts";
 import { type RetryOptions, strictOwnOptionsOf } from "../options/own-options.ts";
