@@ -305,6 +305,7 @@ export class Sender {
       body,
       timeoutMs: remainingMs + graceMs,
       headTimeoutMs: attemptMs + graceMs,
+      attemptMs,
       limitsLookup,
       signals: [signal, this.#options.closing],
       background,

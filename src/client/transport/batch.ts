@@ -152,7 +152,8 @@ export class Batch {
     const request = requestOf(this.#endpoint, this.#authorization, frames);
     const background = entries.every((entry) => entry.request.background);
     const [isKeepAlive, cancellation] = [this.#isKeepAlive, this.#cancellation];
-    const response = await this.#send({ ...request, background, isKeepAlive, cancellation });
+    const attemptMs = Math.min(...entries.map((entry) => entry.request.attemptMs ?? Number.POSITIVE_INFINITY));
+    const response = await this.#send({ ...request, background, attemptMs, isKeepAlive, cancellation });
     this.#hasResponse = true;
     if (response.status !== 200) return await this.#onError(response);
     if (response.headers.get("content-type") !== batchType) throw new Error("the response to a batch is not a batch");

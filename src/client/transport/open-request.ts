@@ -7,7 +7,7 @@ import { type Agent, type ClientRequest, request as startRequest } from "node:ht
 import type { LookupFunction } from "node:net";
 import { type ClockTimer, systemClock } from "../../base/async/clock.ts";
 import { setResponseTimer } from "../../base/async/response-timer.ts";
-import { patienceMsMin } from "../../base/dns/lookup-queue.ts";
+import { patienceMsMax, patienceMsMin } from "../../base/dns/lookup-queue.ts";
 import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
@@ -17,6 +17,8 @@ import type { TransportRequest } from "./transport.ts";
 
 /** The connect timeout: a machine that is down does not refuse a connection, it never responds. */
 const connectMsMax = 1_000;
+/** The share of an attempt that may pass in waiting for DNS. The rest is for reaching the last address. */
+const lookupShare = 0.8;
 
 /**
  * When a request last gave up on an endpoint's first lookup. Its call returns there after the other endpoints, and has no
@@ -28,7 +30,7 @@ const returnMsMax = 5_000;
 /** Calls `onConnected` once the request can reach the node. The caller handles its errors, and ends it. */
 export function openRequest(options: TransportRequest, agent: Agent, onConnected: () => void): ClientRequest {
   const isUrgent = options.isKeepAlive === true;
-  const patienceMs = isUrgent || hasJustGivenUp(options.endpoint) ? patienceMsMin : undefined;
+  const patienceMs = isUrgent || hasJustGivenUp(options.endpoint) ? patienceMsMin : patienceMsOf(options);
   // Unless the call is in the background, its timer keeps the process alive.
   const name = new RequestLookup(agent, { patienceMs, isUrgent, background: true });
   const request = name.attach(start(options, agent, name.lookup));
@@ -42,6 +44,10 @@ export function openRequest(options: TransportRequest, agent: Agent, onConnected
   });
   if (!request.reusedSocket) watchConnecting(request, options, name);
   return request;
+}
+
+function patienceMsOf({ attemptMs = Number.POSITIVE_INFINITY }: TransportRequest): number {
+  return Math.min(patienceMsMax, Math.ceil(attemptMs * lookupShare));
 }
 
 function hasJustGivenUp(endpoint: URL): boolean {

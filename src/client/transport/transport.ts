@@ -48,6 +48,8 @@ export interface TransportRequest {
   readonly isStream?: boolean | undefined;
   /** Whether the connect timeout also limits the wait for DNS, unless the name has a last address. */
   readonly limitsLookup?: boolean | undefined;
+  /** The time that its call has for this attempt. It limits the wait for DNS before a last address is used. */
+  readonly attemptMs?: number | undefined;
   /** Whether it renews leases, and nothing else. It may be applied any number of times, but must not be late. */
   readonly isKeepAlive?: boolean | undefined;
   /** Cancels the request, including the response's body. */

@@ -191,6 +191,18 @@ describe("requests to a name that moves", () => {
     expect(received).to.eql([received[0], received[0]]);
   });
 
+  it("use a last address before a call with a short timeout ends", async () => {
+    await resolveEarlier();
+    fakeClock();
+    const client = new BalsaClient({ endpoints: [`http://${host}:${port}`], timeoutMs: 200 });
+    closers.push(() => client.close());
+    const patient = transportSender(false)();
+    await client.put("key", "value");
+    await respond(newIp);
+    await patient;
+    expect(addresses()).to.eql([oldIp, newIp]);
+  });
+
   it("reach one of several endpoints in one round while DNS is silent", async () => {
     const hosts = ["a", "b"].map((name) => `${name}.${host}`);
     await resolveEarlier(hosts);
