@@ -165,6 +165,13 @@ describe("the commands that inspect a cluster", () => {
       });
     }
 
+    it("exits 0 for an expired certificate of a port that also serves clients without TLS", async () => {
+      extras = [{ tls: { http: { mode: "both", expiresAt: "2020-01-01T00:00:00.000Z" } } }];
+      const { result, stderr } = await run("health");
+      expect(result).to.equal(0);
+      expect(stderr).to.include("expired at 2020-01-01");
+    });
+
     it("gives notices for an expiring certificate and for reported settings that differ, and exits 0", async () => {
       const expiresAt = "2999-01-01T00:00:00.000Z";
       extras = [

@@ -36,10 +36,14 @@ export function findingsIn(statuses: readonly JsonObject[], nowMs: number): Find
   for (const status of statuses) {
     const id = String(status["id"]);
     for (const { port, use, effect } of ports) {
-      const { expiresAt, expiring } = fieldsOf(fieldsOf(status["tls"])[port]);
+      const { mode, expiresAt, expiring } = fieldsOf(fieldsOf(status["tls"])[port]);
       if (typeof expiresAt !== "string") continue;
       const subject = `the certificate of ${id} for ${use}, or its CA,`;
-      if (Date.parse(expiresAt) <= nowMs) {
+      const isExpired = Date.parse(expiresAt) <= nowMs;
+      // Such a port may have no client that uses TLS.
+      if (isExpired && port === "http" && mode === "both")
+        notices.push(`${subject} expired at ${expiresAt}, so only clients without TLS can connect: ${renewal}`);
+      else if (isExpired) {
         const detail = `${subject} expired at ${expiresAt}: ${effect}`;
         problems.push({ kind: "certificate-expired", nodes: [id], detail, advice: renewal });
       } else if (expiring === true) notices.push(`${subject} expires at ${expiresAt}: ${renewal}`);
