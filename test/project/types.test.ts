@@ -152,6 +152,9 @@ declare const client: BalsaClient;
 export const lock = (options: LockOptions | QueueOptions): Promise<Lock> => client.lock("a", options);
 export const shared = (options: Pick<ElectionOptions, keyof LockOptions>): LockOptions => options;
 export const elect = (options: LockOptions) => client.elect("a", options);
+declare const onChange: (listener: (key: string, value: unknown) => void) => void;
+onChange(client.queue("mails").retry);
+onChange(client.follow.bind(client));
 export interface Ballot extends ElectionOptions { holders: string[] }
 export const mails = { ...client.queue<string>("mails") };
 export const channel = client.channel.bind(client);

@@ -189,6 +189,9 @@ export interface FullQueue<T> extends Queue<T> {
    */
   work(run: (value: T, job: Job) => unknown, options?: OptionsOfWork): Task;
 
+  /** Lets a dead item start again at attempt 1. This signature fits a callback with any second argument. */
+  retry(id: string): Promise<void>;
+
   /**
    * Lets a dead item start again at attempt 1. With `now`, it also ends the backoff of a waiting item that has failed,
    * which keeps its attempts and its place in its line. Fails with `KEY_NOT_FOUND` for any other item.

@@ -23,8 +23,9 @@ const known = ["reverse", "times", "orderingKey"];
  */
 export function listSettingsOf(given: readonly unknown[]): ListSettings {
   const [state, second] = given;
-  const isOptions = isObject(second) && !("fence" in second) && known.some((name) => name in second);
-  const options = isOptions ? second : undefined;
+  const fields = isObject(second) ? second : {};
+  const isJob = "fence" in fields;
+  const options = known.some((name) => name in fields && !(isJob && name === "orderingKey")) ? fields : undefined;
   checkArguments(given, options === undefined ? 1 : 2, "list(state) or list(state, { reverse, times })");
   checkOptions("list", options, { known, critical: known });
   const isSet = (name: string): boolean => {
@@ -34,7 +35,8 @@ export function listSettingsOf(given: readonly unknown[]): ListSettings {
   };
   if (isSet("reverse") && state !== "dead" && state !== "done")
     throw badRequest(`the state is ${formatValue(state)}, and has to be "dead" or "done" for reverse`);
-  return { reverse: isSet("reverse"), times: isSet("times"), orderingKey: checkKey(options?.["orderingKey"]) };
+  const orderingKey = isJob ? undefined : checkKey(options?.["orderingKey"]);
+  return { reverse: isSet("reverse"), times: isSet("times"), orderingKey };
 }
 
 /** To `add`, null and "" mean no key. Here they must not select all items, since the loop may remove them. */

@@ -6,6 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { addOperation, type ListedState, PermanentError, textOf } from "../../../../../src/client/index.ts";
+import { listSettingsOf } from "../../../../../src/client/recipes/queue/options/list-options.ts";
 import { lineOf } from "../../../../../src/client/recipes/queue/options/ordering-key.ts";
 import { ownFieldsOf } from "../../../../../src/kv/queue/keys.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
@@ -183,6 +184,11 @@ describe("the lines of a queue", () => {
       for (const run of runs) run.finish();
     });
   }
+
+  it("do not filter a listing whose options have the fields of a job", () => {
+    const options = { times: true, fence: undefined, orderingKey: "a" };
+    expect(listSettingsOf(["dead", options])).to.deep.equal({ reverse: false, times: true, orderingKey: undefined });
+  });
 
   it("reject a wrong key, and the options that would change the order", async () => {
     await add("a1", "a2");
