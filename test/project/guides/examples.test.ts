@@ -1,0 +1,19 @@
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { run } from "../../../scripts/stage/child.ts";
+import { startCluster } from "../../../src/index.ts";
+
+for (const guide of ["keys", "queues", "recipes"]) {
+  describe(`the guide to ${guide}`, () => {
+    it("shows what its examples print", async () => {
+      const page = readFileSync(new URL(`../../../../docs/guides/${guide}.md`, import.meta.url), "utf8");
+      const program = fileURLToPath(new URL(`../examples/guides/${guide}.js`, import.meta.url));
+      // One node, so that a stale read is current.
+      await using cluster = await startCluster({ nodes: 1 });
+      const { stdout } = await run(process.execPath, [program, ...cluster.nodes.map(({ httpUrl }) => httpUrl)]);
+      expect(stdout).to.equal([...page.matchAll(/^```text\n(.*?)^```/gms)].map(([, text]) => text).join(""));
+    }).timeout(60_000);
+  });
+}
