@@ -3,6 +3,7 @@
  * Compiles, then bundles. Plain JavaScript without imports from packages, because it may run before any is installed.
  *
  * - `all`: the product, the scripts and the tests.
+ * - `unchecked`: the same without checking types, which takes half the time.
  * - `product`: only what the package contains.
  * - `prepack`: the product, after installing the tools if they are missing.
  * - `prepare`: the product, if there are sources and tools. npm runs this when it installs from git or from a folder.
@@ -39,10 +40,10 @@ function stampOf(roots) {
   return hash.digest("hex");
 }
 
-async function build(project) {
+async function build(project, flags = "") {
   // Before the build, so that the next one sees a change that is made meanwhile.
   const inputs = stampOf(bundleInputs);
-  run(`node node_modules/typescript/bin/tsc -b ${project}`);
+  run(`node node_modules/typescript/bin/tsc -b ${project} ${flags}`);
   if (existsSync(stampPath) && readFileSync(stampPath, "utf8") === inputs + stampOf(bundleOutputs)) return;
   await import("./bundle.mjs");
   writeFileSync(stampPath, inputs + stampOf(bundleOutputs));
@@ -53,6 +54,9 @@ const hasTools = existsSync("node_modules/typescript");
 switch (process.argv[2]) {
   case "all":
     await build(".");
+    break;
+  case "unchecked":
+    await build(".", "--noCheck");
     break;
   case "product":
     await build("src");
@@ -66,6 +70,6 @@ switch (process.argv[2]) {
     if (process.env.npm_command !== "ci" && hasTools && existsSync("src/cli")) await build("src");
     break;
   default:
-    process.stderr.write("usage: node scripts/build.mjs all | product | prepack | prepare\n");
+    process.stderr.write("usage: node scripts/build.mjs all | unchecked | product | prepack | prepare\n");
     process.exitCode = 2;
 }

@@ -8,39 +8,45 @@ import { join, normalize, sep } from "node:path";
 
 export type Suite = "quick" | "slow";
 
-/** The folders and files of `npm run test:slow`. `npm test` runs all others. */
-export const slowPaths: readonly string[] = [
-  // Real nodes in every variant. `test/features` has one test for each feature.
-  "test/integration",
-  // Many seeds, fuzzing and long searches.
-  "test/model/auto",
-  "test/model/etcd",
-  "test/model/fuzz",
-  "test/model/properties",
-  "test/model/sim/long",
-  // The manual's examples on real nodes.
-  "test/project/docs-examples.test.ts",
-  "test/project/failure-examples.test.ts",
-  "test/project/from-redis.test.ts",
-  "test/project/guides",
-  // Deployments, the package, and the tools that start nodes or builds.
-  "test/project/app-examples.test.ts",
-  "test/project/bench",
-  "test/project/compose.test.ts",
-  "test/project/deploy-auto.test.ts",
-  "test/project/frameworks.test.ts",
-  "test/project/install",
-  "test/project/kubernetes.test.ts",
-  "test/project/monitoring",
-  "test/project/prove",
-  "test/project/source-runs.test.ts",
-  "test/project/torture",
+/** The folders and files of `npm test`. All others are slow, so a new folder is slow too. */
+export const quickPaths: readonly string[] = [
+  // The core's unit tests.
+  ...["actors", "base", "client", "cluster", "kv", "raft", "server", "storage"].map((name) => `test/unit/${name}`),
+  ...["paper", "scenarios", "conformance", "sim"].map((name) => `test/model/${name}`),
+  // One test on real nodes for each feature.
+  "test/features",
+  // What `test/features` lacks, so that each optional layer and recipe has a test.
+  "test/unit/adapters/express-session.test.ts",
+  "test/unit/adapters/keyv.test.ts",
+  "test/unit/client/recipes/follow.test.ts",
+  "test/unit/nestjs/throttler.test.ts",
+  "test/unit/testing/memory-cluster.test.ts",
+  // The checks of the docs and of the project.
+  "test/project/release",
+  ...["console-bundle", "deploy", "docs", "ports", "raft-tour", "test-suites", "tidy", "tidy-cycles", "types"].map(
+    (name) => `test/project/${name}.test.ts`,
+  ),
 ];
 
-/** The suite of a file, given by its path from the project's root. */
+/** The slow parts of those folders. Most drive a whole node in memory. */
+export const slowParts: readonly string[] = [
+  "test/model/sim/long",
+  "test/unit/actors/store/deleted-keys.test.ts",
+  "test/unit/client/recipes",
+  "test/unit/client/transport/pages",
+  "test/unit/cluster/offline-backup.test.ts",
+  "test/unit/server/http/keys/folders.test.ts",
+  "test/unit/server/http/writes/default-limits.test.ts",
+  "test/unit/server/service/relay/model.test.ts",
+  "test/unit/server/status/recipe-metrics.test.ts",
+];
+
+/** The suite of a file, given by its path from the project's root. The longest listed path decides. */
 export function suiteOf(file: string): Suite {
-  const path = file.replaceAll(sep, "/");
-  return slowPaths.some((slow) => path === slow || path.startsWith(`${slow}/`)) ? "slow" : "quick";
+  const path = `${file.replaceAll(sep, "/")}/`;
+  const longestIn = (paths: readonly string[]): number =>
+    Math.max(0, ...paths.filter((listed) => path.startsWith(`${listed}/`)).map(({ length }) => length));
+  return longestIn(quickPaths) > longestIn(slowParts) ? "quick" : "slow";
 }
 
 /** In the title of a test or a `describe`, this moves a large case of a quick file to the slow suite. */

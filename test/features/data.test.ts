@@ -194,6 +194,16 @@ function testRecipes(): void {
 }
 
 function testQueues(): void {
+  it("channels: a subscriber gets the messages of other nodes in order", async () => {
+    const received: number[] = [];
+    const subscription = await first.channel<number>("orders").subscribe((id) => void received.push(id));
+    await second.channel<number>("orders").publish(1);
+    await third.channel<number>("orders").publish(2);
+    await until("both messages have arrived", () => received.at(1));
+    await subscription.stop();
+    expect(received).to.deep.equal([1, 2]);
+  });
+
   it("queues: two workers complete each item once", async () => {
     const workers = [second, third].map((each) =>
       each.queue<string>("mails").work((to, job) => job.done([{ put: { key: `sent/${to}`, value: "" } }])),

@@ -1,19 +1,25 @@
 import { existsSync } from "node:fs";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { isSelected, slowPaths, slowTag, suiteOf } from "../../scripts/test-suites.ts";
+import { isSelected, quickPaths, slowParts, slowTag, suiteOf } from "../../scripts/test-suites.ts";
 
 const root = new URL("../../../", import.meta.url);
 
 describe("the two test suites", () => {
   it("name only paths that exist, so that a moved test does not change its suite unnoticed", () => {
-    expect(slowPaths.filter((path) => !existsSync(new URL(path, root)))).to.deep.equal([]);
+    expect([...quickPaths, ...slowParts].filter((path) => !existsSync(new URL(path, root)))).to.deep.equal([]);
   });
 
   it("take a new file by its folder", () => {
     expect(suiteOf("test/integration/new/new.test.ts")).to.equal("slow");
-    expect(suiteOf("test/unit/new/new.test.ts")).to.equal("quick");
-    expect(suiteOf("test/project/installer.test.ts")).to.equal("quick");
+    expect(suiteOf("test/unit/new/new.test.ts")).to.equal("slow");
+    expect(suiteOf("test/unit/kv/new.test.ts")).to.equal("quick");
+    expect(suiteOf("test/unit/kvs/new.test.ts")).to.equal("slow");
+  });
+
+  it("follow the longest listed path", () => {
+    expect(suiteOf("test/unit/client/recipes/new.test.ts")).to.equal("slow");
+    expect(suiteOf("test/unit/client/recipes/follow.test.ts")).to.equal("quick");
   });
 
   it("run each test of a split file once, and all tests of any other file", () => {
