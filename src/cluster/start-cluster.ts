@@ -67,7 +67,7 @@ class RunningCluster implements Cluster {
   readonly #directory: string;
   /** The initial number of nodes. They share the process's file descriptor limit. */
   readonly #size: number;
-  /** The latest instance of each node, in the order of addition. */
+  /** The latest instance of each node. */
   readonly #nodes = new Map<string, RunningNode>();
   readonly #links = new NodeLinks();
   /** Stopped instances, whose status is frozen. */
@@ -98,7 +98,8 @@ class RunningCluster implements Cluster {
   }
 
   get nodes(): readonly RunningNode[] {
-    return [...this.#nodes.values()];
+    // Nodes that are added together may start in any order.
+    return [...this.#nodes.values()].sort((one, other) => Number(one.id.slice(1)) - Number(other.id.slice(1)));
   }
 
   get client(): BalsaClient {

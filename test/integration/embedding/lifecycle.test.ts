@@ -22,6 +22,11 @@ describe("the lifecycle of a node inside a program", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
+  it("lists a cluster's nodes in the order of their ids, whichever starts first", async () => {
+    await using five = await startCluster({ nodes: 5 });
+    expect(five.nodes.map(({ id }) => id)).to.deep.equal(["n1", "n2", "n3", "n4", "n5"]);
+  });
+
   it("ends once, however often it is closed", async () => {
     const node = await startNode();
     await Promise.all([node.close(), node.close(), node.closed]);
