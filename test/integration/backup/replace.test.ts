@@ -22,6 +22,7 @@ import { expect } from "chai";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { Child } from "../../../scripts/stage/child.ts";
 import { FaultProxy, type ProxyFaults } from "../../../scripts/stage/fault-proxy.ts";
+import { seriesOf } from "../../../src/auto/decide/backup-name.ts";
 import { shellWord } from "../../../src/base/errors/shell-word.ts";
 import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
 import { type BalsaClient, type BalsaNode, startNode } from "../../../src/index.ts";
@@ -177,6 +178,21 @@ describe("a restore with --replace", function () {
       { action: "update", key: "c/port", before: "hunter2", after: "old\u001b[2J" },
     ]);
     expect(await cli("snapshot", "restore", file, "--into", node.httpUrl, "--values")).to.include({ code: 2 });
+  });
+
+  it("lists the values of a destination's backup too, also to a reader that closes the pipe", async () => {
+    await save({ "c/port": "old" });
+    await client.put("c/port", "new\n".repeat(100_000));
+    const name = `${seriesOf("shop")}.1.1.${"a".repeat(32)}.2.10.20260102T030405000Z.balsa`;
+    writeFileSync(join(cwd, name), readFileSync(file));
+    const options = ["--name", "shop", "--backup-dir", cwd, "--at", "6d", "--into", node.httpUrl, "--only", "c/"];
+    const line = lineOf(["backups", "restore", ...options, "--dry-run", "--values"]);
+    const child = shell(`(${line}; echo "exit $?" >&2) | head -n 2`);
+    const { stderr } = await child.finish();
+    expect([String(child.output("stdout")), stderr.endsWith("Z\nexit 0\n")], stderr).to.eql([
+      "update c/port\n  - new\n",
+      true,
+    ]);
   });
 
   it("skips and counts leases and expiries, and leaves queues and ticks", async () => {

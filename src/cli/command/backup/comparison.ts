@@ -112,7 +112,7 @@ export class Comparison implements AsyncDisposable {
     );
     for await (const pair of pairs) {
       const isInScope = prefixes.length === 0 || prefixes.some((prefix) => startsWith(pair.key, prefix));
-      if (isInScope && !isReserved(pair)) yield compare(pair, rules);
+      if (isInScope && !isReserved(pair.key, [pair.saved?.value, pair.present?.value])) yield compare(pair, rules);
     }
   }
 
@@ -178,11 +178,11 @@ function isEqual(wanted: BackupKey, ttlMs: number | undefined, present: BackupKe
 const reservedBytes = Buffer.from(reservedPrefix);
 const cronBytes = Buffer.from(cronPrefix);
 
-/** An earlier tick would let a task run again. */
-function isReserved({ key, saved, present }: Pair): boolean {
+/** Whether the key belongs to a recipe, if it has one of these values. An earlier tick would let a task run again. */
+export function isReserved(key: Uint8Array, values: readonly (Uint8Array | undefined)[]): boolean {
   if (startsWith(key, reservedBytes)) return true;
   if (!startsWith(key, cronBytes)) return false;
-  return isScheduleNote(key) || [saved, present].some((item) => item !== undefined && isScheduleState(item));
+  return isScheduleNote(key) || values.some((value) => value !== undefined && isScheduleState({ key, value }));
 }
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {

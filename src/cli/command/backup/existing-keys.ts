@@ -89,10 +89,11 @@ export async function readExisting(
   client: BalsaClient,
   keys: readonly { readonly key: Uint8Array }[],
   needsValue: (key: Uint8Array) => boolean = () => false,
+  signal?: AbortSignal,
 ): Promise<(KeyHead | Item | undefined)[]> {
   // If a key exists, it is the first one with itself as the prefix.
   const ranges = keys.map(({ key }) => ({ range: { prefix: key, limit: 1, values: needsValue(key) } }));
-  const { results } = await client.txn({ then: ranges });
+  const { results } = await client.txn({ then: ranges }, { signal });
   return keys.map(({ key }, at) => {
     const [first] = keysIn(results?.[at]);
     return first !== undefined && Buffer.compare(first.key, key) === 0 ? first : undefined;

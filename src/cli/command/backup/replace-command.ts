@@ -21,7 +21,7 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirm, reportIfDeclined, terminalOf } from "../io/confirm.ts";
 import { listFlag, openClient, outputOf, printNotice, runAndClose, untilInterrupted } from "../io/open-client.ts";
 import { printJson } from "../io/print.ts";
-import { changeText } from "../io/print-change.ts";
+import { ChangePrinter } from "../io/print-change.ts";
 import { writeStdoutOrFail } from "../io/stdout.ts";
 import { safeText } from "../io/terminal.ts";
 import { printFields, sizeOf } from "./backup-print.ts";
@@ -37,9 +37,6 @@ import { type ComparedTtls, Comparison, type ComparisonOptions, type Scope } fro
 import { adviceOf, urlOf } from "./replace-advice.ts";
 import { countOf, type Plan, planOf, planText } from "./replace-plan.ts";
 import { ReplaceWriter } from "./replace-writer.ts";
-
-/** `--values` prints many small changes in one write. */
-const printedCharsMin = 32 * 1024;
 
 export interface ReplaceRequest extends Scope {
   readonly into: string;
@@ -98,6 +95,8 @@ interface ReplacementConfig extends ReplaceRequest, Omit<ComparisonOptions, "pre
 class Replacement {
   readonly #config: ReplacementConfig;
   readonly #isJson: boolean;
+  /** Whether the reader may close the pipe: the list of a dry run can be long. */
+  readonly #mayClose: boolean;
   /** What `-o json` prints at the end, even after a failure. Undefined until there is a plan. */
   #report: object | undefined;
   #hasStartedWriting = false;
@@ -108,6 +107,7 @@ class Replacement {
   constructor(config: ReplacementConfig) {
     this.#config = config;
     this.#isJson = outputOf(config.flags) === "json";
+    this.#mayClose = config.flags["dryRun"] === true && config.flags["values"] === true;
   }
 
   async run(): Promise<number> {
@@ -202,19 +202,10 @@ class Replacement {
   /** Makes the plan, and meanwhile prints each change with both values. Throws if stdout fails. */
   async #listChanges(comparison: Comparison): Promise<Plan> {
     const { flags, signal } = this.#config;
-    const output = outputOf(flags);
-    let unprinted = "";
-    const flush = async (): Promise<void> => {
-      await writeStdoutOrFail(Buffer.from(unprinted));
-      unprinted = "";
-      signal.throwIfAborted();
-    };
-    const plan = await planOf(comparison, async (change) => {
-      unprinted += changeText(output, change, true);
-      if (unprinted.length >= printedCharsMin) await flush();
-    });
-    if (!this.#isJson && countOf(plan.total) > 0) unprinted += "\n";
-    await flush();
+    const printer = new ChangePrinter({ output: outputOf(flags), withValues: true, isPreview: this.#mayClose, signal });
+    const plan = await planOf(comparison, (change) => printer.print(change));
+    await printer.flush();
+    if (!this.#isJson && countOf(plan.total) > 0) await this.#print("\n");
     return plan;
   }
 
@@ -271,6 +262,6 @@ class Replacement {
   /** Throws if stdout fails: nothing may change unless the user has the plan and the way back. */
   async #print(text: string): Promise<void> {
     if (this.#isJson) process.stderr.write(text);
-    else await writeStdoutOrFail(Buffer.from(text));
+    else await writeStdoutOrFail(Buffer.from(text), { isPreview: this.#mayClose });
   }
 }

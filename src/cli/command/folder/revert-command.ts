@@ -32,7 +32,11 @@ export async function runRevert(argument: string, flags: Flags): Promise<number>
     check({ skipped, sources, changes }) {
       if (isFolder) return;
       if (skipped > 0) throw new FolderError(`${quoteKey(key)} cannot be reverted`);
-      if (sources + changes.length === 0) notify(adviceOnKey(argument) ?? `${quoteKey(key)} was absent then, too`);
+      if (sources + changes.length > 0) return;
+      // A script that lacks --prefix must not report that it has undone anything.
+      const advice = adviceOnKey(argument);
+      if (advice !== undefined) throw new FolderError(advice);
+      notify(`${quoteKey(key)} was absent then, too`);
     },
     ...(revision === undefined && {
       adviceIfUnknown: "see balsa history before you repeat this command, which would undo the revert",

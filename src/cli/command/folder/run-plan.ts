@@ -4,14 +4,12 @@
  * to stdout, everything else to stderr.
  */
 
-import { setImmediate } from "node:timers/promises";
 import type { Flags } from "../args/resolve.ts";
 import { urlOf } from "../backup/replace-advice.ts";
-import { confirm, reportIfDeclined, terminalOf } from "../io/confirm.ts";
+import { confirmLoss } from "../io/confirm.ts";
 import { openClient, outputOf, runAndClose, untilInterrupted } from "../io/open-client.ts";
-import { changeText } from "../io/print-change.ts";
+import { ChangePrinter } from "../io/print-change.ts";
 import { type Progress, withProgressText } from "../io/progress.ts";
-import { writeStdoutOrFail } from "../io/stdout.ts";
 import { FolderError, notify, reportFailure } from "./folder-error.ts";
 import { fitToNodes } from "./node-limits.ts";
 import { type Pair, type Plan, Planner, type Rules, type Step } from "./plan.ts";
@@ -22,7 +20,6 @@ import { PlanWriter } from "./write-plan.ts";
 
 /** The exit code of `--dry-run` if a key would change. */
 const differsCode = 3;
-const chunkCharsMin = 32 * 1024;
 
 export interface Sides {
   /** Where the target was read. */
@@ -75,7 +72,8 @@ class PlanRun {
         return differsCode;
       }
       if (tooLarge !== undefined) throw new FolderError(tooLarge);
-      if (!(await this.#confirm(total))) return 1;
+      const question = `Make ${countOf(total)} at ${urlOf(this.#connection.client.endpoints)}?`;
+      if (!(await confirmLoss(flags, question, this.#connection.signal))) return 1;
       await withProgressText("", (progress) => this.#write(batches, position, total, progress));
       return 0;
     } catch (cause) {
@@ -100,31 +98,16 @@ class PlanRun {
     return { plan: planner.finish(), position };
   }
 
-  /** Throws if stdout fails: nothing may change unless the user has the plan. */
   async #print({ changes }: Plan): Promise<void> {
     const { flags } = this.#request;
-    const withValues = flags["values"] === true || process.stdout.isTTY === true;
-    let chunk = "";
-    for (const change of changes) {
-      chunk += changeText(outputOf(flags), change, withValues);
-      if (chunk.length < chunkCharsMin && change !== changes.at(-1)) continue;
-      await writeStdoutOrFail(Buffer.from(chunk));
-      chunk = "";
-      await setImmediate(); // Writes to a terminal are synchronous, and would delay Ctrl-C.
-      this.#connection.signal.throwIfAborted();
-    }
-  }
-
-  async #confirm(total: number): Promise<boolean> {
-    const { flags } = this.#request;
-    const { client, signal } = this.#connection;
-    if (flags["yes"] === true) return true;
-    const terminal = terminalOf(flags);
-    if (terminal === undefined) {
-      notify("nothing was changed: use --yes to confirm");
-      return false;
-    }
-    return reportIfDeclined(await confirm(terminal, `Make ${countOf(total)} at ${urlOf(client.endpoints)}?`, signal));
+    const printer = new ChangePrinter({
+      output: outputOf(flags),
+      withValues: flags["values"] === true || process.stdout.isTTY === true,
+      isPreview: flags["dryRun"] === true,
+      signal: this.#connection.signal,
+    });
+    for (const change of changes) await printer.print(change);
+    await printer.flush();
   }
 
   async #write(batches: (readonly Step[])[], { cluster }: Position, total: number, progress: Progress): Promise<void> {

@@ -3,9 +3,8 @@
  * The names that the commands for folders neither write nor delete.
  */
 
-import { cronPrefix, reservedPrefix } from "../../../base/recipe-keys.ts";
 import type { Item } from "../../../client/api/item.ts";
-import { isScheduleNote, isScheduleState } from "../backup/existing-keys.ts";
+import { isReserved } from "../backup/comparison.ts";
 import { keyName, quoteKey } from "../import/key-loader.ts";
 
 /** A key as it is or was stored, or as a file defines it. */
@@ -29,8 +28,8 @@ export function skipText({ key, reason }: Skip): string {
 
 export function skipOf(entry: Entry | undefined): Skip | undefined {
   if (entry === undefined) return undefined;
-  const { key, lease = null, expires } = entry;
-  if (isReserved(entry)) return { key, reason: "reserved" };
+  const { key, value, lease = null, expires } = entry;
+  if (isReserved(key, [value])) return { key, reason: "reserved" };
   if (lease !== null) return { key, reason: "lease" };
   return expires === undefined ? undefined : { key, reason: "expiry" };
 }
@@ -38,11 +37,4 @@ export function skipOf(entry: Entry | undefined): Skip | undefined {
 /** For the commands with files. The folder's own name may have such a part. */
 export function dotSkipOf(key: Uint8Array, folder: Uint8Array): Skip | undefined {
   return /(^|\/)\./.test(keyName(key.subarray(folder.length))) ? { key, reason: "dot" } : undefined;
-}
-
-/** The keys that `--replace` never changes. */
-function isReserved(entry: Entry): boolean {
-  const name = keyName(entry.key);
-  if (name.startsWith(reservedPrefix)) return true;
-  return name.startsWith(cronPrefix) && (isScheduleNote(entry.key) || isScheduleState(entry));
 }

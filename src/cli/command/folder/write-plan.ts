@@ -4,11 +4,12 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { keysIn, transactionRequest, transactionResultOf } from "../../../client/api/transaction.ts";
+import { transactionRequest, transactionResultOf } from "../../../client/api/transaction.ts";
 import { isNotApplied } from "../../../client/call/call.ts";
 import { expectJson } from "../../../client/call/cluster-link.ts";
 import type { KnownCluster } from "../../../client/call/known-cluster.ts";
 import { internalsOf } from "../../../client/internals.ts";
+import { readExisting } from "../backup/existing-keys.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import { FolderError } from "./folder-error.ts";
 import { largestIn, tooLargeText } from "./node-limits.ts";
@@ -59,12 +60,8 @@ export class PlanWriter {
     const { client, signal } = this.#connection;
     const conditions = steps.flatMap((step) => step.conditions);
     try {
-      const then = conditions.map(({ key }) => ({ range: { prefix: key, limit: 1, values: false } }));
-      const { results } = await client.txn({ then }, { signal });
-      const changed = conditions.filter(({ key, modRevision }, at) => {
-        const [first] = keysIn(results?.[at]);
-        return modRevision !== (first?.key.length === key.length ? first.modRevision : 0);
-      });
+      const present = await readExisting(client, conditions, undefined, signal);
+      const changed = conditions.filter(({ modRevision }, at) => modRevision !== (present[at]?.modRevision ?? 0));
       const names = changed.slice(0, namedKeysMax).map(({ key }) => quoteKey(key));
       const others = changed.length - names.length;
       if (names.length > 0) return `${names.join(", ")}${others > 0 ? ` and ${others} more` : ""}`;

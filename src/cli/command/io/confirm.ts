@@ -89,10 +89,10 @@ export function deletesEverything(transaction: unknown): boolean {
 }
 
 /** Scripts must pass --yes, because the data loss is irreversible. */
-export async function confirmLoss(flags: Flags): Promise<boolean> {
+export async function confirmLoss(flags: Flags, question = "Go on?", signal?: AbortSignal): Promise<boolean> {
   if (flags["yes"] === true) return true;
   const terminal = terminalOf(flags);
-  if (terminal !== undefined) return reportIfDeclined(await confirm(terminal, "Go on?"));
+  if (terminal !== undefined) return reportIfDeclined(await confirm(terminal, question, signal));
   printNotice("nothing was changed: use --yes to confirm");
   return false;
 }

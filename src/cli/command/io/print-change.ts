@@ -1,12 +1,16 @@
 /**
  * @module
- * Prints one change of a plan, as text or as a line of JSON.
+ * Prints the changes of a plan, as text or as lines of JSON.
  */
 
 import { isUtf8 } from "node:buffer";
+import { setImmediate } from "node:timers/promises";
 import { jsonField, textOf } from "../../../client/support/bytes.ts";
 import { cellOfBytes, type OutputFormat } from "./print.ts";
+import { writeStdoutOrFail } from "./stdout.ts";
 import { escapeLine, paint, type Tone } from "./terminal.ts";
+
+const chunkCharsMin = 32 * 1024;
 
 export interface PlannedChange {
   readonly action: "create" | "update" | "delete";
@@ -15,6 +19,37 @@ export interface PlannedChange {
   readonly before?: Uint8Array | undefined;
   /** The new value. Undefined for a deletion. */
   readonly after?: Uint8Array | undefined;
+}
+
+interface PrinterOptions {
+  readonly output: OutputFormat;
+  readonly withValues: boolean;
+  /** Whether no write follows, so that the reader may close the pipe, as `head` does. */
+  readonly isPreview: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** Prints many small changes in one write. Throws if stdout fails: nothing may change unless the user has the plan. */
+export class ChangePrinter {
+  readonly #options: PrinterOptions;
+  #unprinted = "";
+
+  constructor(options: PrinterOptions) {
+    this.#options = options;
+  }
+
+  async print(change: PlannedChange): Promise<void> {
+    this.#unprinted += changeText(this.#options.output, change, this.#options.withValues);
+    if (this.#unprinted.length >= chunkCharsMin) await this.flush();
+  }
+
+  async flush(): Promise<void> {
+    if (this.#unprinted === "") return;
+    await writeStdoutOrFail(Buffer.from(this.#unprinted), this.#options);
+    this.#unprinted = "";
+    await setImmediate(); // Writes to a terminal are synchronous, and would delay Ctrl-C.
+    this.#options.signal.throwIfAborted();
+  }
 }
 
 /**

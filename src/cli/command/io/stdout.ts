@@ -61,12 +61,15 @@ export async function writeStdout(chunk: Uint8Array | string): Promise<boolean> 
 export class StdoutFailure extends Error {}
 
 /**
- * For output that is useless unless complete, so a closed pipe is an error too. Throws a StdoutFailure. After a stop
- * signal it no longer waits, so the caller has to check for one.
+ * For output that is useless unless complete, so a closed pipe is an error too, except for a preview. Throws a
+ * StdoutFailure. After a stop signal it no longer waits, so the caller has to check for one.
  */
-export async function writeStdoutOrFail(chunk: Uint8Array): Promise<void> {
+export async function writeStdoutOrFail(
+  chunk: Uint8Array,
+  { isPreview }: { readonly isPreview?: boolean } = {},
+): Promise<void> {
   const error = await untilStopped(new Promise<Error | null | undefined>((resolve) => writeOut(chunk, resolve)));
-  if (!error) return;
+  if (!error || (isPreview === true && isClosedPipe(error))) return;
   if (isClosedPipe(error)) process.stderr.write("balsa: cannot write to stdout: the reader closed the pipe\n");
   throw new StdoutFailure();
 }

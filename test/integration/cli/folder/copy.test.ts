@@ -3,13 +3,16 @@
  * `balsa diff`, `copy` and `move` on a real node.
  */
 
+import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { Child } from "../../../../scripts/stage/child.ts";
 import { startNode } from "../../../../src/index.ts";
 import { type RecordedRequest, startFakeNode } from "../../../support/client/fake-node.ts";
 import { FolderStage, numbered, type Ran } from "../../../support/cluster/folder-stage.ts";
 import { runCli } from "../../../support/cluster/run-cli.ts";
 
+const binary = fileURLToPath(new URL("../../../../src/cli/main.js", import.meta.url));
 const folders = {
   "a/new": "secret1",
   "a/other": "secret2",
@@ -92,6 +95,17 @@ function testPlans(): void {
 }
 
 function testWrites(): void {
+  it("lets the reader close the pipe, unless it would write", async () => {
+    await stage.client.put("a/large", "v".repeat(1024 * 1024));
+    const closing = (...args: string[]) => {
+      const child = new Child(process.execPath, [binary, ...args, "--values", "--endpoints", stage.node.httpUrl]);
+      child.process.stdout.destroy();
+      return child.finish();
+    };
+    const [diff, copy] = await Promise.all([closing("diff", "a/", "b/"), closing("copy", "a/", "b/", "--yes")]);
+    expect([diff.code, diff.stderr.includes("stdout"), copy.code, await stage.state("b/")]).to.eql([3, false, 1, {}]);
+  });
+
   it("copies in one revision, and does not write equal values", async () => {
     const revision = await stage.put(folders);
     expect((await stage.run(["copy", "a/", "b/", "--delete", "--yes"])).code).to.equal(0);

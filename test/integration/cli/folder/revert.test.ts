@@ -73,6 +73,8 @@ function testRevert(): void {
       code: 0,
       out: "delete c/b\n",
     });
+    const withoutPrefix = await Promise.all(["c/", "c/*", "c/absent"].map((key) => revert(key, "--to", revision)));
+    expect(withoutPrefix).to.eql([1, 1, 0]);
     expect(await revert("c/", "--prefix", "--to", revision)).to.equal(0);
     expect(await stage.state()).to.eql({ "c/a": "1", "c/bb": "1", "c/gone": "1", c2: "2" });
     expect([await revert("c/", "--prefix"), await revert("c", "--prefix", "--to", 1), await revert("")]).to.eql([
