@@ -23,7 +23,7 @@ export const quickPaths: readonly string[] = [
   "test/unit/testing/memory-cluster.test.ts",
   // The checks of the docs and of the project.
   "test/project/release",
-  ...["console-bundle", "deploy", "docs", "ports", "raft-tour", "test-suites", "tidy", "tidy-cycles", "types"].map(
+  ...["console-bundle", "deploy", "docs", "ports", "raft-tour", "test-suites", "tidy", "tidy-cycles"].map(
     (name) => `test/project/${name}.test.ts`,
   ),
 ];
@@ -32,13 +32,10 @@ export const quickPaths: readonly string[] = [
 export const slowParts: readonly string[] = [
   "test/model/sim/long",
   "test/unit/actors/store/deleted-keys.test.ts",
-  "test/unit/client/recipes",
-  "test/unit/client/transport/pages",
-  "test/unit/cluster/offline-backup.test.ts",
-  "test/unit/server/http/keys/folders.test.ts",
-  "test/unit/server/http/writes/default-limits.test.ts",
-  "test/unit/server/service/relay/model.test.ts",
-  "test/unit/server/status/recipe-metrics.test.ts",
+  ...["limits", "paged-deletion.test.ts", "recipes", "transport"].map((name) => `test/unit/client/${name}`),
+  ...["heap-headroom", "offline-backup"].map((name) => `test/unit/cluster/${name}.test.ts`),
+  ...["cache", "http", "service", "status/recipe-metrics.test.ts", "watch"].map((name) => `test/unit/server/${name}`),
+  "test/unit/storage/backup",
 ];
 
 /** The suite of a file, given by its path from the project's root. The longest listed path decides. */
