@@ -127,6 +127,7 @@ describe("a node inside a program", () => {
       "StartError",
       "addOperation",
       "auto",
+      "historyOf",
       "startCluster",
       "startNode",
       "textOf",
