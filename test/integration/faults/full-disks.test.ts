@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { after, afterEach, before, describe, it } from "mocha";
 import { SmallDisk, whyNoSmallDisk } from "../../../scripts/prove/limits/small-disk.ts";
 import { leaderOf, Stage, type StagedNode, startAll } from "../../../scripts/stage/stage.ts";
 import { eventually, fetchJson } from "../../support/cluster/poll.ts";
@@ -14,6 +14,11 @@ async function request(node: StagedNode, method: string, path: string, body?: st
   );
   await response?.arrayBuffer();
   return response?.status ?? 0;
+}
+
+async function alarmsOf(node: StagedNode): Promise<string> {
+  const { alarms } = await fetchJson(`${node.url}/status`);
+  return JSON.stringify(alarms);
 }
 
 describe("nodes on full disks", function () {
@@ -38,9 +43,20 @@ describe("nodes on full disks", function () {
     await startAll(nodes);
   });
 
+  // Each node checks its disk on its own timer, so the cluster accepts writes before its last node has seen the space.
+  afterEach(async () => {
+    for (const disk of disks) disk.free();
+    await untilNoNodeIsShort();
+  });
+
   after(async () => {
     await stage?.close();
   });
+
+  async function untilNoNodeIsShort(): Promise<void> {
+    for (const node of nodes)
+      await eventually("no alarm", async () => !(await alarmsOf(node)).includes("storage-full") || undefined);
+  }
 
   /** The nodes with their disks, the leader first. */
   async function nodesWithDisks(): Promise<{ node: StagedNode; disk: SmallDisk }[]> {
@@ -74,11 +90,11 @@ describe("nodes on full disks", function () {
     const [leader, , last] = await nodesWithDisks();
     if (leader === undefined || last === undefined) throw new RangeError("there are three nodes");
     last.disk.leave(8);
-    await eventually("the leader knows", async () => {
-      const { alarms } = await fetchJson(`${leader.node.url}/status`);
-      return JSON.stringify(alarms).includes(`without space for more entries: ${last.node.id}`) || undefined;
+    const alarms = await eventually("the leader knows", async () => {
+      const current = await alarmsOf(leader.node);
+      return current.includes(`without space for more entries: ${last.node.id}`) ? current : undefined;
     });
-    expect(await request(leader.node, "PUT", "/key/behind", "1")).to.equal(204);
+    expect(await request(leader.node, "PUT", "/key/behind", "1"), alarms).to.equal(204);
     expect(await request(last.node, "GET", "/key/behind?level=stale")).to.equal(404);
     last.disk.free();
     await responses(last.node, 200, "GET", "/key/behind?level=stale");
@@ -109,10 +125,7 @@ describe("nodes on full disks", function () {
     for (let count = 0; count < 160; count++)
       await responses(leader.node, 204, "PUT", "/key/page", randomBytes(250_000).toString("hex"));
     expect(await request(leader.node, "GET", "/key/page?revision=10")).to.equal(410);
-    for (const { node } of await nodesWithDisks())
-      await eventually("the overwritten values are merged away", async () => {
-        const { alarms } = await fetchJson(`${node.url}/status`);
-        return !JSON.stringify(alarms).includes("storage-full") || undefined;
-      });
+    // The overwritten values are merged away.
+    await untilNoNodeIsShort();
   });
 });
