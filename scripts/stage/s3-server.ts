@@ -122,7 +122,10 @@ function identityOf({ credentials }: S3Config, action: string): object {
   return { name: accessKey, credentials: [{ accessKey, secretKey }], actions: [action] };
 }
 
-/** Retries until the server has stored an object, which needs all of its services. */
+/**
+ * Retries until the server has stored an object, which needs all of its services. Then stores a second one: after its
+ * first write, SeaweedFS 4.18 delays all others until it is 15 s old (seaweedfs/seaweedfs#9092).
+ */
 async function createBucket({ bucket: Bucket, config }: S3Server, child: Child): Promise<void> {
   const client = new S3Client({ ...config, maxAttempts: 1 });
   const abortSignal = AbortSignal.timeout(startMsMax);
@@ -138,7 +141,8 @@ async function createBucket({ bucket: Bucket, config }: S3Server, child: Child):
   };
   try {
     await untilDone(() => client.send(new CreateBucketCommand({ Bucket }), { abortSignal }));
-    await untilDone(() => client.send(new PutObjectCommand({ Bucket, Key: "probe", Body: "x" }), { abortSignal }));
+    for (const Body of ["first", "second"])
+      await untilDone(() => client.send(new PutObjectCommand({ Bucket, Key: "probe", Body }), { abortSignal }));
     await client.send(new DeleteObjectCommand({ Bucket, Key: "probe" }), { abortSignal });
   } finally {
     client.destroy();
