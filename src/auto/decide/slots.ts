@@ -70,12 +70,15 @@ export function awaitedStandbys(situation: Situation, clusterId: string): string
     const isRising = clusterVersionLimit(situation) >= standbyClusterVersion && recordAgeMs < versionWaitMs;
     return isRising ? "the cluster is about to allow standbys" : null;
   }
-  const isCopying = ({ node, mode }: HostingPeer): boolean =>
-    mode === "staying" && (node.state === "joining" || (node.state === "standby" && !node.isCaughtUp));
+  const nodes = nodesOf(situation, clusterId).flatMap(({ node, mode }) => (mode === "staying" ? [node] : []));
   const isSettled =
     freeSlots(situation, clusterId) + displaceable(situation, clusterId).length === 0 &&
-    !nodesOf(situation, clusterId).some(isCopying);
-  return isSettled ? null : "other instances are becoming standbys";
+    !nodes.some(({ state, isCaughtUp }) => state === "joining" || (state === "standby" && !isCaughtUp));
+  if (!isSettled) return "other instances are becoming standbys";
+  // A cached list lacks the instances that have just started, which are the ones that still copy.
+  const seen = nodes.filter(({ state }) => state === "voter" || state === "standby").length;
+  const hasSeenAll = entryPoints(situation, clusterId).every(({ node }) => seen >= (node.heldSlots ?? 0));
+  return hasSeenAll ? null : "a member is not in the list of peers yet, or does not respond";
 }
 
 /** An instance of release 0.3 orders by id, so that order also applies against it. */

@@ -29,8 +29,9 @@ describe("a newcomer's readiness", () => {
 
   it("counts only voters that respond, whatever the others report", () => {
     const voters = votersWith(full);
-    expect(waitOf(newcomer([down(1), ...voters.slice(1)]))).to.equal(null);
-    expect(waitOf(newcomer([down(1), down(2), ...voters.slice(2)]))).to.include("could not yet lose a voter");
+    const later = { ageMs: 60_000 };
+    expect(waitOf(newcomer([down(1), ...voters.slice(1)], later))).to.equal(null);
+    expect(waitOf(newcomer([down(1), down(2), ...voters.slice(2)], later))).to.include("could not yet lose a voter");
   });
 
   it("counts no voter that is closing, or that a newer report lacks", () => {
@@ -58,6 +59,21 @@ describe("a newcomer's readiness", () => {
     const polls = [...votersWith(full), standby(6, null, { isCaughtUp: false }), standby(7, 1_500)];
     expect(waitOf(newcomer(polls))).to.equal("other instances are becoming standbys");
     expect(waitOf(newcomer(polls, { ageMs: 60_000 }))).to.equal(null);
+  });
+
+  it("waits for a member that its list lacks or that does not respond, for at most a minute", () => {
+    const polls = [...votersWith(full), standby(6, 1_500)];
+    expect(waitOf(newcomer(polls))).to.include("a member is not in the list");
+    expect(waitOf(newcomer([...polls, down(7)]))).to.include("a member is not in the list");
+    expect(waitOf(newcomer([...polls, standby(7, 1_500)]))).to.equal(null);
+    expect(waitOf(newcomer(polls, { ageMs: 60_000 }))).to.equal(null);
+    expect(waitOf(newcomer(polls, { isNewcomer: false }))).to.equal(null);
+  });
+
+  it("takes no closing instance for the member that its list lacks", () => {
+    const closing = hosting(8, five, { state: "standby" }, { mode: "closing" });
+    const polls = [...votersWith(full), standby(6, 1_500), closing];
+    expect(waitOf(newcomer(polls))).to.include("a member is not in the list");
   });
 });
 

@@ -52,6 +52,22 @@ describe("simulated deploys", function () {
     });
   }
 
+  it("stop no voter for a plain client whose cached list lacks the standbys that still copy", () => {
+    const { plan, isWithinPromise, outcome, violation } = simulateDeploy(945_393_974);
+    expect(plan).to.include({
+      shape: "rolling",
+      hasProbe: true,
+      replicas: 17,
+      dnsCacheMs: 5_000,
+      dataMegabytes: 1_250,
+    });
+    expect({ isWithinPromise, outcome, violation }).to.deep.equal({
+      isWithinPromise: true,
+      outcome: "kept",
+      violation: null,
+    });
+  });
+
   it("repeat the same events for the same seed", () => {
     const [first, second]: [string[], string[]] = [[], []];
     simulateDeploy(3, { log: (line) => first.push(line) });
