@@ -9,8 +9,23 @@ import { managedSeedsFrom } from "./swarm.ts";
 
 /** A rolled-back node reaches the replaced process that its copy names, instead of the voter. */
 const replacedVoterSeed = 1_200_001_795;
+/** A member restarts twice while its leader is stalled. */
+const twoRestartsSeed = 945_393_682;
 /** Clusters with fixed members, and two managed ones. Add each seed that has found a bug. */
-const fixedSeeds = [1, 2, 3, 4, 5, 6, 7, 8, replacedVoterSeed, managedSeedsFrom + 1, managedSeedsFrom + 2];
+const fixedSeeds = [
+  1,
+  2,
+  3,
+  4,
+  5,
+  6,
+  7,
+  8,
+  replacedVoterSeed,
+  twoRestartsSeed,
+  managedSeedsFrom + 1,
+  managedSeedsFrom + 2,
+];
 /** The cheapest of those seeds. The others run in the slow suite. */
 const quickSeeds = [2, 3, 4, 6, managedSeedsFrom + 2];
 

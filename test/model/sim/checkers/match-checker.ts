@@ -45,9 +45,7 @@ export class MatchChecker {
       const before = known.get(member) ?? { matchIndex: 0, start: 0 };
       const isLess = matchIndex < before.matchIndex;
       const machines = this.#machinesOf(progress);
-      const start = isLess
-        ? Math.max(...machines.map(({ peerRecords }) => peerRecords.record?.start.number ?? 0))
-        : before.start;
+      const start = isLess ? this.#startBehindReset(core, progress) : before.start;
       const hasRestarted = start > before.start;
       this.#world.check(
         !isLess || hasRestarted || machines.some((one) => one.wasRolledBack),
@@ -61,6 +59,12 @@ export class MatchChecker {
     }
     if (known.size === core.progress.length) return;
     for (const member of known.keys()) if (!core.progress.some((one) => nameOf(one) === member)) known.delete(member);
+  }
+
+  /** The member's latest start, unless the leader has only got to an earlier one, as after a stall. */
+  #startBehindReset(core: RaftState, progress: Progress): number {
+    const numbers = this.#machinesOf(progress).map(({ peerRecords }) => peerRecords.record?.start.number ?? 0);
+    return Math.min(Math.max(...numbers), core.rollback.peerRecords.get(progress.id)?.start?.number ?? Infinity);
   }
 
   /** Excludes machines that the member has replaced under the same id, because each counts its own starts. */
