@@ -114,10 +114,16 @@ export class ContinuousChecker {
     if (lost !== undefined) this.#ledger.fail("pruning loses nothing", `no backup has ${lost} of ${name}`);
   }
 
-  /** Whether a line names a file that has this write. True if no change file has ever had it. */
+  /**
+   * Whether a line names a file that has this write. True if no change file has ever had it, or if those files were
+   * pruned for a backup that the operator has since moved away.
+   */
   isNamed(write: string): boolean {
     const store = this.#store;
-    const holders = store.arrivedChanges.filter(({ writes }) => writes.has(write));
+    const isMovedAway = store.arrived.some(({ name, writes }) => this.#ledger.movedAway.has(name) && writes.has(write));
+    const holders = store.arrivedChanges.filter(
+      ({ name, writes }) => writes.has(write) && (!isMovedAway || store.files.has(name)),
+    );
     if (holders.length === 0) return true;
     const warnings = [...this.#ledger.warnings].join("\n");
     return [...store.backups, ...holders].some(({ name, writes }) => writes.has(write) && warnings.includes(name));

@@ -43,8 +43,10 @@ export function checkEnd(ledger: Ledger, store: Store, { nowMs, backups, plan }:
   }
   // Without `grace`, a node cannot know that its wait for open requests outlasts the period.
   const requestsMs = plan.hasOpenRequest && !backups.plan.hasGrace ? openRequestMs : 0;
+  // With `grace`, a fault may outlast the retries. The time until a late kill is then of no use.
+  const usableMs = (backups.plan.hasGrace && faultMs > 0 ? Math.min(nowMs, periodEndMs) : nowMs) - stopAtMs;
   // A voter that has had a leader for all this time has waited for a successor.
-  const hasWaited = nowMs - stopAtMs >= neededMs + requestsMs + store.plan.uploadMs && voter.leaderlessAtMs < stopAtMs;
+  const hasWaited = usableMs >= neededMs + requestsMs + store.plan.uploadMs && voter.leaderlessAtMs < stopAtMs;
   const last = ledger.clusters
     .get(voter.clusterId)
     ?.acknowledged.findLast((write) => isBefore(ledger, write, stopAtMs));

@@ -49,6 +49,18 @@ describe("simulated fleets on one destination", function () {
     expect([violation, counts.boundedLosses > 0]).to.eql([null, true]);
   });
 
+  it("report the loss if the only backup with the writes of pruned change files is damaged", () => {
+    const { violation, counts } = simulateFleets(945_393_828, { continuous: true });
+    expect([violation, counts.removals > 0, counts.lost > 0]).to.eql([null, true, true]);
+  });
+
+  it("serve again if the store hangs for the whole grace period, and the kill is late", () => {
+    const lines: string[] = [];
+    const { violation, plan } = simulateFleets(945_393_870, { continuous: true, log: (line) => lines.push(line) });
+    expect([violation, plan.lateKillMs]).to.eql([null, 290_000]);
+    expect(lines.some((line) => line.includes("ends its final backup: failed"))).to.equal(true);
+  });
+
   it("keep every owed write with continuous backup, through rollbacks, kills and damage", () => {
     const stories = ["briefRollback", "killAll", "damagedChanges"] as const;
     const results = [1, 2, 3, 4].map((seed) =>
