@@ -61,6 +61,7 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
         reader.onConnection?.(true);
         for await (const event of eventsOf(stream, silenceMs, clock)) {
           if (signal.aborted) return;
+          if (!wasServed) bufferCheck.onFirstEvent();
           failures = 0;
           wasServed = true;
           const pause = reader.onEvent(event, stream);

@@ -45,6 +45,21 @@ describe("the client's waits", () => {
     for (const failure of await stage.finish(Promise.all(calls))) expect(failure).to.include({ code: "UNREACHABLE" });
   });
 
+  it("are not blamed on a buffering proxy if another watch of the client has started", async () => {
+    const watcher = stage.processes.add();
+    await using served = watcher.client.watch({ key: "a" });
+    await stage.finish(served.started);
+    const forward = watcher.request.bind(watcher);
+    // A busy node serves its open connections long before it accepts new ones.
+    watcher.request = (sent) =>
+      sent.isStream === true
+        ? new Promise((_, reject) => sent.cancellation.onEnd(() => reject(new TransportError("cancelled", true))))
+        : forward(sent);
+    await using _silent = watcher.client.watch({ key: "b" });
+    expect(await warningsDuring(() => stage.advance(30_000))).to.deep.equal([]);
+    expect(watcher.requests.filter((request) => request.includes("probe"))).to.deep.equal([]);
+  });
+
   it("are blamed on a buffering proxy only if a watch is silent while reads work", async () => {
     const watcher = stage.processes.add();
     const forward = watcher.request.bind(watcher);
