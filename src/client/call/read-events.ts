@@ -70,6 +70,7 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
         }
       } finally {
         stream.close();
+        bufferCheck.onClose();
         if (isOpen) reader.onConnection?.(false);
       }
     } catch (cause) {

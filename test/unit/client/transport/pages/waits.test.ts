@@ -45,9 +45,9 @@ describe("the client's waits", () => {
     for (const failure of await stage.finish(Promise.all(calls))) expect(failure).to.include({ code: "UNREACHABLE" });
   });
 
-  it("are not blamed on a buffering proxy if another watch of the client has started", async () => {
+  it("are not blamed on a buffering proxy while another watch of the client works", async () => {
     const watcher = stage.processes.add();
-    await using served = watcher.client.watch({ key: "a" });
+    const served = watcher.client.watch({ key: "a" });
     await stage.finish(served.started);
     const forward = watcher.request.bind(watcher);
     // A busy node serves its open connections long before it accepts new ones.
@@ -57,7 +57,12 @@ describe("the client's waits", () => {
         : forward(sent);
     await using _silent = watcher.client.watch({ key: "b" });
     expect(await warningsDuring(() => stage.advance(30_000))).to.deep.equal([]);
-    expect(watcher.requests.filter((request) => request.includes("probe"))).to.deep.equal([]);
+    const hasProbed = (): boolean => watcher.requests.some((request) => request.includes("probe"));
+    expect(hasProbed()).to.equal(false);
+    await served[Symbol.asyncDispose]();
+    // Stops before the second timeout, whose warning a process prints only once.
+    for (let step = 0; step < 100 && !hasProbed(); step++) await stage.advance(100);
+    expect(hasProbed()).to.equal(true);
   });
 
   it("are blamed on a buffering proxy only if a watch is silent while reads work", async () => {
