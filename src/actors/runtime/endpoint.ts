@@ -11,6 +11,8 @@ type Listener = (event: { readonly data: unknown }) => void;
 
 /** For a port that has one `wrap` or `expose`, and no other listener. Nothing is transferred. */
 export function endpointOf(port: MessagePort): Endpoint {
+  // Comlink retains the port while a proxy lives. Its listener retains unanswered calls, which retain the proxy.
+  port.once("close", () => port.removeAllListeners("message"));
   return {
     postMessage: (message: unknown) => port.postMessage(message),
     addEventListener: (type, listener: unknown) => port.on(type, (data: unknown) => (listener as Listener)({ data })),

@@ -2,6 +2,8 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type ActorName, actorNames } from "../../../../src/actors/runtime/context.ts";
 import { ActorEndedError, Threads } from "../../../../src/actors/runtime/threads.ts";
+import { collectGarbage } from "../../../support/garbage.ts";
+import { until } from "../../../support/until.ts";
 
 const entry = new URL("./support/echo-worker.js", import.meta.url);
 
@@ -29,6 +31,31 @@ describe("the actor threads of a node", () => {
     expect([...received].sort()).to.deep.equal([...actorNames].sort());
     await threads.stop(["ingress", "raft", "store", "log"], 1_000);
   });
+
+  for (const [when, end] of [
+    ["an orderly stop", (threads: Threads) => threads.stop(actorNames, 1_000)],
+    [
+      "an end during a call",
+      async (threads: Threads) => {
+        const call = threads.stall("store", 200).catch(() => undefined);
+        await Promise.all([threads.terminate(), call]);
+      },
+    ],
+  ] as const) {
+    it(`are not retained after ${when}`, async () => {
+      const run = async (): Promise<WeakRef<Threads>> => {
+        const threads = threadsWith({});
+        await threads.started();
+        await end(threads);
+        return new WeakRef(threads);
+      };
+      const ended = await run();
+      await until("the threads are collected", async () => {
+        await collectGarbage();
+        return ended.deref() === undefined ? true : undefined;
+      });
+    });
+  }
 
   it("report which actor could not start, and why", async () => {
     const threads = threadsWith({ store: "start" });
