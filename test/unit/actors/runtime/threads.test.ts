@@ -37,7 +37,8 @@ describe("the actor threads of a node", () => {
     [
       "an end during a call",
       async (threads: Threads) => {
-        const call = threads.stall("store", 200).catch(() => undefined);
+        await threads.stall("store", 2_000);
+        const call = threads.stall("store", 0).catch(() => undefined);
         await Promise.all([threads.terminate(), call]);
       },
     ],
