@@ -53,9 +53,15 @@ export async function awaitTask<Value>(task: ThreadTask, signal?: AbortSignal): 
   let unsubscribe = (): void => undefined;
   const result = await new Promise<TaskResult<Value>>((resolve) => {
     unsubscribe = onAbort(signal, () => resolve({ kind: "failed", reason: "it was cancelled" }));
-    worker.on("error", (cause) => resolve(ended(messageOf(cause))));
-    port.on("message", (message: TaskMessage<Value>) => {
+    const receive = (message: TaskMessage<Value>): void => {
       if (message.kind === "done" || message.kind === "failed") resolve(message);
+    };
+    port.on("message", receive);
+    worker.on("error", (cause) => resolve(ended(messageOf(cause))));
+    worker.on("exit", (code) => {
+      // This event can overtake the thread's last messages.
+      for (const message of queuedMessages<Value>(port)) receive(message);
+      resolve(ended(`its thread exited with code ${code}`));
     });
   });
   unsubscribe();
@@ -77,14 +83,18 @@ export function pollTask<Value>(
   worker.on("error", () => undefined).unref();
   let deadlineMs = performance.now() + startMsMax;
   return () => {
-    for (let next = receiveMessageOnPort(port); next !== undefined; next = receiveMessageOnPort(port)) {
-      const message = next.message as TaskMessage<Value>;
+    for (const message of queuedMessages<Value>(port)) {
       if (message.kind === "done" || message.kind === "failed") return message;
       if (message.kind === "log") log(message.line);
       deadlineMs = performance.now() + silenceMsMax;
     }
     return performance.now() < deadlineMs ? null : ended("its thread does not respond");
   };
+}
+
+function* queuedMessages<Value>(port: MessagePort): Generator<TaskMessage<Value>> {
+  for (let next = receiveMessageOnPort(port); next !== undefined; next = receiveMessageOnPort(port))
+    yield next.message as TaskMessage<Value>;
 }
 
 function ended(reason: string): TaskResult<never> {

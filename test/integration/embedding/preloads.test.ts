@@ -107,6 +107,18 @@ describe("a preload that ends every thread", () => {
     });
   }
 
+  for (const [name, cause] of Object.entries({ throws: "no agent", exits: "its thread exited with code 3" })) {
+    it(`is named if it ${name} while auto restores a backup`, async () => {
+      const start = (data: string): string =>
+        `auto({ name: "app", data: "${data}", backups: { directory: "${name}-backups", restore: true }, log: () => {} })`;
+      await run(`const app = await ${start(`${name}-old`)}; await app.client.put("a", "1"); await app.close();`, []);
+      const program = `await ${start(`${name}-new`)}.catch((error) => console.log(error.message));`;
+      const { code, output } = await run(program, ["-r", join(directory, `${name}.cjs`)]);
+      expect(code, output).to.equal(0);
+      expect(output).to.contain(cause).and.contain("BALSA_PRELOADS=false");
+    });
+  }
+
   it("does not hide an invalid BALSA_PRELOADS", async () => {
     const { output } = await run("await startNode();", [], { BALSA_PRELOADS: "never" });
     expect(output).to.contain('BALSA_PRELOADS is "never", and has to be true or false');

@@ -1,0 +1,34 @@
+import { existsSync, readdirSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { awaitTask } from "../../../src/auto/offline/task-thread.ts";
+import { skip } from "../../support/host/platform.ts";
+
+const threads = "/proc/self/task";
+
+describe("a task on a thread of its own", () => {
+  let root: string;
+
+  beforeEach(async () => {
+    root = await mkdtemp(join(tmpdir(), "balsa-task-"));
+  });
+
+  afterEach(async () => {
+    await rm(root, { recursive: true, force: true });
+  });
+
+  it("has its own result if the thread ends while the main thread is blocked", async function () {
+    if (!existsSync(threads)) skip(this, `there is no ${threads}`);
+    const earlier = new Set(readdirSync(threads));
+    const result = awaitTask({ thread: "offline", plan: { kind: "readLogEnd", root } });
+    const started = readdirSync(threads).findLast((id) => !earlier.has(id));
+    const isRunning = (): boolean => existsSync(`${threads}/${started}`);
+    const deadlineMs = performance.now() + 30_000;
+    while (isRunning() && performance.now() < deadlineMs);
+    expect(isRunning()).to.equal(false);
+    expect(await result).to.deep.equal({ kind: "failed", reason: `${root} is empty` });
+  });
+});
