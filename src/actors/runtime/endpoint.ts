@@ -11,11 +11,21 @@ type Listener = (event: { readonly data: unknown }) => void;
 
 /** For a port that has one `wrap` or `expose`, and no other listener. Nothing is transferred. */
 export function endpointOf(port: MessagePort): Endpoint {
+  let listener: Listener | undefined;
+  const receive = (data: unknown): void => listener?.({ data });
+  const removeListener = (): void => {
+    listener = undefined;
+    // Deno's ports lack `removeAllListeners`.
+    port.off("message", receive);
+  };
   // Comlink retains the port while a proxy lives. Its listener retains unanswered calls, which retain the proxy.
-  port.once("close", () => port.removeAllListeners("message"));
+  port.once("close", removeListener);
   return {
     postMessage: (message: unknown) => port.postMessage(message),
-    addEventListener: (type, listener: unknown) => port.on(type, (data: unknown) => (listener as Listener)({ data })),
-    removeEventListener: (type) => port.removeAllListeners(type),
+    addEventListener: (_type, added: unknown) => {
+      listener = added as Listener;
+      port.on("message", receive);
+    },
+    removeEventListener: removeListener,
   };
 }

@@ -55,7 +55,7 @@ describe("Bun and Deno", () => {
     ["bun", "--no-install"],
     ["deno", "run", "--allow-all"],
   ] as const) {
-    it(`${program} runs three nodes, which apply a request once, survive the crash of their leader, and replay changes`, async function () {
+    it(`${program} runs three nodes, which apply a request once, survive the crash of their leader and replay changes, and restores a backup`, async function () {
       this.timeout(180_000);
       const env = { ...process.env, DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
       const missing = await run(program, ["--version"], { env }).catch((cause: unknown) => cause);
@@ -64,7 +64,8 @@ describe("Bun and Deno", () => {
         this.skip();
       }
       const path = fileURLToPath(new URL("../../support/cluster/failover-program.js", import.meta.url));
-      expect((await run(program, [...args, path], { env, timeoutMs: 170_000 })).stdout).to.equal("hello\n1\nput\n");
+      const { stdout } = await run(program, [...args, path], { env, timeoutMs: 170_000 });
+      expect(stdout).to.equal("hello\n1\nput\nstart 1\nstart 2\n");
     });
   }
 

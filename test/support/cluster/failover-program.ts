@@ -1,10 +1,13 @@
 /**
  * @module
  * A program for other runtimes: three nodes store a value, count one request, lose their leader, and print the value,
- * the count, and the first change of a watch that starts in the past.
+ * the count, and the first change of a watch that starts in the past. Then `auto` restores a backup.
  */
 
-import { startCluster } from "../../../src/index.ts";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { auto, startCluster } from "../../../src/index.ts";
 
 const callOptions = { timeoutMs: 60_000 };
 const cluster = await startCluster({ nodes: 3 });
@@ -19,4 +22,17 @@ try {
   process.stdout.write(`${(await changes.next()).value?.kind}\n`);
 } finally {
   await cluster.close();
+}
+
+const root = await mkdtemp(join(tmpdir(), "balsa-runtime-"));
+try {
+  const backups = { directory: join(root, "backups"), restore: true };
+  for (const data of ["first", "second"]) {
+    const instance = await auto({ name: "app", data: join(root, data), backups, log: () => {} });
+    const starts = await instance.client.increment("starts");
+    await instance.close();
+    process.stdout.write(`start ${starts}\n`);
+  }
+} finally {
+  await rm(root, { recursive: true, force: true });
 }
