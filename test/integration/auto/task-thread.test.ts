@@ -25,6 +25,7 @@ describe("a task on a thread of its own", () => {
     const earlier = new Set(readdirSync(threads));
     const result = awaitTask({ thread: "offline", plan: { kind: "readLogEnd", root } });
     const started = readdirSync(threads).findLast((id) => !earlier.has(id));
+    expect(started).to.be.a("string");
     const isRunning = (): boolean => existsSync(`${threads}/${started}`);
     const deadlineMs = performance.now() + 30_000;
     while (isRunning() && performance.now() < deadlineMs);

@@ -111,13 +111,23 @@ describe("a preload that ends every thread", () => {
     it(`is named if it ${name} while auto restores a backup`, async () => {
       const start = (data: string): string =>
         `auto({ name: "app", data: "${data}", backups: { directory: "${name}-backups", restore: true }, log: () => {} })`;
-      await run(`const app = await ${start(`${name}-old`)}; await app.client.put("a", "1"); await app.close();`, []);
+      const save = `const app = await ${start(`${name}-old`)}; await app.client.put("a", "1"); await app.close();`;
+      expect(await run(save, [])).to.deep.equal({ code: 0, output: "" });
       const program = `await ${start(`${name}-new`)}.catch((error) => console.log(error.message));`;
       const { code, output } = await run(program, ["-r", join(directory, `${name}.cjs`)]);
       expect(code, output).to.equal(0);
-      expect(output).to.contain(cause).and.contain("BALSA_PRELOADS=false");
+      expect(output).to.contain(cause).and.contain("BALSA_PRELOADS=false").and.not.contain("actor");
     });
   }
+
+  it("ends the owner of a node's pool if it exits on the job threads", async () => {
+    const program = `
+      const { PoolJobs } = await import("${new URL("storage/snapshot/jobs.js", library).href}");
+      await new PoolJobs("${new URL("../threads/job.cjs", library).href}").inspectTable("missing");`;
+    const { code, output } = await run(program, ["-r", join(directory, "exits.cjs")]);
+    expect(output).to.contain("a job thread failed: it exited");
+    expect(code).to.equal(1);
+  });
 
   it("does not hide an invalid BALSA_PRELOADS", async () => {
     const { output } = await run("await startNode();", [], { BALSA_PRELOADS: "never" });

@@ -24,6 +24,18 @@ describe("the jobs for a snapshot file", () => {
   });
 });
 
+describe("a pool whose threads exit after their start", () => {
+  cleansUp();
+
+  it("rejects the jobs that still wait", async () => {
+    const entry = new URL("exiting-job.js", import.meta.url).href;
+    const jobs = new PoolJobs(entry, { options: {}, explain: (message) => message });
+    cleanUp(() => jobs.close());
+    const failures = await Promise.all(Array.from({ length: 8 }, () => jobs.inspectTable("table").catch(String)));
+    for (const failure of failures) expect(failure).to.match(/^Error: .*exited/);
+  });
+});
+
 for (const [name, open] of [
   ["in the pool", () => new PoolJobs(new URL("../../../../threads/job.cjs", import.meta.url).href)],
   ["on the calling thread", () => inlineJobs],
