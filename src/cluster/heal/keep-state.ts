@@ -17,7 +17,7 @@ import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts"
 import { damagedGenerationPath } from "../../storage/state/generation.ts";
 import { listsOwner } from "../../storage/state/ownership.ts";
 import { createLogAfter } from "../offline/inline-log.ts";
-import { withInlineStore } from "../offline/inline-store.ts";
+import { type InlineStore, withInlineStore } from "../offline/inline-store.ts";
 import { openJobPool } from "../offline/job-pool.ts";
 import { updateHealingRecord } from "./record.ts";
 import { putLogAside } from "./set-aside.ts";
@@ -57,11 +57,12 @@ async function snapshotOfState(
 ): Promise<SnapshotMetadata | null> {
   const jobs = openJobPool(preloads);
   try {
-    const opened = await withInlineStore(directory, identity, async (store) => {
+    const takeSnapshot = async (store: InlineStore): Promise<InlineStore["opened"]> => {
       // Does nothing if that snapshot already exists.
       await store.request("snapshotTaken", [{ kind: "takeSnapshot" }]);
       return store.opened;
-    });
+    };
+    const opened = await withInlineStore(directory, identity, takeSnapshot, openJobPool(preloads));
     const { configuration, appliedIndex } = opened;
     if ((configuration.level ?? 1) < clusterVersionMin || configuration.voters.every((id) => id === identity.nodeId))
       return null;

@@ -8,7 +8,10 @@ import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { switchIn } from "../options/variables.ts";
 import { threadEntry } from "../package-files.ts";
 
-export function openJobPool(preloads: boolean | undefined = switchIn(process.env, "BALSA_PRELOADS")): PoolJobs {
+export function openJobPool(
+  preloads: boolean | undefined = switchIn(process.env, "BALSA_PRELOADS"),
+  Jobs: typeof PoolJobs = PoolJobs,
+): PoolJobs {
   const options = threadOptions(preloads ?? true);
-  return new PoolJobs(threadEntry("job").href, { options, explain: (message) => withPreloads(message, options) });
+  return new Jobs(threadEntry("job").href, { options, explain: (message) => withPreloads(message, options) });
 }

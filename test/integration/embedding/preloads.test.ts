@@ -96,6 +96,31 @@ describe("a preload that ends every thread", () => {
     expect(await run(program, ["-r", join(directory, "throws.cjs")])).to.deep.equal({ code: 0, output: "kept\n" });
   });
 
+  it("neither ends the app nor is loaded with preloads: false while a node with a large state heals", async () => {
+    const program = `
+      import { randomBytes } from "node:crypto";
+      import { rmSync } from "node:fs";
+      const first = await startNode({ preloads: false });
+      await first.ready();
+      const options = { id: "n2", data: "large", preloads: false };
+      const second = await startNode({ ...options, begin: { kind: "join", url: first.httpUrl } });
+      await second.ready();
+      for (let batch = 0; batch < 200; batch++)
+        await Promise.all(Array.from({ length: 100 }, (_, i) => second.client.put(batch + "/" + i, randomBytes(1000))));
+      await second.close();
+      rmSync("large/log", { recursive: true });
+      await startNode({ ...options, preloads: true }).catch((error) => console.log(error.message));
+      const log = ({ message }) => message.includes("keeps its state") && console.log("kept");
+      await startNode({ ...options, log });
+      process.exit(0);`;
+    // Only on job threads, because the node's own threads must start to find the loss.
+    const preload = 'const t = require("node:worker_threads"); if (!t.isMainThread && !t.workerData) process.exit(3);';
+    await writeFile(join(directory, "jobs.cjs"), preload);
+    const { code, output } = await run(program, ["-r", join(directory, "jobs.cjs")]);
+    expect(code, output).to.equal(0);
+    expect(output, output).to.match(/a job thread failed: it exited.*BALSA_PRELOADS=false.*\nkept\n$/);
+  });
+
   for (const [name, cause] of Object.entries({ throws: "no agent", exits: "it exited" })) {
     it(`is named if it ${name} on a job thread outside a node, and leaves the process alive`, async () => {
       const program = `
