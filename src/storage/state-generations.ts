@@ -13,7 +13,7 @@ import { isError, messageOf } from "../base/errors/caught.ts";
 import { metaKey } from "../kv/rows/keys.ts";
 import { decodeMeta, type StateMeta } from "../kv/rows/meta.ts";
 import { RecordFormatError } from "../kv/rows/record.ts";
-import type { RowReader } from "../kv/rows/row.ts";
+import type { RowChange, RowReader } from "../kv/rows/row.ts";
 import { findMismatch, type LogExtent } from "../raft/log/log-extent.ts";
 import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../raft/types.ts";
 import type { NodeIdentity } from "./directory/data-directory.ts";
@@ -37,6 +37,7 @@ import { isSameSnapshot, listsOwner, readClusterId, writeClusterId } from "./sta
 import { RedoFile } from "./state/redo-file.ts";
 import { localValueCells, type ValueCells } from "./state/values/pins.ts";
 import { ValueStorage } from "./state/values/value-storage.ts";
+import { inspectRecords, RecordSum } from "./state/verify/record-sum.ts";
 import { type InspectedTables, inspectTables } from "./state/verify/tables.ts";
 import { verifyAndRedo, verifyState } from "./state/verify/verify.ts";
 
@@ -52,6 +53,18 @@ export interface OpenedGeneration {
   readonly path: string;
   readonly storage: ValueStorage;
   readonly meta: StateMeta;
+  /**
+   * Why its records fail their check. `open` and `buildFrom` return such a state only if a rebuild cannot help: its
+   * snapshot has the damage too, or there is no log. It is then used as it is.
+   */
+  readonly recordDamage?: string | undefined;
+}
+
+export interface StateDirectory {
+  readonly directory: string;
+  readonly owner: NodeIdentity;
+  /** Whether to use a state without checking its records against its hash, which reads them all. */
+  readonly trustsRecords?: boolean | undefined;
 }
 
 export interface OpenedState extends OpenedGeneration {
@@ -65,6 +78,7 @@ export interface OpenedState extends OpenedGeneration {
 export type ReadLog = () => Promise<LogExtent | null>;
 
 interface Invalid {
+  readonly path: string;
   readonly reason: string;
   readonly damagedAt?: EntryId | undefined;
 }
@@ -76,16 +90,18 @@ export class StateGenerations {
   readonly #jobs: SnapshotJobs;
   readonly #owner: NodeIdentity;
   readonly #cells: ValueCells;
+  readonly #trustsRecords: boolean;
 
   /** `cells` are needed if another thread reads the state. */
   constructor(
-    { directory, owner }: { readonly directory: string; readonly owner: NodeIdentity },
+    { directory, owner, trustsRecords = false }: StateDirectory,
     snapshots: SnapshotDirectory,
     handles: LevelHandles,
     jobs: SnapshotJobs,
     cells: ValueCells = localValueCells(),
   ) {
     this.#cells = cells;
+    this.#trustsRecords = trustsRecords;
     this.#owner = owner;
     this.#directory = directory;
     this.#snapshots = snapshots;
@@ -111,13 +127,14 @@ export class StateGenerations {
       if (oldest !== undefined) return await this.#rebuild(await readLog(), generationPath(this.#directory, oldest));
       return await this.#rebuild(snapshotIndex === 0 ? null : await readLog());
     }
-    if ("reason" in found) {
-      const { reason, damagedAt } = found;
+    if ("reason" in found) return await this.#replace(found, await readLog());
+    if (found.recordDamage !== undefined) {
       const log = await readLog();
-      if (log !== null && damagedAt !== undefined) requireAppliedFrom(log, damagedAt);
-      const rebuilt = await this.#rebuild(log, found.path);
-      const warning = `the state in ${found.path} is rebuilt from snapshot and log: ${reason}`;
-      return { ...rebuilt, warnings: [warning, ...rebuilt.warnings], damagedAt };
+      // Without a log, a rebuild would lose the writes after the snapshot.
+      if (log === null) return { ...found, warnings: [] };
+      await this.close(found);
+      const damagedAt = { index: found.meta.appliedIndex, term: found.meta.appliedTerm };
+      return await this.#replace({ path: found.path, reason: found.recordDamage, damagedAt }, log);
     }
     const log = found.meta.appliedIndex < snapshotIndex ? await readLog() : null;
     if (log === null || found.meta.appliedIndex >= log.logStart.index) return { ...found, warnings: [] };
@@ -167,6 +184,13 @@ export class StateGenerations {
     await this.#handles.release(opened.path);
   }
 
+  async #replace({ path, reason, damagedAt }: Invalid, log: LogExtent | null): Promise<OpenedState> {
+    if (log !== null && damagedAt !== undefined) requireAppliedFrom(log, damagedAt);
+    const rebuilt = await this.#rebuild(log, path);
+    const warning = `the state in ${path} is rebuilt from snapshot and log: ${reason}`;
+    return { ...rebuilt, warnings: [warning, ...rebuilt.warnings], damagedAt };
+  }
+
   /**
    * With a log, all generations are removed first, so the disk needs space for only one. Without a log, the `damaged`
    * directory may be the last copy of its writes, and is set aside.
@@ -196,9 +220,13 @@ export class StateGenerations {
   ): Promise<OpenedGeneration> {
     await this.#handles.acquire(path);
     const storage = await ValueStorage.open(await LevelStateStorage.open(path), path, this.#cells);
+    const sum = this.#trustsRecords ? undefined : new RecordSum();
+    const write = (rows: readonly RowChange[]): Promise<void> => {
+      sum?.add(rows);
+      return storage.writeSynced(rows);
+    };
     try {
-      if (snapshot !== null)
-        await restoreSnapshot(this.#snapshots.pathOf(snapshot), (rows) => storage.writeSynced(rows), this.#jobs);
+      if (snapshot !== null) await restoreSnapshot(this.#snapshots.pathOf(snapshot), write, this.#jobs);
     } catch (error) {
       await this.#closeHandles(path, storage);
       throw error;
@@ -208,10 +236,11 @@ export class StateGenerations {
     const verification = await verifyState(storage);
     if (verification.kind === "damaged")
       throw new DamageError(`the state that was just made in ${path} does not verify: ${verification.reason}`);
-    return { generation, path, storage, meta: verification.meta };
+    const { meta } = verification;
+    return { generation, path, storage, meta, recordDamage: sum?.damageOf(meta) ?? undefined };
   }
 
-  async #openExisting(generation: number): Promise<OpenedGeneration | (Invalid & { readonly path: string })> {
+  async #openExisting(generation: number): Promise<OpenedGeneration | Invalid> {
     const directory = generationPath(this.#directory, generation);
     await makeDirectoryDurably(directory);
     const clusterId = await readClusterId(directory);
@@ -236,7 +265,7 @@ export class StateGenerations {
     path: string,
     namesCluster: boolean,
     tables: InspectedTables,
-  ): Promise<Pick<OpenedGeneration, "storage" | "meta"> | Invalid> {
+  ): Promise<Omit<OpenedGeneration, "generation" | "path"> | Omit<Invalid, "path">> {
     let level: LevelStateStorage | null = null;
     let storage: ValueStorage | null = null;
     let reason: string;
@@ -249,8 +278,11 @@ export class StateGenerations {
       storage = await ValueStorage.open(level, path, this.#cells);
       const redo = new RedoFile(path);
       const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
-      if (verification.kind === "prefix" && (namesCluster || (await this.#adopt(path, storage))))
-        return { storage, meta: verification.meta };
+      if (verification.kind === "prefix" && (namesCluster || (await this.#adopt(path, storage)))) {
+        const { meta } = verification;
+        const damage = this.#trustsRecords ? null : await inspectRecords(storage, meta);
+        return { storage, meta, recordDamage: damage ?? undefined };
+      }
       reason =
         verification.kind === "prefix"
           ? "it may be another cluster's, since it does not list this node"

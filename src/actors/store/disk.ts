@@ -6,6 +6,7 @@
 import { crc32 } from "node:zlib";
 import { DamageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { seeSymptom } from "../../base/errors/symptoms.ts";
 import { machineLimits } from "../../kv/limits.ts";
 import { metaKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
@@ -28,6 +29,7 @@ import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
 import { defaultReclaimLimits, type ReclaimLimits, SpaceReclaimer } from "../../storage/state/space-reclaimer.ts";
 import type { StateSnapshot } from "../../storage/state/state-storage.ts";
 import { collectionLimits, ValueCollector } from "../../storage/state/values/collector.ts";
+import { damagedStateError, RecordSum } from "../../storage/state/verify/record-sum.ts";
 import type { OpenedGeneration, StateGenerations } from "../../storage/state-generations.ts";
 import type { ReadSnapshotChunk, StoreSnapshotChunk } from "../protocol/raft-store.ts";
 import { monotonicMs } from "../runtime/clock.ts";
@@ -36,6 +38,7 @@ import type { Generation, StoreInput, StoreTask } from "./input.ts";
 import { runRead } from "./reads.ts";
 import { Reclaim } from "./reclaim.ts";
 import { SnapshotSpace } from "./snapshot-space.ts";
+import { TableWatch } from "./table-watch.ts";
 
 export interface StoreDiskDependencies {
   readonly owner: NodeIdentity;
@@ -49,6 +52,8 @@ export interface StoreDiskDependencies {
   isSpaceTight(): boolean;
   /** Whether something large may be stored. A "no" is delayed, so that a rejected sender does not retry immediately. */
   hasFreeSpace(): Promise<boolean>;
+  /** Tells ingress whether a state that it may be reading has `recordDamage`. */
+  readonly publishRecordDamage: (isDamaged: boolean) => void;
   /** Reports a disk failure in background work. */
   readonly fail: (cause: unknown) => void;
   readonly log: Supervisor["log"];
@@ -75,6 +80,7 @@ export class StoreDisk {
   readonly #dependencies: StoreDiskDependencies;
   readonly #outgoing: OutgoingSnapshots;
   readonly #snapshotSpace: SnapshotSpace;
+  readonly #tables: TableWatch;
   #opened: Live;
   /**
    * A generation that is built and valid on disk, but that ingress has not switched to yet. Batches are written to it.
@@ -117,6 +123,16 @@ export class StoreDisk {
     };
     this.#opened = this.#live(opened);
     this.#reclaim = this.#reclaimOf(opened);
+    this.#tables = new TableWatch({
+      liveTables: () => this.#opened.storage.level.liveTables(),
+      fail: dependencies.fail,
+      warn: (message) => dependencies.log("warn", message),
+    });
+  }
+
+  /** Starts the periodic inspections of the tables. */
+  watchTables(): void {
+    this.#tables.start();
   }
 
   current(): Generation {
@@ -196,6 +212,7 @@ export class StoreDisk {
   async close(): Promise<void> {
     this.#isStopped = true;
     await Promise.allSettled([...this.#reading, this.#storing, this.#retiring]);
+    await this.#tables.close();
     await this.#reclaim.close();
     await this.#dependencies.incoming.close();
     await this.#dependencies.jobs.close();
@@ -208,7 +225,11 @@ export class StoreDisk {
   }
 
   #live(opened: OpenedGeneration): Live {
-    const { fail } = this.#dependencies;
+    const { fail, log, publishRecordDamage } = this.#dependencies;
+    if (opened.recordDamage !== undefined) {
+      publishRecordDamage(true);
+      log("error", recordDamageError(opened.recordDamage));
+    }
     const collector = new ValueCollector(opened.storage, { limits: () => collectionLimits[this.#space()], fail });
     collector.start();
     return { ...opened, rows: new RowCache(opened.storage, fail), redo: new RedoFile(opened.path), collector };
@@ -221,8 +242,9 @@ export class StoreDisk {
 
   async #makeSnapshot(omitsCompacted: boolean): Promise<StoreInput> {
     const { snapshots, jobs, writeSessionBytes } = this.#dependencies;
-    const { storage } = this.#opened;
-    const rows = storage.snapshot();
+    const { storage, recordDamage } = this.#opened;
+    const sum = new RecordSum();
+    const rows = storage.snapshot((read) => sum.add(read));
     const measuredRows = storage.snapshot();
     let path: string | null = null;
     this.#isSnapshotAbandoned = false;
@@ -250,6 +272,11 @@ export class StoreDisk {
       if (!fits) return noSnapshot;
       const kept = await keptOf(rows);
       const bytes = await writeSnapshot(path, { metadata, meta: kept.meta }, kept.rows, jobs, isStopped);
+      const damage = sum.damageOf(meta);
+      if (damage !== null && recordDamage === undefined) throw damagedStateError(damage);
+      // The sum covers only the current records, and the file also has the history, leases and sessions.
+      await this.#tables.inspect(isStopped);
+      if (isStopped()) throw new SnapshotStoppedError();
       await snapshots.adopt(path, id);
       this.#outgoing.reset();
       return { kind: "snapshotMade", snapshot: metadata, bytes };
@@ -320,6 +347,7 @@ export class StoreDisk {
     const old = this.#opened;
     this.#opened = this.#next;
     this.#next = null;
+    this.#dependencies.publishRecordDamage(this.#opened.recordDamage !== undefined);
     await Promise.allSettled(this.#reading);
     old.redo.close();
     await old.collector.close();
@@ -342,6 +370,14 @@ export class StoreDisk {
       this.#reading.delete(reading);
     }
   }
+}
+
+function recordDamageError(damage: string): string {
+  return (
+    `the state was built from a snapshot that holds damage (${damage}), so keys may be missing or outdated. The node ` +
+    "uses it as it is. If a member does not log this error, make it the leader, and start this node on an empty " +
+    `directory. Otherwise restore a new cluster from a backup, and check its keys. ${seeSymptom.damagedSnapshot}`
+  );
 }
 
 const noSnapshot: StoreInput = { kind: "snapshotMade", snapshot: null, bytes: 0 };

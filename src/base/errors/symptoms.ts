@@ -9,5 +9,6 @@ export const seeSymptom = {
   storageFull: 'See docs/operate/symptoms.md, "STORAGE_FULL"',
   alarm: 'See docs/operate/symptoms.md, "An alarm"',
   cannotStart: 'See docs/operate/symptoms.md, "A node cannot start"',
+  damagedSnapshot: 'See docs/operate/symptoms.md, "A snapshot has damaged keys"',
   threadPool: 'See docs/operate/symptoms.md, "The thread pool is full"',
 } as const;

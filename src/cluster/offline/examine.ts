@@ -140,10 +140,12 @@ async function examineState(
     );
     const opened = await generations.open();
     for (const warning of opened.warnings) add("state", warning, true);
+    if (opened.recordDamage !== undefined) add("state", opened.recordDamage, true);
     const { revision } = opened.meta;
     const appliedIndex = Math.max(opened.meta.appliedIndex, opened.damagedAt?.index ?? 0);
     const members = Object.keys(configurationIn(opened.storage)?.members ?? {});
-    if (opened.warnings.length === 0) add("state", `entries up to ${appliedIndex} are applied, revision ${revision}`);
+    if (opened.warnings.length === 0 && opened.recordDamage === undefined)
+      add("state", `entries up to ${appliedIndex} are applied, revision ${revision}`);
     await generations.close(opened);
     if (log !== null && appliedIndex > log.lastIndex)
       add(

@@ -9,7 +9,7 @@ import type { RecoveryOrder } from "../../actors/runtime/context.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import type { ReadView } from "../../kv/state-view.ts";
-import { backupChunks } from "../../storage/backup/chunks.ts";
+import { type BackupSource, backupChunks } from "../../storage/backup/chunks.ts";
 import type { Access, Call } from "./auth/access.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { type ReadHeader, type ReadLevel, type ViewReads, yieldToOthers } from "./reads.ts";
@@ -26,7 +26,10 @@ export interface BackupOptions {
 
 /** Valid until the callback that received it settles. */
 export interface BackupReader extends ReadHeader {
-  /** The bytes of the backup file. Throws ReadViewClosedError if the state is replaced meanwhile. */
+  /**
+   * The bytes of the backup file. Throws ReadViewClosedError if the state is replaced meanwhile, and DamageError before
+   * the file's end if the state is damaged.
+   */
   readonly pieces: AsyncIterable<Buffer>;
 }
 
@@ -169,15 +172,16 @@ export class MaintenanceService {
 
   /** All keys and leases at one revision, while writes continue. */
   backup(call: Call, { level, withTokens }: BackupOptions, onBackup: (reader: BackupReader) => Promise<void>): void {
-    this.#reads.submit(call, { level, accessRequest: { kind: "admin" }, streams: this.#backups }, (view, ageMs) =>
-      onBackup({ revision: view.revision, ageMs, pieces: this.#pieces(view, withTokens) }),
-    );
+    this.#reads.submit(call, { level, accessRequest: { kind: "admin" }, streams: this.#backups }, (view, ageMs) => {
+      const checksSum = this.#dispatcher.backend.counter("recordDamage") === 0;
+      return onBackup({ revision: view.revision, ageMs, pieces: this.#pieces(view, { withTokens, checksSum }) });
+    });
   }
 
-  async *#pieces(view: ReadView, withTokens: boolean): AsyncGenerator<Buffer> {
+  async *#pieces(view: ReadView, options: Pick<BackupSource, "withTokens" | "checksSum">): AsyncGenerator<Buffer> {
     const sinceAppliedMs = this.#dispatcher.backend.sinceAppliedMs();
     const { clusterId, caFingerprint } = this.#dispatcher.options;
-    for await (const piece of backupChunks(view, { clusterId, caFingerprint, withTokens, sinceAppliedMs })) {
+    for await (const piece of backupChunks(view, { clusterId, caFingerprint, sinceAppliedMs, ...options })) {
       yield piece;
       await yieldToOthers(this.#dispatcher);
     }

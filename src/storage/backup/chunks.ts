@@ -12,6 +12,7 @@ import { metadataSpaceCodes } from "../../kv/rows/keys.ts";
 import { type LeaseId, leaseIdToWire } from "../../kv/rows/lease-id.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
 import type { Lease, ReadView } from "../../kv/state-view.ts";
+import { damagedStateError, wrongSum } from "../state/verify/record-sum.ts";
 import {
   type BackupHeader,
   type BackupKey,
@@ -38,15 +39,17 @@ export interface BackupSource extends Pick<BackupHeader, "caFingerprint"> {
   readonly revoked?: readonly string[] | undefined;
   /** The time that has passed since the view's last entry. Default: none, as on a stopped node. */
   readonly sinceAppliedMs?: number;
+  /** Whether to throw a DamageError, before the file is complete, if the keys do not add up to the state hash. */
+  readonly checksSum?: boolean;
 }
 
 /** Yields the whole file in chunks. Call it as soon as the view is open, because it reads `metadata`. */
 export function backupChunks(
   view: ReadView,
-  { clusterId, caFingerprint, withTokens, revoked = [], sinceAppliedMs = 0 }: BackupSource,
+  { clusterId, caFingerprint, withTokens, revoked = [], sinceAppliedMs = 0, checksSum = false }: BackupSource,
 ): AsyncGenerator<Buffer, void, void> {
   const metadataItems = savedMetadataOf(view, withTokens);
-  return chunksOf(view, { clusterId, caFingerprint }, metadataItems, revoked, view.time + sinceAppliedMs);
+  return chunksOf(view, { clusterId, caFingerprint, checksSum }, metadataItems, revoked, view.time + sinceAppliedMs);
 }
 
 /** A restored cluster has other members, so their URLs are left out. */
@@ -56,7 +59,7 @@ export function savedMetadataOf(view: ReadView, withTokens: boolean): ReturnType
 
 async function* chunksOf(
   view: ReadView,
-  source: Pick<BackupHeader, "clusterId" | "caFingerprint">,
+  { checksSum, ...source }: Pick<BackupSource, "clusterId" | "caFingerprint" | "checksSum">,
   metadataItems: ReturnType<ReadView["metadata"]>,
   revoked: readonly string[],
   clusterTime: number,
@@ -81,6 +84,7 @@ async function* chunksOf(
   } finally {
     await cursor.close();
   }
+  if (checksSum && cursor.hashSum !== view.stateHash) throw damagedStateError(wrongSum);
   for await (const leases of leaseBlocks(view))
     yield encoder.leases(keepsTtls === true ? leases.map((lease) => withRemainingTime(lease, clusterTime)) : leases);
   for (let at = 0; at < metadataItems.length; at += metadataItemsPerBlock)

@@ -50,6 +50,7 @@ export async function openStateDatabase(path: string): Promise<StateDatabase> {
 interface NativeDatabase {
   approximateSize(from: Buffer, to: Buffer): Promise<number>;
   compactRange(from: Buffer, to: Buffer): Promise<void>;
+  getProperty(name: string): string;
 }
 
 export class LevelStateStorage implements StateStorage, ReclaimableRows {
@@ -168,6 +169,14 @@ export class LevelStateStorage implements StateStorage, ReclaimableRows {
     const sizes = await Promise.all(names.filter((name) => name.endsWith(".ldb")).map(sizeOf));
     const usedBytes = await this.diskBytes(Uint8Array.of(0), Uint8Array.of(0xff));
     return Math.max(0, sizes.reduce((sum, size) => sum + size, 0) - usedBytes);
+  }
+
+  /** The paths of the tables that LevelDB reads now. Each is complete, and never changes. */
+  liveTables(): readonly string[] {
+    // `Version::DebugString` has a line " number:size[first key .. last key]" for each, and escapes the keys.
+    const text = (this.#database as unknown as NativeDatabase).getProperty("leveldb.sstables");
+    const numbers = Array.from(text.matchAll(/^ (\d+):\d+\[/gm), ([, number = ""]) => number);
+    return numbers.map((number) => join(this.#database.location, `${number.padStart(6, "0")}.ldb`));
   }
 
   async reclaim(from: Uint8Array, to: Uint8Array): Promise<void> {

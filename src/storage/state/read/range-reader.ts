@@ -7,8 +7,9 @@
 import { crc32 } from "node:zlib";
 import { itemOf } from "../../../kv/machine/transaction-run.ts";
 import { currentScan, keyOfCurrent } from "../../../kv/rows/keys.ts";
+import { exchangeHash } from "../../../kv/rows/meta.ts";
 import { type CurrentRecord, decodeRecord, type KeyItem } from "../../../kv/rows/record.ts";
-import type { RangeCursor, RangeQuery, RangeStep, StepBounds } from "../../../kv/state-view.ts";
+import type { RangeQuery, RangeStep, RecordCursor, StepBounds } from "../../../kv/state-view.ts";
 import { isEmptyRange } from "../../../kv/transaction.ts";
 import type { Row, RowCursor } from "../state-storage.ts";
 import { verified, verifiedSync } from "../verify/verified.ts";
@@ -20,7 +21,8 @@ import { PastSearch } from "./past-search.ts";
 const searchStepsMax = 64;
 const rowsPerRead = 256;
 
-export class RangeReader implements RangeCursor {
+export class RangeReader implements RecordCursor {
+  hashSum = 0;
   readonly #query: RangeQuery;
   readonly #history: HistoryReader;
   readonly #rows: RowCursor | null;
@@ -69,7 +71,9 @@ export class RangeReader implements RangeCursor {
   }
 
   #addItem(items: KeyItem[], key: Uint8Array, record: CurrentRecord | null): void {
-    if (record?.kind === "value") items.push(itemOf(key, record, this.#query.values));
+    if (record?.kind !== "value") return;
+    items.push(itemOf(key, record, this.#query.values));
+    this.hashSum = exchangeHash(this.hashSum, 0, record.hash);
   }
 
   async close(): Promise<void> {

@@ -1,0 +1,68 @@
+/**
+ * @module
+ * Checks that the current records verify, and add up to the state hash (docs/architecture/storage.md, "Damage").
+ *
+ * A record's own checksum cannot show that LevelDB hides the row, or returns an older one. The sum does, also after a merge
+ * has given the damaged table new checksums.
+ */
+
+import { crc32 } from "node:zlib";
+import { DamageError } from "../../../base/errors/balsa-error.ts";
+import { keyOfCurrent, rangeOf, rowPrefixes, successorOf } from "../../../kv/rows/keys.ts";
+import { exchangeHash, type StateMeta } from "../../../kv/rows/meta.ts";
+import { hashOfRow, isDeletedRow, RecordFormatError, verifyRecord } from "../../../kv/rows/record.ts";
+import type { Gap, RowChange } from "../../../kv/rows/row.ts";
+import type { StateStorage } from "../state-storage.ts";
+
+type Hashed = Pick<StateMeta, "stateHash">;
+
+const readLimits = { rowsMax: 4000, bytesMax: 256 * 1024 };
+
+export const wrongSum = "its keys do not add up to its state hash";
+
+export class RecordSum {
+  #sum = 0;
+  #damage: string | null = null;
+
+  /** Takes rows of any kind, and ignores all but the current ones. */
+  add(rows: Iterable<RowChange & { readonly gaps?: readonly Gap[] }>): void {
+    try {
+      for (const { key, value, gaps } of rows) {
+        if (key[0] !== rowPrefixes.current || value === null) continue;
+        verifyRecord(keyOfCurrent(key), value, crc32, gaps);
+        if (!isDeletedRow(value)) this.#sum = exchangeHash(this.#sum, 0, hashOfRow(value));
+      }
+    } catch (error) {
+      if (!(error instanceof RecordFormatError)) throw error;
+      this.#damage ??= error.message;
+    }
+  }
+
+  /** Whether a record has failed to verify. */
+  get hasFailed(): boolean {
+    return this.#damage !== null;
+  }
+
+  /** Describes the damage of the state whose rows were all added; null if there is none. */
+  damageOf({ stateHash }: Hashed): string | null {
+    return this.#damage ?? (this.#sum === stateHash ? null : wrongSum);
+  }
+}
+
+/** Describes the damage of the state's records; null if there is none. Nothing may write meanwhile. */
+export async function inspectRecords(storage: Pick<StateStorage, "read">, meta: Hashed): Promise<string | null> {
+  const sum = new RecordSum();
+  const range = rangeOf(rowPrefixes.current);
+  for (let { from } = range; ; ) {
+    const rows = await storage.read({ from, to: range.to, ...readLimits, allowsGaps: true });
+    sum.add(rows);
+    const last = rows.at(-1);
+    if (last === undefined || sum.hasFailed) return sum.damageOf(meta);
+    from = successorOf(last.key);
+  }
+}
+
+/** The error with which a running node stops. */
+export function damagedStateError(damage: string): DamageError {
+  return new DamageError(`the state is damaged, and the next start rebuilds it: ${damage}`);
+}
