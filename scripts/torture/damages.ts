@@ -15,6 +15,7 @@ import {
   restoreOwner,
 } from "./file-damages.ts";
 import { overwrites } from "./overwrites.ts";
+import { flipUnderRunningNode } from "./running-damages.ts";
 import type { Damage, Scene } from "./scene.ts";
 
 const stateHarms = ["a flipped bit", "cut to half", "missing"] as const;
@@ -26,6 +27,14 @@ export const damages: readonly Damage[] = [
   ...fileHarmNames.map((harm) => fileDamage(harm, "all")),
   ...stateHarms.map((harm) => fileDamage(harm, "state")),
   ...stateHarms.map((harm) => fileDamage(harm, "values")),
+  ...(["backup", "snapshot"] as const).map(
+    (copy): Damage => ({
+      name: `a flipped bit under a running node, then a ${copy}`,
+      target: "state",
+      needs: [],
+      inflict: flipUnderRunningNode(copy),
+    }),
+  ),
   {
     name: "a file of the state that cannot be read",
     target: "state",

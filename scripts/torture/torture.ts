@@ -30,6 +30,8 @@ const recoveryMsMax = 90_000;
 const restartPollMs = 500;
 /** After this many starts without becoming ready, a node needs an operator's repair. */
 const startsMax = 3;
+const damagedSnapshot = /a snapshot that holds damage/;
+const damagedState = /the state is damaged|do not add up to its state hash/;
 
 export interface Outcome {
   readonly damage: Damage;
@@ -188,6 +190,10 @@ export class Torture {
         await mixed.compact(revision);
       });
       const results = await this.#withRestarts(() => verifyOn(this.#staged, report));
+      const falseAlarm =
+        linesOf(nodes).find((line) => damagedSnapshot.test(line)) ??
+        linesOf(nodes.filter((other) => !hit.includes(other))).find((line) => damagedState.test(line));
+      if (falseAlarm !== undefined) throw new Error(`the damage has spread, or the alarm is false: ${falseAlarm}`);
       const [first, ...others] = results.sort((a, b) => b.wrong - a.wrong);
       const lost = first?.wrong ?? 0;
       if (lost === 0) this.#reports.push(report);

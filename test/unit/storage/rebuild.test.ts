@@ -1,18 +1,24 @@
 import { readdirSync } from "node:fs";
 import { readdir, rename, rm, truncate } from "node:fs/promises";
 import { join } from "node:path";
+import { crc32 } from "node:zlib";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { LostDataError } from "../../../src/base/errors/balsa-error.ts";
+import { currentKey } from "../../../src/kv/rows/keys.ts";
 import type { StateMeta } from "../../../src/kv/rows/meta.ts";
+import { encodeValue } from "../../../src/kv/rows/record.ts";
 import type { LogExtent } from "../../../src/raft/log/log-extent.ts";
 import type { EntryId } from "../../../src/raft/types.ts";
 import { inlineJobs, type SnapshotJobs } from "../../../src/storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../../src/storage/snapshot/snapshot-directory.ts";
 import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";
+import { wrongSum } from "../../../src/storage/state/verify/record-sum.ts";
 import { type OpenedState, StateGenerations } from "../../../src/storage/state-generations.ts";
+import { flipped, type Harm, harmSnapshot, harmState, hidden } from "../../support/kv/state-damage.ts";
 import {
   apply,
+  bytes,
   cleansUp,
   cleanUp,
   configurationEntry,
@@ -168,6 +174,47 @@ describe("a rebuild of the state", () => {
     const opened = await generations.open(() => Promise.reject(new Error("the log is read")));
     cleanUp(() => generations.close(opened));
     expect(opened.meta.appliedIndex).to.equal(3);
+  });
+});
+
+describe("a state whose records do not add up to its hash", () => {
+  cleansUp();
+
+  const older: Harm = () => encodeValue(bytes("a"), { ...record, value: bytes("0") }, crc32).row;
+  const record = { createRevision: 1, modRevision: 1, version: 1, leaseId: 0 };
+
+  async function harmed(harm: Harm): Promise<Node> {
+    const node = await Node.create();
+    await harmState(join(node.state, ".."), "a", harm);
+    return node;
+  }
+
+  for (const [name, harm] of Object.entries({ hidden, flipped, older })) {
+    it(`is rebuilt if a row is ${name}`, async () => {
+      const { meta, warnings, recordDamage, storage } = await (await harmed(harm)).open();
+      expect([meta.appliedIndex, warnings.length, recordDamage]).to.deep.equal([2, 1, undefined]);
+      expect(storage.get(currentKey(bytes("a")))?.at(-1)).to.equal("1".charCodeAt(0));
+    });
+
+    it(`is used after one rebuild if that row is ${name} in the snapshot too`, async () => {
+      const node = await harmed(harm);
+      await harmSnapshot(node.snapshotPath, "a", harm);
+      const { generation, recordDamage } = await node.open();
+      expect(generation).to.equal(2);
+      expect(recordDamage).to.match(/add up|checksum/);
+    });
+  }
+
+  it("stays without a log, because it has the only copy of its last writes", async () => {
+    const { meta, generation, recordDamage } = await (await harmed(hidden)).open(null);
+    expect([meta.appliedIndex, generation, recordDamage]).to.deep.equal([3, 1, wrongSum]);
+  });
+
+  it("is not removed if its snapshot is missing", async () => {
+    const node = await harmed(hidden);
+    await rm(node.snapshotPath);
+    expect(await node.open().catch(caught)).to.be.instanceOf(LostDataError);
+    expect((await readdir(node.state)).sort()).to.deep.equal(["1", "CURRENT"]);
   });
 });
 

@@ -29,8 +29,9 @@ const kinds: Readonly<Record<string, { title: (nodes: string) => string; isSever
     title: (ids) => `The states of ${ids} differ`,
     isSevere: true,
     advice:
-      "If one member differs, it is wrong. If all do, the leader is: transfer leadership first. Then replace the wrong " +
-      "node with an empty directory.",
+      "Restart these nodes, one at a time: a restart checks a node's state. If the alarm stays and one member differs, " +
+      "it is wrong. If all do, the leader is: transfer leadership first. Then replace the wrong node with an empty " +
+      "directory.",
   },
   "two-clusters": { title: () => "Two clusters have one name", isSevere: true },
   "unrestored-backup": { title: () => "A backup may have writes that this cluster lacks", isSevere: true },

@@ -31,6 +31,7 @@ import {
 } from "../../../../src/storage/snapshot/format.ts";
 import type { RedoBatch } from "../../../../src/storage/state/redo-file.ts";
 import type { Row, RowRange, StateSnapshot, StateStorage } from "../../../../src/storage/state/state-storage.ts";
+import { inspectRecords } from "../../../../src/storage/state/verify/record-sum.ts";
 import { verifyAndRedo } from "../../../../src/storage/state/verify/verify.ts";
 import { packRows } from "../../../unit/storage/snapshot/pack-rows.ts";
 import type { World } from "../world.ts";
@@ -233,6 +234,10 @@ export class StateDisk implements DiskContents {
         });
         this.#world.check(!hasHistoryAhead(current), "A start leaves no part of a batch", () => {
           return `${this.#disk.node} opens its state with history of entries after ${appliedIndex}`;
+        });
+        const damage = await inspectRecords(current, verification.meta);
+        this.#world.check(damage === null, "A start finds no damage in an intact state", () => {
+          return `${this.#disk.node} opens its state at ${appliedIndex}, and ${damage}`;
         });
         return openedState(this.#current, current);
       }

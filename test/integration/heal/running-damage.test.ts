@@ -1,0 +1,218 @@
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { findRecord, flipInPlace } from "../../../scripts/torture/running-damages.ts";
+import { type BalsaNode, type Cluster, startCluster } from "../../../src/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
+import { flipped, harmSnapshot, harmState, hidden, snapshotsIn } from "../../support/kv/state-damage.ts";
+import { failureOf, until } from "../../support/until.ts";
+import { cleansUp, cleanUp, temporaryDirectory } from "../../unit/storage/state/support.ts";
+
+const value = "the value of the damaged key";
+const stopped = /the state is damaged, and the next start rebuilds it/;
+const tolerated = /^error n\d: the state was built from a snapshot that holds damage .*restore a new cluster/;
+
+interface Logged {
+  readonly cluster: Cluster;
+  readonly lines: string[];
+}
+
+/** With the keys `a`, `key` and `z`. */
+async function start(nodes = 1): Promise<Logged> {
+  const lines: string[] = [];
+  const cluster = await startCluster({
+    nodes,
+    snapshotLogBytes: 4096,
+    log: (id, { level, message }) => void lines.push(`${level} ${id}: ${message}`),
+  });
+  cleanUp(() => cluster.close());
+  for (const key of ["a", "key", "z"]) await cluster.client.put(key, key === "key" ? value : key);
+  // The next batch waits until LevelDB has the last one.
+  await cluster.client.put("z", "z");
+  return { cluster, lines };
+}
+
+async function restart({ cluster }: Logged, id = "n1"): Promise<BalsaNode> {
+  const node = await cluster.restart(id);
+  await node.ready();
+  return node;
+}
+
+/** Writes until the node has made a snapshot of a later write, or has stopped. Returns why it has stopped. */
+async function writeUntilSnapshot({ cluster, lines }: Logged, node: BalsaNode): Promise<string | undefined> {
+  let failure: string | undefined;
+  const ended = new AbortController();
+  node.closed.catch((cause: unknown) => {
+    failure = `${String(cause)}: ${String((cause as Error).cause)}`;
+    ended.abort();
+  });
+  const before = lines.length;
+  const made = (): number => lines.slice(before).filter((line) => line.includes(`${node.id}: a snapshot was`)).length;
+  const write = async (): Promise<true | undefined> => {
+    await cluster.client.put("filler", "x".repeat(100_000), { signal: ended.signal }).catch(() => undefined);
+    return made() > 1 || failure !== undefined || undefined;
+  };
+  await until("a snapshot is made", write, 60_000);
+  return failure;
+}
+
+/** Adds `n2`, once the log has dropped its first entries. It retains up to 64 MiB. */
+async function addBySnapshot(logged: Logged): Promise<BalsaNode> {
+  const { cluster, lines } = logged;
+  for (let writes = 0; writes < 70; writes++)
+    await cluster.client.compact((await cluster.client.put("filler", Buffer.alloc(1_000_000))).revision);
+  await writeUntilSnapshot(logged, cluster.node("n1"));
+  const newcomer = await cluster.add();
+  await until("n2 installs", () => lines.find((line) => /n2: the leader's snapshot .* is installed/.test(line)));
+  return newcomer;
+}
+
+async function backupOf({ client }: BalsaNode): Promise<Buffer> {
+  return await buffer(await client.snapshot());
+}
+
+describe("damage to the state of a running node", function () {
+  this.timeout(120_000);
+  cleansUp();
+
+  for (const [name, harm] of Object.entries({ "a hidden row": hidden, "a flipped record": flipped })) {
+    it(`fails a backup with ${name}, and the next start rebuilds the state`, async () => {
+      const logged = await start();
+      const node = logged.cluster.node("n1");
+      await harmState(node.data, "key", harm);
+      expect(await failureOf(backupOf(node))).to.be.instanceOf(Error);
+      expect(String(await failureOf(node.closed))).to.match(/damaged/);
+      expect(await backupOf(await restart(logged))).to.satisfy((backup: Buffer) => backup.includes(value));
+      expect(logged.lines.join("\n")).to.match(/is rebuilt from snapshot and log: .*(add up|checksum)/);
+    });
+
+    it(`fails a snapshot with ${name}, which replaces no file`, async () => {
+      const logged = await start();
+      expect(await writeUntilSnapshot(logged, logged.cluster.node("n1"))).to.equal(undefined);
+      await logged.cluster.node("n1").close();
+      const node = await restart(logged);
+      await harmState(node.data, "key", harm);
+      expect(await writeUntilSnapshot(logged, node)).to.match(stopped);
+      expect(await (await restart(logged)).client.getText("key")).to.equal(value);
+      expect(logged.lines.filter((line) => tolerated.test(line))).to.deep.equal([]);
+    });
+  }
+
+  it("fails a snapshot if a table does not verify, although the records add up", async () => {
+    const logged = await start();
+    await logged.cluster.node("n1").close();
+    const node = await restart(logged);
+    const record = findRecord(node.data, "key", value) ?? expect.fail("no table has the record");
+    // The lowest bit of LevelDB's sequence number, which decides nothing for a key that was written once.
+    flipInPlace({ ...record, offset: record.offset - 7 }, 0);
+    expect(await writeUntilSnapshot(logged, node))
+      .to.match(stopped)
+      .and.match(/\.ldb, the checksum of the block/);
+    expect(await (await restart(logged)).client.getText("key")).to.equal(value);
+  });
+
+  it("is reported by balsa doctor, and does not fail the backup of the stopped node", async () => {
+    const node = (await start()).cluster.node("n1");
+    await node.close();
+    await harmState(node.data, "key", hidden);
+    const examined = await callCli(["doctor", "--data", node.data]);
+    expect([examined.code, examined.stdout]).to.satisfy(
+      ([code, text]: [number, string]) => code === 1 && text.includes("do not add up"),
+    );
+    const saved = await callCli(["snapshot", "save", join(await temporaryDirectory(), "a"), "--data", node.data]);
+    expect(saved.code, saved.stderr).to.equal(0);
+  });
+});
+
+describe("a snapshot that holds the damage of an earlier release", function () {
+  this.timeout(180_000);
+  cleansUp();
+
+  /** Stops all nodes, and hides `key` in their states and snapshots. */
+  async function startDamaged(count: number): Promise<Logged> {
+    const logged = await start(count);
+    const { nodes } = logged.cluster;
+    for (const node of nodes) await writeUntilSnapshot(logged, node);
+    await Promise.all(nodes.map((node) => node.close()));
+    for (const { data } of nodes) {
+      await harmState(data, "key", hidden);
+      for (const path of await snapshotsIn(data)) await harmSnapshot(path, "key", hidden);
+    }
+    await Promise.all(nodes.map(({ id }) => restart(logged, id)));
+    return logged;
+  }
+
+  async function expectToWork(logged: Logged, node: BalsaNode): Promise<void> {
+    expect(logged.lines.filter((line) => tolerated.test(line) && line.includes(` ${node.id}:`))).not.to.deep.equal([]);
+    expect(await node.client.getText("a")).to.equal("a");
+    expect(await writeUntilSnapshot(logged, node)).to.equal(undefined);
+    expect((await backupOf(node)).includes("filler")).to.equal(true);
+  }
+
+  it("lets a lone node serve, also after a further start, and a restore of its backup repairs the sum", async () => {
+    const logged = await startDamaged(1);
+    await expectToWork(logged, logged.cluster.node("n1"));
+    await logged.cluster.node("n1").close();
+    logged.lines.length = 0;
+    const node = await restart(logged);
+    await expectToWork(logged, node);
+
+    const folder = await temporaryDirectory();
+    const [file, data] = [join(folder, "backup"), join(folder, "data")];
+    expect((await callCli(["snapshot", "save", file, "--endpoints", node.httpUrl])).code).to.equal(0);
+    const restored = await callCli(["snapshot", "restore", file, "--data", data, "--id", "n1"]);
+    expect(restored.code, restored.stderr).to.equal(0);
+    expect((await callCli(["doctor", "--data", data])).code).to.equal(0);
+  });
+
+  it("lets three members serve", async () => {
+    const logged = await startDamaged(3);
+    for (const node of logged.cluster.nodes) await expectToWork(logged, node);
+  });
+
+  it("is installed by a newcomer", async () => {
+    const logged = await startDamaged(1);
+    await expectToWork(logged, await addBySnapshot(logged));
+  });
+});
+
+describe("the checks of a healthy state", function () {
+  this.timeout(180_000);
+  cleansUp();
+
+  it("raise no alarm beside writes, merges, expiry, large deletions and an installed snapshot", async () => {
+    const logged = await start();
+    const { cluster, lines } = logged;
+    const { client } = cluster;
+    const sizes = [0, 100, 3000, 5000, 70_000];
+    async function round(number: number): Promise<void> {
+      // Over 8 MiB, so that LevelDB writes and merges tables.
+      for (let from = 0; from < 3000; from += 500) {
+        const keys = Array.from({ length: 500 }, (_, at) => `many/${from + at}`);
+        await Promise.all(keys.map((key) => client.put(key, `${number}`.repeat(2000))));
+      }
+      for (const size of sizes) await client.put(`sized/${(size + number) % 7}`, "v".repeat(size));
+      await client.put(`leased/${number}`, "v".repeat(5000), { ttl: "1s" });
+      await client.put(`expiring/${number}`, "v", { expires: new Date(Date.now() + 100) });
+      await client.deleteRange({ prefix: "many/" });
+      await client.compact((await client.delete("sized/1")).revision);
+    }
+    async function backUpDuring(work: Promise<unknown>): Promise<void> {
+      const done = new AbortController();
+      const ending = work.finally(() => done.abort());
+      ending.catch(() => undefined);
+      do await backupOf(cluster.node("n1"));
+      while (!done.signal.aborted);
+      await ending;
+    }
+    await backUpDuring(round(1).then(() => round(2)));
+    await backUpDuring(addBySnapshot(logged).then(() => round(3)));
+    await backupOf(cluster.node("n2"));
+    for (const id of ["n1", "n2"]) {
+      await cluster.node(id).crash();
+      await restart(logged, id);
+    }
+    expect(lines.filter((line) => /damage|is rebuilt|not inspected/.test(line))).to.deep.equal([]);
+  });
+});
