@@ -1,6 +1,6 @@
 /**
  * @module
- * Sends concurrent keep-alives together, in batches that carry nothing else. A keep-alive may be repeated, so no probe is
+ * Sends a crowd of keep-alives together, in batches that carry nothing else. A keep-alive may be repeated, so no probe is
  * needed: if an older node or a proxy rejects a batch, each is sent again alone.
  */
 
@@ -15,6 +15,8 @@ import type { TransportRequest, TransportResponse } from "./transport.ts";
  */
 const gapsPerTimeout = 32;
 const gapMsMax = 250;
+/** More pending keep-alives are a crowd. Fewer go at once: a batch leaves only after the app's next synchronous step. */
+const loneKeepAlivesMax = 8;
 
 export class KeepAliveBatcher {
   readonly #send: Send;
@@ -32,6 +34,7 @@ export class KeepAliveBatcher {
     const frame = frameOf(request);
     const gapMs = Math.min(gapMsMax, Number.parseInt(request.headers["balsa-timeout"] ?? "0", 10) / gapsPerTimeout);
     lane.pending += 1;
+    if (lane.pending > loneKeepAlivesMax) lane.crowdedAtMs = performance.now();
     try {
       if (frame === undefined || !lane.mayBatch(request, gapMs)) {
         lane.sentAtMs = performance.now();
@@ -81,6 +84,8 @@ export class KeepAliveBatcher {
 class Lane {
   /** The keep-alives without a response, sent or not. */
   pending = 0;
+  /** When the pending keep-alives last were a crowd. That counts for one gap, so its next round fills whole batches. */
+  crowdedAtMs = Number.NEGATIVE_INFINITY;
   /** When the last request left. */
   sentAtMs = 0;
   /** Whether the last batch was served. */
@@ -97,7 +102,8 @@ class Lane {
   mayBatch({ background }: TransportRequest, gapMs: number): boolean {
     const nowMs = performance.now();
     const isSilent = nowMs - (this.silentSinceMs ?? nowMs) > 2 * gapMs;
-    return nowMs >= this.pausedUntilMs && !(background && isSilent);
+    const isCrowd = this.pending > loneKeepAlivesMax || nowMs - this.crowdedAtMs < gapMs;
+    return isCrowd && nowMs >= this.pausedUntilMs && !(background && isSilent);
   }
 
   conclude(isProven: boolean): void {

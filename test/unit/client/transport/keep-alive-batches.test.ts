@@ -21,6 +21,8 @@ import { type FakeClock, fakeClocks } from "../../../support/fake-clock.ts";
 
 type Respond = (request: TransportRequest) => Promise<TransportResponse>;
 
+/** The first keep-alives of a crowd go alone. */
+const lone = 8;
 const json = new Map([["content-type", "application/json"]]);
 const page = (status: number, body = "") => Promise.resolve(new CompleteResponse(status, json, Buffer.from(body)));
 const silence: Respond = ({ cancellation }) =>
@@ -103,16 +105,37 @@ describe("concurrent keep-alives", () => {
   });
 
   it("fill batches in the client's context, and one lease's failure fails no other", async () => {
-    expect(await renewAll([...ids(640), "gone"])).to.deep.equal([...ids(640), "LEASE_NOT_FOUND"]);
-    expect(sent.map(({ context }) => context)).to.deep.equal([...Array(10).fill("client"), "caller gone"]);
+    expect(await renewAll([...ids(647), "gone"])).to.deep.equal([...ids(647), "LEASE_NOT_FOUND"]);
+    expect(sent.map(({ context }) => context)).to.deep.equal([
+      ...ids(lone).map((id) => `caller ${id}`),
+      ...Array(10).fill("client"),
+    ]);
     expect(sent.every(({ isKeepAlive }) => isKeepAlive)).to.equal(true);
+  });
+
+  it("leave in the same event-loop iteration unless they are a crowd, also after one", async () => {
+    for (const _ of ["before", "after"]) {
+      sent = [];
+      const results = ids(lone).map(renew);
+      await new Promise((resolve) => process.nextTick(resolve));
+      expect(sent).to.have.length(lone);
+      await renewAll(ids(100));
+      await Promise.all(results);
+    }
+  });
+
+  it("fill whole batches while a crowd continues", async () => {
+    await renewAll(ids(64), 150);
+    sent = [];
+    await renewAll(ids(64), 150);
+    expect(sent).to.have.length(1);
   });
 
   it("share no batch with a write, and wait for none", async () => {
     const serve = onAlone;
     onAlone = (request) => (request.method === "PUT" ? silence : serve)(request);
     for (const key of ids(3)) client.put(key, "v").catch(() => undefined);
-    expect(await renewAll(ids(3))).to.deep.equal(ids(3));
+    expect(await renewAll(ids(12))).to.deep.equal(ids(12));
     expect(batches().flatMap(headsOf).join()).to.include("keepalive").and.not.include("PUT");
   });
 
@@ -125,7 +148,7 @@ describe("concurrent keep-alives", () => {
     }
     await pass(4_000);
     expect(await Promise.all(results)).not.to.include("TIMEOUT");
-    expect(sent.length).to.be.within(8, 25);
+    expect(sent.length).to.be.within(8, lone + 25);
     expect(sent.filter(({ cancellation }) => cancellation.reason !== undefined)).to.have.length(0);
   });
 
@@ -140,39 +163,39 @@ describe("concurrent keep-alives", () => {
   for (const [name, failure] of Object.entries(failures))
     it(`go alone after ${name}, in their callers' contexts, and try a batch again later`, async () => {
       onBatch = failure;
-      for (const _ of ["rejected", "paused"]) expect(await renewAll(ids(4))).to.deep.equal(ids(4));
+      for (const _ of ["rejected", "paused"]) expect(await renewAll(ids(12))).to.deep.equal(ids(12));
       expect(batches()).to.have.length(1);
       for (const { path, context } of sent.filter((each) => each.path !== "/batch"))
         expect(context).to.equal(`caller ${path.split("/")[2]}`);
       onBatch = serveBatch;
       clock.tick(10_000);
       sent = [];
-      await renewAll(ids(4));
-      expect(sent).to.have.length(1);
+      await renewAll(ids(12));
+      expect(sent).to.have.length(lone + 1);
     });
 
   it("are renewed by their hedges behind a proxy that starts to hold batches", async () => {
-    await renewAll(ids(4));
+    await renewAll(ids(12));
     onBatch = silence;
-    for (const _ of ["first", "second"]) expect(await renewAll(ids(4), 1_500)).to.deep.equal(ids(4));
+    for (const _ of ["first", "second"]) expect(await renewAll(ids(12), 1_500)).to.deep.equal(ids(12));
   });
 
   it("stay in batches after one lost connection, and after an outage", async () => {
-    await renewAll(ids(4));
+    await renewAll(ids(12));
     for (const wasSent of [true, false, false]) {
       onBatch = () => {
         onBatch = serveBatch;
         return Promise.reject(new TransportError("reset", wasSent));
       };
-      expect(await renewAll(ids(4))).to.deep.equal(ids(4));
+      expect(await renewAll(ids(12))).to.deep.equal(ids(12));
     }
     sent = [];
-    await renewAll(ids(4));
-    expect(sent).to.have.length(1);
+    await renewAll(ids(12));
+    expect(sent).to.have.length(lone + 1);
   });
 
   it("all get a hedge at once when their connections are silent, although there are more than may be in flight", async () => {
-    await renewAll(ids(4));
+    await renewAll(ids(12));
     const serve = onAlone;
     [onAlone, onBatch] = [silence, silence];
     const results = ids(500).map(renew);
