@@ -1,11 +1,15 @@
 /**
  * @module
- * The callers of one client that await the same lock or election. They create their keys one at a time, because
- * concurrent requests arrive in any order, and a burst of them overloads a node. Only the keys decide who is admitted.
+ * The callers of one client that await the same lock or election. Only `holders` of them create their keys at once,
+ * because concurrent requests arrive in any order, and a burst of them overloads a node. Only the keys decide who is
+ * admitted.
+ *
+ * A caller with a time limit, or with several holders, is a passer: it does not wait for a caller whose request is silent.
  */
 
 import { unlessAborted } from "../../base/async/abort.ts";
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";
+import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isTransient } from "../call/call.ts";
 import { holdersMax } from "../check/call-options.ts";
@@ -15,6 +19,8 @@ import { withoutCall } from "../support/call-error.ts";
 const earlyLeasesMax = 8;
 /** The most callers that create their keys at once. */
 const joiningMax = 64;
+/** The first caller is passed once it has kept a passer with a lease waiting this long. The lease rules out an outage. */
+const stalledMs = 1_000;
 /** One failed request may be that of a lost connection. */
 const failuresInOutage = 2;
 /** Each key needs keep-alives. A caller behind this many waiters cannot be admitted, so it needs no key yet. */
@@ -28,16 +34,20 @@ export interface CallerLimits {
   readonly requestMs: number;
   /** Fires when the caller gives up. */
   readonly signal: AbortSignal;
-  /** Whether it may give up. It then joins beside up to `holders` others, so that their order costs it no free slot. */
-  readonly isImpatient: boolean;
+  /** Whether `waitMs` or `timeoutMs` limits its wait. */
+  readonly hasLimit: boolean;
 }
 
 /** A permission that is granted or denied once. */
 class Permit {
+  isGranted = false;
   grant: () => void = () => undefined;
   deny: (cause: unknown) => void = () => undefined;
   readonly #decision = new Promise<void>((resolve, reject) => {
-    this.grant = resolve;
+    this.grant = () => {
+      this.isGranted = true;
+      resolve();
+    };
     this.deny = reject;
   });
 
@@ -55,6 +65,15 @@ export interface OwnCaller extends CallerLimits {
   readonly arrivedMs: number;
   readonly mayGetLease: Permit;
   readonly mayJoin: Permit;
+  hasLease?: boolean;
+  timer?: ClockTimer;
+}
+
+/** The caller that the passers wait for. */
+interface Front {
+  readonly caller: OwnCaller;
+  readonly sinceMs: number;
+  /** Runs from when a passer with a lease waits. */
   timer?: ClockTimer;
 }
 
@@ -64,6 +83,11 @@ export class OwnCallers {
   readonly #all = new Set<OwnCaller>();
   /** The callers that have no key yet, in order of arrival. */
   readonly #keyless = new Set<OwnCaller>();
+  /** The keyless passers that have not been passed, in order of arrival. While any caller is passed, they form a line. */
+  readonly #passers = new Set<OwnCaller>();
+  /** The keyless callers that the passers no longer wait for. */
+  readonly #passed = new Set<OwnCaller>();
+  #front: Front | undefined;
   /** When a caller last created its key, or stopped waiting with one. */
   #progressMs = Number.NEGATIVE_INFINITY;
   /** The failed requests since a caller last created its key. */
@@ -83,6 +107,7 @@ export class OwnCallers {
     const caller: OwnCaller = { ...limits, arrivedMs, mayGetLease: new Permit(), mayJoin: new Permit() };
     this.#all.add(caller);
     this.#keyless.add(caller);
+    if (limits.hasLimit || limits.holders > 1) this.#passers.add(caller);
     const remainingMs = limits.deadlineMs - arrivedMs;
     if (remainingMs <= 0) this.#onDeadline(caller);
     else if (Number.isFinite(remainingMs))
@@ -91,13 +116,20 @@ export class OwnCallers {
     return caller;
   }
 
+  /** The caller has its lease. Resolves when it may create its key. */
+  waitToJoin(caller: OwnCaller, signal: AbortSignal): Promise<void> {
+    // It waits before the permits are granted, so that it continues before the callers behind it.
+    const permitted = caller.mayJoin.wait(signal);
+    caller.hasLease = true;
+    this.#advance();
+    return permitted;
+  }
+
   /** The caller has created its key. */
   onJoined(caller: OwnCaller): void {
     this.#progressMs = this.#clock.monotonic();
     this.#failures = 0;
-    this.#keyless.delete(caller);
-    caller.timer?.cancel();
-    this.#advance();
+    this.#leaveLine(caller);
   }
 
   /**
@@ -117,37 +149,83 @@ export class OwnCallers {
   /** The caller is admitted, or has given up. */
   remove(caller: OwnCaller): void {
     this.#all.delete(caller);
-    if (!this.#keyless.delete(caller)) this.#progressMs = this.#clock.monotonic();
+    if (!this.#keyless.has(caller)) this.#progressMs = this.#clock.monotonic();
+    this.#leaveLine(caller);
+  }
+
+  #leaveLine(caller: OwnCaller): void {
+    for (const callers of [this.#keyless, this.#passers, this.#passed]) callers.delete(caller);
     caller.timer?.cancel();
     this.#advance();
   }
 
   #advance(): void {
-    const waitingKeys = this.#all.size - this.#keyless.size;
-    let position = 0;
-    let isJoining = true;
-    for (const caller of this.#keyless) {
-      const width = caller.isImpatient ? Math.min(caller.holders, joiningMax) : 1;
-      if (position >= width - 1 + earlyLeasesMax) return;
-      isJoining &&= position < width && waitingKeys + position < waitingKeysMax;
-      if (isJoining) caller.mayJoin.grant();
-      caller.mayGetLease.grant();
-      position += 1;
+    const capacity = waitingKeysMax - (this.#all.size - this.#keyless.size);
+    const isPassing = this.#passed.size > 0;
+    admit(this.#keyless, capacity);
+    // Behind many other callers, a passer still needs its lease.
+    const passer = admit(this.#passers, isPassing ? capacity - this.#passed.size : 0);
+    const [first] = capacity <= this.#passed.size ? [] : isPassing ? this.#passers : this.#keyless;
+    if (first !== this.#front?.caller) {
+      this.#front?.timer?.cancel();
+      this.#front = first && { caller: first, sinceMs: this.#clock.monotonic() };
     }
+    const front = this.#front;
+    if (front === undefined || passer === undefined) return;
+    front.timer ??= setResponseTimer(this.#clock, stalledMs, () => this.#pass(front.caller, passer));
+  }
+
+  /** Lets the passers go ahead of the first caller, and of all others that are still ahead of `passer`. */
+  #pass(first: OwnCaller, passer: OwnCaller): void {
+    this.#passed.add(first);
+    for (const other of this.#passers.has(passer) ? this.#passers : []) {
+      if (other === passer) break;
+      this.#passed.add(other);
+    }
+    for (const passed of this.#passed) if (this.#passers.delete(passed)) grant(passed);
+    this.#advance();
   }
 
   /** Unless earlier callers fill the lock, only the cluster knows whether it is free, so the caller joins at once. */
   #onDeadline(caller: OwnCaller): void {
+    const front = this.#front;
+    const isStalled = front !== undefined && this.#clock.monotonic() - front.sinceMs >= stalledMs;
+    if (isStalled && front.caller !== caller) this.#pass(front.caller, front.caller);
     let ahead = 0;
     for (const other of this.#all) {
       if (other === caller) break;
-      if (other.signal.aborted || ++ahead < caller.holders) continue;
+      const isPassed = this.#passed.size > 0 && this.#keyless.has(other) && !this.#passers.has(other);
+      if (isPassed || other.signal.aborted || ++ahead < caller.holders) continue;
       const why = "an earlier caller of this client is still ahead in the queue";
       return deny(caller, new BalsaError("TIMEOUT", why, "not-applied"));
     }
-    caller.mayGetLease.grant();
-    caller.mayJoin.grant();
+    grant(caller);
   }
+}
+
+/**
+ * Grants the permits at the front of a line, for at most `capacity` keys. A caller joins only after those ahead have their
+ * leases, so the requests leave in order. Returns the first caller that has a lease, and may not join yet.
+ */
+function admit(line: Iterable<OwnCaller>, capacity: number): OwnCaller | undefined {
+  let position = 0;
+  let isJoining = true;
+  let waiting: OwnCaller | undefined;
+  for (const caller of line) {
+    const width = Math.min(caller.holders, joiningMax);
+    if (position >= width - 1 + earlyLeasesMax) break;
+    caller.mayGetLease.grant();
+    isJoining &&= caller.hasLease === true && position < Math.min(width, capacity);
+    if (isJoining) caller.mayJoin.grant();
+    else if (caller.hasLease === true && !caller.mayJoin.isGranted) waiting ??= caller;
+    position += 1;
+  }
+  return waiting;
+}
+
+function grant(caller: OwnCaller): void {
+  caller.mayGetLease.grant();
+  caller.mayJoin.grant();
 }
 
 function deny(caller: OwnCaller, error: BalsaError): void {

@@ -82,8 +82,8 @@ export async function waitInQueue(context: QueueContext, entry: Entry, options: 
   const queue = awaited.get(prefix) ?? { callers: new OwnCallers(clock) };
   awaited.set(prefix, queue);
   const { callers } = queue;
-  const isImpatient = Number.isFinite(deadlineMs) || callMs !== undefined || options.signal !== undefined;
-  const caller = callers.add({ holders, deadlineMs, requestMs, signal: call.signal, isImpatient });
+  const hasLimit = Number.isFinite(deadlineMs) || callMs !== undefined;
+  const caller = callers.add({ holders, deadlineMs, requestMs, signal: call.signal, hasLimit });
   const onFailedRequest = (cause: unknown): never => {
     if (!call.signal.aborted) callers.onFailedRequest(caller, cause);
     throw cause;
@@ -100,7 +100,7 @@ export async function waitInQueue(context: QueueContext, entry: Entry, options: 
     if (!lease.lost.aborted) link.onRecipeLease?.(lease, own.cluster);
     cancellation = joinSignals([lease.lost, call.signal]);
     const { signal } = cancellation;
-    await caller.mayJoin.wait(signal);
+    await callers.waitToJoin(caller, signal);
     lease.lost.throwIfAborted();
     const view = viewOf(context, queue, own);
     const joining = { value, lists: view === undefined };

@@ -81,7 +81,7 @@ async function expectLinearBurst(size: number, holders: number): Promise<void> {
   const runs = upTo(size).map((at) => own.client.lock("a", { holders }, () => order.push(at)));
   await world.clock.settle();
   expect([order, (await keys()).length]).to.deep.equal([[], holders + Math.min(size, 1_000)]);
-  expect(own.requestsInFlightMax).to.be.at.most(12);
+  expect(own.requestsInFlightMax).to.be.at.most(11 + holders);
   for (const { lock } of first) await lock?.release();
   await Promise.all(runs);
   expect(order).to.deep.equal(upTo(size));
@@ -167,16 +167,74 @@ describe("a burst of callers at one lock", () => {
   });
 
   it("loses only the caller whose request gets no response", async () => {
-    const send = own.request.bind(own);
-    let joins = 0;
-    own.request = (request) => {
-      if (request.path !== "/txn" || ++joins > 1) return send(request);
-      return new Promise((_, reject) => request.cancellation.onEnd(() => reject(request.cancellation.reason)));
-    };
+    silence("/txn");
     const callers = await burst(30);
     await world.clock.advance(6_000);
     expect(callers.map(stateOf)).to.deep.equal(["TIMEOUT", "holds", ...upTo(28).map(() => "waits")]);
   });
+
+  /** The first requests to this path get no response. */
+  function silence(path: string, requests = 1): void {
+    const send = own.request.bind(own);
+    let seen = 0;
+    own.request = (request) => {
+      if (request.path !== path || ++seen > requests) return send(request);
+      return new Promise((_, reject) => request.cancellation.onEnd(() => reject(request.cancellation.reason)));
+    };
+  }
+
+  /** Starts callers that release the lock at once, and add their labels to `order`. */
+  function run(order: unknown[], labels: readonly unknown[], options: LockOptions = {}): void {
+    for (const label of labels) own.client.lock("a", options, () => order.push(label)).catch(() => undefined);
+  }
+
+  for (const path of ["/lease", "/txn"]) {
+    for (const limit of [{ waitMs: 4_000 }, { timeoutMs: 4_000 }]) {
+      it(`passes a silent ${path} after a second with ${JSON.stringify(limit)}, and otherwise keeps its order`, async () => {
+        silence(path);
+        const order: unknown[] = [];
+        const unlimited = upTo(20).map((at) => `unlimited ${at}`);
+        run(order, ["silent", ...unlimited], { signal: new AbortController().signal });
+        run(order, upTo(100), limit);
+        await world.clock.advance(999);
+        expect(order).to.deep.equal([]);
+        await world.clock.advance(1);
+        expect(order).to.deep.equal(upTo(100));
+        await world.clock.advance(5_000);
+        expect(order).to.deep.equal([...upTo(100), ...unlimited]);
+      });
+    }
+  }
+
+  it("passes several silent requests at once", async () => {
+    silence("/lease", 5);
+    const order: unknown[] = [];
+    run(order, upTo(30), { waitMs: 1_500 });
+    await world.clock.advance(1_000);
+    expect(order).to.deep.equal(upTo(30).slice(5));
+  });
+
+  it("takes a free lock with a waitMs of 0 once an earlier request has been silent for a second", async () => {
+    silence("/lease");
+    await burst(3);
+    await world.clock.advance(1_000);
+    expect((await burst(2, { waitMs: 0 })).map(stateOf)).to.deep.equal(["holds", "TIMEOUT"]);
+  });
+
+  for (const options of [{}, { waitMs: 60_000 }, { holders: 20 }]) {
+    it(`joins in order with ${JSON.stringify(options)} if its leases come late, and in reverse`, async () => {
+      const send = own.request.bind(own);
+      let delayMs = 3_000;
+      own.request = async (request) => {
+        if (request.path === "/lease") await new Promise<void>((resolve) => world.clock.setTimer(delayMs--, resolve));
+        return await send(request);
+      };
+      const order: unknown[] = [];
+      run(order, upTo(8), options);
+      await world.clock.advance(3_000);
+      expect(order).to.deep.equal(upTo(8));
+    });
+  }
 
   it("fails together in an outage, and not one timeout after another", async () => {
     const cutOff = world.add({ timeoutMs: 1_000 });
