@@ -48,9 +48,14 @@ export class RecipeClient extends KeyClient {
    * if (flags.get("new-checkout") === true) console.log("enabled");
    * const settings = await client.follow("config/", { parse: String });
    */
-  follow<T = unknown>(prefix: string): Promise<Followed<T>>;
-  /** `parse` replaces `JSON.parse`. Without the first signature, `follow` would not fit a callback that gets `unknown`. */
-  follow<T = unknown>(prefix: string, options?: AddedOptions<FollowOptions<T>>): Promise<Followed<T>>;
+  follow<T = unknown, Call = true>(
+    prefix: string,
+    options?: Widened<Call, AddedOptions<FollowOptions<T>>>,
+  ): Promise<Followed<T>>;
+  follow<T = unknown, Call = true>(
+    prefix: string,
+    options?: Widened<Call, AddedOptions<FollowOptions<T>>>,
+  ): Promise<Followed<T>>;
   async follow<T = unknown>(prefix: string, options?: AddedOptions<FollowOptions<T>>): Promise<Followed<T>> {
     const hasOptions = isFollowOptions(options);
     checkArguments(arguments, hasOptions ? 2 : 1, "follow(prefix) or follow(prefix, { parse })");

@@ -155,6 +155,17 @@ export const elect = (options: LockOptions) => client.elect("a", options);
 declare const onChange: (listener: (key: string, value: unknown) => void) => void;
 onChange(client.queue("mails").retry);
 onChange(client.follow.bind(client));
+const queue = client.queue<string>("mails");
+export const listen = <V>(on: (listener: (key: string, value: V) => void) => void) => on(queue.retry);
+export const logged: typeof queue = { ...queue, retry: (...given) => queue.retry(...given) };
+export const traced = <T>(...given: Parameters<BalsaClient["follow"]>) => client.follow<T>(...given);
+export const length = (await client.follow("a/", { parse: (text) => text.length })).get("b")?.toFixed();
+export const retryAny = (either: typeof queue | ReturnType<typeof numbers>) => either.retry("a", { now: true });
+const numbers = () => client.queue<number>("numbers");
+// @ts-expect-error: the names of the options still count.
+await queue.retry("a", { nwo: true });
+// @ts-expect-error: the type of the values still counts.
+await client.follow<number>("a/", { parse: String });
 export interface Ballot extends ElectionOptions { holders: string[] }
 export const mails = { ...client.queue<string>("mails") };
 export const channel = client.channel.bind(client);

@@ -6,6 +6,9 @@
 /**
  * `Current` for callers, and `any` for implementers, since each release had another type. Give the function a type parameter `Call extends true = true`,
  * and declare its signature twice: TypeScript compares overloads with their type parameters replaced by `any`.
+ *
+ * For a parameter, declare `Call = true`. Then the function fits a callback with any argument in that position, and a
+ * wrapper can pass its `Parameters` on.
  */
 // oxlint-disable-next-line typescript/no-explicit-any -- Only `any` is assignable both to and from each released type.
 export type Widened<Call, Current> = unknown extends Call ? any : Current;

@@ -3,7 +3,7 @@
  * The work queue as its users see it. Each type extends the one before, so that implementations of that stay valid.
  */
 
-import type { AddedOptions } from "../../support/widened.ts";
+import type { AddedOptions, Widened } from "../../support/widened.ts";
 import type { Task } from "../../tasks/task.ts";
 import type { AddedItem } from "./adding/adder.ts";
 import type { Job } from "./attempt.ts";
@@ -161,7 +161,7 @@ type OptionsOfRetry = {
   readonly now?: boolean | undefined;
 };
 
-/** What `client.queue` returns. It has no overloads, since those cannot be called on a union of queues. */
+/** What `client.queue` returns. No overload depends on `T`, since that could not be called on a union of queues. */
 export interface FullQueue<T> extends Queue<T> {
   /**
    * Adds a JSON value, and returns its id. Its own `attempts` and `backoff` override the worker's.
@@ -189,9 +189,6 @@ export interface FullQueue<T> extends Queue<T> {
    */
   work(run: (value: T, job: Job) => unknown, options?: OptionsOfWork): Task;
 
-  /** Lets a dead item start again at attempt 1. This signature fits a callback with any second argument. */
-  retry(id: string): Promise<void>;
-
   /**
    * Lets a dead item start again at attempt 1. With `now`, it also ends the backoff of a waiting item that has failed,
    * which keeps its attempts and its place in its line. Fails with `KEY_NOT_FOUND` for any other item.
@@ -199,7 +196,8 @@ export interface FullQueue<T> extends Queue<T> {
    * @example
    * await mails.retry("welcome/ada", { now: true });
    */
-  retry(id: string, options?: AddedOptions<OptionsOfRetry>): Promise<void>;
+  retry<Call = true>(id: string, options?: Widened<Call, AddedOptions<OptionsOfRetry>>): Promise<void>;
+  retry<Call = true>(id: string, options?: Widened<Call, AddedOptions<OptionsOfRetry>>): Promise<void>;
 
   /**
    * Lists the items in one state, a page at a time. It may miss or repeat an item that moves meanwhile. `waiting`
