@@ -6,6 +6,7 @@
 
 import { closeSync, openSync, readdirSync, readFileSync, readSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { BalsaClient, textOf } from "../../src/client/index.ts";
 import { recordHeaderBytes } from "../../src/kv/rows/record.ts";
 import { eventually, until } from "../stage/stage.ts";
@@ -121,8 +122,9 @@ async function flipRow({ node, random }: Scene, key: string): Promise<number> {
 
 /** Returns false if the backup fails. Throws if it completes without a key. */
 async function tryBackup(client: BalsaClient, prefix: string): Promise<boolean> {
-  const backup = await fetch(`${client.endpoints[0]}/snapshot`)
-    .then(async (response) => (response.ok ? Buffer.from(await response.arrayBuffer()) : null))
+  const backup = await client
+    .snapshot({ timeoutMs: 5_000 })
+    .then(buffer)
     .catch(() => null);
   for (let number = 0, at = 0; backup !== null && number < keyCount; number++) {
     at = backup.indexOf(valueOf(keyOf(prefix, number)), at);

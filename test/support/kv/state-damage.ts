@@ -32,7 +32,11 @@ export async function harmState(data: string, key: string, harm: Harm): Promise<
   const directory = join(data, "state");
   const generation = (await readCurrentGeneration(directory)) ?? 0;
   const storage = await LevelStateStorage.open(await realpath(generationPath(directory, generation)));
-  await harmRow(storage, key, harm).finally(() => storage.close());
+  try {
+    await harmRow(storage, key, harm);
+  } finally {
+    await storage.close();
+  }
 }
 
 export async function harmSnapshot(path: string, key: string, harm: Harm): Promise<void> {
