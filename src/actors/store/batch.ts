@@ -33,7 +33,7 @@ export function startBatch(state: StoreState, stateAwaited: boolean): void {
   if (state.writing !== null || isInstalling(state)) return;
   if (state.batchRun === null) {
     if (state.waiting.length === 0 && state.trim === null) return;
-    state.batchRun = createBatchRun(state);
+    state.batchRun = createBatchRun(state, stateAwaited);
   }
   const { batchRun } = state;
   if (batchRun.isWaiting) return;
@@ -47,11 +47,14 @@ export function startBatch(state: StoreState, stateAwaited: boolean): void {
   else state.outbox.tasks.push({ kind: "readRows", wanted: wantedRows(state, batchRun, step.value) });
 }
 
-function createBatchRun(state: StoreState): BatchRun {
+function createBatchRun(state: StoreState, stateAwaited: boolean): BatchRun {
   const { options, generation, readAhead, queueHeads, spans, trim } = state;
   const { origin, batchEntriesMax, itemsPerStep, heldBytesMax } = options;
   const writesAhead: StateWrite[] = [];
   const entries = state.waiting.slice(0, batchEntriesMax);
+  const isOwn = (entry: MachineEntry): boolean => entry.kind === "command" && entry.command.origin === origin;
+  // The redo file takes only complete rows.
+  const mayUseRedo = trim === null && (stateAwaited || entries.some(isOwn));
   const steps = applyBatch(state.meta, generation.reader, entries, {
     origin,
     crc32,
@@ -63,6 +66,7 @@ function createBatchRun(state: StoreState): BatchRun {
     changesMax: batchChangesMax,
     heldBytesMax,
     writesAhead,
+    completeBytesMax: mayUseRedo ? options.redoBytesMax : 0,
     itemsPerStep,
     trim,
   });

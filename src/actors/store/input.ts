@@ -6,7 +6,7 @@
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
 import type { StateMeta } from "../../kv/rows/meta.ts";
 import type { WantedRows } from "../../kv/rows/read-ahead.ts";
-import type { Row, RowChanges, RowReader } from "../../kv/rows/row.ts";
+import type { GapReader, Row, RowChanges } from "../../kv/rows/row.ts";
 import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
 import type { Configuration, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
 import type { HistoryTail, WantedTail } from "../../storage/snapshot/short-history.ts";
@@ -27,7 +27,7 @@ import type { LeaseRead } from "./lease-search.ts";
 export interface Generation {
   readonly generation: number;
   readonly path: string;
-  readonly reader: RowReader;
+  readonly reader: GapReader;
   readonly meta: StateMeta;
   readonly configuration: Configuration;
 }

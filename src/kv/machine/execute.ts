@@ -176,7 +176,7 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
   const { batch, revision, time } = execution;
   const { key, value, leaseId, ttlMs, condition } = operation;
   if (condition.kind !== "none") {
-    const current = batch.present(key);
+    const current = batch.headOf(key);
     if (!holds(condition, current)) return conditionFailed(current);
   }
   if (operation.keepsExpiry === true) return putKeepingExpiry(execution, key, value);
@@ -197,7 +197,7 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
 
 /** A key that does not exist gets no expiry. */
 function putKeepingExpiry(execution: Execution, key: Uint8Array, value: Uint8Array): ExecutionOutcome {
-  const { leaseId = 0, expiresAt } = execution.batch.present(key) ?? {};
+  const { leaseId = 0, expiresAt } = execution.batch.headOf(key) ?? {};
   return executePut(execution, { kind: "put", key, value, leaseId, expiresAt, condition: noCondition });
 }
 
@@ -346,16 +346,16 @@ function validateLeasedPuts({ batch, limits }: Execution, puts: readonly LeasedP
     if (lease === undefined) return { kind: "leaseNotFound", leaseId };
     const sum = added.get(leaseId) ?? { keys: lease.keys, bytes: lease.bytes };
     added.set(leaseId, sum);
-    const current = batch.present(key);
+    const current = batch.headOf(key);
     const isAttached = current?.leaseId === leaseId;
     if (!isAttached) sum.keys++;
-    sum.bytes += isAttached ? value.length - current.value.length : leaseBytesOf(key, value.length);
+    sum.bytes += isAttached ? value.length - current.valueBytes : leaseBytesOf(key, value.length);
     if (sum.keys > limits.leaseKeysMax || sum.bytes > limits.leaseBytesMax) return { kind: "leaseFull", leaseId };
   }
   return null;
 }
 
-function holds(condition: Condition, current: ValueRecord | undefined): boolean {
+function holds(condition: Condition, current: Pick<ValueRecord, "modRevision"> | undefined): boolean {
   switch (condition.kind) {
     case "none":
       return true;
@@ -368,6 +368,6 @@ function holds(condition: Condition, current: ValueRecord | undefined): boolean 
   }
 }
 
-function conditionFailed(current: ValueRecord | undefined): ExecutionOutcome {
+function conditionFailed(current: Pick<ValueRecord, "modRevision"> | undefined): ExecutionOutcome {
   return { result: { kind: "conditionFailed", modRevision: current?.modRevision ?? 0 }, changed: false };
 }

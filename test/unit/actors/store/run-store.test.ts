@@ -227,6 +227,20 @@ describe("the store on its thread", () => {
     file.close();
   });
 
+  it("saves a local overwrite of a large value to the redo file if both values fit, and no larger one", async () => {
+    const store = await start(await temporaryDirectory());
+    const { path } = await store.ingress.next("generationReady");
+    const file = new RedoFile(path);
+    const saved: unknown[] = [];
+    for (const [at, size] of [8192, 8192, 60_000, 8192, 8192].entries()) {
+      store.raft.edge.send([applyMessage([put(at + 1, "a", "v".repeat(size))])]);
+      await store.ingress.next("batchApplied");
+      saved.push(file.load()?.number);
+    }
+    file.close();
+    expect([saved, store.failures]).to.deep.equal([[1, 2, 2, 2, 5], []]);
+  });
+
   it("hands its snapshot to another node, which installs it while its reader reads on", async () => {
     const { leader, snapshot, fileBytes } = await startWithSnapshot();
     expect(snapshot).to.include({ lastIncludedIndex: 599, lastIncludedTerm: 1 });

@@ -54,6 +54,7 @@ class Run {
       random.below(5) === 0
         ? del(random.pick(keys))
         : put(random.pick(keys), "".padEnd(random.pick(sizes), String(random.next())));
+    this.#state.completeBytesMax = random.pick([0, 0, 20_000, 65_536]);
     return this.#state.apply(...Array.from({ length: 1 + random.below(5) }, entry));
   }
 

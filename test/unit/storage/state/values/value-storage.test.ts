@@ -251,7 +251,7 @@ describe("a read that needs no large values", () => {
   it("still rejects a chunk that was damaged before its values were stored", async () => {
     const state = await withoutFiles();
     const { key, value } = (await state.model.read(history)).at(-1) ?? expect.fail("no chunk");
-    await state.write([{ key, value: value.with(-1, 0) }]);
+    await state.storage.writeSynced([{ key, value: value.with(-1, 0) }]);
     const chunk = (await state.storage.read({ ...history, allowsGaps: true })).at(-1) ?? expect.fail("no chunk");
     expect(chunk.gaps).to.have.length(2);
     expect(() => summaryOf(chunk)).to.throw(RecordFormatError);

@@ -1,0 +1,123 @@
+import { rm } from "node:fs/promises";
+import { buffer } from "node:stream/consumers";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { flipInPlace } from "../../../../../scripts/torture/running-damages.ts";
+import { DamageError } from "../../../../../src/base/errors/balsa-error.ts";
+import type { MachineEntry } from "../../../../../src/kv/machine/machine.ts";
+import { afterRevision, currentKey } from "../../../../../src/kv/rows/keys.ts";
+import { backupChunks } from "../../../../../src/storage/backup/chunks.ts";
+import { LevelStateView } from "../../../../../src/storage/state/level-state-view.ts";
+import { RowReadView } from "../../../../../src/storage/state/read/row-read-view.ts";
+import { fitsRedo, redoBytesMax } from "../../../../../src/storage/state/redo-file.ts";
+import { valueFilePath } from "../../../../../src/storage/state/values/value-files.ts";
+import { flipped } from "../../../../support/kv/state-damage.ts";
+import { failureOf } from "../../../../support/until.ts";
+import { command } from "../../../kv/support.ts";
+import { bytes, cleansUp, cleanUp, put } from "../support.ts";
+import { drain, fileBytes, ValueState } from "./support.ts";
+
+const whole = (letter: string): string => letter.repeat(fileBytes);
+
+function putWith(options: object): MachineEntry {
+  const operation = { key: bytes("a"), value: bytes(whole("n")), leaseId: 0, condition: { kind: "none" } } as const;
+  return command({ kind: "put", ...operation, ...options });
+}
+
+/** File 1 holds the value of `a`, with a flipped bit. */
+async function damaged(): Promise<ValueState> {
+  const state = await ValueState.open();
+  await state.apply(put("a", whole("a")));
+  flipInPlace({ path: valueFilePath(state.path, 1), offset: 100 }, 0);
+  return state;
+}
+
+describe("an overwrite of a large value", () => {
+  cleansUp();
+
+  const overwrites: Record<string, () => readonly MachineEntry[]> = {
+    "a put": () => [putWith({})],
+    "a put of a small value": () => [put("a", "small")],
+    "a put with a condition": () => [putWith({ condition: { kind: "modRevision", revision: 1 } })],
+    "a put after a failed condition": () => [putWith({ condition: { kind: "absent" } }), putWith({})],
+    "a put that keeps the expiry": () => [putWith({ keepsExpiry: true })],
+    "a put with a ttl": () => [putWith({ ttlMs: 1000 })],
+    "a put under a lease": () => [command({ kind: "leaseGrant", ttlMs: 1000, leaseId: 7 }), putWith({ leaseId: 7 })],
+    "a put of many keys": () => [command({ kind: "putAll", pairs: [{ key: bytes("a"), value: bytes("v") }] })],
+  };
+  for (const [name, entries] of Object.entries(overwrites))
+    it(`does not read it in ${name}`, async () => {
+      const state = await damaged();
+      await state.apply(...entries());
+      expect(state.meta.revision).to.equal(2);
+      flipInPlace({ path: valueFilePath(state.path, 1), offset: 100 }, 0);
+      await state.expectSameRows();
+    });
+
+  it("never returns a damaged old value to a watch, a read of its revision, or a snapshot", async () => {
+    const state = await damaged();
+    await state.apply(putWith({}));
+    const view = new RowReadView(state.view());
+    cleanUp(() => view.close());
+    const snapshot = state.storage.snapshot();
+    cleanUp(() => snapshot.close());
+    for (const read of [
+      () => view.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e9 }),
+      () => view.changes({ after: afterRevision(1), ranges: null, bytesMax: 1e9 }),
+      () => view.getAt(bytes("a"), 1, () => true),
+      () => drain(() => snapshot.next()),
+    ])
+      expect(String(await failureOf(read()))).to.contain(`${valueFilePath(state.path, 1)} is damaged`);
+    const backup = await buffer(backupChunks(view, { clusterId: "c", withTokens: false, checksSum: true }));
+    expect([backup.includes(whole("n")), backup.includes("aaaa")]).to.deep.equal([true, false]);
+    expect(await failureOf(state.reopen())).to.be.instanceOf(DamageError);
+  });
+
+  for (const [size, keys] of [
+    [8192, 1],
+    [8192, 3],
+    [8192, 12],
+    [32_000, 1],
+    [33_000, 1],
+  ] as const)
+    it(`fits the redo file exactly if its complete rows do: ${keys} × ${size} bytes`, async () => {
+      const [state, complete] = [await ValueState.open(), await ValueState.open()];
+      state.completeBytesMax = redoBytesMax;
+      complete.completeBytesMax = Number.POSITIVE_INFINITY;
+      const puts = Array.from({ length: keys }, (_, at) => put(`key${at}`, "v".repeat(size)));
+      for (const each of [state, complete, state, complete]) await each.apply(...puts);
+      const fits = 2 * size * keys < redoBytesMax;
+      expect([state, complete].map(({ lastRows }) => fitsRedo(lastRows, redoBytesMax))).to.deep.equal([fits, fits]);
+      expect([...state.lastRows].some(({ gaps }) => gaps !== undefined)).to.equal(!fits);
+    });
+});
+
+describe("the one checksum of a large value", () => {
+  cleansUp();
+
+  async function readOf(state: ValueState): Promise<unknown> {
+    const view = await LevelStateView.open(state.path, state.counters);
+    cleanUp(() => view.close());
+    return await failureOf((async () => view.read(bytes("a")))());
+  }
+
+  it("names the damaged file in the error of a get", async () => {
+    const state = await damaged();
+    expect(String(await readOf(state))).to.contain(`${valueFilePath(state.path, 1)} is damaged`);
+    await state.storage.writeSynced([]);
+    await rm(valueFilePath(state.path, 1));
+    expect(String(await readOf(state))).to.contain(`${valueFilePath(state.path, 1)} is missing`);
+  });
+
+  it("is not derived from a snapshot's record, so a damaged one can be copied, but not read", async () => {
+    const [source, state] = [await ValueState.open(), await ValueState.open()];
+    await source.apply(put("a", whole("a")));
+    const key = currentKey(bytes("a"));
+    const value = flipped(source.storage.get(key) ?? expect.fail("no row"));
+    await state.storage.writeSynced([{ key, value }]);
+    await state.model.write([{ key, value }]);
+    await state.reopen();
+    await state.expectSameRows();
+    expect(await readOf(state)).to.be.instanceOf(DamageError);
+  });
+});
