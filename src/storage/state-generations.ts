@@ -53,10 +53,7 @@ export interface OpenedGeneration {
   readonly path: string;
   readonly storage: ValueStorage;
   readonly meta: StateMeta;
-  /**
-   * Why its records fail their check. `open` and `buildFrom` return such a state only if a rebuild cannot help: its
-   * snapshot has the damage too, or there is no log. It is then used as it is.
-   */
+  /** The damage of its records, if it was built from a snapshot that holds it. No rebuild helps, so it is used as it is. */
   readonly recordDamage?: string | undefined;
 }
 
@@ -78,7 +75,6 @@ export interface OpenedState extends OpenedGeneration {
 export type ReadLog = () => Promise<LogExtent | null>;
 
 interface Invalid {
-  readonly path: string;
   readonly reason: string;
   readonly damagedAt?: EntryId | undefined;
 }
@@ -127,14 +123,13 @@ export class StateGenerations {
       if (oldest !== undefined) return await this.#rebuild(await readLog(), generationPath(this.#directory, oldest));
       return await this.#rebuild(snapshotIndex === 0 ? null : await readLog());
     }
-    if ("reason" in found) return await this.#replace(found, await readLog());
-    if (found.recordDamage !== undefined) {
+    if ("reason" in found) {
+      const { reason, damagedAt } = found;
       const log = await readLog();
-      // Without a log, a rebuild would lose the writes after the snapshot.
-      if (log === null) return { ...found, warnings: [] };
-      await this.close(found);
-      const damagedAt = { index: found.meta.appliedIndex, term: found.meta.appliedTerm };
-      return await this.#replace({ path: found.path, reason: found.recordDamage, damagedAt }, log);
+      if (log !== null && damagedAt !== undefined) requireAppliedFrom(log, damagedAt);
+      const rebuilt = await this.#rebuild(log, found.path);
+      const warning = `the state in ${found.path} is rebuilt from snapshot and log: ${reason}`;
+      return { ...rebuilt, warnings: [warning, ...rebuilt.warnings], damagedAt };
     }
     const log = found.meta.appliedIndex < snapshotIndex ? await readLog() : null;
     if (log === null || found.meta.appliedIndex >= log.logStart.index) return { ...found, warnings: [] };
@@ -173,6 +168,16 @@ export class StateGenerations {
     }
   }
 
+  /** For a state whose records fail their check: whether its snapshot holds damage too, so that no rebuild would help. */
+  async isDamageOld({ recordDamage }: OpenedGeneration): Promise<boolean> {
+    if (recordDamage !== undefined || !this.#trustsRecords) return recordDamage !== undefined;
+    const { newest } = await this.#newestSnapshot();
+    if (newest === null) return false;
+    const sum = new RecordSum();
+    await restoreSnapshot(this.#snapshots.pathOf(idOf(newest.metadata)), async (rows) => sum.add(rows), this.#jobs);
+    return sum.damageOf(newest.meta) !== null;
+  }
+
   /** Closes the generation and removes its directory. No other thread may hold it. */
   async retire(old: OpenedGeneration, retained: number): Promise<void> {
     await this.close(old);
@@ -184,21 +189,12 @@ export class StateGenerations {
     await this.#handles.release(opened.path);
   }
 
-  async #replace({ path, reason, damagedAt }: Invalid, log: LogExtent | null): Promise<OpenedState> {
-    if (log !== null && damagedAt !== undefined) requireAppliedFrom(log, damagedAt);
-    const rebuilt = await this.#rebuild(log, path);
-    const warning = `the state in ${path} is rebuilt from snapshot and log: ${reason}`;
-    return { ...rebuilt, warnings: [warning, ...rebuilt.warnings], damagedAt };
-  }
-
   /**
    * With a log, all generations are removed first, so the disk needs space for only one. Without a log, the `damaged`
    * directory may be the last copy of its writes, and is set aside.
    */
   async #rebuild(log: LogExtent | null, damaged?: string): Promise<OpenedState> {
-    const { newest, damaged: warnings } = await this.#snapshots.newestValid(this.#jobs, ({ configuration }) =>
-      listsOwner(configuration, this.#owner),
-    );
+    const { newest, damaged: warnings } = await this.#newestSnapshot();
     let base = newest === null ? null : idOf(newest.metadata);
     if (log !== null && (base?.index ?? 0) < log.logStart.index) {
       assert(log.snapshot !== null, "a log that is compacted records its snapshot");
@@ -212,6 +208,10 @@ export class StateGenerations {
     }
     await removeOtherGenerations(this.#directory, rebuilt.generation);
     return { ...rebuilt, warnings };
+  }
+
+  #newestSnapshot(): ReturnType<SnapshotDirectory["newestValid"]> {
+    return this.#snapshots.newestValid(this.#jobs, ({ configuration }) => listsOwner(configuration, this.#owner));
   }
 
   async #build(
@@ -240,7 +240,7 @@ export class StateGenerations {
     return { generation, path, storage, meta, recordDamage: sum?.damageOf(meta) ?? undefined };
   }
 
-  async #openExisting(generation: number): Promise<OpenedGeneration | Invalid> {
+  async #openExisting(generation: number): Promise<OpenedGeneration | (Invalid & { readonly path: string })> {
     const directory = generationPath(this.#directory, generation);
     await makeDirectoryDurably(directory);
     const clusterId = await readClusterId(directory);
@@ -265,7 +265,7 @@ export class StateGenerations {
     path: string,
     namesCluster: boolean,
     tables: InspectedTables,
-  ): Promise<Omit<OpenedGeneration, "generation" | "path"> | Omit<Invalid, "path">> {
+  ): Promise<Pick<OpenedGeneration, "storage" | "meta"> | Invalid> {
     let level: LevelStateStorage | null = null;
     let storage: ValueStorage | null = null;
     let reason: string;
@@ -278,15 +278,15 @@ export class StateGenerations {
       storage = await ValueStorage.open(level, path, this.#cells);
       const redo = new RedoFile(path);
       const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
-      if (verification.kind === "prefix" && (namesCluster || (await this.#adopt(path, storage)))) {
-        const { meta } = verification;
-        const damage = this.#trustsRecords ? null : await inspectRecords(storage, meta);
-        return { storage, meta, recordDamage: damage ?? undefined };
+      if (verification.kind === "damaged") reason = verification.reason;
+      else if (!namesCluster && !(await this.#adopt(path, storage)))
+        reason = "it may be another cluster's, since it does not list this node";
+      else {
+        const damage = this.#trustsRecords ? null : await inspectRecords(storage, verification.meta);
+        if (damage === null) return { storage, meta: verification.meta };
+        reason = damage;
+        damagedAt ??= lastAppliedIn(level);
       }
-      reason =
-        verification.kind === "prefix"
-          ? "it may be another cluster's, since it does not list this node"
-          : verification.reason;
     } catch (error) {
       if (!isDamage(error)) {
         await this.#closeHandles(path, storage ?? level);

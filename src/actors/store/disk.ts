@@ -241,8 +241,9 @@ export class StoreDisk {
   }
 
   async #makeSnapshot(omitsCompacted: boolean): Promise<StoreInput> {
-    const { snapshots, jobs, writeSessionBytes } = this.#dependencies;
-    const { storage, recordDamage } = this.#opened;
+    const { generations, snapshots, jobs, writeSessionBytes } = this.#dependencies;
+    const opened = this.#opened;
+    const { storage } = opened;
     const sum = new RecordSum();
     const rows = storage.snapshot((read) => sum.add(read));
     const measuredRows = storage.snapshot();
@@ -273,7 +274,7 @@ export class StoreDisk {
       const kept = await keptOf(rows);
       const bytes = await writeSnapshot(path, { metadata, meta: kept.meta }, kept.rows, jobs, isStopped);
       const damage = sum.damageOf(meta);
-      if (damage !== null && recordDamage === undefined) throw damagedStateError(damage);
+      if (damage !== null && !(await generations.isDamageOld(opened))) throw damagedStateError(damage);
       // The sum covers only the current records, and the file also has the history, leases and sessions.
       await this.#tables.inspect(isStopped);
       if (isStopped()) throw new SnapshotStoppedError();

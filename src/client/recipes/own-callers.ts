@@ -65,7 +65,8 @@ export interface OwnCaller extends CallerLimits {
   readonly arrivedMs: number;
   readonly mayGetLease: Permit;
   readonly mayJoin: Permit;
-  hasLease?: boolean;
+  /** Undefined until it has its lease. */
+  leasedAtMs?: number;
   timer?: ClockTimer;
 }
 
@@ -73,7 +74,8 @@ export interface OwnCaller extends CallerLimits {
 interface Front {
   readonly caller: OwnCaller;
   readonly sinceMs: number;
-  /** Runs from when a passer with a lease waits. */
+  /** The first passer that waits with a lease. The timer ends its wait. */
+  passer?: OwnCaller | undefined;
   timer?: ClockTimer;
 }
 
@@ -120,7 +122,7 @@ export class OwnCallers {
   waitToJoin(caller: OwnCaller, signal: AbortSignal): Promise<void> {
     // It waits before the permits are granted, so that it continues before the callers behind it.
     const permitted = caller.mayJoin.wait(signal);
-    caller.hasLease = true;
+    caller.leasedAtMs = this.#clock.monotonic();
     this.#advance();
     return permitted;
   }
@@ -171,8 +173,13 @@ export class OwnCallers {
       this.#front = first && { caller: first, sinceMs: this.#clock.monotonic() };
     }
     const front = this.#front;
-    if (front === undefined || passer === undefined) return;
-    front.timer ??= setResponseTimer(this.#clock, stalledMs, () => this.#pass(front.caller, passer));
+    if (front === undefined || passer === front.passer) return;
+    front.timer?.cancel();
+    front.passer = passer;
+    if (passer === undefined) return;
+    const waitedMs = this.#clock.monotonic() - Math.max(front.sinceMs, passer.leasedAtMs ?? 0);
+    const remainingMs = Math.max(1, stalledMs - waitedMs);
+    front.timer = setResponseTimer(this.#clock, remainingMs, () => this.#pass(front.caller, passer));
   }
 
   /** Lets the passers go ahead of the first caller, and of all others that are still ahead of `passer`. */
@@ -215,9 +222,10 @@ function admit(line: Iterable<OwnCaller>, capacity: number): OwnCaller | undefin
     const width = Math.min(caller.holders, joiningMax);
     if (position >= width - 1 + earlyLeasesMax) break;
     caller.mayGetLease.grant();
-    isJoining &&= caller.hasLease === true && position < Math.min(width, capacity);
+    const hasLease = caller.leasedAtMs !== undefined;
+    isJoining &&= hasLease && position < Math.min(width, capacity);
     if (isJoining) caller.mayJoin.grant();
-    else if (caller.hasLease === true && !caller.mayJoin.isGranted) waiting ??= caller;
+    else if (hasLease && !caller.mayJoin.isGranted) waiting ??= caller;
     position += 1;
   }
   return waiting;

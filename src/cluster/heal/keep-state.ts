@@ -62,7 +62,7 @@ async function snapshotOfState(
       await store.request("snapshotTaken", [{ kind: "takeSnapshot" }]);
       return store.opened;
     };
-    const opened = await withInlineStore(directory, identity, takeSnapshot, openJobPool(preloads));
+    const opened = await withInlineStore(directory, identity, takeSnapshot, { jobs: openJobPool(preloads) });
     const { configuration, appliedIndex } = opened;
     if ((configuration.level ?? 1) < clusterVersionMin || configuration.voters.every((id) => id === identity.nodeId))
       return null;

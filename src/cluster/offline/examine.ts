@@ -10,6 +10,7 @@ import { dirname, join, resolve } from "node:path";
 import type { LogOpened } from "../../actors/protocol/raft-log.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { seeSymptom } from "../../base/errors/symptoms.ts";
 import {
   type DataDirectory,
   type DirectoryIdentity,
@@ -140,12 +141,12 @@ async function examineState(
     );
     const opened = await generations.open();
     for (const warning of opened.warnings) add("state", warning, true);
-    if (opened.recordDamage !== undefined) add("state", opened.recordDamage, true);
+    if (opened.recordDamage !== undefined)
+      add("snapshots", `the newest holds damage, which no start repairs. ${seeSymptom.damagedSnapshot}`, true);
     const { revision } = opened.meta;
     const appliedIndex = Math.max(opened.meta.appliedIndex, opened.damagedAt?.index ?? 0);
     const members = Object.keys(configurationIn(opened.storage)?.members ?? {});
-    if (opened.warnings.length === 0 && opened.recordDamage === undefined)
-      add("state", `entries up to ${appliedIndex} are applied, revision ${revision}`);
+    if (opened.warnings.length === 0) add("state", `entries up to ${appliedIndex} are applied, revision ${revision}`);
     await generations.close(opened);
     if (log !== null && appliedIndex > log.lastIndex)
       add(

@@ -40,7 +40,7 @@ import { saveBackup } from "../backup/save-backup.ts";
 import { withStoppedNode } from "../host/directory-claim.ts";
 import { exchangeJson } from "../join/http-exchange.ts";
 import { type InlineLog, lastEntryOf, withLogUnlessLost } from "./inline-log.ts";
-import { withInlineStore } from "./inline-store.ts";
+import { type InlineStore, withInlineStore } from "./inline-store.ts";
 import { type LaterBackup, laterBackupChunks, withLaterRevocations } from "./later-backup.ts";
 import { fillFromBackup, type Restored, readRevocations, restoredFrom, saveRevocations } from "./restore.ts";
 
@@ -133,7 +133,7 @@ async function saveAll(
   const copy = join(recoveryPathOf(path), "state");
   await removeDurably(copy);
   await copyPart(stateDirectory, copy);
-  const survivor = await withInlineStore({ ...directory, stateDirectory: copy }, old, async (store) => {
+  const save = async (store: InlineStore): Promise<Omit<Survivor, "logLoss">> => {
     const configurations = log === null ? [store.opened.configuration] : await applyWholeLog(log, store);
     const others = otherVoters(nodeId, configurations);
     if (others.length === 0)
@@ -151,6 +151,10 @@ async function saveAll(
     const { term, index } = later ?? (log === null ? { term: appliedTerm, index: appliedIndex } : lastEntryOf(log));
     const voters = configurations.at(-1)?.voters ?? [];
     return { ...backup, nodeId, voters, others: others.map(({ id }) => id), position: { clusterId, term, index } };
+  };
+  // Without a log, a rebuild would lose all writes after the snapshot.
+  const survivor = await withInlineStore({ ...directory, stateDirectory: copy }, old, save, {
+    trustsRecords: log === null,
   });
   await removeDurably(copy);
   return survivor;

@@ -59,8 +59,9 @@ export class HistoryAhead {
   }
 
   /** A record does not count if its successor is as large: the size of the entries bounds those. */
-  onChange({ key, before, after }: Change): void {
-    if (before !== null) this.#removedBytes += key.length + Math.max(0, before.length - after.length);
+  onChange({ key, before, after, gap }: Change): void {
+    if (before === null) return;
+    this.#removedBytes += key.length + Math.max(0, before.length + (gap?.length ?? 0) - after.length);
   }
 
   add(chunk: EncodedChunk): void {

@@ -1,3 +1,4 @@
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect } from "chai";
@@ -112,12 +113,33 @@ describe("damage to the state of a running node", function () {
     expect(await (await restart(logged)).client.getText("key")).to.equal(value);
   });
 
+  it("is not kept by a member that loses its log", async () => {
+    const logged = await start(3);
+    const node = logged.cluster.node("n3");
+    await node.client.getText("z");
+    await node.close();
+    await harmState(node.data, "key", hidden);
+    await rm(join(node.data, "log"), { recursive: true });
+    expect(await (await restart(logged, "n3")).client.getText("key")).to.equal(value);
+  });
+
+  it("is not carried into a new cluster by balsa recover", async () => {
+    const logged = await start(2);
+    const { data, client } = logged.cluster.node("n1");
+    await client.getText("z");
+    await Promise.all(logged.cluster.nodes.map((node) => node.close()));
+    await harmState(data, "key", hidden);
+    const recovered = await callCli(["recover", "--yes", "--data", data]);
+    expect(recovered.code, recovered.stderr).to.equal(0);
+    expect(String(recovered.stdout)).to.contain("keys=3");
+  });
+
   it("is reported by balsa doctor, and does not fail the backup of the stopped node", async () => {
     const node = (await start()).cluster.node("n1");
     await node.close();
     await harmState(node.data, "key", hidden);
     const examined = await callCli(["doctor", "--data", node.data]);
-    expect([examined.code, examined.stdout]).to.satisfy(
+    expect([examined.code, String(examined.stdout)]).to.satisfy(
       ([code, text]: [number, string]) => code === 1 && text.includes("do not add up"),
     );
     const saved = await callCli(["snapshot", "save", join(await temporaryDirectory(), "a"), "--data", node.data]);
@@ -169,6 +191,17 @@ describe("a snapshot that holds the damage of an earlier release", function () {
   it("lets three members serve", async () => {
     const logged = await startDamaged(3);
     for (const node of logged.cluster.nodes) await expectToWork(logged, node);
+  });
+
+  it("lets one of two voters keep its state when it loses its log", async () => {
+    const logged = await startDamaged(2);
+    const node = logged.cluster.node("n2");
+    await logged.cluster.client.put("z", "after the snapshot");
+    await node.client.getText("z");
+    await node.close();
+    expect(String((await callCli(["doctor", "--data", node.data])).stdout)).to.contain("which no start repairs");
+    await rm(join(node.data, "log"), { recursive: true });
+    await expectToWork(logged, await restart(logged, "n2"));
   });
 
   it("is installed by a newcomer", async () => {

@@ -13,7 +13,6 @@ import type { EntryId } from "../../../src/raft/types.ts";
 import { inlineJobs, type SnapshotJobs } from "../../../src/storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../../src/storage/snapshot/snapshot-directory.ts";
 import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";
-import { wrongSum } from "../../../src/storage/state/verify/record-sum.ts";
 import { type OpenedState, StateGenerations } from "../../../src/storage/state-generations.ts";
 import { flipped, type Harm, harmSnapshot, harmState, hidden } from "../../support/kv/state-damage.ts";
 import {
@@ -204,11 +203,6 @@ describe("a state whose records do not add up to its hash", () => {
       expect(recordDamage).to.match(/add up|checksum/);
     });
   }
-
-  it("stays without a log, because it has the only copy of its last writes", async () => {
-    const { meta, generation, recordDamage } = await (await harmed(hidden)).open(null);
-    expect([meta.appliedIndex, generation, recordDamage]).to.deep.equal([3, 1, wrongSum]);
-  });
 
   it("is not removed if its snapshot is missing", async () => {
     const node = await harmed(hidden);

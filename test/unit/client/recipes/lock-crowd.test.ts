@@ -206,6 +206,19 @@ describe("a burst of callers at one lock", () => {
     }
   }
 
+  it("counts that second from the passer's own lease, also after another passer has left", async () => {
+    silence("/txn");
+    const order: unknown[] = [];
+    run(order, ["silent"]);
+    run(order, ["leaves"], { waitMs: 100 });
+    await world.clock.advance(900);
+    run(order, ["late"], { waitMs: 4_000 });
+    await world.clock.advance(999);
+    expect(order).to.deep.equal([]);
+    await world.clock.advance(1);
+    expect(order).to.deep.equal(["late"]);
+  });
+
   it("passes several silent requests at once", async () => {
     silence("/lease", 5);
     const order: unknown[] = [];
