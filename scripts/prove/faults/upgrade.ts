@@ -18,6 +18,7 @@ import { formatCount } from "../../stage/table.ts";
 import { type Check, check, type Experiment, same, withinMs } from "../experiment.ts";
 import { queueUpgradeChecks } from "../features/queue-upgrade.ts";
 import { type OldBuild, storeWith } from "../features/stored-upgrade.ts";
+import { LargeOverwrites } from "./large-overwrites.ts";
 import { lossChecks } from "./load-checks.ts";
 
 const writers = 16;
@@ -29,10 +30,11 @@ const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const steps =
   "the old build stores a key, a session and a schedule, and saves a backup, as far as it can. Three nodes run under " +
   `load of ${writers} connections; one after the other is stopped and started as today's build, and before and after ` +
-  "each of these steps every node leads once; then the old build is started on an upgraded directory. Today's build " +
-  "reads what was stored, also from the backup. Last, old and new workers share a queue while another cluster is " +
-  "upgraded, if the release has queues. Workers of 0.6 also run beside an item's own options, listings, repeats and a rate. " +
-  "Each node rejects an ordering key until all are upgraded, if the release has no lines.";
+  "each of these steps every node leads once, and large values are overwritten; then the old build is started on an " +
+  "upgraded directory. The state hashes are compared. Today's build reads what was stored, also from the backup. " +
+  "Last, old and new workers share a queue while another cluster is upgraded, if the release has queues. Workers of " +
+  "0.6 also run beside an item's own options, listings, repeats and a rate. Each node rejects an ordering key until " +
+  "all are upgraded, if the release has no lines.";
 
 export const upgrade: Experiment = {
   name: "upgrade",
@@ -79,11 +81,14 @@ async function upgradeFrom(old: OldBuild, stage: Stage): Promise<readonly Check[
   const load = new Load(nodes, { writers, prefix: "upgrade" });
   try {
     const startedAt = now();
+    const large = new LargeOverwrites(nodes);
     const led = [await leadInRotation(nodes)];
+    await large.write();
     for (const node of nodes) {
       await node.stop();
       await node.start();
       led.push(await leadInRotation(nodes));
+      await large.write();
     }
     const downgraded = await downgrade(old, nodes);
     led.push(await leadInRotation(nodes));
@@ -100,6 +105,7 @@ async function upgradeFrom(old: OldBuild, stage: Stage): Promise<readonly Check[
       check("acknowledged writes", "> 0", formatCount(report.writer.length), report.writer.length > 0),
       withinMs("longest time without one", gapMsMax, gap.ms),
       ...(await lossChecks(nodes, report)),
+      ...(await large.checks()),
       ...(await readStored()),
     ];
   } finally {
