@@ -84,6 +84,18 @@ export class CborWriter {
     this.#offset += length;
   }
 
+  /** Writes only the head of a byte string, for a caller that sends its content separately. */
+  writeBytesLength(length: number): void {
+    this.#writeHead(majorTypes.bytes, length);
+  }
+
+  /** Writes an item that is already encoded. */
+  writeEncoded(item: Uint8Array): void {
+    this.#reserve(item.length);
+    this.#bytes.set(item, this.#offset);
+    this.#offset += item.length;
+  }
+
   writeBoolean(value: boolean): void {
     this.#writeSimple(value ? simpleValues.true : simpleValues.false);
   }

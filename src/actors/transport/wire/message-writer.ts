@@ -125,6 +125,7 @@ function proposalToWire(proposal: ForwardedProposal["proposal"]): readonly unkno
     bytes += command.length;
     return bytes;
   });
+  if (ends.length === 1) return [proposalKinds.commands, proposal.commands[0], ends];
   const slab = new Uint8Array(bytes);
   proposal.commands.forEach((command, position) => {
     slab.set(command, (ends[position] ?? 0) - command.length);

@@ -101,6 +101,38 @@ describe("FrameReader", () => {
     expect(frames.map(({ byteLength }) => byteLength)).to.deep.equal([frameBytesMax]);
     expect(copied).to.be.within(frameBytesMax, 3 * frameBytesMax);
   });
+
+  it("copies a large frame once, and reserves only what has arrived", () => {
+    const frame = encodeFrame([new Uint8Array(1_000_000).fill(7)]);
+    const reader = new FrameReader(frame.length);
+    const copied = bytesCopiedBy(() => {
+      for (let at = 0; at < frame.length; at += 65_536) {
+        reader.push(frame.subarray(at, at + 65_536));
+        expect(reader.reservedBytes).to.be.at.most(at + 65_536);
+      }
+    });
+    expect(copied).to.equal(frame.length - 4);
+  });
+
+  it("returns exactly the bytes of large frames, in chunks of any size", () => {
+    const frames = [300_000, 600_000].map((length) => encodeFrame([Uint8Array.from({ length }, (_, at) => at % 251)]));
+    const stream = Buffer.concat(frames);
+    for (const size of [7, 1448, 2330, 16_384, 300_009, 300_011]) {
+      const reader = new FrameReader(stream.length);
+      const bodies: Uint8Array[] = [];
+      for (let at = 0; at < stream.length; at += size) bodies.push(...reader.push(stream.subarray(at, at + size)));
+      const areEqual = frames.map((frame, at) => Buffer.compare(frame.subarray(4), bodies[at] ?? stream) === 0);
+      expect(areEqual, `chunks of ${size}`).to.deep.equal([true, true]);
+      expect(reader.reservedBytes).to.equal(0);
+    }
+  });
+
+  it("holds a bounded number of tiny chunks", () => {
+    const reader = new FrameReader(1 << 20);
+    reader.push(Uint8Array.of(0, 16, 0, 0));
+    for (let bytes = 0; bytes < 200; bytes++) reader.push(Uint8Array.of(1));
+    expect(reader.reservedBytes, "they have moved into one buffer").to.equal(256 * 1024);
+  });
 });
 
 describe("encodeFrames", () => {

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
+import { isDeepStrictEqual } from "node:util";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { encodeFrame } from "../../../../src/actors/transport/wire/frame.ts";
@@ -15,6 +16,13 @@ const fast: TestNodeOptions = { limits: { backoffMinMs: 1, backoffMaxMs: 5 } };
 
 function frameOf(...messages: readonly PeerMessage[]): Uint8Array {
   return encodeFrame(messages.map(peerMessageToWire));
+}
+
+/** A message whose frame is written in parts. Each byte of its command is `id`. */
+function largeProposal(id: number, bytes: number): PeerMessage {
+  const proposal = { kind: "commands", commands: [new Uint8Array(bytes).fill(id)] } as const;
+  const message = { kind: "forwardedProposal", from: "n1", to: "n2", term: 1, proposalId: id, proposal } as const;
+  return { kind: "core", message, entries: undefined };
 }
 
 async function connectedPair(options: TestNodeOptions = fast): Promise<readonly [TestNode, TestNode]> {
@@ -59,6 +67,25 @@ for (const way of connectionModes) {
       expect(n1.links.queuedBytes()).to.be.above(0);
       expect(await n2.messages(1)).to.deep.equal([heartbeat("n1", "n2", 1)]);
     });
+
+    for (const isConnected of [false, true]) {
+      it(`drop a frame in parts as a whole, and deliver the others, ${isConnected ? "after partial writes" : "after a dial"}`, async () => {
+        const limits = { queueBytesMax: 4_000_000, frameBytesMax: 2_000_000 };
+        const [n1, n2] = [await startNode("n1", { limits }), await startNode("n2")];
+        n1.connectTo(n2);
+        if (isConnected) await n1.line("connected to peer n2");
+        // The peer cannot read during this loop, so the kernel's buffer fills, and then the queue.
+        const sent: PeerMessage[] = [];
+        while (n1.links.sendMessages("n2", [largeProposal(sent.length, 1_500_000)])) {
+          sent.push(largeProposal(sent.length, 1_500_000));
+        }
+        expect(n1.links.queuedBytes()).to.be.within(2_499_000, limits.queueBytesMax);
+        expect(n1.links.counters.framesDropped).to.equal(1);
+        sent.push(heartbeat("n1", "n2", 1));
+        expect(n1.links.sendMessages("n2", sent.slice(-1))).to.equal(true);
+        expect(isDeepStrictEqual(await n2.messages(sent.length), sent)).to.equal(true);
+      });
+    }
 
     it("dial a peer at its expected address, even after the membership is set again", async () => {
       const [n1, n2] = [await startNode("n1", fast), await startNode("n2", fast)];
