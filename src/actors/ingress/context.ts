@@ -32,7 +32,7 @@ export interface IngressLimits {
    */
   readonly queuedMsMax: number;
   /** Maximum bytes of commands in one proposal. A proposal always has at least one command. */
-  readonly slabBytesMax: number;
+  readonly batchBytesMax: number;
   /** How long commands wait for others before they are proposed. */
   readonly groupCommit: GroupCommitLimits;
   /** Whether lease reads are enabled. If not, they run as linearizable reads. */
@@ -89,7 +89,7 @@ export const ingressDefaults: IngressDefaults = {
   pendingBytesMax: 16 * mebibyte,
   proposedBytesMax: 4 * mebibyte,
   queuedMsMax: 1_000,
-  slabBytesMax: 2 * mebibyte,
+  batchBytesMax: 2 * mebibyte,
   groupCommit: {
     writersMin: 4,
     share: 0.45,

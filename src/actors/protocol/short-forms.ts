@@ -33,8 +33,8 @@ function shortForm<Kind extends Message["kind"], const Items extends readonly [n
 const forms: readonly ShortForm[] = [
   shortForm(
     "propose",
-    ({ proposalId, slab, ends }, code) => [code, proposalId, slab, ends],
-    (items) => ({ kind: "propose", proposalId: items[1], slab: items[2], ends: items[3] }),
+    ({ proposalId, commands }, code) => [code, proposalId, commands],
+    (items) => ({ kind: "propose", proposalId: items[1], commands: items[2] }),
   ),
   shortForm(
     "proposalAccepted",

@@ -214,8 +214,8 @@ export class FakeNode {
         return this.toIngress({ kind: "configurationPublished", appliedIndex: message.appliedIndex });
       case "expireRequest": {
         const operation = { kind: "keysExpire", wallTime: Date.now(), keys: message.keys } as const;
-        const slab = encodeCommand({ origin: 0, sequence: Number.MAX_SAFE_INTEGER, operation });
-        this.applyNow({ kind: "propose", proposalId: 0, slab, ends: [slab.length] });
+        const command = encodeCommand({ origin: 0, sequence: Number.MAX_SAFE_INTEGER, operation });
+        this.applyNow({ kind: "propose", proposalId: 0, commands: [command] });
         return this.toIngress({ kind: "expireResponse", requestId: message.requestId, index: this.#appliedIndex });
       }
       case "inspect":
@@ -296,10 +296,5 @@ export class FakeNode {
 }
 
 export function commandsOf(message: Propose): Command[] {
-  let start = 0;
-  return message.ends.map((end) => {
-    const command = decodeCommand(message.slab.subarray(start, end));
-    start = end;
-    return command;
-  });
+  return message.commands.map((command) => decodeCommand(command));
 }

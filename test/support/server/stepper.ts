@@ -28,7 +28,7 @@ export const limits: IngressLimits = {
   pendingBytesMax: 1000,
   proposedBytesMax: 1000,
   queuedMsMax: 60_000,
-  slabBytesMax: 500,
+  batchBytesMax: 500,
   groupCommit: { writersMin: 100, share: 1, commandsMax: 100, bytesMax: 1000, behindMsMax: 10, returnMsMax: 2 },
   leaseReads: false,
   peersAwaited: 0,
@@ -124,12 +124,7 @@ export function proposals(effects: Effects): Propose[] {
 }
 
 export function sequencesOf(propose: Propose | undefined): number[] {
-  let start = 0;
-  return (propose?.ends ?? []).map((end) => {
-    const command = decodeCommand((propose?.slab ?? new Uint8Array(0)).subarray(start, end));
-    start = end;
-    return command.sequence;
-  });
+  return (propose?.commands ?? []).map((command) => decodeCommand(command).sequence);
 }
 
 /** `requestId code` for each error, `requestId kind` for each other response. */

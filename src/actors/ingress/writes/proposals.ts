@@ -22,7 +22,7 @@ import type { IngressContext } from "../context.ts";
 import type { OverdueKeys } from "../overdue-keys.ts";
 import { type Outcome, type Rejection, rejection, Ticket } from "../request.ts";
 import type { Holder } from "../waits.ts";
-import { type Batch, batchOf, markDecided, type OnOutcome, PendingWrite, slabOf } from "./batch.ts";
+import { type Batch, batchOf, markDecided, type OnOutcome, PendingWrite } from "./batch.ts";
 import { clusterVersionRejection } from "./cluster-version.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { InFlightBatches } from "./in-flight.ts";
@@ -185,7 +185,7 @@ export class Proposals implements Holder {
   #propose(from: number): number {
     const { limits, out, node } = this.#context;
     const writes: PendingWrite[] = [];
-    const ends: number[] = [];
+    const commands: Uint8Array[] = [];
     let bytes = 0;
     let at = from;
     for (; at < this.#queue.length; at++) {
@@ -193,16 +193,16 @@ export class Proposals implements Holder {
       if (write === undefined || write.settled) continue;
       if (write.held) break;
       if (this.#inFlight.slots + writes.length >= limits.proposalsInFlightMax) break;
-      if (writes.length > 0 && bytes + write.command.length > limits.slabBytesMax) break;
+      if (writes.length > 0 && bytes + write.command.length > limits.batchBytesMax) break;
       bytes += write.command.length;
       writes.push(write);
-      ends.push(bytes);
+      commands.push(write.command);
     }
     if (writes.length === 0) return at;
     const batch = batchOf(out.nextProposalId(), writes, bytes, node.nowMs);
     this.#groupCommit.onProposed(writes.length);
     this.#inFlight.add(batch);
-    out.toRaft.push({ kind: "propose", proposalId: batch.proposalId, slab: slabOf(writes, bytes), ends });
+    out.toRaft.push({ kind: "propose", proposalId: batch.proposalId, commands });
     return at;
   }
 

@@ -54,7 +54,7 @@ describe("ingress: writes", () => {
     expect(proposals(stepper.step(accepted(1, 1))).map(sequencesOf)).to.deep.equal([[2, 3]]);
   });
 
-  it("queues writes beyond the in-flight limit, and splits slabs by bytes", () => {
+  it("queues writes beyond the in-flight limit, and splits proposals by bytes", () => {
     const stepper = new Stepper();
     stepper.lead();
     const effects = stepper.step(...Array.from({ length: 6 }, () => stepper.put()));
@@ -194,7 +194,7 @@ describe("ingress: more writes than raft accepts at once", () => {
   const bytes = 200;
 
   it("stops proposing at the in-flight byte limit, and resumes when outcomes are known", () => {
-    const stepper = new Stepper({ slabBytesMax: 2 * bytes, proposedBytesMax: 2 * bytes, pendingBytesMax: 10 * bytes });
+    const stepper = new Stepper({ batchBytesMax: 2 * bytes, proposedBytesMax: 2 * bytes, pendingBytesMax: 10 * bytes });
     stepper.lead();
     const first = stepper.step(...[1, 2, 3, 4].map(() => stepper.put(1000, bytes)));
     expect(proposals(first).map(sequencesOf), "one above the bound").to.deep.equal([[1], [2]]);

@@ -8,7 +8,7 @@ const bytes = Uint8Array.of(1, 2, 3);
 const hardState = { currentTerm: 5, votedFor: "n2" };
 // No two fields of a message are equal, so that a swap shows.
 const frequent = [
-  { kind: "propose", proposalId: 7, slab: bytes, ends: [1, 3] },
+  { kind: "propose", proposalId: 7, commands: [bytes, Uint8Array.of(4)] },
   { kind: "proposalAccepted", proposalId: 7, term: 2 },
   { kind: "append", writeId: 1, term: 2, lastIndex: 2 ** 40, hardState, firstIndex: 4, entries: bytes },
   { kind: "persisted", writeId: 1, term: 2, lastIndex: 3 },

@@ -4,7 +4,7 @@ import type { RaftActorInput } from "../../../../src/actors/raft/input.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 
 function propose(proposalId: number): RaftActorInput {
-  return { kind: "fromIngress", message: { kind: "propose", proposalId, slab: Uint8Array.of(1, 2), ends: [2] } };
+  return { kind: "fromIngress", message: { kind: "propose", proposalId, commands: [Uint8Array.of(1, 2)] } };
 }
 
 describe("the raft actor reports accepted proposals to ingress", () => {

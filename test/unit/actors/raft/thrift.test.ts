@@ -12,7 +12,7 @@ describe("a busy leader whose commits need only n2", () => {
   const propose = (bytes = 2) =>
     raft.step({
       kind: "fromIngress",
-      message: { kind: "propose", proposalId: ++proposalId, slab: new Uint8Array(bytes), ends: [bytes] },
+      message: { kind: "propose", proposalId: ++proposalId, commands: [new Uint8Array(bytes)] },
     });
 
   async function commit(writes: number): Promise<void> {

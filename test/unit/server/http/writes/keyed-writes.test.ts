@@ -118,8 +118,8 @@ describe("ingress: keep-alives", () => {
     stepper.lead();
     const effects = stepper.step(request(stepper, 7), request(stepper, 9), request(stepper, 7));
     const [propose] = proposals(effects);
-    expect(propose?.ends).to.have.length(1);
-    const { operation } = decodeCommand(propose?.slab ?? new Uint8Array(0));
+    expect(propose?.commands).to.have.length(1);
+    const { operation } = decodeCommand(propose?.commands[0] ?? new Uint8Array(0));
     expect(operation).to.deep.equal({ kind: "leaseKeepAlive", leaseIds: [7, 9] });
     stepper.step(accepted(1, 1));
     const { responses } = stepper.step(kept([7, 5000], [9, 0]));
@@ -143,23 +143,23 @@ describe("ingress: keep-alives", () => {
     { kind: "leaseGrant", ttlMs: 5000, leaseId: 7 },
   ] as const) {
     it(`keeps their order with a ${operation.kind} of the same step`, () => {
-      const stepper = new Stepper({ pendingBytesMax: 100_000, slabBytesMax: 100_000 });
+      const stepper = new Stepper({ pendingBytesMax: 100_000, batchBytesMax: 100_000 });
       const { configuration, ...others } = leadership(1, "n1");
       stepper.lead();
       stepper.step({ kind: "raft", messages: [{ ...others, configuration: { ...configuration, level: 8 } }] });
       const write = stepper.request({ kind: "write", operation, redirect: false }, 1000);
-      const kinds = proposals(stepper.step(request(stepper, 7), write, request(stepper, 7))).flatMap(({ slab, ends }) =>
-        ends.map((end, at) => decodeCommand(slab.subarray(ends[at - 1] ?? 0, end)).operation.kind),
+      const kinds = proposals(stepper.step(request(stepper, 7), write, request(stepper, 7))).flatMap(({ commands }) =>
+        commands.map((command) => decodeCommand(command).operation.kind),
       );
       expect(kinds).to.deep.equal(["leaseKeepAlive", operation.kind, "leaseKeepAlive"]);
     });
   }
 
   it("starts another command beyond the limit of one", () => {
-    const stepper = new Stepper({ pendingRequestsMax: 2000, pendingBytesMax: 100_000, slabBytesMax: 100_000 });
+    const stepper = new Stepper({ pendingRequestsMax: 2000, pendingBytesMax: 100_000, batchBytesMax: 100_000 });
     stepper.lead();
     const effects = stepper.step(...Array.from({ length: 1001 }, (_, at) => request(stepper, at + 1)));
-    expect(proposals(effects).map(({ ends }) => ends.length)).to.deep.equal([2]);
+    expect(proposals(effects).map(({ commands }) => commands.length)).to.deep.equal([2]);
   });
 
   it("times out each at its own deadline, and drops cancelled ones", () => {
