@@ -34,6 +34,7 @@ import { LocalPort } from "./host/local-port.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
 import { readNodeStatus, statusLogFields } from "./host/node-status.ts";
 import { isTestRunner } from "./host/process.ts";
+import { catchUpOf, logSlowStart } from "./host/start-log.ts";
 import { removeDirectory } from "./host/temporary-directory.ts";
 import { type AnnounceDependencies, announce, discoverMembers, type NodeLocation } from "./join/announce.ts";
 import type { JsonResponse, Method } from "./join/http-exchange.ts";
@@ -83,6 +84,7 @@ export class RunningNode implements BalsaNode {
   readonly #loopTimer: NodeJS.Timeout;
   readonly #endHeadroom: (() => void) | undefined;
   #channel: Promise<Channel<IngressToMain, MainToIngress>> | undefined;
+  #endStartLog: (() => void) | undefined;
   #client: BalsaClient | null = null;
   #joining: Promise<void> = Promise.resolve();
   #readiness: Promise<void> | null = null;
@@ -184,6 +186,8 @@ export class RunningNode implements BalsaNode {
   async start(cuts: LinkCuts, signal?: AbortSignal, managed?: ManagedOptions): Promise<void> {
     const abort = (): void => this.#fail(signal?.reason);
     signal?.addEventListener("abort", abort, { once: true });
+    const starting = { counters: this.counters, isLogOpen: () => this.#threads.hasStarted("log") };
+    this.#endStartLog = logSlowStart(starting, loggerOf(this.#options.log));
     try {
       // Sent first, so the cuts apply before any peer is dialled.
       const cut = this.#threads.setCuts(cuts);
@@ -366,6 +370,7 @@ export class RunningNode implements BalsaNode {
 
   async #release(): Promise<void> {
     clearInterval(this.#loopTimer);
+    this.#endStartLog?.();
     this.#endHeadroom?.();
     this.messagePort.close();
     this.#credentials.close();
@@ -421,7 +426,8 @@ export class RunningNode implements BalsaNode {
         const beforeRequest = async (url: string): Promise<void> => {
           if (this.#credentials.of("peer").mode !== "off") await discoverMembers({ calls, expectPeers, signal }, url);
         };
-        const seeds = { urls: [begin.url, ...seedUrlsOf(this.#options.begin)], clusterId, beforeRequest };
+        const urls = [begin.url, ...seedUrlsOf(this.#options.begin)];
+        const seeds = { urls, clusterId, beforeRequest, catchUp: () => catchUpOf(this.counters) };
         if (heal) await joinOrReclaim(seeds, request, { ...dependencies, onLost: () => this.publishResync() });
         else await join(calls, seeds, request, signal, (reason) => log.info(`not joined yet: ${reason}`));
         stopWhenReplaced();

@@ -83,6 +83,7 @@ interface Actor {
   readonly exited: Promise<void>;
   /** Resolves when the actor has started. */
   readonly started: Promise<void>;
+  readonly hasStarted: () => boolean;
   readonly ports: readonly MessagePort[];
 }
 
@@ -149,6 +150,10 @@ export class Threads {
   async started(): Promise<void> {
     const ended = this.firstEnd.then((end) => Promise.reject(end));
     await Promise.race([Promise.all([...this.#actors.values()].map((actor) => actor.started)), ended]);
+  }
+
+  hasStarted(name: ActorName): boolean {
+    return this.#actor(name).hasStarted();
   }
 
   /** Stops the actors one by one, in the given order. An actor that exits instead counts as stopped. */
@@ -318,7 +323,7 @@ export class Threads {
     const ports = [control.port1, supervisor.port1];
     // Only the worker decides whether the process stays alive.
     for (const port of ports) port.unref();
-    return { worker, control: remote, exited, started, ports };
+    return { worker, control: remote, exited, started, hasStarted: () => hasStarted, ports };
   }
 }
 

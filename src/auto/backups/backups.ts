@@ -105,6 +105,7 @@ export class Backups {
     const { directory, secret, log } = this.#dependencies;
     const restore = founding.lineage?.restore;
     if (restore === undefined || restore.backup === null) return false;
+    log.info(`waiting: this instance is restoring ${restore.backup}`);
     const file = this.#pathOf(restore.backup);
     if (!(await isAccessible(file))) await this.#downloadTo(file, restore.backup, this.#stop.signal);
     const task = { root: directory.root, file, founding, nodeId, startMs: restore.startMs, secret };

@@ -109,6 +109,8 @@ export interface Seeds {
   readonly urls: readonly string[];
   readonly clusterId: string;
   readonly beforeRequest?: ((url: string) => Promise<void>) | undefined;
+  /** How the node catches up; null while no leader has reached it. */
+  readonly catchUp?: (() => string | null) | undefined;
 }
 
 /**
@@ -117,7 +119,7 @@ export interface Seeds {
  */
 export async function join(
   calls: NodeCalls,
-  { urls, clusterId, beforeRequest }: Seeds,
+  { urls, clusterId, beforeRequest, catchUp }: Seeds,
   request: JoinRequest,
   signal: AbortSignal,
   onWait: OnWait,
@@ -128,16 +130,18 @@ export async function join(
     for (const [url, logWait] of seeds) {
       if (url !== urls[0] && (await calls.tryGet(url, "/status", limits))?.body["clusterId"] !== clusterId) continue;
       await beforeRequest?.(url);
-      const progressTimer = setInterval(
-        () => logWait(`${url} has not responded yet: this node is catching up, or the cluster has no leader`),
-        progressIntervalMs,
-      );
+      const progressTimer = setInterval(() => logWait(waitReasonOf(url, catchUp?.() ?? null)), progressIntervalMs);
       const reason = await tryToJoin(calls, url, request, signal).finally(() => clearInterval(progressTimer));
       if (reason === null || signal.aborted) return;
       logWait(reason);
     }
     await sleep(retryMs, signal);
   }
+}
+
+function waitReasonOf(url: string, catchUp: string | null): string {
+  if (catchUp !== null) return `this node is catching up: ${catchUp}`;
+  return `${url} has not responded yet: this node is catching up, or the cluster has no leader`;
 }
 
 /** Logs a new reason immediately, and an unchanged one every `repeatMs`. */

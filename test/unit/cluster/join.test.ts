@@ -129,6 +129,26 @@ describe("joining", () => {
     expect(reasons.join()).to.match(/has not responded yet: this node is catching up, or the cluster has no leader$/);
   });
 
+  it("logs that it catches up, and does not doubt the leader, while a snapshot arrives", async function () {
+    this.timeout(20_000);
+    let respond: () => void = () => undefined;
+    const url = await listen((_, response) => {
+      respond = () => void response.writeHead(200, { "content-type": "application/json" }).end("{}");
+    });
+    const reasons: string[] = [];
+    await join(
+      plainCalls,
+      { ...seeds(url), catchUp: () => "receiving the leader's snapshot" },
+      request,
+      never,
+      (why) => {
+        reasons.push(why);
+        respond();
+      },
+    );
+    expect(reasons[0]).to.equal("this node is catching up: receiving the leader's snapshot");
+  });
+
   it("gives up on a permanent rejection, with the cluster's message", async () => {
     const url = await listen((_, response) => {
       response.writeHead(409).end(JSON.stringify({ code: "MEMBER_EXISTS", detail: "n2 lives elsewhere" }));
