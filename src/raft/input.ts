@@ -47,7 +47,13 @@ export type Input =
   /** The response to `readEntries`: contiguous from `from`, and at least one entry. Empty if they are compacted. */
   | { readonly kind: "entriesRead"; readonly from: LogIndex; readonly entries: readonly Entry[] }
   /** A snapshot of this node's state is durable: it can be sent, and the entries that it covers can be removed. */
-  | { readonly kind: "snapshotTaken"; readonly snapshot: SnapshotMetadata; readonly isLogTooLarge?: boolean }
+  | {
+      readonly kind: "snapshotTaken";
+      readonly snapshot: SnapshotMetadata;
+      readonly isLogTooLarge?: boolean;
+      /** Compact the log beyond the previous snapshot, unless a lagging member needs those entries. */
+      readonly dropsPrevious?: boolean;
+    }
   /** An attempt to take a snapshot has ended. If it succeeded, `snapshotTaken` came before. */
   | { readonly kind: "snapshotAttempted" }
   /** Sets `snapshotCost`, `newestSnapshotCost` (default: the same), `newcomersWait` and `changesPerEntry` of `RaftState`. */

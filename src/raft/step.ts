@@ -102,7 +102,7 @@ export function step(state: RaftState, input: Input): void {
     case "entriesRead":
       return onEntriesRead(state, input.from, input.entries);
     case "snapshotTaken":
-      return onSnapshotTaken(state, input.snapshot, input.isLogTooLarge);
+      return onSnapshotTaken(state, input.snapshot, input.isLogTooLarge, input.dropsPrevious);
     case "snapshotAttempted":
       return onSnapshotAttempted(state);
     case "snapshotCost":

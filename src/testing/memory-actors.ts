@@ -50,6 +50,7 @@ const diskTasks = [
   "storeChunk",
   "build",
   "keepSnapshot",
+  "removeSnapshots",
   "retire",
 ] as const;
 

@@ -184,6 +184,7 @@ function responseTo(change: Change): LogToRaft | null {
     case "reset":
       return { kind: "resetDone", snapshot: change.snapshot };
     case "compact":
+      return { kind: "compacted", index: change.index };
     case "recordSnapshot":
       return null;
   }

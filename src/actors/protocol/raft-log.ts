@@ -93,6 +93,12 @@ export interface LogReset {
   readonly snapshot: SnapshotMetadata;
 }
 
+/** A `compact` is durable, and so is its record of the snapshot. */
+export interface LogCompacted {
+  readonly kind: "compacted";
+  readonly index: LogIndex;
+}
+
 /** The log's approximate size in bytes, which decides when a snapshot is due. */
 export interface LogSize {
   readonly kind: "size";
@@ -105,4 +111,4 @@ export interface PeerRecordsSaved {
   readonly id: number;
 }
 
-export type LogToRaft = LogOpened | Persisted | LogRead | LogReset | LogSize | PeerRecordsSaved;
+export type LogToRaft = LogOpened | Persisted | LogRead | LogReset | LogCompacted | LogSize | PeerRecordsSaved;

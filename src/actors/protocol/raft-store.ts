@@ -17,6 +17,9 @@ import type {
   Term,
 } from "../../raft/types.ts";
 
+/** A snapshot is made for the sake of disk space only if it frees this much. */
+export const freedBytesMin: number = 64 * 1024 * 1024;
+
 /** The first message, unless the store has opened before the log. A store that must replace its state waits for it. */
 export interface LogVerified {
   readonly kind: "logVerified";
@@ -117,6 +120,12 @@ export interface KeepSnapshot {
   readonly snapshot: SnapshotMetadata | null;
 }
 
+/** Sent once the log durably starts after `belowIndex`, while no snapshot is being sent. Has no response. */
+export interface RemoveSnapshots {
+  readonly kind: "removeSnapshots";
+  readonly belowIndex: LogIndex;
+}
+
 /** Compact the history for a newcomer. Replaces an unfinished request. */
 export interface ShortenHistory {
   readonly kind: "shortenHistory";
@@ -163,6 +172,7 @@ export type RaftToStore =
   | StoreSnapshotChunk
   | InstallSnapshot
   | KeepSnapshot
+  | RemoveSnapshots
   | LeastSpare
   | ShortenHistory
   | DeferTrim;

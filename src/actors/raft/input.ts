@@ -45,6 +45,8 @@ export interface StepSample {
   readonly logAllowanceBytes: number;
   /** The cost of writing or installing a snapshot. 0 or omitted if unknown. */
   readonly snapshotCost?: number;
+  /** The size of the largest snapshot file. 0 or omitted if unknown. */
+  readonly largestSnapshotBytes?: number;
   /** See `RaftState.changesPerEntry`. */
   readonly changesPerEntry?: number;
   /** Set with each tick, if the history may be shortened for newcomers. */

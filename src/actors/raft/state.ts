@@ -191,6 +191,15 @@ function createWallClocks(): WallClocks {
   };
 }
 
+/** The wait for a snapshot of a state that has shrunk (`step/snapshot-files.ts`). */
+export interface Shrink {
+  /** For how long a snapshot file has been oversized, since the last attempt at a snapshot. */
+  elapsedMs: number;
+  /** The snapshots made for this reason since no file was oversized. */
+  snapshots: number;
+  isInFlight: boolean;
+}
+
 export interface RaftActorState {
   readonly config: RaftConfig;
   /** Null until the ports that the system chooses are known. */
@@ -238,6 +247,9 @@ export interface RaftActorState {
   /** The shared counter's value at the last step. */
   logAllowanceBytes: number;
   snapshotInFlight: boolean;
+  readonly shrink: Shrink;
+  /** The index after which the log durably starts, until the store is told to remove the snapshots below it. */
+  obsoleteBelow: LogIndex | null;
   /** The id of the newest unfinished snapshot transfer to each peer. */
   readonly transfers: Map<NodeId, number>;
   lastTransfer: number;
@@ -287,6 +299,8 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     snapshotBytes: 0,
     logAllowanceBytes: 0,
     snapshotInFlight: false,
+    shrink: { elapsedMs: 0, snapshots: 0, isInFlight: false },
+    obsoleteBelow: null,
     transfers: new Map(),
     lastTransfer: 0,
     leaderIncarnation: "",

@@ -152,8 +152,8 @@ export class StoreDisk {
 
   async size(): Promise<StateSize> {
     const stateBytes = await this.#whileReading(stateBytesOf(this.#opened.storage));
-    const [newest] = await this.#dependencies.snapshots.list();
-    return { stateBytes, snapshotBytes: newest === undefined ? 0 : await this.#dependencies.snapshots.bytesOf(newest) };
+    const sizes = await this.#dependencies.snapshots.sizes();
+    return { stateBytes, snapshotBytes: sizes[0] ?? 0, largestSnapshotBytes: Math.max(0, ...sizes) };
   }
 
   /** Without this, nothing would free space once writes are rejected. */
@@ -200,6 +200,9 @@ export class StoreDisk {
         return this.#build(task.snapshot);
       case "keepSnapshot":
         await this.#keepSnapshot(task.snapshot);
+        return null;
+      case "removeSnapshots":
+        await this.#whileReading(this.#dependencies.snapshots.removeBelow(task.belowIndex));
         return null;
       case "retire":
         this.#retiring = this.#retire();

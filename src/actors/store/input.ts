@@ -87,6 +87,8 @@ export type StoreTask =
   | { readonly kind: "build"; readonly snapshot: SnapshotMetadata }
   /** Has no result. */
   | { readonly kind: "keepSnapshot"; readonly snapshot: SnapshotMetadata | null }
+  /** Has no result. */
+  | { readonly kind: "removeSnapshots"; readonly belowIndex: number }
   /** Closes and removes every generation but `kept`, once ingress has switched to it. Has no result. */
   | { readonly kind: "retire"; readonly kept: number };
 

@@ -15,6 +15,7 @@ import {
 import { deferredBytesOf, logAllowanceOf } from "../../storage/disk/log-allowance.ts";
 import { spareBytesOf } from "../../storage/disk/spare-space.ts";
 import { snapshotCostOf } from "../../storage/snapshot/cost.ts";
+import { freedBytesMin } from "../protocol/raft-store.ts";
 import type { Supervisor } from "../runtime/context.ts";
 import type { SharedCounters } from "../runtime/shared-counters.ts";
 
@@ -90,6 +91,11 @@ export class SpaceWatch {
     return this.#freeSpace !== "none";
   }
 
+  /** A new snapshot changes the sizes without a write. */
+  onSnapshotMade(): void {
+    this.#size = null;
+  }
+
   /** `bytes`: the total written so far. */
   onWritten(bytes: number): void {
     this.#size = null;
@@ -129,8 +135,8 @@ export class SpaceWatch {
 
   async #check(): Promise<void> {
     if (this.#handlers === null) return;
-    // When space is short, compactions shrink the state without a write.
-    if (this.#freeSpace !== "ample") this.#size = null;
+    // The state and the snapshots also shrink without a write. That matters if space is short, or a snapshot is large.
+    if (this.#freeSpace !== "ample" || (this.#size?.largestSnapshotBytes ?? 0) >= freedBytesMin) this.#size = null;
     this.#size ??= await this.#handlers.sizeOf();
     const size = this.#size;
     const tightest = await this.measure();
@@ -148,6 +154,7 @@ export class SpaceWatch {
     counters.set("diskReserveBytes", reserve.reserveBytes);
     counters.set("logAllowanceBytes", logAllowanceOf(stored, tightest.availableBytes - reserve.reserveBytes));
     counters.set("snapshotCost", snapshotCostOf(stored));
+    counters.set("largestSnapshotBytes", size.largestSnapshotBytes ?? 0);
     this.#setFreeSpace(classifyFreeSpace(tightest, reserve, this.#freeSpace), tightest, reserve);
     if (this.#freeSpace !== "ample") this.#handlers?.onShort?.();
     const spareBytes = spareBytesOf(tightest.availableBytes, reserve.reserveBytes);

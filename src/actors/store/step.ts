@@ -123,6 +123,9 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
     case "keepSnapshot":
       state.outbox.tasks.push({ kind: "keepSnapshot", snapshot: message.snapshot });
       return;
+    case "removeSnapshots":
+      state.outbox.tasks.push(message);
+      return;
     case "installSnapshot":
       assert(state.installation === null, "raft installs one snapshot at a time");
       state.installation = { kind: "asked", snapshot: message.snapshot };

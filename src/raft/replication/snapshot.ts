@@ -56,14 +56,22 @@ export function onSnapshotInstalled(state: RaftState, snapshot: SnapshotMetadata
  * Compacts the log after a local snapshot, except for entries that lagging followers may need. If disk space is scarce,
  * or the log is too large for the disk, none are kept, and those followers get the snapshot.
  */
-export function onSnapshotTaken(state: RaftState, snapshot: SnapshotMetadata, isLogTooLarge = false): void {
+export function onSnapshotTaken(
+  state: RaftState,
+  snapshot: SnapshotMetadata,
+  isLogTooLarge = false,
+  dropsPrevious = false,
+): void {
   const { log } = state;
   // A newer snapshot may have been installed in the meantime.
   if (snapshot.lastIncludedIndex <= state.snapshot.lastIncludedIndex || state.installing !== null) return;
   assert(snapshot.lastIncludedIndex <= log.appliedIndex, "a snapshot holds what is applied");
+  const trailingFrom = dropsPrevious ? state.snapshot.lastIncludedIndex + 1 : 0;
   state.snapshot = snapshot;
   const retains = state.disk.freeSpace === "ample" && !isLogTooLarge;
-  const compactTo = retains ? compactionIndex(state, snapshot.lastIncludedIndex) : snapshot.lastIncludedIndex;
+  const compactTo = retains
+    ? compactionIndex(state, snapshot.lastIncludedIndex, trailingFrom)
+    : snapshot.lastIncludedIndex;
   if (compactTo <= log.startIndex) return;
   compactLog(log, compactTo);
   state.outbox.compactTo = compactTo;
@@ -84,11 +92,12 @@ const laggardMs = 60_000;
 
 /**
  * Returns the index to compact to, given a snapshot up to `index`. A follower that lags or is installing a snapshot
- * needs the later entries. Without them it would need one snapshot after another.
+ * needs the later entries. Without them it would need one snapshot after another. Entries up to `trailingFrom` are
+ * retained only for such a follower.
  */
-function compactionIndex({ id, options, log, progress }: RaftState, index: LogIndex): LogIndex {
+function compactionIndex({ id, options, log, progress }: RaftState, index: LogIndex, trailingFrom: LogIndex): LogIndex {
   const { tickMs, trailingEntries, trailingBytesMax, laggardBytesMax } = options;
-  const usual = Math.max(index - trailingEntries, indexWithin(log.weight, index, trailingBytesMax));
+  const usual = Math.max(trailingFrom, index - trailingEntries, indexWithin(log.weight, index, trailingBytesMax));
   let needed = index;
   for (const member of progress) {
     if (member.id === id || member.silentTicks * tickMs > laggardMs) continue;

@@ -61,6 +61,7 @@ export interface StateSize {
   readonly stateBytes: number;
   /** The size of the newest snapshot; 0 if there is none. */
   readonly snapshotBytes: number;
+  readonly largestSnapshotBytes?: number;
 }
 
 export interface Reserve {

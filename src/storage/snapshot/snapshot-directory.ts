@@ -143,6 +143,16 @@ export class SnapshotDirectory {
     for (const old of stale) await removeDurably(this.receivedPath(old));
   }
 
+  /**
+   * Call it once the log durably starts after `index`. It then records a snapshot at or above `index`, and continues
+   * none below. If that file is missing, the older ones stay, as the last copies of the data.
+   */
+  async removeBelow(index: number): Promise<void> {
+    const ids = await this.list();
+    if (ids.every((id) => id.index < index)) return;
+    for (const old of ids) if (old.index < index) await removeDurably(this.pathOf(old));
+  }
+
   /** Removes old snapshots. The state has reached `id`, so the core installs nothing at or below it. */
   async #removeObsolete(id: EntryId): Promise<void> {
     for (const old of (await this.list()).slice(retainedFilesMax)) {
@@ -152,6 +162,16 @@ export class SnapshotDirectory {
       if (old.index <= id.index) await removeDurably(this.receivedPath(old));
     }
     this.#arrived = this.#arrived.filter(({ index }) => index > id.index);
+  }
+
+  /** The sizes of the `.snap` files, the newest first. A file that is removed meanwhile counts as empty. */
+  async sizes(): Promise<readonly number[]> {
+    const sizeOf = (id: EntryId): Promise<number> =>
+      this.bytesOf(id).catch((cause: unknown) => {
+        if (errorCode(cause) === "ENOENT") return 0;
+        throw cause;
+      });
+    return await Promise.all((await this.list()).map(sizeOf));
   }
 
   async bytesOf(id: EntryId): Promise<number> {

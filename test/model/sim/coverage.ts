@@ -16,6 +16,8 @@ const sometimes = [
   "a pre-vote was denied",
   "a conflicting tail was replaced",
   "a snapshot was taken",
+  "a snapshot was taken of a state that had shrunk",
+  "a snapshot before the log was removed",
   "a snapshot was installed",
   "a snapshot was installed over a divergent log",
   "a snapshot was installed at the start",

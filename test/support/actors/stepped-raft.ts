@@ -47,6 +47,7 @@ export class SteppedRaft {
   wallOffsetMs = 0;
   logAllowanceBytes = 0;
   snapshotCost = 0;
+  largestSnapshotBytes = 0;
   history: HistorySample | undefined = undefined;
   /** The result of each measurement; null if the test sends it. */
   cpuShare: number | null = 1;
@@ -116,6 +117,7 @@ export class SteppedRaft {
         keyChanges: this.keyChanges,
         logAllowanceBytes: this.logAllowanceBytes,
         snapshotCost: this.snapshotCost,
+        largestSnapshotBytes: this.largestSnapshotBytes,
         history: this.history,
         stateAwaited: this.stateAwaited,
         leases: 0,

@@ -38,6 +38,9 @@ export function onLog(state: RaftActorState, message: LogToRaft, effects: RaftAc
     case "resetDone":
       effects.toStore.push({ kind: "installSnapshot", snapshot: message.snapshot });
       return;
+    case "compacted":
+      state.obsoleteBelow = message.index;
+      return;
     case "size":
       state.logBytes = message.bytes;
       state.logBytesLeast = Math.min(state.logBytesLeast, message.bytes);

@@ -15,6 +15,7 @@ import { ownProposalId, type RaftActorState, startedCore } from "../state.ts";
 import { onHistoryShortened } from "./catch-up.ts";
 import { onOwnStateHash } from "./comparison.ts";
 import { takeSnapshotWhenDue } from "./from-log.ts";
+import { endShrinkAttempt } from "./snapshot-files.ts";
 import { onOwnFreeSpace } from "./space.ts";
 import { isLogTooLarge, onOwnSpare } from "./spare-space.ts";
 import { bootWhenOpened } from "./start-core.ts";
@@ -90,6 +91,7 @@ function onSnapshotTaken(
   effects: RaftActorEffects,
 ): void {
   state.snapshotInFlight = false;
+  const dropsPrevious = endShrinkAttempt(state, message.snapshot !== null);
   if (message.snapshot === null) return;
   // A snapshot that was installed meanwhile covers more, and this one's file may already be deleted.
   if (message.snapshot.lastIncludedIndex <= (state.newestSnapshot?.lastIncludedIndex ?? 0)) return;
@@ -98,7 +100,12 @@ function onSnapshotTaken(
   state.newestSnapshot = message.snapshot;
   effects.toLog.push({ kind: "recordSnapshot", snapshot: message.snapshot });
   const isTooLarge = isLogTooLarge(state.logBytes, state.spare.ownBytes);
-  step(startedCore(state), { kind: "snapshotTaken", snapshot: message.snapshot, isLogTooLarge: isTooLarge });
+  step(startedCore(state), {
+    kind: "snapshotTaken",
+    snapshot: message.snapshot,
+    isLogTooLarge: isTooLarge,
+    dropsPrevious,
+  });
 }
 
 /** Replaces the newest snapshot. If that is not possible now, the follower's next transfer fails and reports it again. */
@@ -118,6 +125,7 @@ function onSnapshotInstalled(
   state.appliedIndex = snapshot.lastIncludedIndex;
   state.newestSnapshot = snapshot;
   state.logBytesLeast = 0;
+  state.obsoleteBelow = snapshot.lastIncludedIndex;
   state.emittedConfiguration = snapshot.configuration;
   if (state.core !== null) {
     step(state.core, { kind: "snapshotInstalled", snapshot });

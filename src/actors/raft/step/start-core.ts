@@ -29,6 +29,7 @@ export function bootWhenOpened(state: RaftActorState, effects: RaftActorEffects)
   state.emittedConfiguration = next.boot.configuration;
   state.newestSnapshot = logOpened.snapshot;
   effects.toStore.push({ kind: "keepSnapshot", snapshot: logOpened.snapshot });
+  if (logOpened.logStart.index > 0) state.obsoleteBelow = logOpened.logStart.index;
   if (!isPristine(logOpened)) return;
   if (config.founding !== undefined) return found(state.core, config.founding);
   if (!config.bootstrap) return;

@@ -28,6 +28,7 @@ import { onAppliedIndex, onStore } from "./from-store.ts";
 import { reportToLeader, sendAwaitNotice } from "./health.ts";
 import { recordLeaderIncarnation } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
+import { removeOldSnapshots, takeSnapshotWhenShrunk } from "./snapshot-files.ts";
 import { bootWhenOpened } from "./start-core.ts";
 import { onLeaseCount, recordTimeBeforeStop } from "./time-record.ts";
 import { reportClock, tickWallClock } from "./wall-clock.ts";
@@ -74,6 +75,8 @@ export function stepRaftActor(
     const options = { deferrable: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
     applyEffects(state, collect(state.core, options), effects);
     prepareCatchUp(state, state.core, effects);
+    if (ticked) takeSnapshotWhenShrunk(state, state.core, sample, effects);
+    if (ticked) removeOldSnapshots(state, effects);
     effects.startsDeferral = !state.isDeferring && hasDeferred(state.core);
     state.isDeferring = effects.startsDeferral || (state.isDeferring && !isDeferralOver);
     publishStatus(state, state.core, effects);

@@ -50,6 +50,11 @@ export const actorNames = ["ingress", "raft", "log", "store"] as const;
 /** The maximum staleness of a shared counter, in microseconds. */
 const counterLagUsMax = 20_000;
 
+/** Simulated snapshots are tiny. Seeds that have a `snapshotCost` take them to be this large, and so oversized. */
+const oversizedBytes = 2 ** 30;
+/** What each step of raft adds to the time for which a state has been small. */
+const shrinkGainMs = 200;
+
 /** A machine and the process that currently runs on it. */
 export class Machine extends Hardware {
   process: SimulatedProcess | null = null;
@@ -200,15 +205,24 @@ export class SimulatedProcess implements Lifecycle {
       applySteps: counters.get("applySteps"),
       logAllowanceBytes: 0,
       snapshotCost: this.#world.swarm.snapshotCost,
+      largestSnapshotBytes: oversizedBytes,
       stateAwaited: counters.get("stateAwaited") === 1,
       leases: counters.get("leases"),
     });
+    this.#hastenShrink();
     this.#hooks.afterRaftStep(this, effects);
     this.#wiring.fromRaft(effects, () => this.#hooks.sendToPeers(this, effects));
     if (!effects.startsDeferral) return;
     this.#world.schedule.after(deferralMs * 1000, () => {
       if (this.isAlive) this.raftMailbox.push({ kind: "deferralOver" });
     });
+  }
+
+  /** Lets the wait for a snapshot of a shrunken state pass faster, so that such snapshots meet the faults. */
+  #hastenShrink(): void {
+    const { shrink } = this.raft;
+    if (shrink.isInFlight) this.#world.coverage.sometimes("a snapshot was taken of a state that had shrunk");
+    if (shrink.elapsedMs > 0) shrink.elapsedMs += shrinkGainMs;
   }
 
   #stepIngress(inputs: readonly IngressInput[]): void {

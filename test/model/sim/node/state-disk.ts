@@ -324,6 +324,14 @@ export class StateDisk implements DiskContents {
     return this.#restore(file.bytes);
   }
 
+  removeBelow(index: number): void {
+    for (const [id, file] of this.#files) {
+      if (file.index >= index) continue;
+      this.#files.delete(id);
+      this.#world.coverage.sometimes("a snapshot before the log was removed");
+    }
+  }
+
   retire(kept: number): void {
     for (const generation of this.#generations.keys()) if (generation !== kept) this.#generations.delete(generation);
   }

@@ -185,6 +185,8 @@ export class SimulatedStoreActor {
       }
       case "build":
         return this.#build(task.snapshot);
+      case "removeSnapshots":
+        return states.removeBelow(task.belowIndex);
       case "keepSnapshot":
       case "reclaim":
         return;

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
 import { readdir, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MessageChannel } from "node:worker_threads";
@@ -288,6 +289,19 @@ describe("the store on its thread", () => {
       expect(await readdir(join(directory, "snapshots"))).to.deep.equal([]);
       expect(second.failures).to.deep.equal([]);
     });
+
+  it("removes the snapshots before the log's start, and publishes the size of the largest", async () => {
+    const { leader, file, fileBytes } = await startWithSnapshot();
+    leader.raft.edge.send([puts(600, 602)]);
+    await leader.raft.next("applied", ({ index }) => index === 601);
+    leader.raft.edge.send([{ kind: "takeSnapshot" }]);
+    await leader.raft.next("snapshotTaken", ({ snapshot }) => snapshot?.lastIncludedIndex === 601);
+    await untilTrue("the size is published", () => leader.counters.get("largestSnapshotBytes") >= fileBytes);
+    leader.raft.edge.send([{ kind: "removeSnapshots", belowIndex: 600 }]);
+    await untilTrue("the older one is removed", () => !existsSync(file));
+    expect(await readdir(join(file, ".."))).to.deep.equal(["601-1.snap"]);
+    expect(leader.failures).to.deep.equal([]);
+  });
 
   it("installs after a restart what it had received, when the log starts after it by then", async () => {
     const { leader, snapshot } = await startWithSnapshot();

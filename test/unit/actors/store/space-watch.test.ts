@@ -14,6 +14,7 @@ describe("the disk space monitor", () => {
   const lines: string[] = [];
   const spares: number[] = [];
   let stateBytes = 0;
+  let largestSnapshotBytes = 0;
   let watch: SpaceWatch | undefined;
 
   async function start(): Promise<SpaceWatch> {
@@ -30,7 +31,7 @@ describe("the disk space monitor", () => {
     });
     watch = made;
     made.start({
-      sizeOf: async () => ({ stateBytes, snapshotBytes: 0 }),
+      sizeOf: async () => ({ stateBytes, snapshotBytes: 0, largestSnapshotBytes }),
       onFreeSpace: (capacity) => rooms.push(capacity),
       onSpare: (bytes) => spares.push(bytes / mebibyte),
     });
@@ -43,8 +44,22 @@ describe("the disk space monitor", () => {
     for (const list of [rooms, lines, spares]) list.length = 0;
     free.clear();
     stateBytes = 0;
+    largestSnapshotBytes = 0;
     counters.set("historyBytes", 0);
     counters.set("logBytes", 0);
+  });
+
+  it("notices a large snapshot, and then a state that shrinks, without a write", async () => {
+    free.set("state", 900 * mebibyte);
+    stateBytes = 100 * mebibyte;
+    const made = await start();
+    largestSnapshotBytes = 100 * mebibyte;
+    made.onSnapshotMade();
+    await made.check();
+    expect(counters.get("largestSnapshotBytes")).to.equal(100 * mebibyte);
+    stateBytes = 0;
+    await made.check();
+    expect(counters.get("snapshotCost")).to.equal(16 * mebibyte);
   });
 
   it("uses the fullest disk, and reports each change once", async () => {

@@ -222,6 +222,7 @@ export class SteppedStore {
         return this.effects;
       case "build":
       case "keepSnapshot":
+      case "removeSnapshots":
       case "abandonSnapshot":
       case "makeSnapshot":
       case "readChunk":

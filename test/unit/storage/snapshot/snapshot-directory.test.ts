@@ -72,6 +72,17 @@ describe("the snapshot directory", () => {
     expect((await readdir(directory.path)).sort()).to.deep.equal(["5-1.snap", "6-1.received"]);
   });
 
+  it("removes the snapshots before the log's start, unless they are the last ones", async () => {
+    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    for (const index of [10, 20, 30]) await writeFile(directory.pathOf({ index, term: 1 }), "x".repeat(index));
+    await directory.removeBelow(31);
+    expect(await directory.sizes()).to.deep.equal([30, 20, 10]);
+    await directory.removeBelow(20);
+    expect(await directory.sizes()).to.deep.equal([30, 20]);
+    await directory.removeBelow(21);
+    expect(await directory.sizes()).to.deep.equal([30]);
+  });
+
   it("lists its files by index, then by term, the newest first", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const ids = [

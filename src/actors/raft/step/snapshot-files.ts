@@ -1,0 +1,60 @@
+/**
+ * @module
+ * Frees the disk space of snapshots: replaces those of a state that has shrunk, and removes those that the log no
+ * longer continues (docs/architecture/storage.md, "After a large deletion").
+ */
+
+import type { RaftState } from "../../../raft/state.ts";
+import { freedBytesMin } from "../../protocol/raft-store.ts";
+import type { RaftActorEffects, StepSample } from "../input.ts";
+import type { RaftActorState } from "../state.ts";
+
+/** How long the state must stay small. A queue that fills again sooner causes no snapshot. */
+const shrunkMsMin = 20_000;
+
+/**
+ * Called once per tick. The wait doubles with each snapshot that leaves the files oversized, because the state's size
+ * is only an estimate.
+ */
+export function takeSnapshotWhenShrunk(
+  state: RaftActorState,
+  core: RaftState,
+  { snapshotCost = 0, largestSnapshotBytes = 0 }: StepSample,
+  effects: RaftActorEffects,
+): void {
+  const { shrink } = state;
+  if (snapshotCost === 0 || !isOversized(largestSnapshotBytes, snapshotCost)) {
+    shrink.elapsedMs = 0;
+    shrink.snapshots = 0;
+    return;
+  }
+  shrink.elapsedMs += state.config.options.tickMs;
+  if (shrink.elapsedMs < shrunkMsMin * 2 ** shrink.snapshots) return;
+  // A new snapshot could displace the file of a transfer, and would slow a newcomer's copy.
+  if (state.snapshotInFlight || state.transfers.size > 0 || state.catchUp.isTrimDeferred) return;
+  if (core.installing !== null || core.log.appliedIndex <= core.snapshot.lastIncludedIndex) return;
+  shrink.isInFlight = true;
+  state.snapshotInFlight = true;
+  effects.toStore.push({ kind: "takeSnapshot" });
+}
+
+/** Whether a snapshot file is worth replacing by one of this cost. */
+function isOversized(fileBytes: number, cost: number): boolean {
+  return cost < fileBytes / 2 && fileBytes - cost >= freedBytesMin;
+}
+
+/** Called when an attempt at a snapshot has ended. Returns whether `takeSnapshotWhenShrunk` had requested it. */
+export function endShrinkAttempt({ shrink }: RaftActorState, isMade: boolean): boolean {
+  const { isInFlight } = shrink;
+  shrink.isInFlight = false;
+  shrink.elapsedMs = 0;
+  if (isInFlight && isMade) shrink.snapshots += 1;
+  return isInFlight;
+}
+
+/** Called once per tick. A running transfer may read an older snapshot. Any later one reads the newest. */
+export function removeOldSnapshots(state: RaftActorState, effects: RaftActorEffects): void {
+  if (state.obsoleteBelow === null || state.transfers.size > 0) return;
+  effects.toStore.push({ kind: "removeSnapshots", belowIndex: state.obsoleteBelow });
+  state.obsoleteBelow = null;
+}
