@@ -62,6 +62,17 @@ describe("the level of a log", () => {
     expect(sendAll()).to.equal(1);
   });
 
+  for (const level of ["warn", "error"] as const) {
+    it(`lets a write to audited keys pass at ${level}, with the level info`, () => {
+      const lines: unknown[] = [];
+      const { print } = new LogPrinter({ node: "n1", level, format: "json" }, (text) => lines.push(JSON.parse(text)));
+      const audited = "a write to audited keys was applied";
+      for (const message of [audited, "ready"]) print({ level: "info", actor: "ingress", message, fields: {} });
+      expect(lines).to.have.length(1);
+      expect(lines[0]).to.include({ level: "info", message: audited });
+    });
+  }
+
   it("is info when it is invalid", () => {
     expect(logLevelOf("loud")).to.equal("info");
     expect(logLevelOf("warn")).to.equal("warn");

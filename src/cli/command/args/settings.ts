@@ -169,10 +169,14 @@ export const serveSettings: readonly Setting[] = [
   leaseReads,
   logLevel,
   logFormat,
-  list("audit-prefix", "log who writes keys with this prefix; set it on all nodes (may be repeated)", {
-    placeholder: "prefix",
-    parse: parsePrefixes,
-  }),
+  list(
+    "audit-prefix",
+    "log who writes keys with this prefix, at any --log-level; set it on all nodes (may be repeated)",
+    {
+      placeholder: "prefix",
+      parse: parsePrefixes,
+    },
+  ),
   duration("slow-request", "log requests that take longer, with the time of each stage; 0 turns this off", {
     default: defaults.slowRequestMs,
     defaultText: `${defaults.slowRequestMs / 1_000}s`,

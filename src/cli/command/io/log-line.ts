@@ -3,13 +3,13 @@
  * Formats log lines for stderr: one JSON object per line for machines, or short text for people.
  */
 
-import { type LogFields, type LogLevel, type LogLine, loggerOf } from "../../../base/logger.ts";
+import { auditedWrite, type LogFields, type LogLevel, type LogLine, loggerOf } from "../../../base/logger.ts";
 
 const levels = ["debug", "info", "warn", "error"] as const;
 
 export interface LogStyle {
   readonly node: string;
-  /** The minimum level to write. */
+  /** The minimum level to write. Writes to audited keys are logged at any level. */
   readonly level: LogLevel;
   readonly format: "json" | "pretty";
 }
@@ -33,7 +33,8 @@ export class LogPrinter {
 
   /** Bound, so that it can be passed as a callback. */
   readonly print = (line: LogLine): void => {
-    if (levels.indexOf(line.level) >= levels.indexOf(this.#level)) this.#emit(line);
+    const meetsLevel = levels.indexOf(line.level) >= levels.indexOf(this.#level);
+    if (meetsLevel || line.message.startsWith(auditedWrite)) this.#emit(line);
   };
 
   /** Switches between `debug` and the initial level. The switch is logged at any level. */

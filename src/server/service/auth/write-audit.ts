@@ -16,7 +16,8 @@ import type { ServiceRequest } from "../request.ts";
 import type { AuditOutput } from "./audit-writer.ts";
 import { nameOf, writtenRanges } from "./audited-keys.ts";
 
-const namesMax = 20;
+/** Covers each key of a transaction that `balsa apply` sends. */
+const namesMax = 128;
 
 interface PendingWrite {
   readonly operation: Operation;

@@ -62,11 +62,11 @@ describe("the audit log of writes", () => {
     expect(lines[0]).to.include({ deleted: 0 });
   });
 
-  it("names 20 keys, and counts the others", async () => {
-    const keys = Array.from({ length: 23 }, (_, at) => `c/${at}`);
+  it("names 128 keys, and counts the others", async () => {
+    const keys = Array.from({ length: 131 }, (_, at) => `c/${at}`);
     const pairs = ["other", ...keys].map((key) => ({ key: bytes(key), value: bytes("v") }));
     const [line] = await linesOf({ kind: "putAll", pairs });
-    expect(line).to.include({ keys: JSON.stringify(keys.slice(0, 20)), moreKeys: 3 });
+    expect(line).to.include({ keys: JSON.stringify(keys.slice(0, 128)), moreKeys: 3 });
   });
 
   it("follows the branches of a transaction, and ignores its compares and reads", async () => {
