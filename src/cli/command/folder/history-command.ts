@@ -4,6 +4,7 @@
  */
 
 import { type HistoryPage, historyPage, type PastChange } from "../../../client/api/history.ts";
+import type { Item } from "../../../client/api/item.ts";
 import { describeAge } from "../../../client/inspect/age.ts";
 import type { Flags } from "../args/resolve.ts";
 import { adviceOnPattern } from "../io/advice.ts";
@@ -25,10 +26,13 @@ export async function runHistory(argument: string, flags: Flags): Promise<number
   return await withClient(flags, false, async (client, progress) => {
     let count = 0;
     let page: HistoryPage | undefined;
+    let oldest: PastChange | undefined;
     do {
       const size = Math.min(limit - count, pageChangesMax);
       page = await historyPage(client, { key, limit: size, cursor: page?.cursor, level: levelOf(flags) });
-      if (page.changes.length > 0 && !(await writeStdout(textOf(page.changes)))) return 0;
+      oldest = page.changes.at(-1) ?? oldest;
+      const text = textOf(page.changes, page.cursor === undefined ? oldest?.previous : undefined);
+      if (text !== "" && !(await writeStdout(text))) return 0;
       count += page.changes.length;
       progress.text = `${count} changes so far`;
     } while (page.cursor !== undefined && count < limit);
@@ -44,11 +48,18 @@ function reportEnd(key: string, count: number, since: number): void {
   notify([`${JSON.stringify(key)} has no changes`, start, advice].filter(Boolean).join("; "));
 }
 
-/** Each change is one line. It is escaped in a pipe too, so a value cannot forge a change. */
-function formatOf(output: OutputFormat): (changes: readonly PastChange[]) => string {
+/**
+ * Each change is one line. It is escaped in a pipe too, so a value cannot forge a change. Only the table has a row for
+ * `earlier`: the version that the oldest change replaced, whose own change is compacted.
+ */
+function formatOf(output: OutputFormat): (changes: readonly PastChange[], earlier: Item | undefined) => string {
   if (output === "table") {
     const table = new TerminalTable(["revision", "kind", "when", "value"]);
-    return (changes) => table.render(changes.map(cellsOf));
+    return (changes, earlier) => {
+      const rows = changes.map(cellsOf);
+      if (earlier !== undefined) rows.push([String(earlier.modRevision), "earlier", "", cellOfBytes(earlier.value)]);
+      return rows.length === 0 ? "" : table.render(rows);
+    };
   }
   const lineOf = (change: PastChange): string => {
     if (output === "json") return JSON.stringify({ ...changeJson(change), ageMs: change.ageMs });
