@@ -24,13 +24,19 @@ describe("the commands that inspect a cluster", () => {
   let identity: object;
   /** Further fields of each node's status. */
   let extras: object[];
+  /** By node: the error that `/cluster/status` has in place of its status. */
+  let relayErrors: (object | undefined)[];
 
   const endpoints = (): string[] => nodes.map(({ endpoint }) => endpoint);
   const addressOf = (index: number): string => new URL(endpoints()[index] ?? "").host;
 
   function bodyOf(path: string, index: number): object {
     if (path === "/whoami") return identity;
-    if (path === "/cluster/status") return { members: nodes.map((_, at) => ({ status: bodyOf("/status", at) })) };
+    if (path === "/cluster/status") {
+      const reportOf = (at: number) =>
+        relayErrors[at] ? { error: relayErrors[at] } : { status: bodyOf("/status", at) };
+      return { members: nodes.map((_, at) => ({ id: `n${at + 1}`, ...reportOf(at) })) };
+    }
     const members = nodes.map((_, at) => {
       const id = `n${at + 1}`;
       const progress = { matchIndex: 5 + at, healthy: !unhealthy.includes(id) };
@@ -42,7 +48,7 @@ describe("the commands that inspect a cluster", () => {
   }
 
   beforeEach(async () => {
-    [alarms, unhealthy, errors, extras] = [[], [], {}, []];
+    [alarms, unhealthy, errors, extras, relayErrors] = [[], [], {}, [], []];
     const start = (index: number): Promise<FakeNode> =>
       startFakeNode(({ path }, response) => {
         const error = errors[path];
@@ -190,6 +196,26 @@ describe("the commands that inspect a cluster", () => {
     it("is healthy if the other members' statuses cannot be fetched", async () => {
       errors = { "/cluster/status": [404, "ROUTE_NOT_FOUND"] };
       expect(await run("health", { endpoints: endpoints().slice(0, 1) })).to.include({ result: 0, stderr: "" });
+    });
+
+    it("names the members whose certificates it has not checked, and exits 0", async () => {
+      extras = [{ tls: { http: { expiresAt: "2999-01-01T00:00:00.000Z" } } }];
+      relayErrors = [undefined, { kind: "failed", detail: "expired\u001b" }, { kind: "silent", detail: "" }];
+      const flags = { endpoints: endpoints().slice(0, 1) };
+      for (const name of ["health", "status"] as const) {
+        const { result, stderr } = await run(name, flags);
+        expect(result).to.equal(0);
+        expect(stderr).to.match(/^balsa: .* not checked for expiry: n2 \(expired\\u001b\), n3\n$/);
+      }
+      expect(await run("health")).to.include({ result: 0, stderr: "" });
+      errors = { "/cluster/status": [404, "ROUTE_NOT_FOUND"] };
+      expect((await run("health", flags)).stderr).to.match(/ not checked for expiry: n2, n3\n$/);
+    });
+
+    it("does not name a stopped member of a cluster without TLS", async () => {
+      relayErrors = [undefined, { kind: "stopped", detail: "" }, { kind: "failed", detail: "it speaks TLS" }];
+      const { stderr } = await run("health", { endpoints: endpoints().slice(0, 1) });
+      expect(stderr).to.match(/ not checked for expiry: n3 \(it speaks TLS\)\n$/);
     });
 
     it("prints a voter's TLS error, and does not advise a replacement", async () => {

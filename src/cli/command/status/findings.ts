@@ -5,7 +5,7 @@
 
 import type { JsonObject } from "../../../client/call/response.ts";
 import { fieldsOf } from "../../../cluster/options/expectation.ts";
-import type { Problem } from "./survey.ts";
+import type { Problem, Statuses } from "./survey.ts";
 
 export interface Findings {
   readonly problems: readonly Problem[];
@@ -29,8 +29,7 @@ const flagBySetting = {
 
 const renewal = "overwrite its files with a new one, which the node loads without a restart";
 
-/** `statuses` has each node once. */
-export function findingsIn(statuses: readonly JsonObject[], nowMs: number): Findings {
+export function findingsIn({ statuses, missing }: Statuses, nowMs: number): Findings {
   const problems: Problem[] = [];
   const notices: string[] = [];
   for (const status of statuses) {
@@ -49,9 +48,20 @@ export function findingsIn(statuses: readonly JsonObject[], nowMs: number): Find
       } else if (expiring === true) notices.push(`${subject} expires at ${expiresAt}: ${renewal}`);
     }
   }
+  notices.push(...uncheckedCertificates({ statuses, missing }));
   const clusterIds = new Set(statuses.map(({ clusterId }) => clusterId));
   for (const id of clusterIds) notices.push(...differences(statuses.filter(({ clusterId }) => clusterId === id)));
   return { problems, notices };
+}
+
+/** An expired certificate may be why a status is missing. Without TLS, a stopped member gets no notice. */
+function uncheckedCertificates({ statuses, missing }: Statuses): readonly string[] {
+  const hasTls = statuses.some(({ tls }) => ports.some(({ port }) => "expiresAt" in fieldsOf(fieldsOf(tls)[port])));
+  const names = missing
+    .filter(({ failure }) => hasTls || failure !== undefined)
+    .map(({ id, failure }) => (failure === undefined ? id : `${id} (${failure})`));
+  if (names.length === 0) return [];
+  return [`these members gave no status, so their certificates were not checked for expiry: ${names.join(", ")}`];
 }
 
 /** Ignores a node that does not report a setting, as those before 0.11. */

@@ -33,6 +33,19 @@ export interface Alarms {
   readonly gap: string | undefined;
 }
 
+export interface Statuses {
+  /** Each node's, once. */
+  readonly statuses: readonly JsonObject[];
+  readonly missing: readonly MissingStatus[];
+}
+
+/** A member whose status is unknown. */
+export interface MissingStatus {
+  readonly id: string;
+  /** Why an endpoint could not fetch it, unless the member is just stopped or silent. */
+  readonly failure: string | undefined;
+}
+
 /** The leader and the other members are asked in addition to the endpoints, and must not delay the command much. */
 const extraTimeoutMs = 2_000;
 
@@ -74,19 +87,27 @@ export async function orError<T>(call: Promise<T>): Promise<T | BalsaError> {
   }
 }
 
-/** The status of each node, once. An endpoint fetches those of the other members, as far as it can. */
-export async function collectStatuses(client: BalsaClient, { responses }: Survey): Promise<readonly JsonObject[]> {
+/** An endpoint fetches the statuses of the other members, as far as it can. */
+export async function collectStatuses(client: BalsaClient, { responses }: Survey): Promise<Statuses> {
   const byNode = new Map(responses.map(({ status }) => [nodeKeyOf(status), status]));
   const relay = responses.find(({ status: { clusterId, members } }) =>
     objectsIn(members).some(({ id }) => !byNode.has(nodeKeyOf({ clusterId, id }))),
   );
-  if (relay === undefined) return [...byNode.values()];
+  if (relay === undefined) return { statuses: [...byNode.values()], missing: [] };
   const { link } = internalsOf(client);
   const all = await orError(
     link.getAt(relay.endpoint, "/cluster/status", { timeoutMs: extraTimeoutMs }).then(expectJson),
   );
-  const relayed = all instanceof BalsaError ? [] : objectsIn(objectsIn(all["members"]).map(({ status }) => status));
-  return [...byNode.values(), ...relayed.filter((status) => !byNode.has(nodeKeyOf(status)))];
+  const reports = all instanceof BalsaError ? [] : objectsIn(all["members"]);
+  const relayed = objectsIn(reports.map(({ status }) => status));
+  const { clusterId, members } = relay.status;
+  const missing = objectsIn(members)
+    .filter(({ id }) => !byNode.has(nodeKeyOf({ clusterId, id })) && !relayed.some((status) => status["id"] === id))
+    .map(({ id }): MissingStatus => {
+      const { kind, detail } = fieldsOf(reports.find((report) => report["id"] === id)?.["error"]);
+      return { id: String(id), failure: kind === "failed" ? String(detail) : undefined };
+    });
+  return { statuses: [...byNode.values(), ...relayed.filter((status) => !byNode.has(nodeKeyOf(status)))], missing };
 }
 
 function nodeKeyOf({ clusterId, id }: JsonObject): string {
