@@ -38,16 +38,22 @@ export class TextSearch {
   }
 
   isIn(bytes: Uint8Array): boolean {
+    return this.indexIn(bytes) >= 0;
+  }
+
+  /** The offset of the first match, or -1. */
+  indexIn(bytes: Uint8Array): number {
     const { length } = this.#text;
     const skips = this.#skips;
     let matched = 0;
-    for (let at = 0; matched < length; ) {
-      if (at - matched + length > bytes.length) return false;
+    let at = 0;
+    while (matched < length) {
+      if (at - matched + length > bytes.length) return -1;
       const skip = matched === 0 ? (skips[bytes[at + length - 1] ?? 0] ?? 0) : 0;
       if (skip > 0) at += skip;
       else matched = this.#extend(matched, lowerCase[bytes[at++] ?? 0] ?? 0);
     }
-    return true;
+    return at - length;
   }
 
   /** The length of the partial match after one more byte. */

@@ -244,6 +244,29 @@ function testLists(): void {
     await shows(table("Keys"), /^c$/);
   });
 
+  it("shows the match in a value, and the value's start if only the name matches", async () => {
+    const hay = "hay ".repeat(100);
+    const pairs = {
+      "m/binary": `${"\0".repeat(100)}needle\0`,
+      "m/early": "a needle",
+      "m/late": `${hay}host=Needle${markup}`,
+      "m/needle": "start",
+      "m/wide": `${"€".repeat(100)} needle`,
+    };
+    for (const [key, value] of Object.entries(pairs)) await put(key, value);
+    await open("prefix=m/");
+    await field("Search").fill("needle");
+    await shows(page, "Done: 5 matches");
+    const values = table("Keys").locator(".value-start");
+    expect(await values.count()).to.equal(0);
+    await field("Show values").press("Space");
+    await shows(table("Keys"), "start");
+    const [binary, ...texts] = await values.allTextContents();
+    expect(binary).to.match(/^…needle/);
+    expect(texts).to.deep.equal(["a needle", `…ay hay host=Needle${markup}`, "start", "…€€€ needle"]);
+    await expectPlainAndNarrow();
+  });
+
   it("pauses a search after 10 000 keys, stops it, and continues after a compaction", async () => {
     for (let part = 100; part < 111; part++) {
       const pairs = Array.from({ length: 1_000 }, (_, at) => [`many/${part}/${at}`, at === 7 ? "needle" : "hay"]);

@@ -9,7 +9,7 @@ import { Badge, type Column, KeyText, Table } from "../../ui/index.ts";
 import type { Row } from "./model/browse.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
-import { ValueStart } from "./value-view.tsx";
+import { ValueExcerpt, ValueStart } from "./value-view.tsx";
 
 interface TableProps {
   readonly route: KeysRoute;
@@ -29,7 +29,7 @@ export function KeyTable({ route, rows, showsValues }: TableProps): VNode {
   const nameCell = (row: Row): VNode => (
     <>
       <RowLink row={row} route={route} />
-      {showsValues && <ValueStart value={row.start} />}
+      {showsValues && (row.excerpt ? <ValueExcerpt {...row.excerpt} /> : <ValueStart value={row.start} />)}
     </>
   );
   const columns: Column<Row>[] = [

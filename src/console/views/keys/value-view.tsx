@@ -8,7 +8,7 @@ import { useMemo, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { utf8Of } from "../../../client/inspect/key-bytes.ts";
 import { Button, formatBytes, KeyText } from "../../ui/index.ts";
-import { hexDumpOf, hexOf, indentJson, kindOf, startBytes, startOf } from "./model/value-text.ts";
+import { type Excerpt, hexDumpOf, hexOf, indentJson, kindOf, startBytes, startOf } from "./model/value-text.ts";
 
 type Mode = "JSON" | "Text" | "Hex";
 
@@ -64,6 +64,16 @@ export function ValueStart({ value }: { readonly value: Uint8Array | undefined }
     <div class="value-start muted">
       {start?.length === 0 && <i>empty</i>}
       {start && <KeyText value={isBinary ? hexOf(start) : start} max={startBytes} />}
+    </div>
+  );
+}
+
+/** A search's match in one line. It is text also in a binary value, because the search was for text. */
+export function ValueExcerpt({ bytes, offset }: Excerpt): VNode {
+  return (
+    <div class="value-start muted">
+      {offset > 0 && "…"}
+      <KeyText value={bytes} max={startBytes} />
     </div>
   );
 }

@@ -22,6 +22,11 @@ describe("TextSearch", () => {
     }
   });
 
+  it("finds the offset of the first match", () => {
+    const offsets = ["aab", "xaaAB aab", "aa"].map((within) => new TextSearch("aab").indexIn(bytesOf(within)));
+    expect(offsets).to.deep.equal([0, 2, -1]);
+  });
+
   it("takes the text literally, and ignores only ASCII case", () => {
     expect([isIn("a.*[", "xA.*[y"), isIn("Über", "ÜBER")]).to.deep.equal([true, true]);
     expect([isIn("a.c", "abc"), isIn("über", "Über"), isIn("[@", "{`"), isIn("k", "\u212a")]).to.not.include(true);

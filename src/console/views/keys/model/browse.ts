@@ -11,10 +11,10 @@ import { type Row as ListedRow, rowsOf } from "../../../../client/inspect/folder
 import { afterPrefix } from "../../../../client/inspect/key-bytes.ts";
 import { queryPair } from "../../../../client/support/bytes.ts";
 import type { ConsoleClient } from "../../../api/console-client.ts";
-import { hexOf, startOf } from "./value-text.ts";
+import { type Excerpt, hexOf, startOf } from "./value-text.ts";
 
-/** `start` is the start of a key's value, if that was read. */
-export type Row = ListedRow & { readonly start?: Uint8Array | undefined };
+/** `start` is the start of a key's value, if that was read. A search adds `excerpt` if the value matches. */
+export type Row = ListedRow & { readonly start?: Uint8Array | undefined; readonly excerpt?: Excerpt | undefined };
 
 /** Names a page. It holds no cursor, so a link to it outlasts compaction. */
 export interface PagePosition {

@@ -8,7 +8,7 @@ import { rangeAfter } from "../../../../client/api/listing.ts";
 import { TextSearch } from "../../../../client/inspect/search.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
 import type { ScanOptions } from "./browse.ts";
-import { startOf } from "./value-text.ts";
+import { type Excerpt, excerptOf, startOf } from "./value-text.ts";
 
 export interface Match {
   readonly kind: "key";
@@ -16,6 +16,8 @@ export interface Match {
   readonly head: KeyHead;
   /** The start of the value. */
   readonly start: Uint8Array;
+  /** Undefined if only the name matches. */
+  readonly excerpt: Excerpt | undefined;
 }
 
 export interface Progress {
@@ -51,7 +53,10 @@ export async function* searchRound(
     for (const item of items) {
       if (isSpent()) break;
       const { value, ...head } = item;
-      if (search.matches(item)) found.push({ kind: "key", name: head.key, head, start: startOf(value) });
+      const matchAt = search.indexIn(value);
+      const excerpt = matchAt < 0 ? undefined : excerptOf(value, matchAt);
+      if (excerpt !== undefined || search.isIn(head.key))
+        found.push({ kind: "key", name: head.key, head, start: startOf(value), excerpt });
       keys++;
       bytes += head.key.length + value.length;
       last = head.key;

@@ -69,6 +69,24 @@ export function startOf(value: Uint8Array): Uint8Array {
   return Uint8Array.from(value.subarray(0, startBytes + 4));
 }
 
+/** Few enough that a match is visible at a phone's width. */
+const contextBytes = 12;
+
+/** The part of a value that has a search's match. */
+export interface Excerpt {
+  readonly bytes: Uint8Array;
+  /** Its position in the value. */
+  readonly offset: number;
+}
+
+/** Starts at a character shortly before the match, but after any control character, whose escape would be wide. */
+export function excerptOf(value: Uint8Array, matchAt: number): Excerpt {
+  let offset = matchAt;
+  while (offset > matchAt - contextBytes && (value[offset - 1] ?? 0) >= 0x20) offset--;
+  while (offset < matchAt && ((value[offset] ?? 0) & 0xc0) === 0x80) offset++;
+  return { bytes: startOf(value.subarray(offset)), offset };
+}
+
 /** Two digits for each byte, separated by spaces. */
 export function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
