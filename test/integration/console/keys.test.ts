@@ -25,6 +25,7 @@ const region = (name: string): Locator => page.getByRole("region", { name, exact
 const field = (name: string): Locator => page.getByLabel(name, { exact: true });
 const table = (name: string): Locator => page.getByRole("table", { name, exact: true });
 const rows = (name: string): Locator => table(name).locator("tbody tr");
+const names = (): Promise<string[]> => table("Keys").getByRole("link").allTextContents();
 const open = (query: string): Promise<unknown> => page.goto(`${origin}/ui#/keys?${query}`);
 const shows = (where: Locator | Page, text: string | RegExp): Promise<void> => where.getByText(text).first().waitFor();
 
@@ -81,6 +82,7 @@ describe("the console's keys in Chromium, at a phone's width", function () {
   describe("restoring", testRestoring);
   describe("editor", testEditor);
   describe("lists", testLists);
+  describe("search", testSearch);
 });
 
 function testHistory(): void {
@@ -216,8 +218,6 @@ function testEditor(): void {
 }
 
 function testLists(): void {
-  const names = (): Promise<string[]> => table("Keys").getByRole("link").allTextContents();
-
   it("omits the open folder from names, and shows values only on request", async () => {
     for (const name of ["", "db/host", "name"]) await put(`app/${name}`, `${markup} ${"long ".repeat(100)}end`);
     await open("prefix=app/");
@@ -232,7 +232,9 @@ function testLists(): void {
     await shows(rows("Keys").last(), "new");
     await table("Live changes").getByRole("link", { name: "name", exact: true }).waitFor();
   });
+}
 
+function testSearch(): void {
   it("searches names and values below the prefix", async () => {
     const pairs = { "s/a/NEEDLE": "", "s/b": "a Needle", "s/c": "hay", "t/needle": "" };
     for (const [key, value] of Object.entries(pairs)) await put(key, value);
