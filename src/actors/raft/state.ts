@@ -193,6 +193,8 @@ function createWallClocks(): WallClocks {
 
 /** The wait for a snapshot of a state that has shrunk (`step/snapshot-files.ts`). */
 export interface Shrink {
+  /** The size of the largest snapshot file at the last tick. */
+  largestBytes: number;
   /** For how long a snapshot file has been oversized, since the last attempt at a snapshot. */
   elapsedMs: number;
   /** The snapshots made for this reason since no file was oversized. */
@@ -299,7 +301,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     snapshotBytes: 0,
     logAllowanceBytes: 0,
     snapshotInFlight: false,
-    shrink: { elapsedMs: 0, snapshots: 0, isInFlight: false },
+    shrink: { largestBytes: 0, elapsedMs: 0, snapshots: 0, isInFlight: false },
     obsoleteBelow: null,
     transfers: new Map(),
     lastTransfer: 0,

@@ -46,6 +46,7 @@ export async function heal(directory: DataDirectory, loss: string, dependencies:
   }
   // Imported lazily: it loads LevelDB, whose absence must cause a clear error instead of breaking the import of Balsa.
   const { keepState } = await import("./keep-state.ts");
+  if (record.givenUp === null) log.info(`${loss}. Checking whether a snapshot of the state can replace what is lost`);
   if (record.givenUp === null && (await keepState(directory, identity, loss, dependencies.preloads))) {
     await writeHealingRecord(directory.path, { loss: null, givenUp: null, healedAt: [...recent, Date.now()] });
     log.error(`${loss}. This node keeps its state, and neither votes nor acknowledges until all voters have responded`);

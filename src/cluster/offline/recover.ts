@@ -10,7 +10,7 @@ import { randomBytes } from "node:crypto";
 import { Agent } from "node:https";
 import { join } from "node:path";
 import { applyWholeLog } from "../../actors/raft/whole-log.ts";
-import { StartError } from "../../base/errors/balsa-error.ts";
+import { LostDataError, StartError } from "../../base/errors/balsa-error.ts";
 import type { Configuration } from "../../raft/types.ts";
 import type { BackupFile, VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { backupChunks } from "../../storage/backup/chunks.ts";
@@ -55,6 +55,8 @@ export interface Survivor extends VerifiedBackup {
   readonly position: ClusterPosition;
   /** Why only the applied state is saved. Null if the log is intact and all its entries are saved. */
   readonly logLoss: string | null;
+  /** Why a state whose records fail their check could not be rebuilt. It is saved as it is. */
+  readonly stateDamage?: string;
 }
 
 export interface RecoverOptions {
@@ -131,8 +133,6 @@ async function saveAll(
   const { path, stateDirectory } = directory;
   const { nodeId, clusterId } = old;
   const copy = join(recoveryPathOf(path), "state");
-  await removeDurably(copy);
-  await copyPart(stateDirectory, copy);
   const save = async (store: InlineStore): Promise<Omit<Survivor, "logLoss">> => {
     const configurations = log === null ? [store.opened.configuration] : await applyWholeLog(log, store);
     const others = otherVoters(nodeId, configurations);
@@ -152,9 +152,15 @@ async function saveAll(
     const voters = configurations.at(-1)?.voters ?? [];
     return { ...backup, nodeId, voters, others: others.map(({ id }) => id), position: { clusterId, term, index } };
   };
-  // Without a log, a rebuild would lose all writes after the snapshot.
-  const survivor = await withInlineStore({ ...directory, stateDirectory: copy }, old, save, {
-    trustsRecords: log === null,
+  const saveCopy = async (trustsRecords: boolean): Promise<Omit<Survivor, "logLoss">> => {
+    await removeDurably(copy);
+    await copyPart(stateDirectory, copy);
+    return await withInlineStore({ ...directory, stateDirectory: copy }, old, save, { trustsRecords });
+  };
+  // A rebuild of damaged records needs the log, and the snapshot that the log continues.
+  const survivor = await saveCopy(log === null).catch(async (cause: unknown) => {
+    if (log === null || !(cause instanceof LostDataError)) throw cause;
+    return { ...(await saveCopy(true)), stateDamage: cause.message };
   });
   await removeDurably(copy);
   return survivor;

@@ -1,4 +1,4 @@
-import { rm } from "node:fs/promises";
+import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect } from "chai";
@@ -132,6 +132,27 @@ describe("damage to the state of a running node", function () {
     const recovered = await callCli(["recover", "--yes", "--data", data]);
     expect(recovered.code, recovered.stderr).to.equal(0);
     expect(String(recovered.stdout)).to.contain("keys=3");
+  });
+
+  it("does not cost balsa recover the log if the snapshot is lost too", async () => {
+    const logged = await start();
+    const { cluster } = logged;
+    const other = await addBySnapshot(logged);
+    await other.client.getText("z");
+    await other.close();
+    const [state, oldState] = [join(other.data, "state"), join(await temporaryDirectory(), "state")];
+    await cp(state, oldState, { recursive: true });
+    const node = await restart(logged, "n2");
+    await node.client.put("only in the log", "1");
+    await Promise.all(cluster.nodes.map((each) => each.close()));
+    await rm(state, { recursive: true });
+    await cp(oldState, state, { recursive: true });
+    await harmState(node.data, "key", hidden);
+    for (const path of await snapshotsIn(node.data)) await rm(path);
+    const { stdout, stderr } = await callCli(["recover", "--yes", "--data", node.data]);
+    expect(stderr).to.contain("keys may be missing").and.not.contain("The log is lost");
+    // `a`, `z`, `filler`, and the last write.
+    expect(String(stdout)).to.contain("keys=4");
   });
 
   it("is reported by balsa doctor, and does not fail the backup of the stopped node", async () => {

@@ -91,7 +91,7 @@ function onSnapshotTaken(
   effects: RaftActorEffects,
 ): void {
   state.snapshotInFlight = false;
-  const dropsPrevious = endShrinkAttempt(state, message.snapshot !== null);
+  const dropsPrevious = endShrinkAttempt(state, message.snapshot === null ? null : message.bytes);
   if (message.snapshot === null) return;
   // A snapshot that was installed meanwhile covers more, and this one's file may already be deleted.
   if (message.snapshot.lastIncludedIndex <= (state.newestSnapshot?.lastIncludedIndex ?? 0)) return;

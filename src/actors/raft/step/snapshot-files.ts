@@ -23,6 +23,7 @@ export function takeSnapshotWhenShrunk(
   effects: RaftActorEffects,
 ): void {
   const { shrink } = state;
+  shrink.largestBytes = largestSnapshotBytes;
   if (snapshotCost === 0 || !isOversized(largestSnapshotBytes, snapshotCost)) {
     shrink.elapsedMs = 0;
     shrink.snapshots = 0;
@@ -43,13 +44,17 @@ function isOversized(fileBytes: number, cost: number): boolean {
   return cost < fileBytes / 2 && fileBytes - cost >= freedBytesMin;
 }
 
-/** Called when an attempt at a snapshot has ended. Returns whether `takeSnapshotWhenShrunk` had requested it. */
-export function endShrinkAttempt({ shrink }: RaftActorState, isMade: boolean): boolean {
+/**
+ * Called when any attempt at a snapshot has ended, with the new file's size or null. Returns whether the older files
+ * should go. That includes a small snapshot that the log has caused: on an idle node, no other would follow.
+ */
+export function endShrinkAttempt({ shrink }: RaftActorState, bytes: number | null): boolean {
   const { isInFlight } = shrink;
   shrink.isInFlight = false;
   shrink.elapsedMs = 0;
-  if (isInFlight && isMade) shrink.snapshots += 1;
-  return isInFlight;
+  if (bytes === null) return false;
+  if (isInFlight) shrink.snapshots += 1;
+  return isInFlight || isOversized(shrink.largestBytes, bytes);
 }
 
 /** Called once per tick. A running transfer may read an older snapshot. Any later one reads the newest. */

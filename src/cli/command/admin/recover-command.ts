@@ -69,7 +69,9 @@ export async function runRecover(flags: Flags): Promise<number> {
 }
 
 async function confirmRecovery(survivor: Survivor, flags: Flags): Promise<boolean> {
-  const { nodeId, others, revision, keys, logLoss } = survivor;
+  const { nodeId, others, revision, keys, logLoss, stateDamage } = survivor;
+  if (stateDamage !== undefined)
+    printNotice(`The state is damaged and cannot be rebuilt, so keys may be missing or outdated: ${stateDamage}`);
   if (logLoss !== null) printNotice(`The log is lost, so only what was applied is saved: ${logLoss}`);
   printNotice(`${nodeId} has ${keys} keys as of revision ${revision}. It begins a new cluster with them, alone.`);
   printNotice(

@@ -77,6 +77,15 @@ describe("a snapshot of a state that has shrunk", () => {
     });
   }
 
+  it("is not needed if the log has caused a small one, after which nothing is written", async () => {
+    const node = await Follower.start();
+    await node.run(3, 20);
+    node.raft.state.snapshotInFlight = true;
+    await node.run(1, 20);
+    for (let ticks = 0; ticks < 3; ticks++) await node.raft.step({ kind: "tick" });
+    expect([node.snapshots, removalsOf(node.raft)]).to.deep.equal([1, [5, 6]]);
+  });
+
   it("is not made for a queue that fills and empties", async () => {
     const node = await Follower.start();
     for (let cycle = 0; cycle < 10; cycle += 1) {
