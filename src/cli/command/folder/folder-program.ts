@@ -59,7 +59,8 @@ Examples:
   balsa apply ./config config/ --delete --dry-run
   balsa apply ./config config/ --delete --yes`;
 
-const valuesOption = (): Option => new Option("--values", "print the values too; a terminal always gets them");
+const valuesOption = (): Option =>
+  new Option("--values", "print the values too (default on a terminal, unless CI is set or --yes is given)");
 const deleteOption = (): Option => new Option("--delete", "also delete the keys that the source lacks");
 
 function planOptions(): Option[] {

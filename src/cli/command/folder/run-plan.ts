@@ -102,7 +102,7 @@ class PlanRun {
     const { flags } = this.#request;
     const printer = new ChangePrinter({
       output: outputOf(flags),
-      withValues: flags["values"] === true || process.stdout.isTTY === true,
+      withValues: printsValues(flags),
       isPreview: flags["dryRun"] === true,
       signal: this.#connection.signal,
     });
@@ -128,6 +128,12 @@ class PlanRun {
     const doubt = `the outcome of ${countOf(uncertain)} is unknown, and they may still be applied; ${adviceIfUnknown}`;
     return written === 0 ? doubt : `${made}; in addition, ${doubt}`;
   }
+}
+
+/** A CI job or a script may have a terminal too, whose output is kept as a log. */
+function printsValues(flags: Flags): boolean {
+  if (flags["values"] === true) return true;
+  return process.stdout.isTTY === true && flags["yes"] !== true && (process.env["CI"] ?? "") === "";
 }
 
 function countOf(changes: number): string {

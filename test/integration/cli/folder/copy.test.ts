@@ -44,7 +44,7 @@ function testPlans(): void {
       out: '{"action":"create","key":"b/new"}\n{"action":"update","key":"b/other"}\n',
     });
     expect((await stage.run(["diff", "a/", "b/", "--values"])).out).to.include("  - o\n  + secret2\n");
-    expect((await stage.run(["diff", "a/", "b/"], { isTerminal: true })).out).to.include("secret1");
+    expect((await stage.run(["diff", "a/", "b/"], { isTerminal: true, env: { CI: "" } })).out).to.include("secret1");
     const unconfirmed = await stage.run(["copy", "a/", "b/"]);
     expect([unconfirmed.code, unconfirmed.err.includes("--yes"), await stage.revision()]).to.eql([1, true, revision]);
   });
