@@ -103,6 +103,7 @@ class PlanRun {
     const printer = new ChangePrinter({
       output: outputOf(flags),
       withValues: printsValues(flags),
+      omitsCommonLines: true,
       isPreview: flags["dryRun"] === true,
       signal: this.#connection.signal,
     });

@@ -24,6 +24,8 @@ export interface PlannedChange {
 interface PrinterOptions {
   readonly output: OutputFormat;
   readonly withValues: boolean;
+  /** Whether text omits the first and last lines that both values of an update share. */
+  readonly omitsCommonLines?: boolean;
   /** Whether no write follows, so that the reader may close the pipe, as `head` does. */
   readonly isPreview: boolean;
   readonly signal: AbortSignal;
@@ -39,7 +41,8 @@ export class ChangePrinter {
   }
 
   async print(change: PlannedChange): Promise<void> {
-    this.#unprinted += changeText(this.#options.output, change, this.#options.withValues);
+    const { output, withValues, omitsCommonLines } = this.#options;
+    this.#unprinted += changeText(output, change, withValues, omitsCommonLines);
     if (this.#unprinted.length >= chunkCharsMin) await this.flush();
   }
 
@@ -57,20 +60,39 @@ export class ChangePrinter {
  *
  * Text has the action and the key, and with `withValues` each line of the present value after `-`, and of the new one
  * after `+`. JSON has `action` and `key`, and with `withValues` also `before` and `after`. Each name ends in `Base64` if
- * its bytes are not UTF-8.
+ * its bytes are not UTF-8. `omitsCommonLines` affects only text.
  */
-export function changeText(output: OutputFormat, change: PlannedChange, withValues: boolean): string {
+export function changeText(
+  output: OutputFormat,
+  change: PlannedChange,
+  withValues: boolean,
+  omitsCommonLines = false,
+): string {
   const { action, key } = change;
   const [before, after] = withValues ? [change.before, change.after] : [];
   if (output === "json") {
     const values = { ...(before && jsonField("before", before)), ...(after && jsonField("after", after)) };
     return `${escapeLine(JSON.stringify({ action, ...jsonField("key", key), ...values }))}\n`;
   }
-  return `${action} ${escapeLine(cellOfBytes(key))}\n${valueText("-", before, "bad")}${valueText("+", after, "good")}`;
+  const lines = [linesOf(before), linesOf(after)] as const;
+  const isText = before !== undefined && after !== undefined && isUtf8(before) && isUtf8(after);
+  const [removed, added] = omitsCommonLines && isText ? withoutCommonLines(...lines) : lines;
+  return `${action} ${escapeLine(cellOfBytes(key))}\n${linesText("-", removed, "bad")}${linesText("+", added, "good")}`;
 }
 
-function valueText(sign: string, value: Uint8Array | undefined, tone: Tone): string {
-  if (value === undefined) return "";
-  const lines = isUtf8(value) ? textOf(value).split("\n") : [cellOfBytes(value)];
+function linesOf(value: Uint8Array | undefined): string[] {
+  if (value === undefined) return [];
+  return isUtf8(value) ? textOf(value).split("\n") : [cellOfBytes(value)];
+}
+
+function withoutCommonLines(before: readonly string[], after: readonly string[]): [string[], string[]] {
+  const shorter = Math.min(before.length, after.length);
+  let [first, last] = [0, 0];
+  while (first < shorter && before[first] === after[first]) first += 1;
+  while (first + last < shorter && before.at(-1 - last) === after.at(-1 - last)) last += 1;
+  return [before.slice(first, before.length - last), after.slice(first, after.length - last)];
+}
+
+function linesText(sign: string, lines: readonly string[], tone: Tone): string {
   return lines.map((line) => `  ${paint(`${sign} ${escapeLine(line)}`, tone)}\n`).join("");
 }

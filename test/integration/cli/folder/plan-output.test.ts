@@ -11,6 +11,14 @@ describe("the values in a plan", function () {
   this.timeout(120_000);
   const stage = new FolderStage();
 
+  it("are the changed lines as text, and complete as JSON", async () => {
+    const [before, after] = ["a\nb\nc", "a\nB\nc"];
+    await stage.put({ "a/key": after, "b/key": before });
+    const diff = ["diff", "a/", "b/", "--values"];
+    expect((await stage.run(diff)).out).to.equal("update b/key\n  - b\n  + B\n");
+    expect(JSON.parse((await stage.run([...diff, "-o", "json"])).out)).to.include({ before, after });
+  });
+
   for (const name of ["apply", "copy", "move", "revert", "diff"]) {
     it(`${name} prints none to a terminal in CI or with --yes, unless --values is given`, async () => {
       const from = name === "apply" ? stage.directoryWith({ key: "secret1" }) : "a/";

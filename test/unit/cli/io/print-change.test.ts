@@ -14,6 +14,24 @@ describe("the text of a planned change", () => {
     expect(changeText("json", update, true)).to.equal('{"action":"update","key":"a/b","before":"1\\n2","after":""}\n');
   });
 
+  it("omits the common first and last lines only on request", () => {
+    const cases = [
+      ["a\nb\nc", "a\nB\nc", "  - b\n  + B\n"],
+      ["a\nb\nc", "A\nb\nC", "  - a\n  - b\n  - c\n  + A\n  + b\n  + C\n"],
+      ["a\na", "a\na\na", "  + a\n"],
+      ["a\nb", "b", "  - a\n"],
+      ["a", "a\n", "  + \n"],
+      ["\ufeffa\nb", "a\nb", "  - \ufeffa\n  + a\n"],
+      [Uint8Array.of(255), "base64:/w==", "  - base64:/w==\n  + base64:/w==\n"],
+    ] as const;
+    for (const [before, after, lines] of cases) {
+      const change = { ...update, before: bytesOf(before), after: bytesOf(after) };
+      expect(stripVTControlCharacters(changeText("simple", change, true, true))).to.equal(`update a/b\n${lines}`);
+    }
+    const whole = changeText("simple", { ...update, after: bytesOf("1\n3") }, true);
+    expect(stripVTControlCharacters(whole)).to.equal("update a/b\n  - 1\n  - 2\n  + 1\n  + 3\n");
+  });
+
   it("escapes control characters, also in a pipe", () => {
     const text = "\u001b[2J\u009b\u202e\r";
     const change = { action: "create", key: bytesOf(`${text}\n`), after: bytesOf(text) } as const;
