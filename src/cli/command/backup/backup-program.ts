@@ -64,8 +64,8 @@ Prints one line of JSON per key, all as of one revision. Bytes that are not UTF-
 If stdout is an empty file, it is made readable only by its owner.
 
 With --dir, it writes a file for each key of a folder, which balsa apply reads back the same. The directory must be empty
-or new. It skips keys with a lease or an expiry, and names with a part that begins with a dot. It rejects a name that
-cannot be a file, and without --raw a value that is not plain text with LF line ends.
+or new. It skips keys with a lease or an expiry, names with a part that begins with a dot, and empty values whose names
+end in /. It rejects a name that cannot be a file, and without --raw a value that is not plain text with LF line ends.
 
 Examples:
   balsa export config/ > config.jsonl

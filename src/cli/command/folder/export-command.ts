@@ -8,7 +8,7 @@ import { untilInterrupted, withClient } from "../io/open-client.ts";
 import { filesOf } from "./file-format.ts";
 import { folderOf, notify, reportFailure } from "./folder-error.ts";
 import { checkSize } from "./plan.ts";
-import { dotSkipOf, type Entry, skipOf, skipText } from "./skip.ts";
+import { dotSkipOf, type Entry, folderSkipOf, skipOf, skipText } from "./skip.ts";
 import { requireEmpty, writeDirectory } from "./write-directory.ts";
 
 /** Returns the exit code. Throws a UsageError. */
@@ -22,7 +22,7 @@ export async function runExportToDirectory(prefix: string, directory: string, fl
       const entries: Entry[] = [];
       let bytes = 0;
       for await (const item of client.list({ prefix }, { signal })) {
-        const skip = dotSkipOf(item.key, folder) ?? skipOf(item);
+        const skip = dotSkipOf(item.key, folder) ?? folderSkipOf(item) ?? skipOf(item);
         if (skip !== undefined) {
           notify(skipText(skip));
           continue;

@@ -7,7 +7,7 @@ import { keyBytesMax } from "../../../client/api/listing.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import type { PlannedChange } from "../io/print-change.ts";
 import { FolderError } from "./folder-error.ts";
-import { dotSkipOf, type Entry, type Skip, skipOf } from "./skip.ts";
+import { dotSkipOf, type Entry, folderSkipOf, type Skip, skipOf } from "./skip.ts";
 
 export const keysMax = 10_000;
 export const bytesMax: number = 64 * 1024 * 1024;
@@ -97,9 +97,9 @@ export function checkSize(subject: string, keys: number, bytes: number): void {
 }
 
 function skipOfPair({ key, source, target }: Pair, { folderOfFiles }: Rules): Skip | undefined {
-  const dotSkip = folderOfFiles && dotSkipOf(key, folderOfFiles);
+  const fileSkip = folderOfFiles && (dotSkipOf(key, folderOfFiles) ?? folderSkipOf(target));
   // The last case is a copy that would become a reserved key.
-  return dotSkip ?? skipOf(source) ?? skipOf(target) ?? skipOf(source && { key, value: source.value });
+  return fileSkip ?? skipOf(source) ?? skipOf(target) ?? skipOf(source && { key, value: source.value });
 }
 
 function stepOf({ key, source, target }: Pair, { deletes, moves }: Rules): Step | undefined {

@@ -7,12 +7,14 @@ import type { Item } from "../../../client/api/item.ts";
 import { isReserved } from "../backup/comparison.ts";
 import { keyName, quoteKey } from "../import/key-loader.ts";
 
+const slash = 0x2f;
+
 /** A key as it is or was stored, or as a file defines it. */
 export type Entry = Pick<Item, "key" | "value"> & Partial<Item>;
 
 export interface Skip {
   readonly key: Uint8Array;
-  readonly reason: "reserved" | "lease" | "expiry" | "dot";
+  readonly reason: "reserved" | "lease" | "expiry" | "dot" | "folder";
 }
 
 const reasons: Readonly<Record<Skip["reason"], string>> = {
@@ -20,6 +22,7 @@ const reasons: Readonly<Record<Skip["reason"], string>> = {
   lease: "it has or had a lease",
   expiry: "it has or had an expiry",
   dot: "a part of its name begins with a dot",
+  folder: "it is empty and ends in /, so it only marks a folder",
 };
 
 export function skipText({ key, reason }: Skip): string {
@@ -32,6 +35,11 @@ export function skipOf(entry: Entry | undefined): Skip | undefined {
   if (isReserved(key, [value])) return { key, reason: "reserved" };
   if (lease !== null) return { key, reason: "lease" };
   return expires === undefined ? undefined : { key, reason: "expiry" };
+}
+
+/** For the commands with files. Consul stores a folder as such a key, which no file can represent. */
+export function folderSkipOf(entry: Entry | undefined): Skip | undefined {
+  return entry?.value.length === 0 && entry.key.at(-1) === slash ? { key: entry.key, reason: "folder" } : undefined;
 }
 
 /** For the commands with files. The folder's own name may have such a part. */

@@ -68,4 +68,17 @@ describe("balsa apply and export --dir", function () {
       expect([code, err.includes(`"c/${name}" is too large`), await stage.state()], err).to.eql([1, true, {}]);
     }
   });
+
+  it("export and apply skip the empty keys that mark folders, but copy does not", async () => {
+    const keys = { "c/": "", "c/db/": "", "c/db/host": "db1" };
+    await stage.put(keys);
+    const directory = stage.newPath();
+    const { code, err } = await stage.run(["export", "c/", "--dir", directory]);
+    expect([code, err.match(/skipped "[^"]*"/g)]).to.eql([0, ['skipped "c/"', 'skipped "c/db/"']]);
+    expect(await stage.run(["apply", directory, "c/", "--delete", "--yes"])).to.include({ code: 0, out: "" });
+    await stage.run(["copy", "c/", "d/", "--yes"]);
+    expect(await stage.state()).to.eql({ ...keys, "d/": "", "d/db/": "", "d/db/host": "db1" });
+    await stage.put({ "c/db/": "a value" });
+    expect((await stage.run(["export", "c/", "--dir", stage.newPath()])).code).to.equal(1);
+  });
 });
