@@ -15,6 +15,11 @@ const forbiddenOnWindows = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(
 
 export const normalizationNote = "apply takes names in NFC, even with --raw";
 
+/** `--raw` affects every value, so it must not be advised for a folder that also has ordinary text. */
+export const rawAdvice: string =
+  "--raw keeps the bytes of all files, so apply would add each text file's final line feed to its value: " +
+  "use a separate folder with --raw for keys, certificates and binary files";
+
 export interface FileContent {
   /** The path below the directory, with `/` between its parts. */
   readonly name: string;
@@ -85,7 +90,7 @@ function problemOfPath(name: string, platform: NodeJS.Platform): string | undefi
 function problemOfText(value: Uint8Array, file: Uint8Array): string | undefined {
   if (valueOfText(file)?.equals(value) === true) return undefined;
   const reason = isUtf8(value) ? "has a byte order mark, or a carriage return at a line's end" : "is not UTF-8";
-  return `its value ${reason}, so apply would not read it back the same; --raw keeps the bytes of values`;
+  return `its value ${reason}, so apply would not read it back the same. ${rawAdvice}`;
 }
 
 interface TreeNode {

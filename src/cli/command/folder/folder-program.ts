@@ -111,7 +111,11 @@ export function addFolderCommands(program: Command, exit: { code: number }): voi
     });
   }
 
-  const applyOptions = [deleteOption(), new Option("--raw", "store each file's bytes unchanged"), ...planOptions()];
+  const applyOptions = [
+    deleteOption(),
+    new Option("--raw", "store each file's bytes unchanged, also its final line feed"),
+    ...planOptions(),
+  ];
   const apply = add("apply <directory> <prefix>", "store each file of a directory as a key", applyOptions, applyHelp);
   apply.action(async (directory: string, prefix: string) => {
     const { runApply } = await import("./folder-command.ts");

@@ -4,10 +4,10 @@
  */
 
 import { constants, type Stats } from "node:fs";
-import { lstat, open, readdir } from "node:fs/promises";
+import { lstat, open, readdir, readlink } from "node:fs/promises";
 import { sep } from "node:path";
 import { quoteKey } from "../import/key-loader.ts";
-import { type FileFormat, normalizationNote, problemOfName, valueOfText } from "./file-format.ts";
+import { type FileFormat, normalizationNote, problemOfName, rawAdvice, valueOfText } from "./file-format.ts";
 import { FolderError } from "./folder-error.ts";
 import { bytesMax, checkSize } from "./plan.ts";
 import type { Entry } from "./skip.ts";
@@ -40,7 +40,7 @@ export async function readDirectory(directory: string, options: ReadOptions): Pr
     const content = await readFile(path);
     const value = isRaw ? content : valueOfText(content);
     if (value === undefined)
-      throw fileError(path, "it is neither UTF-8, nor UTF-16 with a byte order mark; --raw keeps the bytes of values");
+      throw fileError(path, `it is neither UTF-8, nor UTF-16 with a byte order mark. ${rawAdvice}`);
     entries.push({ key, value });
     bytes += key.length + value.length;
     checkSize(JSON.stringify(directory), entries.length, bytes);
@@ -54,10 +54,11 @@ async function* filesBelow(
   parentName: string,
   options: ReadOptions,
 ): AsyncGenerator<{ readonly path: string; readonly name: string }, void, void> {
+  // Not `join`: it would drop "link/.." without following the link.
+  const parent = directory.endsWith(sep) ? directory : `${directory}${sep}`;
   for (const part of await readdir(directory, { encoding: "buffer" })) {
     options.signal.throwIfAborted();
-    // Not `join`: it would drop "link/.." without following the link.
-    const path = `${directory}${directory.endsWith(sep) ? "" : sep}${part.toString()}`;
+    const path = `${parent}${part.toString()}`;
     if (part[0] === dot) {
       options.onSkip(path);
       continue;
@@ -66,6 +67,7 @@ async function* filesBelow(
     if (problem !== undefined) throw fileError(path, problem);
     const name = parentName + part.toString().normalize();
     const stats = await lstat(path);
+    if (stats.isSymbolicLink()) throw fileError(path, await problemOfLink(path, parent));
     if (stats.isDirectory()) yield* filesBelow(path, `${name}/`, options);
     else {
       checkFile(path, stats);
@@ -84,8 +86,14 @@ async function readFile(path: string): Promise<Buffer> {
   }
 }
 
+/** Kubernetes mounts each entry of a ConfigMap or Secret as a link into `..data`, which has the regular files. */
+async function problemOfLink(path: string, parent: string): Promise<string> {
+  const problem = "it is a symbolic link";
+  if (!(await readlink(path)).startsWith(`..data${sep}`)) return problem;
+  return `${problem}; for a mounted ConfigMap or Secret, apply ${JSON.stringify(`${parent}..data`)}`;
+}
+
 function checkFile(path: string, stats: Stats): void {
-  if (stats.isSymbolicLink()) throw fileError(path, "it is a symbolic link");
   if (!stats.isFile()) throw fileError(path, "it is a special file");
   if (stats.size > bytesMax) throw fileError(path, "it is larger than 64 MiB");
 }

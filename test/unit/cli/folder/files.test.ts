@@ -101,7 +101,7 @@ function testReading(): void {
   it("rejects Latin-1, broken UTF-16 and UTF-32, and names --raw", async () => {
     for (const hex of ["636166e9", "fffe61", "fffe00d8", "fffe000061000000", "0000feff00000061"]) {
       writeFileSync(join(root, "a"), Buffer.from(hex, "hex"));
-      expect(await failureText(read()), hex).to.include("--raw");
+      expect(await failureText(read()), hex).to.match(/--raw.*line feed.*separate folder/);
       expect(await read(root, true)).to.deep.equal([entry("a", Buffer.from(hex, "hex"))]);
     }
   });
@@ -114,6 +114,17 @@ function testReading(): void {
     mkdirSync(join(root, "é"));
     writeFileSync(join(root, "é", "ü"), "v");
     expect(await failureText(read(root, true))).to.include("two files for the key");
+  });
+
+  it("names the directory that has the files of a mounted ConfigMap", async function () {
+    skipOnWindows(this, "symbolic links");
+    mkdirSync(join(root, "..2030_01_01"));
+    writeFileSync(join(root, "..2030_01_01", "a"), "v");
+    symlinkSync("..2030_01_01", join(root, "..data"));
+    symlinkSync("..data/a", join(root, "a"));
+    for (const directory of [root, `${root}/`])
+      expect(await failureText(read(directory))).to.include(`apply "${root}/..data"`);
+    expect(await read(join(root, "..data"))).to.deep.equal([entry("a")]);
   });
 
   it("rejects links, special files and bad names, unless they begin with a dot", async function () {
@@ -170,7 +181,7 @@ function testWriting(): void {
   it("always appends one line feed, and names --raw for a value that would change", () => {
     expect(String(filesOf([entry("a", "v\n")], { folder, isRaw: false })[0]?.bytes)).to.equal("v\n\n");
     for (const value of ["a\r\nb", "a\r", "\ufeffa", Buffer.of(0xff)])
-      expect(() => filesOf([entry("a", value)], { folder, isRaw: false })).to.throw("--raw");
+      expect(() => filesOf([entry("a", value)], { folder, isRaw: false })).to.throw(/--raw.*separate folder/);
   });
 
   it("is for the owner only", async function () {
