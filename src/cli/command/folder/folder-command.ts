@@ -11,6 +11,12 @@ import { readDirectory } from "./read-directory.ts";
 import { currentPosition, keysAt, pairsOf } from "./read-keys.ts";
 import { runPlan } from "./run-plan.ts";
 
+interface EmptyDirectory {
+  readonly path: string;
+  /** The prefix of the keys below it. */
+  readonly prefix: Buffer;
+}
+
 /** Returns the exit code. Throws a UsageError. */
 export async function runCopy(name: "diff" | "copy" | "move", from: string, to: string, given: Flags): Promise<number> {
   const [source, target] = [folderOf(from), folderOf(to)];
@@ -34,6 +40,7 @@ export async function runCopy(name: "diff" | "copy" | "move", from: string, to: 
 export async function runApply(directory: string, prefix: string, flags: Flags): Promise<number> {
   if (directory === "") throw new UsageError("the directory's name is empty");
   const folder = folderOf(prefix);
+  const emptyDirectories: EmptyDirectory[] = [];
   return await runPlan({
     flags,
     rules: { deletes: flags["delete"] === true, folderOfFiles: folder },
@@ -44,12 +51,28 @@ export async function runApply(directory: string, prefix: string, flags: Flags):
         signal: connection.signal,
         onFile: (count) => (progress.text = `reading: ${count} files so far`),
         onSkip: (path) => notify(`skipped ${JSON.stringify(path)}: its name begins with a dot`),
+        onEmpty: (path, below) => emptyDirectories.push({ path, prefix: below }),
       });
       const position = await currentPosition(connection, folder);
       return { position, pairs: pairsOf(files, keysAt(connection, position, folder)) };
     },
     check: (plan) => checkSource(plan, `${JSON.stringify(directory)} has no files`, flags),
+    review: (plan) => checkEmptyDirectories(plan, emptyDirectories, flags),
   });
+}
+
+/** Git leaves an empty directory for a submodule that is not checked out. Its keys must not count as removed. */
+function checkEmptyDirectories({ changes }: Plan, directories: readonly EmptyDirectory[], flags: Flags): void {
+  const affected = directories.filter(({ prefix }) =>
+    changes.some(({ action, key }) => action === "delete" && prefix.equals(key.subarray(0, prefix.length))),
+  );
+  if (affected.length === 0) return;
+  for (const { path } of affected)
+    notify(`${JSON.stringify(path)} is empty, like a submodule that is not checked out, and the plan deletes its keys`);
+  const problem =
+    "--delete is rejected below an empty directory: check out its files, or remove it if you mean to delete its keys";
+  if (flags["dryRun"] !== true) throw new FolderError(problem);
+  notify(`without --dry-run, ${problem}`);
 }
 
 /** A mistyped source, or a failed checkout, must not empty the target. */

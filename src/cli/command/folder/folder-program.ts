@@ -53,6 +53,7 @@ Examples:
 const applyHelp = `
 The file db/host becomes the key <prefix>db/host. Files are text: a byte order mark and one final line feed are dropped,
 UTF-16 is decoded, and CRLF becomes LF. Names that begin with a dot are skipped. balsa export --dir writes such files.
+--delete is rejected for the keys below an empty directory, such as a missing submodule: remove it to delete them.
 ${planHelp}
 
 Examples:

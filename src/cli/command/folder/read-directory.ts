@@ -21,6 +21,8 @@ export interface ReadOptions extends FileFormat {
   readonly onFile: (count: number) => void;
   /** Called for each file or directory whose name begins with a dot. */
   readonly onSkip: (path: string) => void;
+  /** Called for each subdirectory that is empty, or has only `.git`. `prefix` is that of the keys below it. */
+  readonly onEmpty?: (path: string, prefix: Buffer) => void;
 }
 
 /** Returns the keys in ascending order. Throws a FolderError, or the system's error. */
@@ -56,7 +58,10 @@ async function* filesBelow(
 ): AsyncGenerator<{ readonly path: string; readonly name: string }, void, void> {
   // Not `join`: it would drop "link/.." without following the link.
   const parent = directory.endsWith(sep) ? directory : `${directory}${sep}`;
-  for (const part of await readdir(directory, { encoding: "buffer" })) {
+  const parts = await readdir(directory, { encoding: "buffer" });
+  if (parentName !== "" && parts.every((part) => part.toString() === ".git"))
+    options.onEmpty?.(directory, Buffer.concat([options.folder, Buffer.from(parentName)]));
+  for (const part of parts) {
     options.signal.throwIfAborted();
     const path = `${parent}${part.toString()}`;
     if (part[0] === dot) {

@@ -33,6 +33,8 @@ export interface PlanRequest {
   read(connection: Connection, progress: Progress): Promise<Sides>;
   /** Throws a FolderError for a plan that the command rejects. */
   check(plan: Plan): void;
+  /** Like `check`, but runs after the plan is printed, so that its notices come last. */
+  review?(plan: Plan): void;
   /** What to do after a write with an unknown outcome. */
   readonly adviceIfUnknown?: string;
 }
@@ -65,6 +67,7 @@ class PlanRun {
       await withProgressText("printing the plan", () => this.#print(plan));
       notify(summaryOf(plan, position));
       if (total === 0) return 0;
+      this.#request.review?.(plan);
       const batches = await withProgressText("checking the limits", () => fitToNodes(this.#connection, plan.steps));
       const tooLarge = batches.length > 1 && flags["atomic"] !== false ? tooLargeText(plan, batches.length) : undefined;
       if (flags["dryRun"] === true) {

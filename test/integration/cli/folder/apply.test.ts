@@ -3,7 +3,7 @@
  * `balsa apply` and `balsa export --dir` on a real node.
  */
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -80,5 +80,34 @@ describe("balsa apply and export --dir", function () {
     expect(await stage.state()).to.eql({ ...keys, "d/": "", "d/db/": "", "d/db/host": "db1" });
     await stage.put({ "c/db/": "a value" });
     expect((await stage.run(["export", "c/", "--dir", stage.newPath()])).code).to.equal(1);
+  });
+
+  it("apply deletes no key below an empty directory, and a preview only warns", async () => {
+    const keys = { "c/a/é/key": "1", "c/b/key": "1", "c/limit": "1" };
+    await stage.put(keys);
+    const directory = stage.directoryWith({ limit: "2", "b/.git": "gitdir: ../.git/modules/b" });
+    const empty = join(directory, "a", "e\u0301");
+    mkdirSync(empty, { recursive: true });
+    const apply = ["apply", directory, "c/", "--delete"];
+    for (const [flag, expected] of [
+      ["--dry-run", 3],
+      ["--yes", 1],
+    ] as const) {
+      const { code, err } = await stage.run([...apply, flag]);
+      expect([code, err.match(/" is empty/g)?.length, await stage.state()], err).to.eql([expected, 2, keys]);
+      expect(err).to.include(JSON.stringify(empty)).and.include("remove it");
+    }
+    expect((await stage.run(["apply", directory, "c/", "--yes"])).code).to.equal(0);
+    for (const path of [empty, join(directory, "b")]) rmSync(path, { recursive: true });
+    rmSync(join(directory, "a"), { recursive: true });
+    expect([(await stage.run([...apply, "--yes"])).code, await stage.state()]).to.eql([0, { "c/limit": "2" }]);
+  });
+
+  it("apply deletes beside an empty directory, and below one with a .gitkeep", async () => {
+    await stage.put({ "c/db": "1", "c/db2/host": "1", "c/old/key": "1" });
+    const directory = stage.directoryWith({ limit: "2", "old/.gitkeep": "" });
+    mkdirSync(join(directory, "db"));
+    const { code } = await stage.run(["apply", directory, "c/", "--delete", "--yes"]);
+    expect([code, await stage.state()]).to.eql([0, { "c/limit": "2" }]);
   });
 });
