@@ -1,6 +1,6 @@
 /**
  * @module
- * Checks whether the value of `balsa put` is JSON. Messages never quote the value, which may be a secret.
+ * Checks whether a value to be stored is JSON. Messages never quote the value, which may be a secret.
  */
 
 import { isUtf8 } from "node:buffer";
@@ -10,16 +10,19 @@ import { type KeyLike, textOf } from "../../../client/support/bytes.ts";
 
 /** Throws BAD_REQUEST. */
 export function requireJson(value: KeyLike): void {
-  const text = utf8TextOf(value);
-  const fault = text === undefined ? "it is not UTF-8" : faultOf(text);
+  const fault = jsonFaultOf(value);
   if (fault !== undefined) throw new BalsaError("BAD_REQUEST", `the value is not valid JSON: ${fault}`);
 }
 
 /** A hint for a broken object or array. Undefined for other values. */
 export function adviceOnJson(value: KeyLike): string | undefined {
-  const text = utf8TextOf(value);
-  const fault = text !== undefined && /^\s*[[{]/.test(text) ? faultOf(text) : undefined;
+  const fault = beginsLikeJson(value) ? jsonFaultOf(value) : undefined;
   return fault && `the value was stored, but is not valid JSON: ${fault}; --require-json rejects such a value`;
+}
+
+/** Whether the value is text that begins like an object or an array. */
+export function beginsLikeJson(value: KeyLike): boolean {
+  return /^\s*[[{]/.test(utf8TextOf(value) ?? "");
 }
 
 function utf8TextOf(value: KeyLike): string | undefined {
@@ -27,7 +30,10 @@ function utf8TextOf(value: KeyLike): string | undefined {
   return isUtf8(value) ? textOf(value) : undefined;
 }
 
-function faultOf(text: string): string | undefined {
+/** Why the value is not JSON. Undefined if it is. */
+export function jsonFaultOf(value: KeyLike): string | undefined {
+  const text = utf8TextOf(value);
+  if (text === undefined) return "it is not UTF-8";
   if (text === "") return "it is empty";
   if (text.startsWith("\ufeff")) return "it begins with a byte order mark";
   const fault = findSyntaxError(text);

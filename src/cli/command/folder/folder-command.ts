@@ -5,6 +5,7 @@
 
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { escapeLine } from "../io/terminal.ts";
+import { checkJson } from "./check-json.ts";
 import { FolderError, folderOf, notify } from "./folder-error.ts";
 import type { Plan } from "./plan.ts";
 import { readDirectory } from "./read-directory.ts";
@@ -33,6 +34,7 @@ export async function runCopy(name: "diff" | "copy" | "move", from: string, to: 
       return { position, pairs: pairsOf(sources, targets, targetKeyOf) };
     },
     check: (plan) => checkSource(plan, `${JSON.stringify(from)} has no keys`, flags),
+    ...(name !== "move" && { review: (plan: Plan) => checkJson(plan, flags) }),
   });
 }
 
@@ -57,7 +59,10 @@ export async function runApply(directory: string, prefix: string, flags: Flags):
       return { position, pairs: pairsOf(files, keysAt(connection, position, folder)) };
     },
     check: (plan) => checkSource(plan, `${JSON.stringify(directory)} has no files`, flags),
-    review: (plan) => checkEmptyDirectories(plan, emptyDirectories, flags),
+    review(plan) {
+      checkEmptyDirectories(plan, emptyDirectories, flags);
+      checkJson(plan, flags);
+    },
   });
 }
 

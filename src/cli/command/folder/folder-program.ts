@@ -10,6 +10,9 @@ import { clientSettings } from "../args/settings.ts";
 const planHelp = `It prints a plan, and asks. Up to 128 changes that fit one request are written in one revision, and only if none of
 their keys has changed (else exit 1). It skips names with a lease or an expiry, balsa/, and the ticks under cron/.`;
 
+const jsonHelp = `A notice names each value that is not JSON but replaces a JSON object or array, or is new and begins like one.
+--check-json rejects the first case, and a changed *.json that is not JSON (exit 1, also with --dry-run).`;
+
 const historyHelp = `
 Prints each change that the cluster still has, also across deletions: usually those of the last hour, or of the last
 10 000 revisions. A restore starts a new history. An age is a lower bound.
@@ -37,6 +40,7 @@ Examples:
 const copyHelp = `
 Folders end in /, and must not overlap.
 ${planHelp}
+${jsonHelp}
 
 Examples:
   balsa copy staging/ production/
@@ -55,14 +59,16 @@ The file db/host becomes the key <prefix>db/host. Files are text: a byte order m
 UTF-16 is decoded, and CRLF becomes LF. Names that begin with a dot are skipped. balsa export --dir writes such files.
 --delete is rejected for the keys below an empty directory, such as a missing submodule: remove it to delete them.
 ${planHelp}
+${jsonHelp}
 
 Examples:
-  balsa apply ./config config/ --delete --dry-run
-  balsa apply ./config config/ --delete --yes`;
+  balsa apply ./config config/ --delete --check-json --dry-run
+  balsa apply ./config config/ --delete --check-json --yes`;
 
 const valuesOption = (): Option =>
   new Option("--values", "print the values too (default on a terminal, unless CI is set or --yes is given)");
 const deleteOption = (): Option => new Option("--delete", "also delete the keys that the source lacks");
+const checkJsonOption = (): Option => new Option("--check-json", "write nothing if a change breaks a JSON value");
 
 function planOptions(): Option[] {
   return [
@@ -101,7 +107,7 @@ export function addFolderCommands(program: Command, exit: { code: number }): voi
 
   const copies = [
     ["diff", "print what would make the second folder equal to the first", [valuesOption()], diffHelp],
-    ["copy", "give a folder the keys of another", [deleteOption(), ...planOptions()], copyHelp],
+    ["copy", "give a folder the keys of another", [deleteOption(), checkJsonOption(), ...planOptions()], copyHelp],
     ["move", "give a folder the keys of another, and delete the originals", planOptions(), moveHelp],
   ] as const;
   for (const [name, description, options, help] of copies) {
@@ -114,6 +120,7 @@ export function addFolderCommands(program: Command, exit: { code: number }): voi
 
   const applyOptions = [
     deleteOption(),
+    checkJsonOption(),
     new Option("--raw", "store each file's bytes unchanged, also its final line feed"),
     ...planOptions(),
   ];
