@@ -33,6 +33,8 @@ export interface PlanRequest {
   read(connection: Connection, progress: Progress): Promise<Sides>;
   /** Throws a FolderError for a plan that the command rejects. */
   check(plan: Plan): void;
+  /** Like `check`, but runs after the plan is printed, so that its notices come last. */
+  review?(plan: Plan): void;
   /** What to do after a write with an unknown outcome. */
   readonly adviceIfUnknown?: string;
 }
@@ -65,6 +67,7 @@ class PlanRun {
       await withProgressText("printing the plan", () => this.#print(plan));
       notify(summaryOf(plan, position));
       if (total === 0) return 0;
+      this.#request.review?.(plan);
       const batches = await withProgressText("checking the limits", () => fitToNodes(this.#connection, plan.steps));
       const tooLarge = batches.length > 1 && flags["atomic"] !== false ? tooLargeText(plan, batches.length) : undefined;
       if (flags["dryRun"] === true) {
@@ -102,7 +105,8 @@ class PlanRun {
     const { flags } = this.#request;
     const printer = new ChangePrinter({
       output: outputOf(flags),
-      withValues: flags["values"] === true || process.stdout.isTTY === true,
+      withValues: printsValues(flags),
+      omitsCommonLines: true,
       isPreview: flags["dryRun"] === true,
       signal: this.#connection.signal,
     });
@@ -128,6 +132,12 @@ class PlanRun {
     const doubt = `the outcome of ${countOf(uncertain)} is unknown, and they may still be applied; ${adviceIfUnknown}`;
     return written === 0 ? doubt : `${made}; in addition, ${doubt}`;
   }
+}
+
+/** A CI job or a script may have a terminal too, whose output is kept as a log. */
+function printsValues(flags: Flags): boolean {
+  if (flags["values"] === true) return true;
+  return process.stdout.isTTY === true && flags["yes"] !== true && (process.env["CI"] ?? "") === "";
 }
 
 function countOf(changes: number): string {
