@@ -30,7 +30,7 @@ import { lackedBackupError, thinningNotice, twoClustersAlarm } from "./messages.
 import { deletableFiles, ensureAllCompared, needsBackupForRollback } from "./rollback.ts";
 import type { BackupsInput, BackupsStep, VoterView } from "./state.ts";
 
-/** The longest time between two listings, and the pause after a failed backup. */
+/** The longest time between two listings, and the longest pause after a failed backup. */
 const listMs = 60_000;
 /** The same while an alarm waits for an operator, or while a founding elsewhere cannot see this cluster. */
 const alertListMs = 10_000;
@@ -45,6 +45,8 @@ const busyShareMax = 0.05;
 const durationsMax = 3;
 /** The least time between two backups that shipping calls for. */
 const shippingPaceMsMin = 5_000;
+/** With `continuous`, the first pause after a cluster's first backup has failed. It doubles with each failure. */
+const firstRetryMs = 5_000;
 
 /** `isMarked` is false while abandoned backups lack their markers. The voter then neither saves nor prunes. */
 export function stepVoter(step: BackupsStep, voter: VoterView, isMarked: boolean): void {
@@ -105,7 +107,10 @@ function saveIfDue(step: BackupsStep, voter: VoterView, member: MemberAssessment
   if (saving.change?.revision !== voter.revision)
     saving.change = { revision: voter.revision, index: voter.appliedIndex };
   if (peersOf(situation).some(({ isBackingUp }) => isBackingUp === true)) saving.peerBusyAtMs = nowMs;
-  if (saving.savingSinceMs !== null || nowMs < saving.retryAtMs) return;
+  const isBridge = state.shipping.wants === "bridge";
+  // Nothing is shipped until a bridge is saved, so the failure of an ordinary backup does not delay one.
+  const isPaused = nowMs < saving.retryAtMs && (saving.isForBridge || !isBridge);
+  if (saving.savingSinceMs !== null || isPaused) return;
   const isInterval = isIntervalDue(step, voter, member);
   const isDue =
     isNeeded(step, voter, member) || isInterval || isMinuteDue(step, voter, member) || isDueForShipping(step);
@@ -122,6 +127,7 @@ function saveIfDue(step: BackupsStep, voter: VoterView, member: MemberAssessment
   effects.push({ kind: "save", facts: { line, generation, clusterId } });
   saving.savingSinceMs = nowMs;
   saving.isForInterval = isInterval;
+  saving.isForBridge = isBridge;
   saving.dueAtMs = null;
 }
 
@@ -173,9 +179,12 @@ function isMinuteDue(step: BackupsStep, { healthy }: VoterView, member: MemberAs
   return ageMs >= paceMsOf(saving.durationsMs);
 }
 
+/** Nothing is shipped while a bridge waits, so only earlier bridges delay it. */
 function isDueForShipping({ state: { saving, shipping }, nowMs }: BackupsStep): boolean {
   if (shipping.wants === null) return false;
-  return saving.last === null || nowMs - saving.last.atMs >= shippingPaceMsOf(Math.min(...saving.durationsMs));
+  if (saving.last === null) return true;
+  const lastAtMs = shipping.wants === "bridge" ? saving.bridgedAtMs : saving.last.atMs;
+  return nowMs - lastAtMs >= shippingPaceMsOf(Math.min(...saving.durationsMs));
 }
 
 function shippingPaceMsOf(durationMs: number): number {
@@ -209,18 +218,29 @@ export function onSaved(step: BackupsStep, { backup, failure }: Extract<BackupsI
   const atMs = saving.savingSinceMs ?? nowMs;
   saving.savingSinceMs = null;
   if (failure !== null) {
-    const bridgeMs = state.shipping.wants === "bridge" ? shippingPaceMsOf(nowMs - atMs) : listMs;
-    saving.retryAtMs = nowMs + Math.min(config.everyMs, listMs, bridgeMs);
+    saving.retryAtMs = nowMs + Math.min(config.everyMs, listMs, retryMsOf(step, nowMs - atMs));
+    saving.failures += 1;
     return onSaveFailed(step, failure);
   }
   if (backup === null) return;
   saving.last = { ...backup, atMs };
+  saving.failures = 0;
+  if (saving.isForBridge) saving.bridgedAtMs = atMs;
   noteDuration(step, nowMs - atMs);
   if (saving.isForInterval) saving.intervalAtMs = atMs;
   applyChange(files, backup.name, "added");
   noteSize(files, backup.name, backup.bytes);
   const message = `a backup of revision ${backup.revision} was written to ${config.location} as ${backup.name}`;
   effects.push({ kind: "log", level: "info", message });
+}
+
+/** A backup that shipping waits for is retried sooner than others. */
+function retryMsOf(step: BackupsStep, durationMs: number): number {
+  const { saving, shipping, config } = step.state;
+  if (shipping.wants === "bridge") return shippingPaceMsOf(durationMs);
+  const cluster = assessmentOf(step.state, step)?.member?.cluster;
+  const isFirst = cluster !== undefined && latestPeriodic(cluster) === undefined;
+  return config.continuous === true && isFirst ? firstRetryMs * 2 ** saving.failures : listMs;
 }
 
 /** Also for a listing that has failed. It logs at most once per pause. */

@@ -252,6 +252,9 @@ export interface SavingState {
   /** When the backup in flight started, and whether the interval has passed. */
   savingSinceMs: number | null;
   isForInterval: boolean;
+  /** Whether the latest attempt started while shipping needed a bridge, and when the last successful one did. */
+  isForBridge: boolean;
+  bridgedAtMs: number;
   /** The last backup that this instance has written, and when it started. */
   last: (SavedBackup & { readonly atMs: number }) | null;
   /** How long its last few backups took, and the time between backups that the log has last named. */
@@ -265,6 +268,8 @@ export interface SavingState {
   dueAtMs: number | null;
   /** When it last saw another instance write a backup. */
   peerBusyAtMs: number;
+  /** The attempts that have failed since the last success. */
+  failures: number;
   retryAtMs: number;
   loggedFailureAtMs: number;
   /** The revision, and an index by which it was reached. */
@@ -358,6 +363,8 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       silenceEndedAtMs: never,
       savingSinceMs: null,
       isForInterval: false,
+      isForBridge: false,
+      bridgedAtMs: never,
       last: null,
       durationsMs: [],
       loggedPaceMs: null,
@@ -365,6 +372,7 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       neededAtMs: null,
       dueAtMs: null,
       peerBusyAtMs: never,
+      failures: 0,
       retryAtMs: never,
       loggedFailureAtMs: never,
       change: null,

@@ -162,6 +162,7 @@ export class Rig {
       return failure === null ? { kind: "listed", listing } : { kind: "listFailed", failure };
     }
     if (effect.kind === "save") {
+      if (failure !== null) return { kind: "saved", backup: null, failure };
       const facts = { ...effect.facts, term: 2, index: this.revision, timeMs: this.nowMs - this.saveMs, final: null };
       const name = formatBackupName(series, facts);
       this.files.add(name);

@@ -43,6 +43,21 @@ class ShipRig extends Rig {
     return this;
   }
 
+  /** The pauses between the attempts to save a backup, rounded down to 5 s. */
+  savePauses(ms: number): number[] {
+    const times: number[] = [];
+    this.run(ms, () => void (this.count("save") > times.length && times.push(this.nowMs)));
+    return times.slice(1).map((atMs, at) => Math.floor((atMs - (times[at] ?? 0)) / 5_000) * 5);
+  }
+
+  /** Drops the history, and returns whether a backup follows within 6 s. */
+  bridges(): boolean {
+    const before = this.count("save");
+    this.outcome = { kind: "needsBackup" };
+    this.write(1_500).outcome = undefined;
+    return this.write(4_500).count("save") > before;
+  }
+
   get spans(): string[] {
     return changesOf(this.files, clusterOf(1)).files.map(({ after, index }) => `${after}-${index}`);
   }
@@ -159,6 +174,30 @@ describe("shipping", () => {
         .count("save");
     expect(savesWith(0)).to.be.within(9, 12);
     expect(savesWith(1_000)).to.equal(3);
+  });
+
+  it("saves a bridge at once after an ordinary backup, but not after another bridge", () => {
+    const rig = Object.assign(new ShipRig(ran(1, null)), { saveMs: 3_000 }).write(8_000);
+    expect([rig.count("save"), rig.bridges(), rig.bridges()]).to.eql([1, true, false]);
+  });
+
+  it("saves a bridge at once after an ordinary backup has failed, and pauses after a failed bridge", () => {
+    const rig = new ShipRig(crashed, 1, { hasInterval: false });
+    rig.failing.add("save");
+    expect(rig.write(65_000).count("save")).to.equal(1);
+    expect([rig.bridges(), rig.write(10_000).count("save") <= 5]).to.eql([true, true]);
+  });
+
+  it("retries the cluster's first backup after 5 s, and doubles the pause up to a minute", () => {
+    const pausesOf = (files: readonly string[], config: Partial<BackupsConfig>): number[] => {
+      const rig = new ShipRig(files, 2, config);
+      rig.failing.add("save");
+      return rig.savePauses(210_000);
+    };
+    expect(pausesOf(ran(1, null), {})).to.eql([5, 10, 20, 40, 60, 60]);
+    expect(pausesOf(ran(1, null), { everyMs: 20_000 }).slice(0, 4)).to.eql([5, 10, 20, 20]);
+    expect(pausesOf(ran(1, null), { continuous: false })).to.eql([60, 60, 60]);
+    expect(pausesOf(crashed, { hasInterval: false })).to.eql([60, 60]);
   });
 
   it("saves a backup if the last one's header cannot be read", () => {
