@@ -30,7 +30,8 @@ export function ship(host: ChangesHost, sender: Sender, core: Core | null, effec
   const end = (result: ShipResult): void => host.step({ kind: "shipped", id, result });
   if (core === null || core.disk.appliedIndex <= after) return store.later(sender, () => end({ kind: "behind" }));
   const changed = world.cores.writesAfter(core, afterRevision);
-  const isDropped = changed.length > (plan.historyWrites ?? Infinity);
+  const isCompacted = afterRevision < (world.cores.compactedRevisions.get(core.clusterId) ?? 0);
+  const isDropped = isCompacted || changed.length > (plan.historyWrites ?? Infinity);
   witness.readChanges(core, isDropped);
   if (isDropped || afterRevision > world.cores.revisionOf(core))
     return store.later(sender, () => end({ kind: "needsBackup" }));

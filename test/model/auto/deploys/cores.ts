@@ -66,6 +66,8 @@ export class Core extends CoreNode {
 }
 
 export class Cores {
+  /** By cluster id: the revision up to which an operator has compacted the history. */
+  readonly compactedRevisions: Map<string, number> = new Map();
   /** The time that a snapshot takes. */
   copyMs = 0;
   readonly acknowledged: { readonly clusterId: string; readonly write: string }[] = [];

@@ -92,6 +92,8 @@ export class Store {
   readonly #log: (line: string) => void;
   /** Until this time, deletions fail, and all else works. That excuses nothing, so it is no `Fault`. */
   deletesFromMs = 0;
+  /** Whether the next periodic backup is rejected, while all else works. That is no `Fault` either. */
+  rejectsNextBackup = false;
   #requests: Request[] = [];
   #nowMs = 0;
 
@@ -168,7 +170,10 @@ export class Store {
   }
 
   write(sender: Sender, name: string, contents: Contents | null, reply: Reply): void {
+    const isRejected = this.rejectsNextBackup && contents?.finalOf === null && contents.changed === undefined;
+    if (isRejected) this.rejectsNextBackup = false;
     const apply = (): string | null => {
+      if (isRejected) return "slow down";
       if (this.plan.isLocked && this.files.has(name)) return "access is denied";
       if (!this.files.has(name)) this.add(name, contents);
       return null;

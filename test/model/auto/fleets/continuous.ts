@@ -30,6 +30,8 @@ export class ContinuousChecker {
   readonly #owedAtMs = new Map<string, number>();
   /** By cluster id: the periodic backups that have arrived. */
   readonly #periodic = new Map<string, StoredBackup[]>();
+  /** By cluster id: from this time on, neither a missing backup nor a dropped history is an excuse. */
+  readonly #backupDueAtMs = new Map<string, number>();
   #seenBackups = 0;
 
   constructor(ledger: Ledger, store: Store, cores: Cores) {
@@ -49,14 +51,24 @@ export class ContinuousChecker {
     this.#steady = new Map();
     if (this.#store.faultMsSince(nowMs - retryMs) > 0) return;
     for (const { core, hasEventLoop } of shipping.flatMap(({ instances }) => [...instances.values()])) {
-      if (core?.state.role !== "leader" || !hasEventLoop || this.#withoutHistory.has(core)) continue;
+      if (core?.state.role !== "leader" || !hasEventLoop || this.#awaitsBackup(core, nowMs)) continue;
       // A leader that has lost its followers still has to ship.
-      if (!(before.has(core) || this.#cores.leaders.includes(core)) || !this.#hasBackup(core, nowMs)) continue;
+      if (!(before.has(core) || this.#cores.leaders.includes(core))) continue;
       const sinceMs = before.get(core) ?? nowMs;
       this.#steady.set(core, sinceMs);
       const owedAtMs = nowMs - intervalMs - 2 * this.#store.plan.uploadMs;
       if (owedAtMs >= sinceMs + listingMs) this.#owedAtMs.set(core.clusterId, owedAtMs);
     }
+  }
+
+  /** Limits how long the cluster's shipping may wait for a backup. */
+  expectBackup(clusterId: string, atMs: number): void {
+    this.#backupDueAtMs.set(clusterId, atMs);
+  }
+
+  #awaitsBackup(core: Core, nowMs: number): boolean {
+    if (nowMs >= (this.#backupDueAtMs.get(core.clusterId) ?? Infinity)) return false;
+    return this.#withoutHistory.has(core) || !this.#hasBackup(core, nowMs);
   }
 
   #hasBackup({ clusterId }: Core, nowMs: number): boolean {

@@ -31,7 +31,9 @@ export const storyNames = [
 ] as const;
 /** Only runs with continuous backup draw these. */
 const continuousStories = ["briefRollback", "briefRollback", "killAll", "damagedChanges"] as const;
-export type StoryName = (typeof storyNames)[number] | (typeof continuousStories)[number];
+/** In these, shipping waits for a backup. Half of the runs with continuous backup end with one. */
+const waitingStories = ["rejectedFirstBackup", "compaction"] as const;
+export type StoryName = (typeof storyNames | typeof continuousStories | typeof waitingStories)[number];
 
 /** These need a list that can show further processes. */
 const listStories: readonly StoryName[] = ["surge", "stuckNewcomer", "changedSecret"];
@@ -60,14 +62,16 @@ export function drawSlowStops(random: Random): Partial<FleetsPlan> {
 
 /**
  * Turns continuous backup on in half of the seeds, unless `isOn` decides. It has a random stream of its own, so the rest
- * of the plan is the same either way. Unless the plan has no story, one more follows.
+ * of the plan is the same either way. Unless the plan has no story, one or two more follow.
  */
 export function withContinuous(plan: FleetsPlan, seed: number, isOn?: boolean): FleetsPlan {
   const random = new Random(Math.imul(seed, 0xc2b2ae35));
   const isDrawn = random.next() < 0.5;
   if (!(isOn ?? isDrawn)) return plan;
-  const stories = plan.stories.length === 0 ? [] : [...plan.stories, random.pick(continuousStories)];
-  return { ...plan, continuous: true, historyWrites: random.pick([20, 1e9, 1e9]), stories };
+  const stories: StoryName[] = plan.stories.length === 0 ? [] : [...plan.stories, random.pick(continuousStories)];
+  const historyWrites = random.pick([20, 1e9, 1e9]);
+  if (stories.length > 0 && random.below(2) === 0) stories.push(random.pick(waitingStories));
+  return { ...plan, continuous: true, historyWrites, stories };
 }
 
 /** `given` replaces parts of what is drawn. */

@@ -66,4 +66,22 @@ export const changesBugs: readonly FleetsBug[] = [
     plan: { ...one, stories: ["redeploy"], endings: ["close"], hasGrace: false, hasOpenRequest: true, graceMs: 3_000 },
     seed: 1,
   },
+  {
+    name: "a cluster's first backup is retried only after a minute",
+    file: "src/auto/backups/saving",
+    text: "firstRetryMs * 2 ** saving.failures",
+    replacement: "listMs",
+    only: "a kill costs a second",
+    plan: { ...one, stories: ["rejectedFirstBackup"] },
+    seed: 1,
+  },
+  {
+    name: "an ordinary backup delays a bridge",
+    file: "src/auto/backups/saving",
+    text: "? saving.bridgedAtMs :",
+    replacement: "? saving.last.atMs :",
+    only: "a kill costs a second",
+    plan: { ...one, uploadMs: 2_000, stories: ["compaction"] },
+    seed: 2,
+  },
 ];

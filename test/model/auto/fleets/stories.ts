@@ -3,6 +3,7 @@
  * What happens to production in a run. A seed draws a few of these stories, one after the other.
  */
 
+import type { Core } from "../deploys/cores.ts";
 import type { Disk, Work } from "../deploys/world.ts";
 import type { StoryName } from "./plan.ts";
 import type { Stage } from "./stage.ts";
@@ -272,7 +273,48 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     if (file !== undefined) store.damaged.add(file.name);
     production.start();
   },
+
+  /** After a deploy, the store rejects one upload: the new cluster's first backup. All are killed later. */
+  *rejectedFirstBackup(stage) {
+    const { store } = stage;
+    yield* stage.stop(stage.production);
+    store.rejectsNextBackup = true;
+    const leader = yield* startWithoutFault(stage);
+    // A voter may wait for its turn, and retries after 5 s.
+    if (leader !== undefined) yield* killAfterBackup(stage, leader, 10_000);
+    store.rejectsNextBackup = false;
+  },
+
+  /** Soon after a deploy, an operator compacts the history, including unsaved changes. All are killed later. */
+  *compaction(stage) {
+    const { cores, random } = stage;
+    yield* stage.stop(stage.production);
+    const leader = yield* startWithoutFault(stage);
+    if (leader === undefined) return;
+    yield* stage.pause(4_000 + random.below(8_000));
+    cores.compactedRevisions.set(leader.clusterId, cores.revisionOf(leader));
+    stage.log(`the history is compacted up to ${cores.revisionOf(leader)}`);
+    yield* killAfterBackup(stage, leader, 3_000);
+  },
 };
+
+/** Starts production under a write load. Returns its leader, unless a fault of the store has met the new processes. */
+function* startWithoutFault(stage: Stage): Work<Core | undefined> {
+  const { production, cores, store, nowMs } = stage;
+  stage.isBusy = true;
+  production.start();
+  if (!(yield* stage.untilServing()) || store.faultMsSince(nowMs) > 0) return undefined;
+  return cores.leaders.find((leader) => production.running.some(({ instance }) => instance?.core === leader));
+}
+
+/** Shipping has `waitMs` and the time of three uploads to get the backup that it needs. */
+function* killAfterBackup(stage: Stage, { clusterId }: Core, waitMs: number): Work<void> {
+  const dueMs = waitMs + 3 * stage.store.plan.uploadMs;
+  stage.checker.continuous.expectBackup(clusterId, stage.nowMs + dueMs);
+  yield* stage.pause(dueMs + stage.random.below(20_000));
+  yield* stage.stop(stage.production, { ending: "kill" });
+  stage.production.start();
+}
 
 function* requireNoticed(stage: Stage): Work<void> {
   const { checker, ledger } = stage;
