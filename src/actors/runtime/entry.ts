@@ -4,12 +4,12 @@
  */
 
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
-import { expose, type Remote, wrap } from "comlink";
+import { expose, type Remote } from "comlink";
 import { adoptLatch, TerminationLatch } from "../../base/async/termination-latch.ts";
 import { watchBuffers } from "./buffer-collection.ts";
 import { Channel, type MessageForms, plainForms } from "./channel.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
-import { endpointOf } from "./endpoint.ts";
+import { endpointOf, remoteOf } from "./endpoint.ts";
 import { canCollect, collectWhenIdle } from "./idle-collection.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { SharedCounters } from "./shared-counters.ts";
@@ -26,7 +26,7 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
   for (const event of ["uncaughtException", "unhandledRejection"])
     process.on(event, (cause: unknown) => endThread(data, cause, true));
 
-  const main = wrap<SupervisorControl>(endpointOf(data.supervisor));
+  const main = remoteOf<SupervisorControl>(data.supervisor);
   const supervisor = supervisorOf(main, counters, fail);
   watchEventLoop(counters, `loopDelay:${data.name}`, (lateMs) => logStall(supervisor, data.name, lateMs));
   const started = start(contextOf<Config>(data, forms, { counters, supervisor, fail }));

@@ -5,7 +5,7 @@
  */
 
 import { MessageChannel, type MessagePort, type ResourceLimits, Worker } from "node:worker_threads";
-import { expose, type Remote, wrap } from "comlink";
+import { expose, type Remote } from "comlink";
 import { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
@@ -26,7 +26,7 @@ import {
   type PeerAddress,
   type RecoveryOrder,
 } from "./context.ts";
-import { endpointOf } from "./endpoint.ts";
+import { endpointOf, remoteOf } from "./endpoint.ts";
 import { threadOptions, withPreloads } from "./preloads.ts";
 import { createCounterMemory, SharedCounters } from "./shared-counters.ts";
 import { registerThread, terminateThread, terminateThreadsNow } from "./terminate.ts";
@@ -313,7 +313,7 @@ export class Threads {
         if (!this.#stopping) this.#onEnd(new ActorEndedError(name, failure ?? unexplained(unknown)));
       });
     });
-    const remote = wrap<ThreadControl>(endpointOf(control.port1));
+    const remote = remoteOf<ThreadControl>(control.port1);
     const askToExit = (): boolean => {
       if (hasStarted && name !== "ingress") return false;
       remote.exit().catch(() => undefined);
