@@ -18,6 +18,7 @@ import {
 
 export class FetchTransport implements Transport {
   readonly protocols = ["http:", "https:"] as const;
+  readonly hasFewConnections: boolean = !("Deno" in globalThis || "Bun" in globalThis);
   /** Endpoints that know `Balsa-Cluster-Id`. A node of an older release would fail a browser's preflight for it. */
   readonly #endpointsWithId = new Set<string>();
   readonly #alwaysSendsId: boolean;

@@ -72,6 +72,8 @@ export interface Transport {
   readonly protocols: readonly string[];
   /** The client's time and timers. Default: the system's. `memoryCluster` sets it. */
   readonly clock?: Clock | undefined;
+  /** Whether the platform allows only six connections to a host, as a browser does over HTTP/1.1. */
+  readonly hasFewConnections?: boolean | undefined;
   /**
    * Resolves with the response's head. Rejects with a TransportError, or with a BalsaError `BAD_REQUEST` if the request
    * cannot be sent.

@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
+import { BalsaClient as NodeClient } from "../../../../src/client/balsa-client.ts";
 import { BalsaClient } from "../../../../src/client/fetch-client.ts";
 import {
   type FakeNode,
@@ -13,7 +14,8 @@ import {
   startFakeNode,
   unusedEndpoint,
 } from "../../../support/client/fake-node.ts";
-import { untilTrue } from "../../../support/until.ts";
+import { failureOf, untilTrue } from "../../../support/until.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
 
 describe("the transport over fetch", () => {
   const open: { close(): unknown }[] = [];
@@ -45,6 +47,37 @@ describe("the transport over fetch", () => {
       expect(rejected).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
     }
     expect(node.requests).to.have.length(6);
+  });
+
+  /** Serves the watches of the key `a`, and responds to nothing else. */
+  const serveWatches: Respond = ({ path }, response) => {
+    if (path === "/watch?key=a") response.writeHead(200, { "balsa-revision": "9" }).write("id: 9\n\n");
+  };
+
+  it("mentions open streams in a timeout only while a host has six, from any client", async () => {
+    const { node, client } = await start(serveWatches);
+    const elsewhere = await start(serveWatches);
+    const second = new BalsaClient({ endpoints: [node.endpoint] });
+    const overNode = new NodeClient({ endpoints: [node.endpoint] });
+    open.push(second, overNode);
+    const timeoutOf = async (one: BalsaClient) => String(await failureOf(one.get("a", { timeoutMs: 50 })));
+    for (let at = 0; at < 5; at++) await client.watch({ key: "a" }).started;
+    await overNode.watch({ key: "a" }).started;
+    expect(await timeoutOf(client)).not.to.contain("watch");
+    await second.watch({ key: "a" }).started;
+    expect(await timeoutOf(client)).to.match(/no response within \d+ ms; watches .* six connections/);
+    for (const other of [elsewhere.client, overNode]) expect(await timeoutOf(other)).not.to.contain("watch");
+    second.close();
+    expect(await timeoutOf(client)).not.to.contain("watch");
+  });
+
+  it("warns of a seventh watch that gets no response", async () => {
+    const { node, client } = await start(serveWatches);
+    for (let at = 0; at < 6; at++) await client.watch({ key: "a" }).started;
+    await using impatient = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 50 });
+    const warnings = await warningsDuring(() => failureOf(impatient.watch({ key: "b" }, { patienceMs: 1 }).next()));
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/got no response; watches .* six connections/);
   });
 
   it("says that nothing was applied only when there was no connection", async () => {
