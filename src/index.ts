@@ -10,6 +10,7 @@ export type { AutoInstance, AutoOptions, AutoSetup } from "./auto/options.ts";
 export { BalsaError, StartError } from "./base/errors/balsa-error.ts";
 export type { LogFields, LogLine } from "./base/logger.ts";
 export { historyOf } from "./client/api/history.ts";
+export { watchRanges } from "./client/api/watch-ranges.ts";
 export { BalsaClient } from "./client/balsa-client.ts";
 export type * from "./client/index.ts";
 export { addOperation } from "./client/recipes/queue/adding/add-operation.ts";

@@ -12,6 +12,7 @@ import { FetchTransport } from "./transport/fetch-transport.ts";
 
 export { BalsaError } from "../base/errors/balsa-error.ts";
 export { historyOf } from "./api/history.ts";
+export { watchRanges } from "./api/watch-ranges.ts";
 export { addOperation } from "./recipes/queue/adding/add-operation.ts";
 export { PermanentError } from "./recipes/queue/failure.ts";
 export { textOf } from "./support/bytes.ts";

@@ -39,6 +39,7 @@ export type {
 } from "./api/transaction.ts";
 export type { Changer, TimedUpdateOptions, UpdateOptions } from "./api/update.ts";
 export type { Watch, Watched } from "./api/watch.ts";
+export { watchRanges } from "./api/watch-ranges.ts";
 export {
   BalsaClient,
   type ClientOptions,

@@ -7,7 +7,7 @@ import { type Clock, systemClock } from "../base/async/clock.ts";
 import type { ClusterLink } from "./call/cluster-link.ts";
 import type { ChannelContext } from "./recipes/channel/channel.ts";
 import { type RunInContext, untraced } from "./support/async-context.ts";
-import { badRequest } from "./support/call-error.ts";
+import { badRequest, formatValue } from "./support/call-error.ts";
 
 export interface ClientInternals extends ChannelContext {
   readonly link: ClusterLink;
@@ -19,8 +19,10 @@ export function setInternalsOf(client: object, internals: ClientInternals): void
   byClient.set(client, internals);
 }
 
-export function hasInternals(client: unknown): boolean {
-  return typeof client === "object" && client !== null && byClient.has(client);
+/** For a public function that takes a client. Throws a BalsaError `BAD_REQUEST`. */
+export function checkOwnClient(client: unknown): void {
+  if (typeof client !== "object" || client === null || !byClient.has(client))
+    throw badRequest(`the client is ${formatValue(client)}, and has to be a client from the same copy of Balsa`);
 }
 
 export function internalsOf(client: object): ClientInternals {

@@ -129,7 +129,8 @@ export class BalsaSyncedRateLimitStore implements Store {
 
   /** Never rejects. The feed outlasts outages, and ends with the client. */
   async #follow(): Promise<void> {
-    const feed = new ChangeFeed(this.#link, () => queryOf("/watch", rangePairs({ prefix: this.prefix })), {
+    const target = () => ({ path: queryOf("/watch", rangePairs({ prefix: this.prefix })) });
+    const feed = new ChangeFeed(this.#link, target, {
       onShortage: (cause) => this.#warn("there is no watch, so the counts of other instances arrive late", cause),
     });
     this.#feed = feed;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads the changes of a range into a bounded buffer, from any node, without gaps or duplicates.
+ * Reads the changes of one or more ranges into a bounded buffer, from any node, without gaps or duplicates.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
@@ -15,6 +15,9 @@ import type { StreamEvent } from "../support/event-stream.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";
 import { type Change, changeOf } from "./change.ts";
 import { WatchPosition } from "./watch-position.ts";
+
+/** What every connection of a feed requests. With a body, the method is POST. */
+export type FeedTarget = Pick<WatchRequest, "path" | "body">;
 
 /** With `maxAgeMs`, the request path has to ask for keep-alives at least that often. */
 export interface FeedOptions extends Omit<WatchOptions, "previous" | "background"> {
@@ -58,7 +61,7 @@ export class ChangeFeed {
   readonly #buffer: { readonly change: Change; readonly length: number }[] = [];
   #bufferedLength = 0;
   #onCapacity: (() => void) | undefined;
-  #path = "";
+  #target: FeedTarget = { path: "" };
   #renewedAtMs: number;
   readonly #consumers: Consumer[] = [];
   /** Set when the feed ends. `cause` is thrown to the first consumer only. */
@@ -66,8 +69,8 @@ export class ChangeFeed {
   #onStarted: (revision: number) => void = () => undefined;
   #onNeverStarted: (cause: unknown) => void = () => undefined;
 
-  /** Calls `path` immediately. If it throws, the feed fails with that error. */
-  constructor(link: ClusterLink, path: () => string, options: FeedOptions) {
+  /** Calls `target` immediately. If it throws, the feed fails with that error. */
+  constructor(link: ClusterLink, target: () => FeedTarget, options: FeedOptions) {
     this.#link = link;
     this.#options = options;
     this.#renewedAtMs = link.clock.monotonic();
@@ -78,7 +81,7 @@ export class ChangeFeed {
     });
     this.started.catch(() => undefined);
     try {
-      this.#start(path());
+      this.#start(target());
     } catch (cause) {
       this.#fail(cause);
     }
@@ -111,7 +114,7 @@ export class ChangeFeed {
     this.#finish({});
   }
 
-  #start(path: string): void {
+  #start(target: FeedTarget): void {
     const { signal, since } = this.#options;
     this.#unsubscribe = onAbort(signal, () => {
       this.#clearBuffer();
@@ -121,7 +124,7 @@ export class ChangeFeed {
     // This client's writes wait until the feed has started, so it sees every write made after the call.
     if (since === undefined) this.#link.delayWritesUntil(this.started);
     else this.#bindTo(this.#link.cluster);
-    this.#path = path;
+    this.#target = target;
     this.#run().catch((cause: unknown) => this.#fail(cause));
   }
 
@@ -160,7 +163,8 @@ export class ChangeFeed {
   #request(): WatchRequest {
     const { id } = this.#position;
     const headers = id === undefined ? {} : { "last-event-id": id };
-    return { method: "GET", path: this.#path, headers, cluster: this.#cluster };
+    const method = this.#target.body === undefined ? "GET" : "POST";
+    return { method, ...this.#target, headers, cluster: this.#cluster };
   }
 
   /** No node knows how far a slow consumer is. A brief watch from the position shows that it is still needed. */

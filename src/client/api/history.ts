@@ -12,7 +12,7 @@ import { hasCode } from "../call/response.ts";
 import { checkArguments } from "../check/arguments.ts";
 import { checkOptions, namesOf } from "../check/options.ts";
 import { checkChoice, checkKey, checkMilliseconds, checkWholeNumber } from "../check/value.ts";
-import { hasInternals, internalsOf } from "../internals.ts";
+import { checkOwnClient, internalsOf } from "../internals.ts";
 import type { KeyClient } from "../key-client.ts";
 import { type KeyLike, queryPair } from "../support/bytes.ts";
 import { badRequest, formatValue, isPlain, runCall, runCallSync } from "../support/call-error.ts";
@@ -99,8 +99,7 @@ export async function readHistoryPage(link: ClusterLink, options: HistoryPageOpt
 }
 
 function checkHistoryCall(client: unknown, options: unknown): void {
-  if (!hasInternals(client))
-    throw badRequest(`the client is ${formatValue(client)}, and has to be a client from the same copy of Balsa`);
+  checkOwnClient(client);
   if (!isPlain(options))
     throw badRequest(`the second argument is ${formatValue(options)}, and has to be an object such as { key: "a" }`);
   checkKey(options["key"]);

@@ -8,10 +8,10 @@ import type { ClusterLink } from "../call/cluster-link.ts";
 import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
 import { checkWatchOptions, type WatchOptions } from "../check/call-options.ts";
 import { checkWatched } from "../check/range.ts";
-import { type KeyLike, queryPair } from "../support/bytes.ts";
+import { type KeyLike, queryPair, textOf } from "../support/bytes.ts";
 import { type Claim, claimOn, untilReplaced } from "../support/claims.ts";
 import type { Change } from "./change.ts";
-import { ChangeFeed } from "./change-feed.ts";
+import { ChangeFeed, type FeedOptions, type FeedTarget } from "./change-feed.ts";
 
 export type Watched = { readonly key: KeyLike } | KeyRange;
 
@@ -104,19 +104,29 @@ export class Watch implements AsyncGenerator<Change, void, void> {
 }
 
 export function watch(link: ClusterLink, watched: Watched, options: WatchOptions): Watch {
-  const about = { call: "watch", given: watched };
-  let path = "";
-  const feed = new ChangeFeed(link, () => (path = watchPath(watched, options)), { ...options, about });
-  const isTracked = path !== "" && options.background !== true;
-  return new Watch(feed, options.background, isTracked ? claimOn(link, "listener", path) : undefined);
+  return openWatch(link, { call: "watch", given: watched }, options, () => {
+    checkWatched(watched);
+    checkWatchOptions(options);
+    return { path: watchPath(isKey(watched) ? [queryPair("key", watched.key)] : rangePairs(watched), options) };
+  });
 }
 
-/** Throws a BalsaError `BAD_REQUEST`. */
-function watchPath(watched: Watched, options: WatchOptions): string {
-  checkWatched(watched);
-  checkWatchOptions(options);
-  const pairs = isKey(watched) ? [queryPair("key", watched.key)] : rangePairs(watched);
-  const { previous, maxAgeMs } = options;
+/** Calls `targetOf` immediately. If it throws, the watch fails with that error. */
+export function openWatch(
+  link: ClusterLink,
+  about: NonNullable<FeedOptions["about"]>,
+  options: WatchOptions,
+  targetOf: () => FeedTarget,
+): Watch {
+  let target: FeedTarget | undefined;
+  const feed = new ChangeFeed(link, () => (target = targetOf()), { ...options, about });
+  if (target === undefined) return new Watch(feed);
+  if (options.background === true) return new Watch(feed, true);
+  const label = target.body === undefined ? target.path : `${target.path} ${textOf(target.body)}`;
+  return new Watch(feed, false, claimOn(link, "listener", label));
+}
+
+export function watchPath(pairs: readonly string[], { previous, maxAgeMs }: WatchOptions): string {
   const optionPairs = [
     previous === true ? "prev=true" : [],
     maxAgeMs === undefined ? [] : `max-age=${Math.ceil(maxAgeMs)}ms`,
@@ -124,6 +134,6 @@ function watchPath(watched: Watched, options: WatchOptions): string {
   return queryOf("/watch", [...pairs, ...optionPairs]);
 }
 
-function isKey(watched: Watched): watched is { readonly key: KeyLike } {
+export function isKey(watched: Watched): watched is { readonly key: KeyLike } {
   return "key" in watched && watched.key !== undefined;
 }

@@ -345,8 +345,8 @@ export function checkTransactionReadValues({ level, maxAgeMs, minRevision }: Tra
   checkReadValues({ level, maxAgeMs, minRevision });
 }
 
-export function checkWatchOptions(options: WatchOptions): void {
-  checkOptions("watch", options, watchNames);
+export function checkWatchOptions(options: WatchOptions, what = "watch"): void {
+  checkOptions(what, options, watchNames);
   const { since, patienceMs, maxAgeMs } = options;
   if (since !== undefined && !/^\d{1,16}(\.\d{1,10})?$/.test(String(since)))
     throw badRequest(`since is ${formatValue(since)}, and takes a revision, or the id of a change`);

@@ -11,9 +11,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import type * as fetchClient from "../../../src/client/fetch-client.ts";
 import { BalsaClient } from "../../../src/client/fetch-client.ts";
 import type { BalsaNode } from "../../../src/cluster/options/options.ts";
 import { startNode } from "../../../src/index.ts";
+import { findChromium, launchChromium } from "../../support/browser.ts";
 import { expectedOf, runScenario } from "../../support/cluster/fetch-scenario.ts";
 import { skip } from "../../support/host/platform.ts";
 
@@ -53,6 +55,8 @@ describe("the client over fetch", () => {
         });
       } else if (url === "/") {
         response.writeHead(200, { "content-type": "text/html" }).end(pageFor(node.httpUrl));
+      } else if (url === "/empty") {
+        response.writeHead(200, { "content-type": "text/html" }).end("<!doctype html>");
       } else {
         const found = (code: Buffer): void =>
           void response.writeHead(200, { "content-type": "text/javascript" }).end(code);
@@ -79,6 +83,36 @@ describe("the client over fetch", () => {
   it("rejects the only keys that no URL can name", async () => {
     await using client = new BalsaClient({ endpoints: [node.httpUrl] });
     expect(await client.put("..", "1").catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
+  });
+
+  it("follows 500 keys in a browser through watchRanges, and still reads and writes", async function () {
+    const path = findChromium();
+    if (path === undefined) skip(this, "no Chromium is on the PATH, and CHROMIUM names none");
+    this.timeout(60_000);
+    await using browser = await launchChromium(path);
+    const page = await browser.newPage();
+    await page.goto(`${origin}/empty`);
+    const bundle = await page.evaluateHandle<typeof fetchClient>('import("/src/bundle/fetch-client.js")');
+    const keys = Array.from({ length: 500 }, (_, at) => `${at}/followed`);
+    const findings = await page.evaluate(
+      async ({ balsa, endpoint, followed }) => {
+        const client = new balsa.BalsaClient({ endpoints: [endpoint], timeoutMs: 30_000 });
+        const ranges = followed.map((key) => ({ key }));
+        const changes = balsa.watchRanges(client, ranges);
+        await changes.started;
+        await client.put("unfollowed", "1");
+        await client.putAll(Object.fromEntries(followed.map((key) => [key, "1"])));
+        const read = await client.getText("unfollowed");
+        const seen: string[] = [];
+        for await (const { key } of changes) if (seen.push(balsa.textOf(key)) === followed.length) break;
+        await Promise.all(ranges.slice(0, 6).map((range) => client.watch(range).started));
+        return { read, seen, blocked: await client.get("unfollowed", { timeoutMs: 200 }).catch(String) };
+      },
+      { balsa: bundle, endpoint: node.httpUrl, followed: keys },
+    );
+    expect(findings.read).to.equal("1");
+    expect(findings.seen).to.have.members(keys);
+    expect(findings.blocked).to.match(/six connections.*watchRanges/);
   });
 
   it("works in a browser on another origin", async function () {

@@ -131,6 +131,7 @@ describe("a node inside a program", () => {
       "startCluster",
       "startNode",
       "textOf",
+      "watchRanges",
     ];
     expect(Object.keys(balsa).sort()).to.deep.equal(names);
   });
