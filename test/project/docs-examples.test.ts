@@ -40,6 +40,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   "failures/jobs": { prints: "sent may to ada\nwaiting\nretrying welcome, which failed with: no server\nwaiting\n" },
   "failures/order": { prints: "tenant-7 created\ntenant-7 paid\ntenant-7 shipped\ntenant-7 refunded\n" },
   "keys/history": { prints: "deleted\n20\n" },
+  "keys/watch-ranges": { prints: "put config/port\n" },
   lock: { prints: "" },
   "memory-cluster": { prints: "2030-01-01T00:00:30.000Z\n" },
   node: { prints: "" },
