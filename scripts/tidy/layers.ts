@@ -52,7 +52,7 @@ const layers: Readonly<Record<string, Layer>> = {
   "server/recipes": { code: ["base", "kv", "client", "server/status"], types: [] },
   "server/listener": { code: [...belowServer, "server/parse"], types: ["server/service"] },
   "server/http": {
-    code: [...belowProtocols, "server/peers", "server/cache", "server/status"],
+    code: [...belowProtocols, "server/peers", "server/cache", "server/status", "server/recipes"],
     types: [],
     except: /\/service\/backend\.ts$/,
   },

@@ -41,6 +41,7 @@ import { countKeys, listKeys } from "./keys/key-lists.ts";
 import { getKey } from "./keys/key-reads.ts";
 import { getLease, grantLease, keepLeaseAlive, listLeases, revokeLease } from "./leases/leases.ts";
 import { type ListedEndpoint, openApiDocument } from "./openapi/document.ts";
+import { addItem, getItem } from "./queue/items.ts";
 import { watchKeys, watchRanges } from "./watch/watches.ts";
 import { compactHistory, deleteKey, deleteRange, incrementKey, putKey, putKeys } from "./writes/key-writes.ts";
 import { openWriteSession } from "./writes/sessions.ts";
@@ -88,6 +89,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/increment/*": { methods: { POST: data(incrementKey) } },
   "/txn": { methods: { POST: data(runTransaction) } },
   "/queue/take": { methods: { POST: data(takeItems) } },
+  "/queue/:id/items": { methods: { GET: data(getItem), POST: data(addItem) } },
   "/batch": { methods: { POST: data(runBatch) } },
   "/compact": { methods: { POST: admin(compactHistory) } },
   "/lease": { methods: { GET: data(listLeases), POST: data(grantLease) } },

@@ -32,6 +32,14 @@ export function parseJsonObject(body: Uint8Array): object {
   return value;
 }
 
+/** The text of any JSON value, without a leading byte order mark. Throws BAD_REQUEST unless `JSON.parse` accepts it. */
+export function checkedJsonText(body: Uint8Array): string {
+  const text = textOf(body);
+  const parsed = parseJsonText(text);
+  if (parsed.kind === "fault") throw badRequest(`the body is not JSON: ${parsed.why}`);
+  return text;
+}
+
 function textOf(body: Uint8Array): string {
   const decoded = decodeJsonText(body);
   if (decoded.kind === "fault") throw badRequest(`the body is not JSON: ${decoded.why}`);

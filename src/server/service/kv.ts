@@ -10,6 +10,7 @@ import { isOverdue, keysReadBy } from "../../kv/overdue.ts";
 import { type AccessRequest, rangeOfKey } from "../../kv/permission.ts";
 import { operationsIn, type RangeRead, type RangeTransaction } from "../../kv/ranges/transaction.ts";
 import type { Result } from "../../kv/result.ts";
+import type { KeyRange } from "../../kv/rows/keys.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
 import type { KeyRead, RangeCursor, RangeQuery, ReadView } from "../../kv/state-view.ts";
 import { isReadOnly, type Transaction } from "../../kv/transaction.ts";
@@ -23,6 +24,7 @@ import { FolderCursor, type Folders } from "./ranges/folders.ts";
 import { type BadRevision, Query, QueryPostponedError, type RangeListed, type TxnResults } from "./ranges/query.ts";
 import {
   barrierFor,
+  type OnView,
   openView,
   type PageSink,
   type ReadHeader,
@@ -160,6 +162,11 @@ export class KvService {
         fill: (page) => fillHistory(this.#dispatcher, call, view, walk, page),
       });
     });
+  }
+
+  /** Opens one read view, for reads that depend on each other. `onView` must read only keys of `range`. */
+  view(call: Call, range: KeyRange, level: ReadLevel, onView: OnView): void {
+    this.#reads.submit(call, { level, accessRequest: { kind: "read", range } }, onView);
   }
 
   /** Counts the keys of a range, and filters, sorts and limits them. */

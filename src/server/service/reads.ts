@@ -48,7 +48,7 @@ export interface PageSink<Item> {
 }
 
 /** Reads and responds, or throws a BalsaError. Called again if a snapshot replaces the state meanwhile. */
-type OnView = (readView: ReadView, ageMs: number) => Promise<void>;
+export type OnView = (readView: ReadView, ageMs: number) => Promise<void>;
 
 interface ViewRead {
   readonly level: ReadLevel;

@@ -111,6 +111,18 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
       },
     }),
   ],
+  "POST /queue/:id/items": [
+    (f) => ({
+      target: `/queue/${escaped(f("q"))}/items?${query(f, { id: "a", delay: "1000ms", priority: 1 })}`,
+      body: { to: f("v") },
+    }),
+    (f) => ({
+      target: `/queue/q/items?${query(f, { orderingKey: "k", attempts: 5, backoff: "1000ms" })}`,
+      body: String(f("1")),
+      headers: { "idempotency-key": header(f("item")) },
+    }),
+  ],
+  "GET /queue/:id/items": [(f) => ({ target: `/queue/${escaped(f("q"))}/items?${query(f, { id: "a" })}` })],
   "POST /batch": [
     (f) => {
       const head = `PUT\n/key/${escaped(f("a"))}?${query(f, { ttl: "1000ms" })}\nidempotency-key\n${header(f("k"))}`;

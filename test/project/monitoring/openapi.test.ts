@@ -71,6 +71,11 @@ describe("/openapi.json", () => {
     expect(ids).to.not.include(undefined);
   });
 
+  it("has only letters and digits in each id, since generators name their methods after it", () => {
+    for (const methods of Object.values(document.paths))
+      for (const { operationId } of Object.values(methods)) expect(operationId).to.match(/^[a-z][A-Za-z\d]*$/);
+  });
+
   it("describes the sample requests, and the node's responses to them", async () => {
     await node.client.put("a", "v");
     const granted = await fetch(`${node.httpUrl}/lease`, { method: "POST", body: '{"ttl":"1h"}' });
@@ -104,7 +109,7 @@ describe("/openapi.json", () => {
     }
     expect([...successes])
       .to.have.length.above(30)
-      .and.include.members(["POST /txn", "POST /session"]);
+      .and.include.members(["POST /txn", "POST /session", "POST /queue/:id/items", "GET /queue/:id/items"]);
   });
 
   it("has redirect and its response wherever the node takes it", async () => {

@@ -23,7 +23,14 @@ import {
   writtenAt,
 } from "./layout.ts";
 import { orderingKeyIn } from "./options/ordering-key.ts";
-import { despiteCompaction, type Orphan, type QueueContext, recover, silenceError } from "./orphans.ts";
+import {
+  despiteCompaction,
+  type Orphan,
+  type QueueContext,
+  recover,
+  type StoredRecord,
+  silenceError,
+} from "./orphans.ts";
 
 export interface QueueItem<T> {
   readonly state: "waiting" | "running" | "dead" | "done";
@@ -71,6 +78,16 @@ export interface Reading extends View {
   readonly plannedAt: number;
 }
 
+/** The part of a `QueueContext` that reading at one revision needs. A node provides it from a read view. */
+export interface ItemSource {
+  readonly client: {
+    getItem(key: string, options: { readonly revision: number }): Promise<Item | undefined>;
+    list(range: { readonly prefix: string }, options: { readonly revision: number }): AsyncIterable<StoredRecord>;
+  };
+  readonly clock: { now(): number };
+  readonly layout: QueueLayout;
+}
+
 /** Reads at one revision. */
 export function find(context: QueueContext, id: string): Promise<Reading> {
   const { client, layout } = context;
@@ -81,7 +98,7 @@ export function find(context: QueueContext, id: string): Promise<Reading> {
 }
 
 /** Like `find`, at an earlier revision. A transaction cannot read there, so it costs a request for each key. */
-export async function readAt(context: QueueContext, id: string, revision: number): Promise<Reading> {
+export async function readAt(context: ItemSource, id: string, revision: number): Promise<Reading> {
   const items = await Promise.all(keysOf(context.layout, id).map((key) => context.client.getItem(key, { revision })));
   return await readingOf(context, id, items, revision);
 }
@@ -91,7 +108,7 @@ function keysOf({ items, dead, done, kept, pointers, plans, next }: QueueLayout,
 }
 
 async function readingOf(
-  context: QueueContext,
+  context: ItemSource,
   id: string,
   items: readonly (Item | undefined)[],
   revision: number,
@@ -113,7 +130,7 @@ function pendingValueOf({ item, plan: record, next }: Keys): PendingValue | unde
   return plan && { plan, value: next.value };
 }
 
-async function locate(context: QueueContext, id: string, keys: Keys, revision: number): Promise<Found | undefined> {
+async function locate(context: ItemSource, id: string, keys: Keys, revision: number): Promise<Found | undefined> {
   const { client, clock, layout } = context;
   const { item, dead, done, kept, pointer } = keys;
   if (item === undefined) {
@@ -122,7 +139,7 @@ async function locate(context: QueueContext, id: string, keys: Keys, revision: n
   }
   if (dead !== undefined) return { state: "dead", item, record: dead };
 
-  const asWaiting = (candidate: Item | undefined): Found | undefined => {
+  const asWaiting = (candidate: StoredRecord | undefined): Found | undefined => {
     const waiting = candidate && waitingOf(candidate.value);
     return candidate && waiting?.id === id
       ? { state: "waiting", item, key: textOf(candidate.key), waiting }

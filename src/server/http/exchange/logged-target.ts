@@ -6,7 +6,8 @@
 
 const keyInPath = /(?<=\/(?:key|increment|_geecache)\/).*/s;
 const keyInQuery = /(?<=[?&](?:key|prefix|start|end)=)[^&]*/g;
-const encodedKeyInQuery = /(?<=[?&](?:\w+Base64|cursor)=)[^&]+/g;
+/** The id and the ordering key of a queue's item become parts of keys. */
+const encodedKeyInQuery = /(?<=[?&](?:\w+Base64|cursor|id|orderingKey)=)[^&]+/g;
 
 /**
  * @example

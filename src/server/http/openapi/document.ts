@@ -39,9 +39,7 @@ export function openApiDocument(endpoints: readonly ListedEndpoint[]): object {
     paths,
     components: {
       schemas,
-      parameters: mapValues(parameters, ([schema, description], name) => {
-        return { name, in: /^[A-Z]/.test(name) ? "header" : "query", description, schema };
-      }),
+      parameters: mapValues(parameters, (_, name) => parameterOf(name)),
       headers: mapValues(responseHeaders, ([schema, description]) => ({ description, schema })),
       responses: {
         Redirect: { description: "With redirect: another node leads", headers: headersOf(["Location"]) },
@@ -58,7 +56,11 @@ export function openApiDocument(endpoints: readonly ListedEndpoint[]): object {
 
 /** `/lease/:id` is `/lease/{id}`. A key may contain slashes, which a client may also percent-encode. */
 export function templateOf(path: string): string {
-  return path.replace(":id", "{id}").replace("/_geecache/*", "/_geecache/{group}/*").replace("*", "{key}");
+  return path
+    .replace("/queue/:id", "/queue/{name}")
+    .replace(":id", "{id}")
+    .replace("/_geecache/*", "/_geecache/{group}/*")
+    .replace("*", "{key}");
 }
 
 function operationOf({ path, method, scope }: ListedEndpoint, template: string): object | undefined {
@@ -76,7 +78,11 @@ function operationOf({ path, method, scope }: ListedEndpoint, template: string):
     ...(scope === "none" && { security: [] }),
     parameters: [
       ...inPath.map((name) => ({ name, in: "path", required: true, schema: text })),
-      ...[...shared].map((name) => ({ $ref: `#/components/parameters/${name}` })),
+      ...[...shared].map((name) =>
+        name === operation.required
+          ? { ...parameterOf(name), required: true }
+          : { $ref: `#/components/parameters/${name}` },
+      ),
     ],
     ...(body !== undefined && { requestBody: { required: true, content: contentOf(body) } }),
     responses: {
@@ -91,12 +97,17 @@ function operationOf({ path, method, scope }: ListedEndpoint, template: string):
   };
 }
 
-/** "Read a key" is `readKey`. */
+/** "Read a key" is `readKey`. An id has only letters and digits, since generators name their methods after it. */
 function idOf(summary: string): string {
   return summary
     .toLowerCase()
     .replaceAll(/ (?:a|the|this)\b/g, "")
-    .replaceAll(/ (\w)/g, (_, letter: string) => letter.toUpperCase());
+    .replaceAll(/[^a-z\d]+([a-z\d]?)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+function parameterOf(name: string): object {
+  const [schema, description] = parameters[name] ?? [];
+  return { name, in: /^[A-Z]/.test(name) ? "header" : "query", description, schema };
 }
 
 function headersOf(names: readonly string[]): object {

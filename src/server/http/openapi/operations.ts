@@ -4,6 +4,7 @@
  */
 
 import { takeEnds } from "../../../kv/queue/take.ts";
+import { addParameters } from "../../recipes/queue-items.ts";
 import { rangeParameters } from "../keys/key.ts";
 import { conditions, lifetime, read, watch, write } from "./parameters.ts";
 import {
@@ -26,6 +27,8 @@ export type Content = Readonly<Record<string, Schema>>;
 export interface Operation {
   readonly summary: string;
   readonly parameters?: readonly string[];
+  /** The one of `parameters` that must be given. */
+  readonly required?: string;
   readonly body?: Content;
   /** Response headers in addition to those that its parameters imply. */
   readonly headers?: readonly string[];
@@ -38,6 +41,7 @@ const bytes: Content = { "application/octet-stream": { type: "string", format: "
 const frames: Content = { "application/vnd.balsa.batch": { type: "string", format: "binary" } };
 const events: Content = { "text/event-stream": text };
 const anyObject = json({ type: "object" });
+const anyValue: Schema = { description: "Any JSON value" };
 const lease = json(ref("Lease"));
 const newMember = json(ref("NewMember"));
 const readiness = fields({ ready: flag, "checks?": listOf(object({ name: text, ok: flag, detail: text })) });
@@ -141,6 +145,29 @@ export const operations: Readonly<Record<string, Operation>> = {
         nextTime: orNull(integer),
         "waitMs?": integer,
         items: listOf(object({ slot: integer, fence: integer, ...textOrBase64("running", "value") })),
+      }),
+    },
+  },
+  "POST /queue/:id/items": {
+    summary: "Add a queue item",
+    parameters: [...write, ...addParameters],
+    headers: revision,
+    body: json(anyValue),
+    responses: { 200: fields({ id: text, added: flag }) },
+  },
+  "GET /queue/:id/items": {
+    summary: "Read a queue item",
+    parameters: [...read, "id"],
+    required: "id",
+    responses: {
+      200: fields({
+        id: text,
+        state: oneOf("waiting", "running", "dead", "done"),
+        value: anyValue,
+        attempts: integer,
+        "error?": text,
+        "result?": anyValue,
+        "orderingKey?": text,
       }),
     },
   },

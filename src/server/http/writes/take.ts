@@ -3,6 +3,7 @@
  * `POST /queue/take`: a queue's worker acknowledges finished items, and takes due ones.
  */
 
+import { workerFolder } from "../../../base/queue-format.ts";
 import type { Operation } from "../../../kv/command.ts";
 import { type FreeSlot, type Rate, runningLimitMax, type Take, takeSlotsMax } from "../../../kv/queue/take.ts";
 import type { Result } from "../../../kv/result.ts";
@@ -79,6 +80,11 @@ function flagIn(fields: Fields, name: string): boolean {
 
 function sendTakeResult({ service, options }: Context, exchange: Exchange, revision: number, result: Result): void {
   const headers = revisionHeaders(revision);
+  if (result.kind === "leaseNotFound") {
+    // The state machine only looks for the worker's key. Workers of every release register again after this code.
+    const missing = `the worker has no key below the queue's ${workerFolder} on lease ${result.leaseId}`;
+    return exchange.reject("LEASE_NOT_FOUND", `${missing}: it has not registered, or the lease has ended`, headers);
+  }
   if (result.kind !== "taken") return sendRejection(exchange, result, headers);
   const items = result.items.map(({ slot, fence, running, value }) => ({
     slot,

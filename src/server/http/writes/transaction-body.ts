@@ -32,7 +32,12 @@ const operations = ["put", "get", "range", "delete", "txn"] as const;
 
 /** Throws BAD_REQUEST, also for a transaction that exceeds a limit, and VALUE_TOO_LARGE. */
 export function parseTransaction(body: Uint8Array, limits: PairLimits): Transaction {
-  const transaction = new TransactionParser(limits).parse(parseJsonObject(body), "the body", 0);
+  return transactionOf(parseJsonObject(body), limits);
+}
+
+/** Like `parseTransaction`, for a body that is already an object. */
+export function transactionOf(body: object, limits: PairLimits): Transaction {
+  const transaction = new TransactionParser(limits).parse(body, "the body", 0);
   if (changesKeyTwice(transaction))
     throw badRequest(
       "the transaction changes a key twice: on any path through it, each key is put or deleted at most once",

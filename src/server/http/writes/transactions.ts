@@ -58,8 +58,7 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
     if (readParameter !== undefined)
       throw badRequest(`${readParameter} belongs to reads, and this transaction can change something`);
     const writeOptions = writeOptionsOf(call, parseWriteOptions(call, query, parameters), body);
-    const isDated = service.clusterVersion >= linesClusterVersion && mayChangeLines(transaction);
-    const time = isDated ? { now: Math.max(0, Math.floor(service.clock.now())) } : null;
+    const time = dateOf(service, transaction);
     const write = (limited: Transaction): void =>
       service.kv.write(call, { kind: "txn", transaction: limited, ...time }, writeOptions, (_, revision, result) =>
         sendTransactionResult(exchange, transaction, revision, result),
@@ -83,6 +82,12 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
       );
     });
   });
+}
+
+/** This node's time, to be spread into the operation. Null unless the transaction may change a line of a queue. */
+export function dateOf(service: Context["service"], transaction: Transaction): { readonly now: number } | null {
+  const isDated = service.clusterVersion >= linesClusterVersion && mayChangeLines(transaction);
+  return isDated ? { now: Math.max(0, Math.floor(service.clock.now())) } : null;
 }
 
 function sendTransactionResult(

@@ -20,20 +20,34 @@ const senders = {
   stranger: { read: ["b/"], write: ["b/"] },
   observer: { observe: true },
   cached: { read: ["_geecache/other/"] },
+  producer: { write: ["balsa/queue/mails/"] },
+  poller: { read: ["balsa/queue/mails/"] },
+  peeker: { read: ["balsa/queue/mails/item/"] },
   nothing: {},
   admin: { admin: true },
 } as const satisfies Record<string, TestPermissions>;
 type Sender = keyof typeof senders;
 
 /** The senders that are allowed, besides `admin`. */
-const allSenders: readonly Sender[] = ["reader", "writer", "both", "stranger", "observer", "cached", "nothing"];
+const allSenders: readonly Sender[] = [
+  "reader",
+  "writer",
+  "both",
+  "stranger",
+  "observer",
+  "cached",
+  "producer",
+  "poller",
+  "peeker",
+  "nothing",
+];
 /** Unlike `allSenders`, which marks a route that needs no token. */
 const anyToken: readonly Sender[] = [...allSenders];
 const observers: readonly Sender[] = ["observer"];
 const readers: readonly Sender[] = ["reader", "both"];
 const writers: readonly Sender[] = ["writer", "both"];
 const readWriters: readonly Sender[] = ["both"];
-const anyWriter: readonly Sender[] = ["writer", "both", "stranger"];
+const anyWriter: readonly Sender[] = ["writer", "both", "stranger", "producer"];
 const adminOnly: readonly Sender[] = [];
 
 interface Operation extends SendOptions {
@@ -110,6 +124,17 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
       body: JSON.stringify({ queue: "q", worker: "w", lease: "1", now: 0, attemptsMax: 1, backoffMs: 0 }),
       allowed: adminOnly,
     },
+  ],
+  "POST /queue/:id/items": [
+    { target: "/queue/mails/items", body: "1", allowed: ["producer"] },
+    { target: "/queue/mails/items?id=a&delay=1h&priority=1", body: "1", allowed: ["producer"] },
+    { target: "/queue/mails/items?orderingKey=k", body: "1", allowed: ["producer"] },
+    { target: "/queue/mails%2Fitem/items", body: "1", allowed: adminOnly },
+  ],
+  "GET /queue/:id/items": [
+    { target: "/queue/mails/items?id=a", allowed: ["poller"] },
+    { target: "/queue/mails/items?id=missing&level=stale", allowed: ["poller"] },
+    { target: "/queue/other/items?id=a", allowed: adminOnly },
   ],
   "DELETE /keys": [
     { target: "/keys?prefix=a/gone", allowed: writers },

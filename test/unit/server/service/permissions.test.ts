@@ -80,6 +80,7 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
     ["reader"],
     ({ kv }, call, send) => kv.history(call, { key, level: stale, position: undefined }, async () => send()),
   ],
+  "kv.view": [["reader"], ({ kv }, call, send) => kv.view(call, rangeOptions("a/").range, stale, async () => send())],
   "kv.query": [["reader"], ({ kv }, call, send) => kv.query(call, rangeRead("a/"), stale, () => send())],
   "kv.queryTxn": [
     ["reader"],

@@ -4,7 +4,7 @@
  */
 
 import { keyBytesMax } from "../../../api/listing.ts";
-import type { Operation } from "../../../api/transaction.ts";
+import type { Operation, Transaction } from "../../../api/transaction.ts";
 import { bytesOf } from "../../../support/bytes.ts";
 import { badRequest } from "../../../support/call-error.ts";
 import { encodeJson } from "../../../support/json-value.ts";
@@ -24,7 +24,7 @@ export interface NewItem {
 
 export function newItem({ clock, layout }: QueueContext, call: string, value: unknown, options: ItemOptions): NewItem {
   const settings = addSettingsOf(call, options, Math.floor(clock.now()));
-  if (settings.id !== undefined) checkLength(layout, settings.id);
+  if (settings.id !== undefined) checkIdLength(layout, settings.id);
   if (settings.wouldMerge && Array.isArray(value))
     warnOnce("jobKey replaces an array, and does not merge it with the earlier one; add each element as an item");
   const name = uniqueName(settings.time);
@@ -32,7 +32,7 @@ export function newItem({ clock, layout }: QueueContext, call: string, value: un
 }
 
 /** The node would reject it too, but after earlier items of the call are written. */
-function checkLength(layout: QueueLayout, id: string): void {
+export function checkIdLength(layout: QueueLayout, id: string): void {
   // The prefix is ASCII.
   const bytesMax = keyBytesMax - layout.items.length;
   if (id.length * 3 > bytesMax && bytesOf(id).length > bytesMax)
@@ -52,8 +52,13 @@ export function putItem(layout: QueueLayout, item: NewItem, priorityDefault = 0)
 
 /** Changes nothing if an item of this id is waiting, running or dead. It counts as up to seven operations. */
 export function putIfNew(layout: QueueLayout, item: NewItem): Operation {
+  return { txn: additionIfNew(layout, item) };
+}
+
+/** The transaction of `putIfNew`, which succeeds if the item is new. */
+export function additionIfNew(layout: QueueLayout, item: NewItem): Transaction {
   const isNew = [isAbsent(layout.items + item.id), isAbsent(layout.plans + item.id)];
-  return { txn: { if: isNew, then: [...putItem(layout, item), ...layout.forget(item.id)] } };
+  return { if: isNew, then: [...putItem(layout, item), ...layout.forget(item.id)] };
 }
 
 export function ownOf({ settings: { own, line }, trace }: NewItem): OwnOptions | undefined {

@@ -1,0 +1,86 @@
+/**
+ * @module
+ * `POST /queue/<name>/items` adds an item to a work queue, and `GET` reads one.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { hash } from "node:crypto";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { stringifyParsed } from "../../../base/json/stringify.ts";
+import type { Idempotency } from "../../../kv/command.ts";
+import { badRequest } from "../../parse/fields.ts";
+import { checkedJsonText } from "../../parse/json-text.ts";
+import { decodePath } from "../../parse/percent.ts";
+import { addParameters, QueueItems } from "../../recipes/queue-items.ts";
+import type { Context, ExchangeCall, Target } from "../context.ts";
+import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
+import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
+import { sendRejection } from "../writes/response.ts";
+import { transactionOf } from "../writes/transaction-body.ts";
+import { dateOf } from "../writes/transactions.ts";
+import { parseWriteOptions, writeOptionsOf, writeParameters } from "../writes/write-options.ts";
+
+const postParameters: readonly string[] = [...addParameters, ...writeParameters];
+const getParameters: readonly string[] = ["id", ...levelParameters];
+const byteOrderMarkBytes = 3;
+
+export function addItem(context: Context, call: ExchangeCall, { id: name, query }: Target): void {
+  const { service, options } = context;
+  call.request.kind = "write";
+  const parameters = parseQuery(query, postParameters);
+  const parsed = parseWriteOptions(call, query, parameters);
+  const queue = new QueueItems(decodeName(name), service.clock);
+  const settings = queue.settingsOf(parameters);
+  context.receive(call, options.valueBytesMax + byteOrderMarkBytes, (body) => {
+    const json = checkedJsonText(body);
+    if (Buffer.byteLength(json) > options.valueBytesMax)
+      throw new BalsaError("VALUE_TOO_LARGE", `the item is larger than ${options.valueBytesMax} bytes`);
+    const writeOptions = writeOptionsOf(call, parsed, body);
+    const { idempotency } = writeOptions;
+    const addition = queue.addition(json, settings, settings.id ?? (idempotency && derivedId(call, idempotency)));
+    const { id } = addition;
+    const transaction = transactionOf(addition.transaction, options);
+    const operation = { kind: "txn", transaction, ...dateOf(service, transaction) } as const;
+    service.kv.write(call, operation, writeOptions, (exchange, revision, result) => {
+      const headers = revisionHeaders(revision);
+      if (result.kind === "txn") exchange.json(200, { id, added: result.succeeded }, headers);
+      else sendRejection(exchange, result, headers);
+    });
+  });
+}
+
+export function getItem({ service }: Context, call: ExchangeCall, { id: name, query }: Target): void {
+  const exchange = call.request;
+  rejectHeaders(exchange.request.headers, conditionHeaders);
+  const parameters = parseQuery(query, getParameters);
+  const queue = new QueueItems(decodeName(name), service.clock);
+  const id = parameters.get("id");
+  if (id === undefined) throw badRequest("the query parameter id is missing");
+  queue.checkId(id);
+  service.kv.view(call, queue.range, parseLevel(parameters), async (view, ageMs) => {
+    const item = await queue.read(view, id, () => exchange.isOpen);
+    if (!exchange.isOpen) return;
+    const headers = revisionHeaders(view.revision, ageMs);
+    if (item === undefined) return exchange.reject("KEY_NOT_FOUND", notFoundDetail, headers);
+    exchange.jsonText(200, stringifyParsed({ id, ...item }), headers);
+  });
+  exchange.kind = "list";
+}
+
+const notFoundDetail = "the queue has no item with this id; a done item stays only if its worker has keep";
+
+function decodeName(segment: string): string {
+  const bytes = Buffer.from(decodePath(segment, "latin1"), "latin1");
+  if (!isUtf8(bytes)) throw badRequest("the name of the queue is not percent-encoded UTF-8");
+  return bytes.toString();
+}
+
+/**
+ * The stored outcome of a write has no item id, so every node, of every release, must derive the same one from a retry.
+ * A session's `awaited` is left out, because it may rise between attempts.
+ */
+function derivedId({ grant }: ExchangeCall, { key, position, requestHash }: Idempotency): string {
+  const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
+  const parts = [grant?.name ?? null, hexOf(key), position?.number ?? null, hexOf(requestHash)];
+  return hash("sha256", JSON.stringify(parts), "hex").slice(0, 32);
+}

@@ -1,0 +1,111 @@
+/**
+ * @module
+ * Adds and reads one item of a work queue with the client's code, which alone knows the stored format.
+ */
+
+import type { ServerClock } from "../../base/async/server-clock.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Item } from "../../client/api/item.ts";
+import { transactionToWire } from "../../client/api/transaction.ts";
+import { durationMsOf } from "../../client/check/value.ts";
+import { additionIfNew, checkIdLength, putItem } from "../../client/recipes/queue/adding/new-item.ts";
+import { type ItemSource, itemOf, type QueueItem, readAt } from "../../client/recipes/queue/find.ts";
+import { QueueLayout, uniqueName } from "../../client/recipes/queue/layout.ts";
+import { strictOwnOptionsOf } from "../../client/recipes/queue/options/own-options.ts";
+import { type AddSettings, addSettingsOf, checkId, type ItemOptions } from "../../client/recipes/queue/options.ts";
+import { bytesOf } from "../../client/support/bytes.ts";
+import { badRequest } from "../../client/support/call-error.ts";
+import { prefixOf } from "../../client/tasks/options.ts";
+import type { KeyRange } from "../../kv/rows/keys.ts";
+import type { ReadView } from "../../kv/state-view.ts";
+import { PacedReader, rangeBelow } from "./paced-reader.ts";
+
+/** The options of `add` that a query can have. */
+export const addParameters: readonly string[] = ["id", "delay", "priority", "orderingKey", "attempts", "backoff"];
+
+export interface Addition {
+  readonly id: string;
+  /** In the form of the body of `POST /txn`. It succeeds if the item is new. */
+  readonly transaction: object;
+}
+
+export class QueueItems {
+  readonly #layout: QueueLayout;
+  readonly #clock: ServerClock;
+
+  /** Throws BAD_REQUEST for an unusable name. */
+  constructor(name: string, clock: ServerClock) {
+    this.#layout = new QueueLayout(prefixOf("queue", name));
+    this.#clock = clock;
+  }
+
+  /** All keys of the queue. */
+  get range(): KeyRange {
+    return rangeBelow(this.#layout.prefix);
+  }
+
+  /** Throws BAD_REQUEST for an id that no item of this queue can have. */
+  checkId(id: string): void {
+    checkIdLength(this.#layout, checkId(id));
+  }
+
+  /** Parses `addParameters`. Throws BAD_REQUEST, also for the values of which `add` only warns. */
+  settingsOf(parameters: ReadonlyMap<string, string>): AddSettings {
+    const [id, delay, priority, orderingKey, attempts, backoff] = addParameters.map((name) => parameters.get(name));
+    const options = { id, delay, priority: integerOf(priority), orderingKey, attempts: integerOf(attempts), backoff };
+    if (id !== undefined) this.checkId(id);
+    // The error of `add` would suggest forms that a query cannot have.
+    if (backoff !== undefined) durationMsOf("backoff", backoff, 0);
+    strictOwnOptionsOf(options);
+    return addSettingsOf("add", options as ItemOptions, Math.floor(this.#clock.now()));
+  }
+
+  /** Without `id`, the item gets a new one. */
+  addition(json: string, settings: AddSettings, id: string | undefined): Addition {
+    const name = uniqueName(settings.time);
+    const item = { id: id ?? name, json, name, settings };
+    // The compares are not nested, because the stored outcome of a retry may have only `succeeded`.
+    const transaction = id === undefined ? { then: putItem(this.#layout, item) } : additionIfNew(this.#layout, item);
+    return { id: item.id, transaction: transactionToWire(transaction) };
+  }
+
+  /** Throws BAD_REQUEST for keys that no queue wrote. The result means nothing once `isWanted` returns false. */
+  async read(view: ReadView, id: string, isWanted: () => boolean): Promise<QueueItem<unknown> | undefined> {
+    const client = sourceOf(new PacedReader(view, this.#clock), isWanted);
+    // Any error other than a BalsaError stops the node, and a writer of the queue can store anything.
+    const malformed = (): BalsaError => badRequest("the item's keys have values that no queue wrote");
+    const context = { client, clock: this.#clock, layout: this.#layout };
+    const reading = await readAt(context, id, view.revision).catch((cause: unknown) => {
+      throw cause instanceof TypeError ? malformed() : cause;
+    });
+    try {
+      return itemOf(reading);
+    } catch (cause) {
+      throw cause instanceof BalsaError ? cause : malformed();
+    }
+  }
+}
+
+/** Leaves any other text as it is, for the option's check to reject. */
+function integerOf(text: string | undefined): number | string | undefined {
+  return text !== undefined && /^-?\d{1,16}$/.test(text) ? Number(text) : text;
+}
+
+function sourceOf(reader: PacedReader, isWanted: () => boolean): ItemSource["client"] {
+  return {
+    async getItem(key): Promise<Item | undefined> {
+      const record = await reader.record(key);
+      if (record === undefined) return undefined;
+      const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
+      const lease = leaseId === 0 ? null : String(leaseId);
+      const item = { key: bytesOf(key), value, createRevision, modRevision, version, lease };
+      return expiresAt === undefined ? item : { ...item, expires: new Date(expiresAt) };
+    },
+    async *list({ prefix }) {
+      for await (const record of reader.records(prefix)) {
+        if (!isWanted()) return;
+        yield record;
+      }
+    },
+  };
+}
