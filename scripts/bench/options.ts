@@ -21,6 +21,7 @@ export type Part =
   | "socket.io"
   | "queues"
   | "lines"
+  | "http-items"
   | "continuous"
   | "history";
 
@@ -38,6 +39,7 @@ const parts: readonly Part[] = [
   "socket.io",
   "queues",
   "lines",
+  "http-items",
   "continuous",
   "history",
 ];
@@ -49,7 +51,7 @@ export const usage: string = `npm run bench                        Balsa beside 
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
     --rounds N               slices of each store, for each workload (default 3); lines has 8 pairs in each,
-                             and continuous and history 4
+                             and http-items, continuous and history 4
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
                              lines: items of the blocked line, beside a hundredth as many lines

@@ -18,6 +18,7 @@ import { benchHistory } from "./ranges/history.ts";
 import { measureListings } from "./ranges/listing.ts";
 import { benchScans } from "./ranges/scans.ts";
 import { benchContinuous } from "./recipes/continuous.ts";
+import { benchHttpItems } from "./recipes/http-items.ts";
 import { benchLines } from "./recipes/lines.ts";
 import { benchQueues, benchRedis, benchSocketIo } from "./redis/part.ts";
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
@@ -49,11 +50,21 @@ const titles: Readonly<Record<Part, string>> = {
   redis: "One Express app as three instances, on `auto` with a secret and on Redis",
   "socket.io": "Three Socket.IO servers, on `auto` with a secret and on `@socket.io/redis-adapter`",
   queues: "A queue with items of 200 bytes and three instances, on `auto` with a secret and on BullMQ",
+  "http-items": "Queue items of 200 bytes, added one at a time at the leader, without TLS",
   lines: "Queue items of 200 bytes with and without ordering keys, 64 at a time, without TLS",
   continuous: "Puts of 256 bytes with and without continuous backups to a directory, without TLS",
   history: "A key's history and a search, on one node with values of 100 bytes, without TLS",
 };
-const withoutEtcd: readonly Part[] = ["aged", "redis", "socket.io", "queues", "lines", "continuous", "history"];
+const withoutEtcd: readonly Part[] = [
+  "aged",
+  "redis",
+  "socket.io",
+  "queues",
+  "lines",
+  "http-items",
+  "continuous",
+  "history",
+];
 
 /** Writes each part as soon as it is measured. Returns false if a leader changed, snapshots are lacking, or age slows a call. */
 export async function benchStores(
@@ -107,6 +118,7 @@ async function runPart(
   if (part === "socket.io") return { stores: [], text: await benchSocketIo(stage, options), holds: true };
   if (part === "queues") return { stores: [], text: await benchQueues(stage, options), holds: true };
   if (part === "lines") return { stores: [], text: await benchLines(stage, options), holds: true };
+  if (part === "http-items") return { stores: [], text: await benchHttpItems(stage, options), holds: true };
   if (part === "continuous") return { stores: [], text: await benchContinuous(stage, options), holds: true };
   if (part === "history") return { stores: [], text: await benchHistory(stage, options), holds: true };
   if (part === "aged") return { stores: [], ...(await benchAged(stage, options)) };

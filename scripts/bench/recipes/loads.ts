@@ -10,11 +10,13 @@ import { eventually, leaderOf, type Stage } from "../../stage/stage.ts";
 
 const callers = 64;
 const timeoutMs = 60_000;
-const value = "x".repeat(200);
+export const itemValue: string = "x".repeat(200);
 
 export interface RecipeCluster {
   /** Calls the leader. */
   readonly client: BalsaClient;
+  /** The leader's. */
+  readonly url: string;
   readonly pids: readonly number[];
   /** Throws if the leader has changed, because the figures are then not comparable. */
   checkLeader(): Promise<void>;
@@ -31,6 +33,7 @@ export async function startCluster(stage: Stage, directory: string): Promise<Rec
     throw new Error("a node has not become a voter");
   return {
     client,
+    url: leader.url,
     pids: nodes.map((node) => node.process.pid),
     async checkLeader() {
       if ((await leaderOf(nodes)) !== leader) throw new Error("a leader has changed meanwhile: measure again");
@@ -40,7 +43,7 @@ export async function startCluster(stage: Stage, directory: string): Promise<Rec
 
 /** Without `keyOf`, the items are plain. */
 export function addItems(queue: FullQueue<string>, count: number, keyOf?: (at: number) => string): Promise<void> {
-  return inLanes(callers, count, (at) => queue.add(value, keyOf && { orderingKey: keyOf(at) }));
+  return inLanes(callers, count, (at) => queue.add(itemValue, keyOf && { orderingKey: keyOf(at) }));
 }
 
 /** Starts a worker, and stops it after `count` items, which acknowledges the last ones. */

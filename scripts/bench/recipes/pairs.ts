@@ -15,6 +15,8 @@ interface Slice {
   readonly perSecond: number;
   /** Of the nodes and the client. */
   readonly processorMs: number;
+  /** The CPU time of the nodes alone. */
+  readonly nodesMs: number;
 }
 
 export interface Row {
@@ -42,12 +44,14 @@ export async function alternate(
   for (let pair = -Math.min(warmUpsMax, pairs); pair < pairs; pair++) {
     log(pair < 0 ? "warming up" : `pair ${pair + 1} of ${pairs}`);
     for (const { variant, slices } of pair % 2 === 0 ? sides : sides.toReversed()) {
-      const pids = [process.pid, ...variant.pids];
       await variant.turn(async (load, operations, run) => {
-        const [usedMs, startMs] = [processorMsOf(pids), performance.now()];
+        const [clientUsedMs, nodesUsedMs] = [processorMsOf([process.pid]), processorMsOf(variant.pids)];
+        const startMs = performance.now();
         await run();
         const ms = performance.now() - startMs;
-        const slice = { perSecond: (operations * 1_000) / ms, processorMs: processorMsOf(pids) - usedMs };
+        const nodesMs = processorMsOf(variant.pids) - nodesUsedMs;
+        const processorMs = nodesMs + processorMsOf([process.pid]) - clientUsedMs;
+        const slice = { perSecond: (operations * 1_000) / ms, processorMs, nodesMs };
         if (pair >= 0) slices.set(load, [...(slices.get(load) ?? []), slice]);
       });
     }

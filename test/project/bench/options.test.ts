@@ -22,6 +22,7 @@ describe("the bench's command line", () => {
       "socket.io",
       "queues",
       "lines",
+      "http-items",
       "continuous",
       "history",
     ];
@@ -84,7 +85,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
     [
       ["--parts", "open,closed"],
-      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, lines, continuous, history, not "closed"/,
+      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, lines, http-items, continuous, history, not "closed"/,
     ],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],
