@@ -3,7 +3,7 @@
  * Parses JSON bodies (RFC 8259), and rejects text that two parsers could interpret differently.
  */
 
-import { formatPosition, parseJsonText } from "../../base/json/parse.ts";
+import { findSyntaxError, formatPosition, parseJsonText } from "../../base/json/parse.ts";
 import { inspectNames, type JsonBounds } from "../../base/json/repeated-name.ts";
 import { decodeJsonText } from "../../base/json/text.ts";
 import { badRequest, quoteName } from "./fields.ts";
@@ -35,9 +35,15 @@ export function parseJsonObject(body: Uint8Array): object {
 /** The text of any JSON value, without a leading byte order mark. Throws BAD_REQUEST unless `JSON.parse` accepts it. */
 export function checkedJsonText(body: Uint8Array): string {
   const text = textOf(body);
-  const parsed = parseJsonText(text);
-  if (parsed.kind === "fault") throw badRequest(`the body is not JSON: ${parsed.why}`);
-  return text;
+  try {
+    JSON.parse(text);
+    return text;
+  } catch {
+    if (text === "") throw badRequest("the body is not JSON: it is empty");
+    // Only the position: the reason may quote a word of the user's value.
+    const position = formatPosition(text, findSyntaxError(text)?.at ?? 0);
+    throw badRequest(`the body is not JSON: it has a syntax error at ${position}`);
+  }
 }
 
 function textOf(body: Uint8Array): string {

@@ -5,6 +5,7 @@
 
 import type { ServerClock } from "../../base/async/server-clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { isError } from "../../base/errors/caught.ts";
 import type { Item } from "../../client/api/item.ts";
 import { transactionToWire } from "../../client/api/transaction.ts";
 import { durationMsOf } from "../../client/check/value.ts";
@@ -76,7 +77,7 @@ export class QueueItems {
     const malformed = (): BalsaError => badRequest("the item's keys have values that no queue wrote");
     const context = { client, clock: this.#clock, layout: this.#layout };
     const reading = await readAt(context, id, view.revision).catch((cause: unknown) => {
-      throw cause instanceof TypeError ? malformed() : cause;
+      throw isError(cause) && cause.name === "TypeError" ? malformed() : cause;
     });
     try {
       return itemOf(reading);

@@ -2,6 +2,8 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { expectJson } from "../../../src/client/call/cluster-link.ts";
+import { internalsOf } from "../../../src/client/internals.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
 
@@ -32,6 +34,21 @@ describe("memoryCluster", () => {
     await Promise.all(Array.from({ length: 200 }, () => cluster.connect().increment("n")));
     expect(await cluster.client.getText("n")).to.equal("200");
     expect(cluster.now).to.deep.equal(now);
+  });
+
+  it("serves the routes for a queue's items by its own clock", async () => {
+    const { client } = cluster;
+    const { link } = internalsOf(client);
+    const path = "/queue/q/items?id=a";
+    const read = async (): Promise<object> => expectJson(await link.sendRead({ method: "GET", path }));
+    await link.write({ method: "POST", path: `${path}&delay=1h`, body: Buffer.from("7") }, {});
+    client.queue<number>("q").work((value) => value * value, { keep: "1m" });
+    await cluster.advance("59m");
+    expect(await read()).to.include({ state: "waiting" });
+    await cluster.advance("90s");
+    expect(await read()).to.include({ state: "done", result: 49 });
+    await cluster.advance("1m");
+    expect(await failureOf(read)).to.include("KEY_NOT_FOUND");
   });
 
   it("stores large values, and shares no bytes with its callers", async () => {
