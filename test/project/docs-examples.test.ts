@@ -90,6 +90,7 @@ describe("the examples of the docs", () => {
       "sveltekit/hooks.server.js",
       "commonjs/start.cjs",
       "commonjs/app.cjs",
+      "http-worker.mjs",
       "move.cjs",
       "tracing.cjs",
       "pm2/ecosystem.config.cjs",

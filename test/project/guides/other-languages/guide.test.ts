@@ -7,14 +7,16 @@ import { spawnSync } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, type Context, describe, it } from "mocha";
-import { run } from "../../../../scripts/stage/child.ts";
+import { Child, run } from "../../../../scripts/stage/child.ts";
+import { freePortRange } from "../../../../scripts/stage/ports.ts";
 import { type Cluster, startCluster } from "../../../../src/index.ts";
 import { expectToPrint, shellBlocksOf } from "../../../support/docs/shell-blocks.ts";
 import { skip, skipOnWindows } from "../../../support/host/platform.ts";
 import { until, untilTrue } from "../../../support/until.ts";
-import { exampleOf, type Fault, PythonLock, page, ResponseProxy } from "./support.ts";
+import { exampleOf, type Fault, PythonLock, page, ResponseProxy, root } from "./support.ts";
 
 const hasCurl = spawnSync("curl", ["--version"]).status === 0;
 const hasPython = spawnSync("python3", ["-c", "import sys; assert sys.version_info >= (3, 8)"]).status === 0;
@@ -96,6 +98,50 @@ describe("the guide to other languages", function () {
     needCurl(this);
     await runShell("/key/orders/7");
     await runShell("/key/orders/7");
+  });
+
+  it("adds a job with curl, works it in Python, and fetches its result", async function () {
+    needCurl(this);
+    needPython(this);
+    const port = await freePortRange(1);
+    const [handlerCode = "", workerCode = ""] = [exampleOf("python", "do_POST"), exampleOf("js", ".work(")].map(
+      (code) => atThisCluster(code.replace(/\b8000\b/, String(port))),
+    );
+    const queue = cluster.client.queue<unknown>("squares");
+    const untilState = (id: string, state: string): Promise<true> =>
+      until(`${id} is ${state}`, async () => (await queue.get(id))?.state === state || undefined, 60_000);
+    const children = [new Child("python3", ["-c", handlerCode])];
+    try {
+      const post = (): Promise<string> =>
+        fetch(`http://127.0.0.1:${port}`, { method: "POST", body: "3" }).then((response) => response.text());
+      expect(await until("the handler listens", () => post().catch(() => undefined), 60_000)).to.equal("9");
+      // In the project's root, "balsa/client" is this build.
+      children.push(
+        new Child(process.execPath, ["--input-type=module", "-e", workerCode], { cwd: fileURLToPath(root) }),
+      );
+      await runShell("Idempotency-Key: c41d08");
+      await untilState("order-7", "done");
+      await runShell("8092/queue/squares/items");
+      await queue.add("no number", { id: "broken", attempts: 1 });
+      await untilState("broken", "dead");
+    } finally {
+      for (const child of children) child.process.kill("SIGKILL");
+      await Promise.all(children.map((child) => child.exited));
+    }
+  });
+
+  it("delivers the message of each run of its publisher", async function () {
+    needCurl(this);
+    const received: unknown[] = [];
+    const subscription = await cluster.client.channel("orders").subscribe((message) => void received.push(message));
+    try {
+      await runShell("/channel");
+      await runShell("/channel");
+      await untilTrue("both messages arrive", () => received.length === 2, 60_000);
+      expect(received).to.deep.equal([{ id: 7 }, { id: 7 }]);
+    } finally {
+      await subscription.stop();
+    }
   });
 
   it("runs a Python program under balsa lock", async function () {
