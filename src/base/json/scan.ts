@@ -1,6 +1,6 @@
 /**
  * @module
- * What `JSON.parse` cannot do: read several documents from one text, and keep the digits of numbers.
+ * What `JSON.parse` cannot do: read several documents from one text, keep the digits of numbers, and limit the depth.
  */
 
 /** Every bracket, brace and number outside of strings, with its offset. */
@@ -42,4 +42,18 @@ export function quoteNumbers(json: string): string {
     copied = at + mark.length;
   }
   return parts.join("") + json.slice(copied);
+}
+
+/** Whether objects and arrays are nested more than `depthMax` deep. The UTF-8 need not be valid JSON. */
+export function nestsDeeperThan(depthMax: number, json: Uint8Array): boolean {
+  let depth = 0;
+  let isInString = false;
+  for (let at = 0; at < json.length && depth <= depthMax; at++) {
+    const mark = String.fromCharCode(json[at] ?? 0);
+    if (mark === '"') isInString = !isInString;
+    else if (isInString) at += Number(mark === "\\");
+    else if (mark === "{" || mark === "[") depth += 1;
+    else if (mark === "}" || mark === "]") depth -= 1;
+  }
+  return depth > depthMax;
 }

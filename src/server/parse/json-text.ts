@@ -5,6 +5,7 @@
 
 import { findSyntaxError, formatPosition, parseJsonText } from "../../base/json/parse.ts";
 import { inspectNames, type JsonBounds } from "../../base/json/repeated-name.ts";
+import { nestsDeeperThan } from "../../base/json/scan.ts";
 import { decodeJsonText } from "../../base/json/text.ts";
 import { badRequest, quoteName } from "./fields.ts";
 
@@ -32,9 +33,13 @@ export function parseJsonObject(body: Uint8Array): object {
   return value;
 }
 
-/** The text of any JSON value, without a leading byte order mark. Throws BAD_REQUEST unless `JSON.parse` accepts it. */
-export function checkedJsonText(body: Uint8Array): string {
+/**
+ * The text of any JSON value, without a leading byte order mark. Throws BAD_REQUEST unless `JSON.parse` accepts it, and it
+ * is nested at most `depthMax` deep.
+ */
+export function checkedJsonText(body: Uint8Array, depthMax: number): string {
   const text = textOf(body);
+  if (nestsDeeperThan(depthMax, body)) throw badRequest(`the body nests objects and lists more than ${depthMax} deep`);
   try {
     JSON.parse(text);
     return text;

@@ -6,6 +6,7 @@
 import type { ServerClock } from "../../base/async/server-clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
+import { nestsDeeperThan } from "../../base/json/scan.ts";
 import type { Item } from "../../client/api/item.ts";
 import { transactionToWire } from "../../client/api/transaction.ts";
 import { durationMsOf } from "../../client/check/value.ts";
@@ -23,6 +24,18 @@ import { PacedReader, rangeBelow } from "./paced-reader.ts";
 
 /** The options of `add` that a query can have. */
 export const addParameters: readonly string[] = ["id", "delay", "priority", "orderingKey", "attempts", "backoff"];
+
+/** Deeper JSON takes long to parse, and `JSON.stringify` overflows the stack. */
+export const itemDepthMax = 1000;
+/** A record adds levels around a value or a result. */
+const storedDepthMax = itemDepthMax + 8;
+
+/** What ends the search for an item. */
+export interface SearchLimits {
+  readonly isWanted: () => boolean;
+  /** On the monotonic clock. */
+  readonly deadlineMs: number;
+}
 
 export interface Addition {
   readonly id: string;
@@ -70,9 +83,12 @@ export class QueueItems {
     return { id: item.id, transaction: transactionToWire(transaction) };
   }
 
-  /** Throws BAD_REQUEST for keys that no queue wrote. The result means nothing once `isWanted` returns false. */
-  async read(view: ReadView, id: string, isWanted: () => boolean): Promise<QueueItem<unknown> | undefined> {
-    const client = sourceOf(new PacedReader(view, this.#clock), isWanted);
+  /**
+   * Throws BAD_REQUEST for keys that no queue wrote, and TIMEOUT if a search of the queue outlasts the deadline. The result
+   * means nothing once `isWanted` returns false.
+   */
+  async read(view: ReadView, id: string, limits: SearchLimits): Promise<QueueItem<unknown> | undefined> {
+    const client = sourceOf(view, this.#clock, limits);
     // Any error other than a BalsaError stops the node, and a writer of the queue can store anything.
     const malformed = (): BalsaError => badRequest("the item's keys have values that no queue wrote");
     const context = { client, clock: this.#clock, layout: this.#layout };
@@ -92,12 +108,19 @@ function integerOf(text: string | undefined): number | string | undefined {
   return text !== undefined && /^-?\d{1,16}$/.test(text) ? Number(text) : text;
 }
 
-function sourceOf(reader: PacedReader, isWanted: () => boolean): ItemSource["client"] {
+function checkDepth(value: Uint8Array): void {
+  if (nestsDeeperThan(storedDepthMax, value))
+    throw badRequest(`the item's value or result nests objects and lists more than ${itemDepthMax} deep`);
+}
+
+function sourceOf(view: ReadView, clock: ServerClock, { isWanted, deadlineMs }: SearchLimits): ItemSource["client"] {
+  const reader = new PacedReader(view, clock);
   return {
     async getItem(key): Promise<Item | undefined> {
       const record = await reader.record(key);
       if (record === undefined) return undefined;
       const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
+      checkDepth(value);
       const lease = leaseId === 0 ? null : String(leaseId);
       const item = { key: bytesOf(key), value, createRevision, modRevision, version, lease };
       return expiresAt === undefined ? item : { ...item, expires: new Date(expiresAt) };
@@ -105,6 +128,8 @@ function sourceOf(reader: PacedReader, isWanted: () => boolean): ItemSource["cli
     async *list({ prefix }) {
       for await (const record of reader.records(prefix)) {
         if (!isWanted()) return;
+        if (clock.monotonic() > deadlineMs)
+          throw new BalsaError("TIMEOUT", "the search for the item took too long", "not-applied");
         yield record;
       }
     },

@@ -24,7 +24,6 @@ import { FolderCursor, type Folders } from "./ranges/folders.ts";
 import { type BadRevision, Query, QueryPostponedError, type RangeListed, type TxnResults } from "./ranges/query.ts";
 import {
   barrierFor,
-  type OnView,
   openView,
   type PageSink,
   type ReadHeader,
@@ -165,8 +164,15 @@ export class KvService {
   }
 
   /** Opens one read view, for reads that depend on each other. `onView` must read only keys of `range`. */
-  view(call: Call, range: KeyRange, level: ReadLevel, onView: OnView): void {
-    this.#reads.submit(call, { level, accessRequest: { kind: "read", range } }, onView);
+  view(
+    call: Call,
+    range: KeyRange,
+    level: ReadLevel,
+    onView: (view: ReadView, ageMs: number, deadlineMs: number) => Promise<void>,
+  ): void {
+    this.#reads.submit(call, { level, accessRequest: { kind: "read", range } }, (view, ageMs) =>
+      onView(view, ageMs, call.request.startedAtMs + this.#dispatcher.timeoutMsOf(call)),
+    );
   }
 
   /** Counts the keys of a range, and filters, sorts and limits them. */

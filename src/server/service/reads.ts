@@ -48,7 +48,7 @@ export interface PageSink<Item> {
 }
 
 /** Reads and responds, or throws a BalsaError. Called again if a snapshot replaces the state meanwhile. */
-export type OnView = (readView: ReadView, ageMs: number) => Promise<void>;
+type OnView = (readView: ReadView, ageMs: number) => Promise<void>;
 
 interface ViewRead {
   readonly level: ReadLevel;

@@ -265,12 +265,8 @@ export class Exchange implements ServiceRequest {
 
   /** Sends JSON with `no-store`: its ETag, if any, belongs to another representation. */
   json(status: number, body: object, headers: string[] = []): void {
-    this.jsonText(status, JSON.stringify(body), headers);
-  }
-
-  jsonText(status: number, body: string, headers: string[]): void {
     headers.push("Content-Type", "application/json", "Cache-Control", "no-store");
-    this.send(status, headers, body);
+    this.send(status, headers, JSON.stringify(body));
   }
 
   reject(code: ErrorCode, detail: string, headers: string[] = []): void {

@@ -6,12 +6,11 @@
 import { isUtf8 } from "node:buffer";
 import { hash } from "node:crypto";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { stringifyParsed } from "../../../base/json/stringify.ts";
 import type { Idempotency } from "../../../kv/command.ts";
 import { badRequest } from "../../parse/fields.ts";
 import { checkedJsonText } from "../../parse/json-text.ts";
 import { decodePath } from "../../parse/percent.ts";
-import { addParameters, QueueItems } from "../../recipes/queue-items.ts";
+import { addParameters, itemDepthMax, QueueItems } from "../../recipes/queue-items.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
@@ -32,7 +31,7 @@ export function addItem(context: Context, call: ExchangeCall, { id: name, query 
   const queue = new QueueItems(decodeName(name), service.clock);
   const settings = queue.settingsOf(parameters);
   context.receive(call, options.valueBytesMax + byteOrderMarkBytes, (body) => {
-    const json = checkedJsonText(body);
+    const json = checkedJsonText(body, itemDepthMax);
     if (Buffer.byteLength(json) > options.valueBytesMax)
       throw new BalsaError("VALUE_TOO_LARGE", `the item is larger than ${options.valueBytesMax} bytes`);
     const writeOptions = writeOptionsOf(call, parsed, body);
@@ -57,12 +56,12 @@ export function getItem({ service }: Context, call: ExchangeCall, { id: name, qu
   const id = parameters.get("id");
   if (id === undefined) throw badRequest("the query parameter id is missing");
   queue.checkId(id);
-  service.kv.view(call, queue.range, parseLevel(parameters), async (view, ageMs) => {
-    const item = await queue.read(view, id, () => exchange.isOpen);
+  service.kv.view(call, queue.range, parseLevel(parameters), async (view, ageMs, deadlineMs) => {
+    const item = await queue.read(view, id, { isWanted: () => exchange.isOpen, deadlineMs });
     if (!exchange.isOpen) return;
     const headers = revisionHeaders(view.revision, ageMs);
     if (item === undefined) return exchange.reject("KEY_NOT_FOUND", notFoundDetail, headers);
-    exchange.jsonText(200, stringifyParsed({ id, ...item }), headers);
+    exchange.json(200, { id, ...item }, headers);
   });
   exchange.kind = "list";
 }

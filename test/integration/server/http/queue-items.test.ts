@@ -137,11 +137,25 @@ describe("the items of a queue over HTTP", () => {
     expect((await get("large", id))["value"] === value).to.equal(true);
   });
 
-  it("returns a value that is nested too deeply for JSON.stringify", async () => {
-    const json = `${'[1,{"a\\"":'.repeat(20_000)}[]${',"b":null},"c"]'.repeat(20_000)}`;
-    await add("deep", "?id=a", json);
+  it("takes and returns a value that is nested 1000 deep, and no deeper one", async () => {
+    const nested = (depth: number): string => `${"[".repeat(depth)}"[\\"[{\\\\"${"]".repeat(depth)}`;
+    await add("deep", "?id=a", nested(1000));
     const text = await (await fetch(`${node.httpUrl}/queue/deep/items?id=a`)).text();
-    expect(text === `{"id":"a","state":"waiting","value":${json},"attempts":0}`).to.equal(true);
+    expect(text).to.equal(`{"id":"a","state":"waiting","value":${nested(1000)},"attempts":0}`);
+    expect(await add("deep", "?id=b", nested(1001))).to.include({ status: 400 });
+    expect(await get("deep", "b")).to.include({ status: 404 });
+    await node.client.put("balsa/queue/deep/item/a", nested(400_000));
+    expect((await get("deep", "a")).detail).to.include("more than 1000 deep");
+  });
+
+  it("ends the search for an item without a position at the request's timeout", async () => {
+    const keys = Array.from({ length: 10_000 }, (_, at) => [`balsa/queue/long/index/waiting/${at}`, "{}"]);
+    await send("/key", { method: "POST", body: JSON.stringify(Object.fromEntries(keys)) });
+    await node.client.put("balsa/queue/long/item/a", "1");
+    const headers = { "balsa-timeout": "1ms" };
+    const { code } = await send("/queue/long/items?id=a&level=stale", { headers });
+    expect(code).to.be.oneOf(["TIMEOUT", "OVERLOADED"]);
+    expect(await get("long", "a")).to.include({ code: "KEY_NOT_FOUND" });
   });
 
   it("outlasts keys that no queue wrote", async () => {
