@@ -33,6 +33,8 @@ jobs:
           cache: npm
       # Node.js 20 comes with npm 10, whose `pack --ignore-scripts` runs `prepare`. That would rebuild dist during tests.
       - run: npm install --global npm@11
+      # .ci/run installs the servers for the tests of S3, Redis and Traefik with it.
+      - uses: mamba-org/setup-micromamba@v2
       # .ci/run downloads etcd and promtool with apt, but only root can refresh the package lists.
       - run: sudo apt-get update
       - run: .ci/run
