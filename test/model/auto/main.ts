@@ -12,10 +12,11 @@ import { autoBugs, find } from "./planted.ts";
 import { simulate } from "./simulation.ts";
 
 const usage = `Usage: npm run sim:auto -- [--seed FIRST] [--seeds COUNT] [--founding-only | --deploys | --fleets | --late]
-                           [--continuous on|off] [--trace] [--planted [--only TEXT]]
+                           [--minutes M] [--continuous on|off] [--trace] [--planted [--only TEXT]]
 
   --seed           the first seed (default 1)
   --seeds          how many seeds to run (default 1000; with --planted, 50000 for each bug of the foundings)
+  --minutes        run batches of --seeds seeds (default 20) for this time; not with --planted
   --founding-only  end each run when the founding is decided, which is much faster
   --deploys        simulate whole deploys instead of foundings under faults
   --fleets         simulate several fleets that share a destination for backups
@@ -29,6 +30,7 @@ const { values } = parseArgs({
   options: {
     seed: { type: "string", default: "1" },
     seeds: { type: "string" },
+    minutes: { type: "string" },
     "founding-only": { type: "boolean", default: false },
     deploys: { type: "boolean", default: false },
     fleets: { type: "boolean", default: false },
@@ -80,29 +82,39 @@ function runAll(first: number, count: number): boolean {
 }
 
 const first = Number(values.seed);
-const count = values.trace
-  ? 1
-  : Number(values.seeds ?? (values.planted && !values.deploys && !values.fleets && !values.late ? 50_000 : 1_000));
+const plantsFoundings = values.planted && !values.deploys && !values.fleets && !values.late;
+const countDefault = plantsFoundings ? 50_000 : values.minutes === undefined ? 1_000 : 20;
+const count = values.trace ? 1 : Number(values.seeds ?? countDefault);
 const fleets = {
   traces: values.trace,
   continuous: values.continuous === undefined ? undefined : values.continuous === "on",
 };
 const isSwitch = ["on", "off", undefined].includes(values.continuous);
-if (values.help || !isSwitch || !Number.isSafeInteger(first) || !Number.isSafeInteger(count) || count < 1) {
+const minutes = values.minutes === undefined ? undefined : Number(values.minutes);
+const isTimeValid = minutes === undefined || (minutes > 0 && !values.planted);
+const areSeedsValid = Number.isSafeInteger(first) && Number.isSafeInteger(count) && count >= 1;
+
+async function runFrom(from: number): Promise<boolean> {
+  const campaign = { first: from, count, print };
+  if (values.late) {
+    return values.planted
+      ? await findBugs(campaign, values.only, lateBugs, findLateBug)
+      : runFleets(campaign, fleets, simulateLateDeploy);
+  }
+  if (values.fleets) return values.planted ? await findFleetsBugs(campaign, values.only) : runFleets(campaign, fleets);
+  if (values.deploys)
+    return values.planted ? await findDeployBugs(campaign, values.only) : runDeploys(campaign, values.trace);
+  return values.planted ? await findAll(from, count) : runAll(from, count);
+}
+
+if (values.help || !isSwitch || !areSeedsValid || !isTimeValid) {
   print(usage);
   process.exitCode = values.help ? 0 : 2;
-} else if (values.late) {
-  const campaign = { first, count, print };
-  const hasPassed = values.planted
-    ? await findBugs(campaign, values.only, lateBugs, findLateBug)
-    : runFleets(campaign, fleets, simulateLateDeploy);
-  process.exitCode = hasPassed ? 0 : 1;
-} else if (values.fleets) {
-  const campaign = { first, count, print };
-  const hasPassed = values.planted ? await findFleetsBugs(campaign, values.only) : runFleets(campaign, fleets);
-  process.exitCode = hasPassed ? 0 : 1;
-} else if (values.deploys) {
-  const campaign = { first, count, print };
-  const hasPassed = values.planted ? await findDeployBugs(campaign, values.only) : runDeploys(campaign, values.trace);
-  process.exitCode = hasPassed ? 0 : 1;
-} else process.exitCode = (values.planted ? await findAll(first, count) : runAll(first, count)) ? 0 : 1;
+} else {
+  const endMs = performance.now() + (minutes ?? 0) * 60_000;
+  let from = first;
+  do {
+    if (!(await runFrom(from))) process.exitCode = 1;
+    from += count;
+  } while (performance.now() < endMs);
+}
