@@ -3,6 +3,7 @@
  * `npm test` runs the quick suite, and `npm run test:slow`, which passes `--slow`, the slow one (test-suites.ts).
  * `npm test -- PATH...` runs all tests in these files or folders of `test`, whatever their suite. With `--slow`, they
  * run in addition to that suite. Other arguments go to mocha, as in `npm test -- test/unit/kv --grep lease`.
+ * `--seeded` stands for the files whose cases depend on `TEST_SEED`.
  * Files run in parallel, unless `--no-parallel` is given.
  * `--reverse` runs the tests of each file from last to first, which exposes tests that depend on earlier ones.
  */
@@ -14,7 +15,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join, normalize, resolve } from "node:path";
 import { withoutExtraCas } from "./install/command.ts";
 import { packBuild } from "./install/source.ts";
-import { isSplit, isTestPath, listTests, type Split, suiteOf, testsAt } from "./test-suites.ts";
+import { isSplit, isTestPath, listTests, type Split, seededTests, suiteOf, testsAt } from "./test-suites.ts";
 
 /**
  * Long files start first, so that the short ones keep all cores busy until the end. The checks of earlier releases take
@@ -25,8 +26,9 @@ const startOrder = ["project/install/released", "model/sim", "features", "integr
 );
 
 const args = process.argv.slice(2);
-const paths = args.filter(isTestPath);
-const forMocha = args.filter((argument) => !isTestPath(argument) && !["--reverse", "--slow"].includes(argument));
+const paths = [...args.filter(isTestPath), ...(args.includes("--seeded") ? seededTests("test") : [])];
+const ownOptions = ["--reverse", "--seeded", "--slow"];
+const forMocha = args.filter((argument) => !isTestPath(argument) && !ownOptions.includes(argument));
 const suite = args.includes("--slow") ? "slow" : "quick";
 const named = paths.flatMap(testsAt).map((file) => normalize(file));
 const others = suite === "quick" && paths.length > 0 ? [] : listTests("test").filter((file) => !named.includes(file));

@@ -4,7 +4,7 @@
  */
 
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { join, normalize, sep } from "node:path";
+import { dirname, join, normalize, sep } from "node:path";
 
 export type Suite = "quick" | "slow";
 
@@ -72,6 +72,25 @@ export function listTests(folder: string): string[] {
     .filter((name) => name.endsWith(".test.ts"))
     .sort()
     .map((name) => join(folder, name));
+}
+
+/**
+ * The test files below a folder whose cases depend on `TEST_SEED`. They import the seed's module or fast-check, which
+ * the root hooks seed, either directly or through other files of that folder.
+ */
+export function seededTests(folder: string): string[] {
+  const importers = new Map<string, string[]>();
+  for (const name of readdirSync(folder, { encoding: "utf8", recursive: true })) {
+    if (!name.endsWith(".ts")) continue;
+    const file = join(folder, name);
+    for (const [, path = ""] of readFileSync(file, "utf8").matchAll(/(?:\bfrom |\bimport[ (])"([^"]+)"/g)) {
+      const imported = path.startsWith(".") ? join(dirname(file), path) : path;
+      importers.set(imported, [...(importers.get(imported) ?? []), file]);
+    }
+  }
+  const seeded = new Set(["fast-check", join(folder, "support/host/seed.ts")]);
+  for (const file of seeded) for (const importer of importers.get(file) ?? []) seeded.add(importer);
+  return listTests(folder).filter((file) => seeded.has(file));
 }
 
 /** Whether a command-line argument names a file or folder of `test`. */
