@@ -1,6 +1,6 @@
 name: Explore
 
-# Weekly, and by hand before a release. It never decides whether a change lands.
+# The complete search: weekly, or by hand. It never decides whether a change lands.
 on:
   schedule:
     - cron: "17 3 * * 0"

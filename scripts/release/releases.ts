@@ -39,3 +39,9 @@ export function releaseOf(version: string): Release {
 export function isAtLeast(release: Release, version: string): boolean {
   return releases.indexOf(release) >= releases.indexOf(releaseOf(version));
 }
+
+/** The number of releases before a version. A version that is not released yet follows all of them. */
+export function positionOf(version: string): number {
+  const at = releases.findIndex((release) => release.version === version);
+  return at === -1 ? releases.length : at;
+}

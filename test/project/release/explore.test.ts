@@ -1,0 +1,183 @@
+import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { type Deviation, DryRunner } from "../../../scripts/explore/dry-runner.ts";
+import { type ReleaseSearch, searchForRelease, type TimedStep } from "../../../scripts/explore/release.ts";
+import { changedLines, scopes } from "../../../scripts/explore/scopes.ts";
+import { installTools, partsOf } from "../../../scripts/explore/steps.ts";
+import { choose, experiments } from "../../../scripts/prove/main.ts";
+import { positionOf, releases } from "../../../scripts/release/releases.ts";
+import { seededTests } from "../../../scripts/test-suites.ts";
+
+const tools = installTools("tools");
+const prove = (name: string): string => `npm run prove -- ${name}`;
+const change = (lines: number, ...folders: readonly string[]): string =>
+  folders.map((folder) => `${lines}\t0\t${folder}/file.ts\0`).join("");
+const everywhere = change(10, ...scopes.flatMap(({ folders }) => folders));
+
+async function search(options: Partial<ReleaseSearch>, deviationOf?: (step: TimedStep) => Deviation) {
+  const runner = new DryRunner(deviationOf);
+  const defaults = { seed: 7, tools, lastRelease: "0.11.0", position: 0, numstat: everywhere };
+  const report = await searchForRelease({ ...defaults, ...options }, runner);
+  const { runs } = runner;
+  return { report, runs, names: runs.map(({ name }) => name), lines: report.lines(7, runner.now()), end: runner.now() };
+}
+
+describe("the scopes of the experiments", () => {
+  it("cover each experiment that not every release runs", () => {
+    const covered = [...scopes.map(({ name }) => name), "soak", "linearizable", "upgrade"];
+    expect(covered).to.have.members(experiments.map(({ name }) => name));
+  });
+
+  it("name folders that exist", () => {
+    for (const { name, folders } of scopes) {
+      expect(folders, name).not.to.have.length(0);
+      for (const folder of folders)
+        expect(statSync(folder, { throwIfNoEntry: false })?.isDirectory(), `${name}: ${folder}`).to.equal(true);
+    }
+  });
+
+  it("count each changed line below their folders once", () => {
+    const numstat = ["3\t4\tsrc/kv/rows/a.ts", "-\t-\tsrc/kv/b.png", "50\t0\tsrc/kv-other/c.ts", ""].join("\0");
+    expect(changedLines(numstat, ["src/kv", "src/kv/rows"])).to.equal(8);
+  });
+});
+
+describe("the search before a release", () => {
+  it("runs the first stage beside the soak, and the second one step at a time", async () => {
+    const { runs, names, report } = await search({});
+    const second = names.indexOf(prove("linearizable"));
+    const [soak, ...beside] = runs.slice(0, second);
+    expect(soak?.name).to.equal(prove("soak"));
+    expect(beside.at(-1)?.end).to.be.at.most(soak?.end ?? 0);
+    const scripts = new Set(beside.map(({ name }) => /npm run (\S+)/.exec(name)?.[1] ?? name));
+    expect([...scripts]).to.deep.equal([tools.name, "install-check", "test", "sim", "sim:auto", "torture"]);
+    expect(names[second + 1]).to.equal(prove("upgrade:0.11.0"));
+    expect(names[second + 2]).to.match(/^npm run fuzz /);
+    for (let at = second; at < runs.length; at++)
+      expect(runs[at]?.start, names[at]).to.equal(Math.max(...runs.slice(0, at).map(({ end }) => end)));
+    expect(report.failed).to.deep.equal([]);
+  });
+
+  it("builds in no step", async () => {
+    const programs: string[] = [];
+    await search({}, ({ name, command }) => {
+      if (name !== tools.name) programs.push(command.join(" "));
+      return {};
+    });
+    expect(programs).not.to.have.length(0);
+    for (const program of programs) expect(program).to.match(/^(env \S+ )?node (--\S+ )?dist\/[^&]+$/);
+  });
+
+  it("prefers the experiments with the most changed lines", async () => {
+    const numstat = change(1, "src/server/cache") + change(900, "src/etcd") + change(20, "scripts/deploy");
+    const { names } = await search({ numstat });
+    const from = names.indexOf(prove("linearizable")) + 3;
+    expect(names.slice(from, from + 4)).to.deep.equal(["etcd", "deploy", "cache", "quickstart"].map(prove));
+  });
+
+  it("reaches every experiment in any ten successive versions, whatever has changed", async () => {
+    // These changes fill the time without selecting `auto`, which is longer than the rotation's 15 minutes.
+    const besideAuto = change(1, "src/storage/state", "src/storage/disk", "src/actors/transport", "src/client");
+    for (const numstat of ["", everywhere, besideAuto]) {
+      const versions: (readonly string[])[] = [];
+      for (let position = 0; position < 20; position++) versions.push((await search({ position, numstat })).names);
+      for (let first = 0; first < 10; first++)
+        expect(versions.slice(first, first + 10).flat()).to.include.members(scopes.map(({ name }) => prove(name)));
+    }
+  });
+
+  it("gives successive versions successive positions", () => {
+    const versions = [...releases.map(({ version }) => version), "999.0.0"];
+    expect(versions.map(positionOf)).to.deep.equal([...versions.keys()]);
+  });
+
+  it("ends within 120 minutes, however slow its steps are, and whether or not they fail", async () => {
+    for (const factor of [0.5, 1, 1.1, 1.5, 3, Number.POSITIVE_INFINITY]) {
+      for (const outcome of ["passed", "failed"] as const) {
+        for (let position = 0; position < 10; position++) {
+          const { end } = await search({ position }, ({ seconds }) => ({ seconds: seconds * factor, outcome }));
+          expect(end, `${factor} times as slow, ${outcome}, at ${position}`).to.be.at.most(120 * 60);
+        }
+      }
+    }
+  });
+
+  it("names each experiment that it has left out, and what a step has skipped", async () => {
+    const { names, lines } = await search({}, ({ name }) => (name === prove("soak") ? { skipped: ["no root"] } : {}));
+    const leftOut = lines.flatMap((line) => /^left out: (npm .*) \(/.exec(line)?.[1] ?? []);
+    expect(leftOut).not.to.have.length(0);
+    expect(leftOut).to.have.members(scopes.map(({ name }) => prove(name)).filter((name) => !names.includes(name)));
+    expect(lines).to.include(`skipped: ${prove("soak")}: no root`);
+  });
+
+  it("repeats a failure of the first stage alone, and counts it only if it fails again", async () => {
+    const flaky = "npm run install-check";
+    const broken = "TEST_SEED=7 npm run test -- --seeded";
+    const failures = [flaky, broken, broken];
+    const { runs, lines } = await search({}, ({ name }) => {
+      if (failures[0] !== name) return {};
+      failures.shift();
+      return { outcome: "failed" };
+    });
+    expect(runs.findLast(({ name }) => name === flaky)?.start).to.equal(runs[0]?.end);
+    expect(lines.slice(-3, -1)).to.deep.equal([`passed only alone: ${flaky}`, `failed: ${broken}`]);
+    expect(lines.at(-1)).to.match(/^1 failed with TEST_SEED=7, in 1\d\d minutes$/);
+  });
+
+  it("counts a failure that it has no time to repeat, and one of the second stage", async () => {
+    const failing = [prove("soak"), prove("quickstart")];
+    const { report } = await search({}, ({ name }) => (failing.includes(name) ? { outcome: "failed" } : {}));
+    expect(report.failed).to.deep.equal([`${prove("soak")} (no time to repeat it alone)`, prove("quickstart")]);
+  });
+
+  it("stops a step that hangs, and goes on", async () => {
+    const hung = prove("linearizable");
+    const { report, names } = await search({}, ({ name }) => (name === hung ? { seconds: 1e9 } : {}));
+    expect(report.failed).to.deep.equal([`${hung} (did not end in time)`]);
+    expect(names).to.include(prove("quickstart"));
+  });
+
+  it("fails if it has no time for a step that every release runs", async () => {
+    const { report } = await search({}, () => ({ seconds: 1e9 }));
+    expect(report.failed).to.include(`${prove("linearizable")} (no time to start it)`);
+  });
+});
+
+describe("the complete search", () => {
+  it("runs each experiment once", () => {
+    const steps = [...partsOf(7, 10, tools).values()].flat().filter(({ name }) => name.startsWith(prove("")));
+    const chosen = steps.flatMap(({ command }) => choose(command, command.includes("--except")));
+    expect(chosen).to.have.members([...experiments]);
+  });
+});
+
+describe("the test files that draw cases", () => {
+  it("are those that import the seed or fast-check, also through other files", () => {
+    const sources = {
+      "a.test.ts": "./support/host/seed.ts",
+      "b/b.test.ts": "../draw.ts",
+      "c.test.ts": "./plain.ts",
+      "draw.ts": "fast-check",
+      "plain.ts": "chai",
+    };
+    const folder = mkdtempSync(join(tmpdir(), "balsa-seeded-"));
+    try {
+      for (const [name, imported] of Object.entries(sources)) {
+        mkdirSync(dirname(join(folder, name)), { recursive: true });
+        writeFileSync(join(folder, name), `import {\n  it,\n} from ${JSON.stringify(imported)};\n`);
+      }
+      expect(seededTests(folder)).to.deep.equal([join(folder, "a.test.ts"), join(folder, "b/b.test.ts")]);
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  });
+
+  it("include the simulator's, and none of the package's, which pack the build or use fixed ports", () => {
+    const files = seededTests("test");
+    expect(files).to.include(join("test/model/sim/long/seeds.test.ts"));
+    expect(files.filter((file) => file.startsWith(join("test/project/install")))).to.deep.equal([]);
+  });
+});
