@@ -26,7 +26,10 @@ export const waitingFolder = "index/waiting/";
 export const workerFolder = "index/worker/";
 /** Exists while the queue is paused. */
 export const pausedKey = "index/paused";
-/** Written with a new pending value, so that idle workers notice it. */
+/**
+ * Written with a new pending value, so that idle workers notice it. An idle worker does not watch `running/`, so an
+ * import or a restore that loads such keys also writes this key at its end.
+ */
 export const changedKey = "index/changed";
 /** The items' positions, by id. A position that equals its id is not stored. */
 export const pointerFolder = "at/";

@@ -50,7 +50,10 @@ export interface RaftOptions {
   /** The entries kept below a snapshot for slightly lagging followers, limited by count and by bytes. */
   readonly trailingEntries: number;
   readonly trailingBytesMax: number;
-  /** Bytes kept for responsive members that lag further or are receiving a snapshot. */
+  /**
+   * Bytes kept for responsive members that lag further or are receiving a snapshot. This spares them repeated
+   * snapshots. A node sets it to eight times `--snapshot-log-bytes`.
+   */
   readonly laggardBytesMax: number;
   /**
    * `eager`: each follower is notified of a commit at once, by an empty append.

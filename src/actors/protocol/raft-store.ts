@@ -48,7 +48,7 @@ export interface Leading {
 
 /**
  * The cluster time that has fully elapsed on this leader, one tick behind its timestamps. Sent every tick, even when
- * idle.
+ * idle. An entry may be almost a tick younger than its timestamp, so without that lag a lease could expire early.
  */
 export interface Time {
   readonly kind: "time";

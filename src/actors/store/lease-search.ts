@@ -34,7 +34,10 @@ export interface FoundLease {
   readonly isRepeated: boolean;
 }
 
-/** The size of a read while no leases are granted. Writers wait while the leases of one read expire. */
+/**
+ * The size of a read while no leases are granted. Writers wait while the leases of one read expire. During a backlog, a
+ * read grows by the number of new leases, up to 4 096.
+ */
 const rowsPerRead = 512;
 
 const index = rangeOf(rowPrefixes.due);

@@ -22,7 +22,10 @@ export interface ReadableRows extends Pick<StateStorage, "read"> {
   readScattered(scans: readonly ScatteredScan[], bytesMax: number): Promise<readonly ScannedRows[]>;
 }
 
-/** The amount of history dropped at a time, which bounds what one batch deletes. */
+/**
+ * The amount of history dropped at a time, which bounds what one batch deletes. It also bounds what one compaction
+ * covers: further old chunks wait for the next.
+ */
 const trimRowsMax = 256;
 const trimBytesMax = 4 * 1024 * 1024;
 /** The most bytes read at once from each range that a command needs. */

@@ -8,7 +8,7 @@
 
 import { type DiskSpace, floorBytesOf } from "../../storage/disk/disk-space.ts";
 
-/** This share of the floor stays free for the writes during a snapshot. */
+/** This share of the floor stays free for the writes during a snapshot: 8 MiB, or a 32nd of a disk below 256 MiB. */
 const freeFloorShare = 1 / 4;
 /** After a snapshot did not fit, the next measurement waits this many times as long as the last one took. */
 const pauseFactor = 20;

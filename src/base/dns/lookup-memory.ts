@@ -26,7 +26,10 @@ const cell = { heartbeat: 0, checksum: 1, length: 2 } as const;
 const cellCount = Object.keys(cell).length;
 /** Enough for some hundred names. */
 const memoryBytes = 64 * 1024;
-/** An owner without a heartbeat for this long is blocked or terminated, and loses the turn. */
+/**
+ * An owner without a heartbeat for this long is blocked or terminated, and loses the turn. Its lookup may then overlap
+ * the next.
+ */
 const heartbeatAgeMsMax = 1_000;
 /** The heartbeat while the turn has no owner. */
 const free = 0;

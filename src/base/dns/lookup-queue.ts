@@ -13,11 +13,28 @@ import type { Found, LookupMemory, LookupRecord } from "./lookup-memory.ts";
 export const tickMs = 10;
 /** How long every connection waits for its own lookup. */
 export const patienceMsMin = 100;
-/** How long DNS may be silent before every connection uses a last address. */
+/**
+ * How long DNS may be silent before every connection uses a last address. That time counts from the oldest waiting
+ * lookup of the thread. It applies to clients, joins, S3 and a cache's origin. These connections wait less:
+ *
+ * - Raft's links, and keep-alives of leases: `patienceMsMin`, because a delay costs a leader or a lease.
+ * - A member's requests for another's status or cache: 500 ms, because they time out after a second.
+ * - A client that gave up on the name's first lookup in the last 5 s: `patienceMsMin`. The address is from that lookup,
+ *   and its call has tried the other endpoints meanwhile.
+ * - The probe of a member's scheme: 250 ms. It times out after 500 ms, and sends no credentials.
+ * - A client whose attempt has less than 2.5 s: four fifths of that time, because its call would time out first.
+ */
 export const patienceMsMax = 2_000;
-/** A result that is younger than this counts as fresh. */
+/**
+ * A result that is younger than this counts as fresh. A connection uses it if its own lookup takes more than
+ * `patienceMsMin`. An older result is a last address. A name that no longer exists loses its address.
+ */
 export const freshMs = 2_000;
-/** A first lookup runs out of turn once it has waited this long, or one of its thread has run this long. */
+/**
+ * A first lookup runs out of turn once it has waited this long, or one of its thread has run this long. Each thread
+ * runs one such lookup at a time. A name whose last lookup still runs, or has failed temporarily, always waits for its
+ * turn.
+ */
 const overtakeTicks = 500 / tickMs;
 /** The system's resolver gives up sooner, but a replacement of `dns.lookup` may never call back. */
 const lookupTicksMax = 120_000 / tickMs;

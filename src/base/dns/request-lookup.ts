@@ -2,6 +2,9 @@
  * @module
  * The lookup of an HTTP request whose agent keeps connections. A connection that is opened on a last address is retired
  * once a fresh result lacks that address: its request finishes, and it takes no other.
+ *
+ * While DNS fails, the lookup is repeated 2 s after each failure. Connections that were opened on a fresh result stay,
+ * since DNS may list only some of a name's addresses.
  */
 
 import type { Agent, ClientRequest } from "node:http";

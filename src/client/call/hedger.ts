@@ -2,6 +2,9 @@
  * @module
  * Hedged requests: while an attempt has no response, copies of it go out on other connections. A client cannot tell a
  * slow node from a vanished one, so the attempt itself stays open.
+ *
+ * A slow node must not pay for the copies with handshakes. So before a copy, the client closes only the idle
+ * connections that have had no response since the silent request (`Transport.closeIdle`).
  */
 
 import { onAbort } from "../../base/async/abort.ts";
@@ -14,7 +17,10 @@ const intervalMsMin = 50;
 const intervalMsMax = 1_000;
 /** A browser has six connections to a host, and replaces a silent one only when its request is cancelled. */
 const hedgesPerAttemptMax = 3;
-/** Without a leader, all attempts wait. Their hedges must not use up the process's file descriptors. */
+/**
+ * Without a leader, all attempts wait. Their hedges must not use up the process's file descriptors. Further hedges wait
+ * for a slot.
+ */
 const hedgesPerClientMax = 128;
 
 interface Hedge {

@@ -2,6 +2,10 @@
  * @module
  * Calls to routes that have a slower fallback. A proxy that blocks a route may send the same page as one whose node is
  * down. So a route counts as blocked only if the page recurs after a plain route has worked at the same endpoint.
+ *
+ * A balancer that alternates between a working and a failed upstream passes that check. So a worker with a `rate`,
+ * which the fallback would lose, makes a strict check. It falls back only if each probe of the route gets an error
+ * page, and each plain read works.
  */
 
 import { sleep } from "../../base/async/timer.ts";

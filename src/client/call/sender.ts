@@ -1,6 +1,10 @@
 /**
  * @module
  * Sends one attempt of a call to one endpoint: its path, credentials, headers and redirects. `Caller` decides on retries.
+ *
+ * If a proxy rejects the form of a key's path, the sender requests a repeat with another form. `Caller` counts the
+ * rejected attempt like any other failure. A request id covers the path as it was sent, so a node rejects a second form
+ * of a write that it has applied.
  */
 
 import type { Clock } from "../../base/async/clock.ts";

@@ -19,7 +19,10 @@ import { withoutCall } from "../support/call-error.ts";
 const earlyLeasesMax = 8;
 /** The most callers that create their keys at once. */
 const joiningMax = 64;
-/** The first caller is passed once it has kept a passer with a lease waiting this long. The lease rules out an outage. */
+/**
+ * The first caller is passed once it has kept a passer with a lease waiting this long. The lease rules out an outage.
+ * So calls that start during an outage keep their order.
+ */
 const stalledMs = 1_000;
 /** One failed request may be that of a lost connection. */
 const failuresInOutage = 2;

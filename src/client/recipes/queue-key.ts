@@ -44,7 +44,11 @@ export interface Arrival {
   readonly queue: readonly KeyHead[] | undefined;
 }
 
-/** Below this cluster version, a node may step over each former waiter's tombstone while all writers wait. */
+/**
+ * Below this cluster version, a node may step over each former waiter's tombstone while all writers wait. So the client
+ * uses no transaction in such a cluster: it puts, lists, checks and revokes by separate requests. It does the same if a
+ * proxy drops the version from the lease's response, or rejects the transaction.
+ */
 const listingClusterVersion = 12;
 /** Writers wait for the range, so it is short. A longer queue takes longer than one more read in any case. */
 const listedKeysMax = 16;

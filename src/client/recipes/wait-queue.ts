@@ -53,7 +53,11 @@ interface Entry {
 const ttlMsDefault = 10_000;
 /** How long a failed call with its own `timeoutMs` waits for the deletion of its key. */
 const leaveMsMax = 1_000;
-/** Behind a single holder, only this many waiters watch the whole queue, so a longer one adds no cost to a release. */
+/**
+ * Behind a single holder, only this many waiters watch the whole queue, so a longer one adds no cost to a release. Each
+ * later waiter watches one key ahead of it. With several holders, that key could stay while all others leave, so every
+ * waiter watches the whole queue.
+ */
 const watchersMax = 8;
 /** More callers of one client than this are a crowd. Its view receives every change of the queue, but lists only once. */
 const separateCallersMax = 16;

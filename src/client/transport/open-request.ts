@@ -15,7 +15,11 @@ import { merged } from "../support/merged.ts";
 import { portOf, prefixOf } from "./endpoints.ts";
 import type { TransportRequest } from "./transport.ts";
 
-/** The connect timeout: a machine that is down does not refuse a connection, it never responds. */
+/**
+ * The connect timeout: a machine that is down does not refuse a connection, it never responds. It starts after the
+ * lookup, like that of Raft's links. If a name has no last address, a client with several endpoints also tries the next
+ * one after this time, while the lookup continues (`limitsLookup`).
+ */
 const connectMsMax = 1_000;
 /** The share of an attempt that may pass in waiting for DNS. The rest is for reaching the last address. */
 const lookupShare = 0.8;

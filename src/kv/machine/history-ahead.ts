@@ -5,6 +5,12 @@
  *
  * These chunks lie above the state's revision until the batch is written. Readers and snapshots ignore such chunks, and a
  * start deletes them.
+ *
+ * Watches and backups are such readers: they read no chunk above their view's revision. A snapshot and a start also
+ * drop the index rows of these chunks.
+ *
+ * A chunk that is written ahead needs its own copy of each large value. If the copies could take more than half of the
+ * free space, the batch holds its history in memory instead.
  */
 
 import type { Change, EncodedChunk } from "../rows/history.ts";

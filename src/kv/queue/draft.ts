@@ -48,8 +48,12 @@ const rangesAroundLines: readonly NameRange[] = [
 const timerRange: NameRange = [timerFolder, endOfFolder(timerFolder)];
 const heldRange: NameRange = [heldFolder, endOfFolder(heldFolder)];
 
-/** The keys of a range that one command passes over, because they are not due, are suspects, or are malformed. */
+/**
+ * The keys of a range that one command passes over, because they are not due, are suspects, or are malformed. The keys
+ * with a negative priority are one range, and all others another.
+ */
 const skippedKeysMax = 1024;
+/** The most keys that one command moves by their timers. */
 const renamedKeysMax = 256;
 const nameBytesMax = 256;
 /** The command takes no further item once its result has this size. */

@@ -5,6 +5,9 @@
  * Writers that never pause write as fast as the leader applies. A voter with the same hardware applies no faster, so it keeps
  * whatever lag it has. The leader therefore measures both rates, and limits how fast its commit index advances. To Raft, that
  * is a delayed acknowledgement: no proposal is rejected or reordered, and reads do not wait.
+ *
+ * A limit applies to a voter that lags by more than `inflightBytesMax` (8 MiB), until it is within `appendBytesMax`
+ * (2 MiB). A voter whose rate is at least 5/3 of the writers' needs no help, and causes no limit.
  */
 
 import { bytesBetween, bytesUpTo } from "../log/log-weight.ts";
@@ -15,7 +18,10 @@ import type { Progress } from "./progress.ts";
 
 /** A store stalls for seconds while LevelDB compacts, so rates are averaged from the start of a window, for at least this long. */
 const measureMsMin = 8_000;
-/** For the same reason, a voter has this long to show that it gains under a limit. */
+/**
+ * For the same reason, a voter has this long to show that it gains under a limit. Otherwise the leader lifts the limit,
+ * and measures again.
+ */
 const gainMsMin = 10_000;
 /** A window covers at most about this long. */
 const windowMsMax = 20_000;

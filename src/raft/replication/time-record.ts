@@ -9,7 +9,10 @@
 import type { RaftState } from "../state.ts";
 import { appendNoop, clusterTime } from "./append-own.ts";
 
-/** The time without an entry after which a leader appends one: the most that is lost. */
+/**
+ * The time without an entry after which a leader appends one: the most that is lost. `transfer` applies just before the
+ * leader transfers leadership.
+ */
 export const unrecordedMsMax = { crash: 10_000, transfer: 1_000 } as const;
 
 export function recordTimeAfter(state: RaftState, unrecordedMs: number): void {

@@ -31,7 +31,8 @@ export interface StoredSizes {
  * however well they compress. So the log may be as large as the history, or half as large as both together.
  *
  * `spareBytes` is the free space beyond the reserve. As it shrinks, the snapshot comes earlier, before writes are
- * rejected.
+ * rejected. The allowance ends at `allowanceBytesMax`, at `allowanceRecordsMax`, or at a third of the spare space,
+ * whichever comes first.
  */
 export function logAllowanceOf({ stateBytes, historyBytes, logRecords }: StoredSizes, spareBytes: number): number {
   if (logRecords > allowanceRecordsMax) return 0;

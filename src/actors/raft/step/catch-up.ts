@@ -6,6 +6,11 @@
  * The history is shortened only while a leaving voter waits for a copy that is too large for this host, and only if every
  * member reports the oldest revision that its readers need. A report outlasts its process, whose readers may continue
  * elsewhere. Reports go to all members, since a deploy also changes the leader.
+ *
+ * When a voter starts to wait and the history exceeds twice `keptBytesMin`, the leader measures its share of a core. A
+ * shortening does not end a copy that is already being sent.
+ *
+ * A leader of release 0.6 always assumes a full core. While a member runs 0.6, a history below 16 MiB is not shortened.
  */
 
 import { clusterVersionOf, isVoter } from "../../../raft/members/configuration.ts";
@@ -25,14 +30,17 @@ const spareBytesPerCost = 2;
 const repeatTicks = 5;
 /** For a history that only a slow host would shorten, while no member leaves. */
 const rareRepeatTicks = 100;
+/** How long a member's report counts. After a longer silence, the leader keeps the whole history. */
 const reportMs = 60_000;
 /** The store renews its estimate of a snapshot's cost within this time. */
 const restMs = 3_000;
+/** Members free the space of the compacted rows this long after a newcomer has joined, or at once on a small disk. */
 const copyMs = 20_000;
 /** On a full core, a copy of this size ends within the 20 s that a leaving voter waits, also with small rows. */
 const timelyBytesMax = 64 * 1024 * 1024;
 /** The part of a snapshot's cost that is no data (`src/storage/snapshot/cost.ts`). */
 const fixedCost = 16 * 1024 * 1024;
+/** Half of the size of a timely copy stays as history, but at least this much. */
 const keptBytesMin = 1024 * 1024;
 /** From this share of a core on, a host counts as having a full one. */
 export const fullShare: number = 2 / 3;
@@ -41,7 +49,11 @@ const startShare = 1 / 3;
 /** The wait with a grace period of 30 s, the longest for which those shares are meant. */
 const usualWaitMs = 25_000;
 
-/** The size of a copy that comes in time. The hosts of newcomers are assumed to be like this one. */
+/**
+ * The size of a copy that comes in time. The hosts of newcomers are assumed to be like this one. The size rises in
+ * proportion, from 0 at `startShare` to `timelyBytesMax` at `fullShare`. If `grace` lets a voter wait longer than
+ * `usualWaitMs`, the share is multiplied by the ratio of the two waits.
+ */
 function timelyBytesAt(cpuShare: number, waitMs = usualWaitMs): number {
   const share = cpuShare * Math.max(1, waitMs / usualWaitMs);
   return timelyBytesMax * Math.min(1, Math.max(0, (share - startShare) / (fullShare - startShare)));

@@ -57,7 +57,7 @@ export function onLogAllowance(state: RaftActorState, bytes: number, effects: Ra
   if (hasFallen) takeSnapshotWhenDue(state, effects);
 }
 
-/** When disk space is scarce, the log is compacted once it exceeds this size. */
+/** Once the free space is below the reserve, the log is compacted when it exceeds this size. */
 const scarceLogBytes = 1024 * 1024;
 
 /**

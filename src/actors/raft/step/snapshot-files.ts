@@ -9,12 +9,16 @@ import { freedBytesMin } from "../../protocol/raft-store.ts";
 import type { RaftActorEffects, StepSample } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
-/** How long the state must stay small. A queue that fills again sooner causes no snapshot. */
+/**
+ * How long the state must stay small. A queue that fills again sooner causes no snapshot. A slower queue causes another
+ * only after the log's growth has caused a large one.
+ */
 const shrunkMsMin = 20_000;
 
 /**
  * Called once per tick. The wait doubles with each snapshot that leaves the files oversized, because the state's size
- * is only an estimate.
+ * is only an estimate, mostly before compression. The snapshot waits while another is sent or installed, and needs an
+ * entry after the last snapshot.
  */
 export function takeSnapshotWhenShrunk(
   state: RaftActorState,

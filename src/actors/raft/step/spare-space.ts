@@ -15,7 +15,7 @@ const repeatTicks = 5;
 const expiryTicks = 30;
 const logBytesMin = 4 * 1024 * 1024;
 
-/** The log size at which a snapshot is due at the latest. */
+/** The log size at which a snapshot is due at the latest. `takeSnapshotWhenDue` raises it to half the last snapshot. */
 export function logBytesWithin(spareBytes: number): number {
   return Math.max(logBytesMin, spareBytes / 8);
 }

@@ -4,16 +4,19 @@
  *
  * A silent peer may be down, or may accept messages behind a broken link, and never report their loss. So gaps repeat
  * for as long as it is a member. A node accepts messages only while it reaches the leader, so the gaps become rare once
- * the leader has lost the peer too. They never stop, because the leader's reports can miss a short contact.
+ * the leader has lost the peer too. They never stop, because the leader's reports can miss a short contact,
+ * or a member with a hung disk.
  */
 
 /** A node whose state is older counts as cut off. It accepts no messages, and its clients move to another. */
 export const stateAgeMsMax = 5_000;
 /** How long a peer may accept messages after its last known contact with the leader, which is checked once a tick. */
 const acceptingTicks = stateAgeMsMax / 1_000 + 2;
-/** The time between gaps while messages may be getting lost. */
+/** The time between gaps while messages may be getting lost. It also applies if only empty frames reveal losses. */
 export const repeatTicks = 10;
+/** Once the leader has reported the peer as unhealthy for longer than it may accept messages, the gaps become rarer. */
 const backoffFactor = 8;
+/** The longest time between the gaps for a silent member. */
 export const repeatTicksMax = 3_600;
 
 export class GapTimer {

@@ -6,7 +6,10 @@
 
 import type { ServerClock } from "../../../base/async/server-clock.ts";
 
-/** Covers a client that reconnects, or starts a watch after a listing. */
+/**
+ * Covers a client that reconnects, or starts a watch after a listing. That includes current watches, whose clients
+ * notice a dead connection only after 40 s.
+ */
 export const reconnectMs = 60_000;
 /** Covers a client that is known to be working through a page or a backlog. */
 export const slowReaderMs = 300_000;

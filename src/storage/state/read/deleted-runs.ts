@@ -4,6 +4,11 @@
  *
  * A run states a fact about certain revisions, so it never becomes wrong. The history extends it to other revisions.
  * All bounds and names are the `keyName` of row keys.
+ *
+ * Tombstones could be stored apart from the keys instead. That would change the format of the state and of snapshots,
+ * need a migration that survives a crash and a full disk, and cost each deletion a second row.
+ *
+ * The state machine has its own cache (`src/kv/rows/known-spans.ts`), and each cache learns separately.
  */
 
 import { countBefore } from "../../../kv/rows/sorted.ts";

@@ -2,6 +2,11 @@
  * @module
  * Scans the current rows whose keys may exist at a revision. It jumps over the runs of tombstones that earlier scans
  * have passed, and remembers those that it passes itself.
+ *
+ * Before it jumps over a run, a reader checks the history that was written since any run was last read. One check
+ * serves all runs. If the check would cost more than reading the run's tombstones, the reader scans the tombstones
+ * instead. A read of an earlier revision looks up the keys of its range that changed since, unless a later run covers
+ * them.
  */
 
 import { crc32 } from "node:zlib";

@@ -2,6 +2,8 @@
  * @module
  * Finds the items that have reached the front of their line during a listing. Such an item has left the keys that the
  * listing has yet to read, perhaps for one that it has passed. So it is listed by the key that it had behind the front.
+ *
+ * `list` and `balsa queue ls` compute that key from the line's key. That needs no history, and no memory of ids.
  */
 
 import { endOfFolder, lineBehind, positionBehind } from "../../../../base/queue-format.ts";
