@@ -152,7 +152,10 @@ export class Instance {
     return mayVote(this.#state);
   }
 
-  /** How long the slowest of its recent backups took; 0 if it has saved none. */
+  /**
+   * How long the slowest of its recent backups took; 0 if it has saved none. The recent backups are its last three
+   * periodic backups, and the extra backup after the signal.
+   */
   get backupMs(): number {
     return slowestBackupMs(this.#state, this.#interimBackupMs);
   }

@@ -43,9 +43,15 @@ const minuteMs = 60_000;
 const busyShareMax = 0.05;
 /** The quickest of this many backups stands for their cost, so that a slow upload or two cause no pause. */
 const durationsMax = 3;
-/** The least time between two backups that shipping calls for. */
+/**
+ * The least time between two backups that shipping calls for. If the quickest recent backup has taken over 250 ms, the
+ * time is 20 times that duration (`busyShareMax`).
+ */
 const shippingPaceMsMin = 5_000;
-/** With `continuous`, the first pause after a cluster's first backup has failed. It doubles with each failure. */
+/**
+ * With `continuous`, the first pause after a cluster's first backup has failed. It doubles with each failure. It ends
+ * at a minute, or at `everyMs` if that is less.
+ */
 const firstRetryMs = 5_000;
 
 /** `isMarked` is false while abandoned backups lack their markers. The voter then neither saves nor prunes. */
@@ -179,7 +185,10 @@ function isMinuteDue(step: BackupsStep, { healthy }: VoterView, member: MemberAs
   return ageMs >= paceMsOf(saving.durationsMs);
 }
 
-/** Nothing is shipped while a bridge waits, so only earlier bridges delay it. */
+/**
+ * Nothing is shipped while a bridge waits, so only earlier bridges delay it. Other backups do not count, whether they
+ * have succeeded or failed. A backup for a long chain waits after a backup of any kind.
+ */
 function isDueForShipping({ state: { saving, shipping }, nowMs }: BackupsStep): boolean {
   if (shipping.wants === null) return false;
   if (saving.last === null) return true;

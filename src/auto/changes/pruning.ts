@@ -14,7 +14,10 @@ import type { NamedChanges } from "./names.ts";
 /** While the deletion of this many files fails, no further one is tried. */
 const deniedMax = 3;
 
-/** The files whose writes a listed periodic backup holds, oldest first. */
+/**
+ * The files whose writes a listed periodic backup holds, oldest first. They are deleted one at a time, after all other
+ * expired files.
+ */
 export function expiredChanges({ state, shipper }: BackupsStep, { history, conflict, member }: Assessment): string[] {
   if (shipper?.role !== "leader" || member === null || latestPeriodic(member.cluster) === undefined) return [];
   const { names, attempts } = state.files;

@@ -13,13 +13,18 @@ import { type Chain, chainFrom, changesOf, endOf } from "./chain.ts";
 
 /** The least time between the starts of two uploads. */
 export const shipMs = 1_000;
+/** After a failed upload, the pause starts at `shipMs`, and doubles up to this limit. */
 const retryMsMax = 5_000;
+/**
+ * The most uploads in flight. A further one starts only beside a silent one, and never in a directory (`uploads.ts`).
+ */
 const uploadsMax = 2;
+/** From the second failure in a row on, an error is logged at this interval. */
 const logMs = 60_000;
 /** A backup is due once the chain has this many files, or outweighs both its base and this many bytes. */
 const chainFilesMax = 600;
 const chainBytesMin = 16 * 2 ** 20;
-/** While this many files of the cluster are listed, no further one is added. */
+/** While this many files of the cluster are listed, no further one is added. Abandoned files do not count. */
 export const listedFilesMax = 3_600;
 
 /** Call it in every tick, after the comparison with the node's log. Unless `mayList`, the last listing has to do. */
@@ -81,7 +86,10 @@ function continueChain(step: BackupsStep, shipper: ShipperView, cluster: Cluster
   shipping.dueAtMs = shipping.nextAtMs;
 }
 
-/** A backup's name lacks its revision. Null until the header has been read. */
+/**
+ * A backup's name lacks its revision. Null until the header has been read. The header is needed if the chain ends in a
+ * backup of another voter.
+ */
 function revisionOf(
   { state: { shipping, saving }, effects, nowMs }: BackupsStep,
   { name }: NamedBackup,

@@ -20,6 +20,7 @@ export class Uploads {
     return [...this.#inFlight].every(({ silentAtMs }) => !this.#isDirectory && performance.now() >= silentAtMs);
   }
 
+  /** An upload counts as silent after 5 s per MiB, and at least 5 s. */
   async run(bytes: number, write: () => Promise<void>): Promise<void> {
     const upload = { silentAtMs: performance.now() + silenceMsOf(bytes) };
     this.#inFlight.add(upload);

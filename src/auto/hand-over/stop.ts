@@ -3,6 +3,11 @@
  * The order of a stop, as a pure step function: when the instance leaves, when its node stops, and when the final backup
  * is saved. If an app with `restore` does not close in time, the instance is suspended, so that the backup precedes the
  * kill. `InstanceRunner` and the simulations both perform the effects.
+ *
+ * The process keeps the directory's lock until the period ends. Other processes on the directory that have received the
+ * signal are suspended in the last quarter of their period, and so do not take the lock. The exception is a process on
+ * which the lock's last owner relies to start the node. A suspension can also start after the period, as when the event
+ * loop was blocked until then.
  */
 
 import { leaveMsMax } from "../../cluster/options/defaults.ts";
@@ -21,9 +26,17 @@ import {
 const checkMs = 100;
 /** When the warning comes without `grace`. */
 const warningMs = 10_000;
-/** A kill may be late. A node that started just before it would outdate its final backup. */
+/**
+ * A kill may be late. A node that started just before it would outdate its final backup. So a suspension ends this long
+ * after the period of the last signal.
+ */
 const lateKillMs = 300_000;
-/** Before a signal, ticks only measure stalls. They miss at most a tenth of the time that the final backup gets. */
+/**
+ * Before a signal, ticks only measure stalls. They miss at most a tenth of the time that the final backup gets. A
+ * signal's listener cannot tell when the signal was sent. If the event loop stalled just before the listener ran, the
+ * suspension starts earlier by the stall's length, at most by half of the period. The signal may also have come at the
+ * stall's end. So for the backup's retries and the end of the suspension, the period starts when the listener runs.
+ */
 const ticksPerPeriod = 40;
 /** Unlike a periodic backup, a final one first stops the node, replays its log, and writes a local file. */
 const finalCostFactor = 2;
@@ -175,7 +188,11 @@ export function requestsMsMaxAt(state: StopState, context: StopContext): number 
   return Math.min(waitMsMax(unlimited, state.plan, context.wallMs), msUntilBackup(state, context));
 }
 
-/** The time until the final backup has to start. Infinity unless a kill is expected at a known time. */
+/**
+ * The time until the final backup has to start. Infinity unless a kill is expected at a known time. The instance
+ * reserves twice the duration of its slowest recent backup, but at least a quarter and at most half of the grace
+ * period. A voter's waits for a successor and for open requests also end when only the reserved time is left.
+ */
 function msUntilBackup({ plan: { graceMs }, period }: StopState, { nowMs, backupMs }: StopContext): number {
   if (graceMs === undefined || period === null) return Number.POSITIVE_INFINITY;
   const reservedMs = Math.min(Math.max(graceMs / 4, finalCostFactor * backupMs), graceMs / 2);

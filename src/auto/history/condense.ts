@@ -28,7 +28,10 @@ const supersededDefault = 1_000;
 const coveredChangesMax = 4_000;
 const hourMs = 3_600_000;
 
-/** A keep-alive file or a periodic backup. A later file of the same writer and period supersedes it. */
+/**
+ * A keep-alive file or a periodic backup. A later file of the same writer and period supersedes it. A period is an
+ * hour, or less if `everyMs` is short.
+ */
 interface Version {
   readonly name: string;
   readonly timeMs: number;

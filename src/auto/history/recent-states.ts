@@ -10,7 +10,8 @@ const hourMs = 60 * minuteMs;
 
 /**
  * For each span before the latest backup, the time between two checkpoints, and between two anchors. Each step divides
- * the next, and so does each `anchorMs`. An anchor is a checkpoint that a budget of 12 backups holds anyway.
+ * the next, and so does each `anchorMs`. An anchor is a checkpoint that a budget of 12 backups holds anyway. So the
+ * three anchors are up to 40 minutes old, 40 minutes to 2 hours old, and 2 to 10 hours old.
  */
 const tiers = [
   { spanMs: 10 * minuteMs, stepMs: minuteMs, anchorMs: 40 * minuteMs },
@@ -82,7 +83,8 @@ function wantedBackups(newestFirst: readonly NamedBackup[], nowMs: number): Name
 
 /**
  * One time for each tier, so that a small budget holds a state of each. A tier takes its next anchor only when the
- * previous tier gives that up. So the anchors differ in age, and each one's backup has been kept until then.
+ * previous tier gives that up. So the anchors differ in age, and each one's backup has been kept until then. The
+ * anchors' backups are thinned out last, starting with the oldest anchor.
  */
 function anchors(nowMs: number): number[] {
   let beforeMs = nowMs;
@@ -110,11 +112,13 @@ function trailingZeros(count: number): number {
 }
 
 /**
- * A listing has no sizes. So only the voter that has saved the latest backup applies the budget, and the others keep all.
+ * A listing has no sizes. So only the voter that has saved the latest backup applies the budget, and the others keep
+ * all.
  *
- * The estimate is the smallest backup of the last hour, so that a bad deploy which inflates the data does not push out the
- * states from before it. Such a deploy also restarts the voter, which then knows only the size of its own large backup.
- * So before the budget removes anything, the voter measures the other backups of that hour.
+ * The estimate is the smallest backup of the last hour, so that a bad deploy which inflates the data does not push out
+ * the states from before it. Such a deploy also restarts the voter, which then knows only the size of its own large
+ * backup. So before the budget removes anything, the voter measures the other backups of that hour. In a bucket or
+ * `store`, it downloads each, up to the smallest size so far.
  */
 function withinBudget(
   wanted: readonly NamedBackup[],

@@ -13,10 +13,15 @@ import type { LoopState, Step } from "./state.ts";
 export const eagerMs = 5_000;
 /** Exceeds the time between two reports of a peer that keeps polling. */
 export const restingAfterMs = 6_000;
+/** The time between the polls of a resting instance. Otherwise a ready member polls twice a second. */
 export const restingPollMs = 5_000;
 /** The node reports its changes, so this is only a precaution. */
 const restingObservationMs = 60_000;
 
+/**
+ * A ready member with a leader, no due backup and no recent change is quiet, and sends the header `Balsa-Quiet` with
+ * its polls.
+ */
 export function isQuiet(state: LoopState, nowMs: number): boolean {
   const { node, backups } = state;
   if (nowMs - state.atMs.changed < restingAfterMs || state.phase !== "running" || state.waitsFor !== null) return false;

@@ -3,6 +3,9 @@
  * The files in `auto/leases`, in which each client of an instance that runs alone lists the leases of its recipes. A
  * file is named `<scope>-<pid>-<random>`, and has one JSON object per line. A lost line or file only delays a release,
  * so nothing is synced, and failed writes are ignored.
+ *
+ * Plain clients, older releases and `leases.hold` list no leases. A process that ends because of a signal notes that in
+ * its file.
  */
 
 import { randomBytes } from "node:crypto";

@@ -13,7 +13,10 @@ export interface ProcessName {
 /** What the system reports for a pid. A `zombie` has ended, and only its exit status remains. */
 export type PidState = "absent" | "zombie" | "present";
 
-/** A reused pid counts as present, which only delays the release. */
+/**
+ * Only the kernel proves an end: the pid is absent, or a zombie without threads. A signalled, paused or exiting process
+ * counts as present. So does a reused pid, which only delays the release.
+ */
 export function hasEnded(other: ProcessName, ownScope: string, stateOf: (pid: number) => PidState): boolean {
   return other.scope === ownScope && stateOf(other.pid) !== "present";
 }

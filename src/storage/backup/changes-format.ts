@@ -38,6 +38,7 @@ export interface ChangesHeader extends BackupHeader, Pick<ChangesRequest, "after
 
 export type ChangedKey = BackupKey | { readonly key: Uint8Array; readonly value: null };
 
+/** Larger changes need a backup instead of a change file. A node in a small container has a lower limit. */
 export const changesBytesMax: number = 64 * 1024 * 1024;
 export const changesMagicPrefix = "balsa changes ";
 export const changesVersion = 1;
