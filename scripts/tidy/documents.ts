@@ -21,10 +21,10 @@ const unedited = /^scripts\//;
 /** `[words](target#anchor)`; either part of the target may be missing. */
 const link = /\]\((?<target>[^)#\s]*)(?:#(?<anchor>[^)\s]*))?\)/g;
 /**
- * A page under `docs`, or one in capitals like the README. An optional `, "Heading"` follows, which may wrap to the
- * next line.
+ * A page under `docs`, `src` or `test`, or one in capitals like the README. An optional `, "Heading"` follows, which
+ * may wrap to the next line.
  */
-const citation = /(?<![\w./-])(?<path>(?:docs\/[\w./-]+|[A-Z]{3,})\.md)(?:,[\s*/]+"(?<heading>[^"]+)")?/g;
+const citation = /(?<![\w./-])(?<path>(?:(?:docs|src|test)\/[\w./-]+|[A-Z]{3,})\.md)(?:,[\s*/]+"(?<heading>[^"]+)")?/g;
 
 /** Finds broken links, and prose that is hard to read. `file` is relative to the root. */
 export function flawsOfDocument(file: string, text: string, read: ReadFile): readonly Flaw[] {

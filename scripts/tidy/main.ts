@@ -14,7 +14,7 @@ import { layerViolations } from "./layers.ts";
 const functionLinesMax = 70;
 const folderFilesMax = 20;
 const folders = ["src", "workers", "scripts", "test"];
-const documents = ["README.md", "CHANGELOG.md", "scripts/deploy/README.md", "scripts/deploy/manual.md"];
+const documents = ["README.md", "CHANGELOG.md"];
 
 export interface Complaint {
   readonly file: string;
@@ -125,7 +125,7 @@ function tidy(root: string): number {
     complaints.push(...complaintsOf(file, text));
     for (const flaw of flawsOfCitations(file, text, read)) complaints.push({ file, ...flaw });
   }
-  for (const file of [...documents, ...filesIn(root, "docs", ".md")]) {
+  for (const file of [...documents, ...filesIn(root, "docs", ".md"), ...files.filter((path) => path.endsWith(".md"))]) {
     const text = read(file);
     if (text === undefined) complaints.push({ file, line: 1, why: "does not exist" });
     else for (const flaw of flawsOfDocument(file, text, read)) complaints.push({ file, ...flaw });

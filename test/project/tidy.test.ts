@@ -181,6 +181,8 @@ describe("the check of documents", () => {
     expect(cited('// README.md, docs/a.md, and docs/a.md, "A page"; NOTES.md lies beside this file')).to.deep.equal([]);
     expect(cited('/**\n * See docs/a.md, "balsa at\n * work!".\n */')).to.deep.equal([]);
     expect(cited("\n// docs/c.md")).to.deep.equal(["2: cites docs/c.md, which does not exist"]);
+    expect(cited('// test/kv/NOTES.md, "Notes"')).to.deep.equal([]);
+    expect(cited("// src/DESIGN.md")).to.deep.equal(["1: cites src/DESIGN.md, which does not exist"]);
     expect(cited('/**\n * (docs/a.md,\n * "No heading")')).to.deep.equal([
       '2: cites docs/a.md, "No heading", which does not exist',
     ]);

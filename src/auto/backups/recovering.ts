@@ -1,8 +1,8 @@
 /**
  * @module
  * The last step of `balsa recover --endpoints` before the conversion: with `restore`, it looks for a backup of the
- * cluster that is ahead of the instance's log, and downloads it (docs/architecture/backups.md). Change files are folded
- * into such a backup first.
+ * cluster that is ahead of the instance's log, and downloads it (src/auto/DESIGN.md, "Recovering"). Change files are
+ * folded into such a backup first.
  */
 
 import { type Chain, endOf } from "../changes/chain.ts";

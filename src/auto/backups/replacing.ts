@@ -1,7 +1,7 @@
 /**
  * @module
  * What the destination must show before instances replace a cluster without an operator, and how they claim that
- * replacement there (docs/architecture/backups.md).
+ * replacement there (src/auto/DESIGN.md, "Claiming a replacement").
  */
 
 import { describeFiles } from "../changes/fold-messages.ts";

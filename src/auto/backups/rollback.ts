@@ -1,7 +1,7 @@
 /**
  * @module
  * Finds the backups of a node's own cluster that the cluster lacks, because all its disks were replaced by older copies
- * (docs/architecture/backups.md). No marker shows that, and the cluster may use the same terms and indexes again.
+ * (src/auto/DESIGN.md, "Rollbacks"). No marker shows that, and the cluster may use the same terms and indexes again.
  */
 
 import { changesOf } from "../changes/chain.ts";

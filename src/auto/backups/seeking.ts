@@ -1,7 +1,7 @@
 /**
  * @module
  * An instance with `restore` and without a cluster: it watches the destination, fetches the backup to start from, and
- * checks a founding that it has proposed (docs/architecture/backups.md).
+ * checks a founding that it has proposed (src/auto/DESIGN.md, "Write, then list").
  */
 
 import { unrestoredError } from "../changes/fold-messages.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * The check before a node with `restore` starts (docs/architecture/backups.md): list, mark, and list again. A founding
- * elsewhere writes and then lists too, so at least one of the two sees the other.
+ * The check before a node with `restore` starts (src/auto/DESIGN.md, "Write, then list"): list, mark, and list again. A
+ * founding elsewhere writes and then lists too, so at least one of the two sees the other.
  */
 
 import { lateSuffix } from "../decide/backup-name.ts";

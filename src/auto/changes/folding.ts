@@ -1,7 +1,7 @@
 /**
  * @module
  * When an instance folds change files into a backup: before a founding, and as the leader of a cluster that lacks them
- * (docs/architecture/continuous-backup.md). A fold is an ordinary periodic backup, so the rules for those do the rest.
+ * (src/auto/DESIGN.md, "Folding"). A fold is an ordinary periodic backup, so the rules for those do the rest.
  */
 
 import { applyChange, assessmentOf, ensureListedAfter, ensureMarkers } from "../backups/files.ts";

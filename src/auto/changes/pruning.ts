@@ -1,6 +1,6 @@
 /**
  * @module
- * Which change files the leader may delete (docs/architecture/continuous-backup.md).
+ * Which change files the leader may delete (src/auto/DESIGN.md, "Pruning change files").
  */
 
 import type { BackupsStep } from "../backups/state.ts";

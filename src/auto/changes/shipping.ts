@@ -1,6 +1,6 @@
 /**
  * @module
- * When a voter uploads a change file (docs/architecture/continuous-backup.md). It keeps no position of its own: each file
+ * When a voter uploads a change file (src/auto/DESIGN.md, "Shipping"). It keeps no position of its own: each file
  * starts at the end of the chain in its picture of the destination.
  */
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * How an instance gives up its cluster, and becomes empty again (docs/architecture/auto.md).
+ * How an instance gives up its cluster, and becomes empty again (src/auto/DESIGN.md, "When no instance holds data").
  */
 
 import { processesOf } from "./survey.ts";

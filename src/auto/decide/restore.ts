@@ -1,6 +1,6 @@
 /**
  * @module
- * Which backup a founding starts from, and who loads it (docs/architecture/backups.md). Each instance shows what its
+ * Which backup a founding starts from, and who loads it (src/auto/DESIGN.md, "Restoring"). Each instance shows what its
  * destination holds, and all derive the same plan from that.
  */
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Whether an instance without a node starts one, as a voter or as a standby (docs/architecture/auto.md). The leader
+ * Whether an instance without a node starts one, as a voter or as a standby (src/auto/DESIGN.md, "Slots"). The leader
  * decides on admission. These rules only keep many instances from starting a node for one slot.
  */
 

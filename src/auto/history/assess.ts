@@ -1,7 +1,7 @@
 /**
  * @module
- * The one function that turns a listing into every decision about a destination: what a founding restores, why a founding
- * or an old disk has to wait, what to write and to prune, and what to report (docs/architecture/backups.md).
+ * The one function that turns a listing into every decision about a destination: what a founding restores, why a
+ * founding or an old disk has to wait, what to write and to prune, and what to report (src/auto/DESIGN.md, "Backups").
  */
 
 import { changesSuffix, foldNameOf } from "../changes/names.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Which backups a cluster includes, and which clusters contradict each other (docs/architecture/backups.md).
+ * Which backups a cluster includes, and which clusters contradict each other (src/auto/DESIGN.md, "Order and descent").
  */
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The extra backups that let an operator go back to a state of the last day (docs/architecture/backups.md).
+ * The extra backups that let an operator go back to a state of the last day (src/auto/DESIGN.md, "Recent states").
  */
 
 import type { NamedBackup } from "../decide/backup-name.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Which files a cluster may delete (docs/architecture/backups.md). `keep` counts intervals, not files, so neither
+ * Which files a cluster may delete (src/auto/DESIGN.md, "Pruning"). `keep` counts intervals, not files, so neither
  * restarts nor the backups of each minute push older backups out.
  */
 

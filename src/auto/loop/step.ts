@@ -1,7 +1,7 @@
 /**
  * @module
- * The loop of an instance, as a function from its state and an input to effects (docs/architecture/auto.md). `Instance`
- * and the simulation of deploys both run it.
+ * The loop of an instance, as a function from its state and an input to effects (src/auto/DESIGN.md, "The loop").
+ * `Instance` and the simulation of deploys both run it.
  */
 
 import { merged } from "../../client/support/merged.ts";

@@ -1,6 +1,7 @@
 /**
  * @module
- * When the leases of another process may be revoked, as pure functions. See docs/architecture/auto.md.
+ * When the leases of another process may be revoked, as pure functions. See src/auto/DESIGN.md, "Releasing an ended
+ * process".
  */
 
 /** Names a process. */

@@ -1,6 +1,6 @@
 /**
  * @module
- * The checks of continuous backup (docs/architecture/auto.md). A write is *owed* once a leader has had the time to ship
+ * The checks of continuous backup (test/model/auto/README.md). A write is *owed* once a leader has had the time to ship
  * it. No later cluster may lack an owed write, whatever the log says.
  */
 
