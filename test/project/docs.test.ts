@@ -15,12 +15,12 @@ import { knownVariables } from "../../src/cli/command/args/variables.ts";
 import { makeProgram } from "../../src/cli/command/program.ts";
 
 const root = new URL("../../../", import.meta.url);
-const pages = ["README.md", ...["docs/", "src/", "test/"].flatMap((folder) => pagesIn(folder))];
+const pages = ["README.md", ...["docs/", "src/", "test/", "scripts/prove/"].flatMap((folder) => pagesIn(folder))];
 const manifest = JSON.parse(read("package.json")) as { version: string; scripts: Record<string, string> };
 const scripts = Object.keys(manifest.scripts);
 /** These are about scripts, Node, test runners and other stores as well, which have flags of their own. */
 const aboutMore =
-  /^(?:docs\/architecture|src|test)\/|\/(?:CONTRIBUTING|guarantees|lineage|performance|raft-tour|testing)\.md$/;
+  /^(?:docs\/architecture|scripts|src|test)\/|\/(?:CONTRIBUTING|guarantees|performance|raft-tour|testing)\.md$/;
 /** Flags of curl, npm and other programs that the pages call. */
 const foreignFlags = [
   "--help",

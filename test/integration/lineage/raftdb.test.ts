@@ -1,6 +1,6 @@
 /**
  * @module
- * What users of raftdb do (docs/learn/lineage.md), as curl sends it.
+ * What users of raftdb do (test/integration/lineage/README.md), as curl sends it.
  */
 
 import { expect } from "chai";
