@@ -1,6 +1,6 @@
 /**
  * @module
- * When an instance rests, and how long it pauses (docs/architecture/auto.md).
+ * When an instance rests, and how long it pauses (src/auto/DESIGN.md, "The loop").
  *
  * A *quiet* instance has nothing that a peer must learn soon, and says so in its polls. Any other poll wakes the
  * instance that it reaches, and so does a change at its node. A quiet instance that nothing has woken lately is *resting*.
@@ -13,10 +13,15 @@ import type { LoopState, Step } from "./state.ts";
 export const eagerMs = 5_000;
 /** Exceeds the time between two reports of a peer that keeps polling. */
 export const restingAfterMs = 6_000;
+/** The time between the polls of a resting instance. Otherwise a ready member polls twice a second. */
 export const restingPollMs = 5_000;
 /** The node reports its changes, so this is only a precaution. */
 const restingObservationMs = 60_000;
 
+/**
+ * A ready member with a leader, no due backup and no recent change is quiet, and sends the header `Balsa-Quiet` with
+ * its polls.
+ */
 export function isQuiet(state: LoopState, nowMs: number): boolean {
   const { node, backups } = state;
   if (nowMs - state.atMs.changed < restingAfterMs || state.phase !== "running" || state.waitsFor !== null) return false;
