@@ -14,12 +14,16 @@ const initHelp = `
 Writes ca.crt, which every node and client needs, and ca.key, which signs. Whoever has ca.key can make certificates that
 your cluster trusts: keep it away from the nodes. A CA is never overwritten.
 
+A CA of your own works under these file names, as PEM with an RSA, P-256 or P-384 key.
+
 Example:
   balsa cert init`;
 
 const nodeHelp = `
 The certificate is for the node's port for clients and for its links to other nodes. It is always valid for localhost,
 127.0.0.1 and ::1 too. Without --host, a certificate that is replaced keeps its hosts.
+
+Writes files such as node-n1.crt and node-n1.key. The certificate never outlasts its CA.
 
 Examples:
   balsa cert node n1 --host n1.example --host 10.0.0.1
@@ -28,12 +32,16 @@ Examples:
 const clientHelp = `
 With it, a client identifies itself to nodes that ask for a certificate.
 
+Writes files such as client-ci.crt and client-ci.key. The certificate never outlasts its CA.
+
 Example:
   balsa cert client ci`;
 
 const showHelp = `
 Takes a file in PEM or DER, a directory, or the name of a node or a client in --dir. Without one, it lists all
 certificates in --dir. Exits 1 if a file holds no certificate; an expired one is shown like any other.
+
+The status is valid, expiring, expired or not-yet-valid, and does not change the exit code. No signature is verified.
 
 Examples:
   balsa cert show

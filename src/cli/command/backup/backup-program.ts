@@ -48,6 +48,17 @@ prints the commands to repeat and to undo the restore. It skips keys with a leas
 ticks under cron/, tokens or members. It is not atomic: a key that changes after the plan was made is left (exit 1), so stop
 the writers of a busy key. On a full disk, it deletes first, and then waits for space.
 
+The options of --replace in detail:
+  --yes            is required without a terminal, or with the backup on stdin. There, the command otherwise only prints
+                   the plan, and exits 1 if a key would change.
+  --dry-run        saves the present state to a temporary file.
+  --values         lists the changes first, with the present value after - and the backup's after +. With -o json, each
+                   change is a line with action, key, before and after, and the report is the last line.
+  --with-expiring  shortens a restored ttl by the backup's age. A key whose time has passed counts as missing from the
+                   backup.
+  -o json          prints file, time and plan at the end. Once writing has started, it also prints safetyBackup, repeat,
+                   undo, written, deleted and left. The text goes to stderr.
+
 The file - is stdin, and s3://bucket/prefix/FILE is a file in a bucket. A backup from there or from a pipe is first copied to
 the temporary directory (TMPDIR). If that or the working directory is not writable, the parent of BALSA_DATA is used.
 

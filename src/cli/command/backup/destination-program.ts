@@ -15,6 +15,9 @@ Prints each cluster that has used this name and destination, the current one fir
 how far its change files reach. Then it prints what a founding would restore, the backups that may hold writes which the
 current cluster lacks, and the conflicts between clusters. It changes nothing.
 
+The current cluster is the newest or last chosen one. The command reads only the names of files, so it does not notice a
+damaged file.
+
 Example:
   balsa backups list --name shop --backup-dir s3://acme-backups/shop`;
 
@@ -23,6 +26,13 @@ Reads the whole backup that a founding would restore, and folds its change files
 reads every backup and change file of this name. Fails (exit 1) if a file is damaged, missing or unreadable, or if there is
 no backup. It changes nothing.
 
+Each backup is printed as sound, damaged or unreadable. A change file that follows a gap is unreadable. Of the other
+change files that --all reads, it prints those that are not sound.
+
+A fold needs space in TMPDIR for the change files and for twice the backup. It prints one more row: the last file with
+the revision and keys of the result, or the file that has failed. With --json, a sound row has the number of files as
+changes.
+
 Example:
   balsa backups verify --all --name shop --backup-dir s3://acme-backups/shop`;
 
@@ -30,6 +40,9 @@ const restoreHelp = `
 Makes the keys of a running cluster equal to those of the latest backup from before --at, among the backups that the
 destination's current cluster includes. It works as balsa snapshot restore --replace does: it saves the present state in the
 working directory, prints what would change, and asks. With the URL of another cluster, it copies the data there.
+
+It prints the time of the backup. It ignores backups that may hold writes which the current cluster lacks, and all
+change files. balsa snapshot restore --help explains the options that both commands have.
 
 Examples:
   balsa backups restore --at 10m --into http://127.0.0.1:8091 --name shop --backup-dir s3://acme-backups/shop

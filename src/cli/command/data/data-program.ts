@@ -23,6 +23,8 @@ export interface CommandSpec {
   readonly usage: string;
   readonly description: string;
   readonly options?: readonly Option[];
+  /** Help text between the options and the example. */
+  readonly details?: string;
   readonly example: string;
 }
 
@@ -57,6 +59,9 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
       ifRevision.conflicts("ifPresent"),
       new Option("--require-json", "reject a value that is not valid JSON"),
     ],
+    details: `
+With --require-json, it stores nothing and exits 1 unless the value is valid JSON, in UTF-8 without a byte order mark.
+Without that flag, a value that begins with { or [ and is not JSON is stored with a notice on stderr.`,
     example:
       "balsa put config/port 8080\nbalsa put blob < file.bin\nbalsa put alive yes --ttl 30s --if-absent\nbalsa put flags/checkout --require-json < checkout.json",
   },
@@ -100,6 +105,12 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
       new Option("--count", "print only the number of keys").conflicts(["limit", "reverse", "values", "delimiter"]),
       ...readOptions,
     ],
+    details: `
+With --delimiter, keys and folders are sorted together. With -o json, a folder is {"key":"config/db/","folder":true}.
+With --values, an empty line takes the place of a folder's value.
+
+--contains looks for literal text. It reads every value of the range, and prints values only with --values. --limit
+then counts matches, and --count and --delimiter are rejected.`,
     example:
       "balsa keys config/\nbalsa keys --delimiter /\nbalsa keys users/ --count\nbalsa keys config/ --contains db.internal\nbalsa keys --start a --end n --values -o json   (one line per key)",
   },
@@ -171,9 +182,11 @@ export function addDataCommands(program: Command, exit: { code: number }): void 
   }
 }
 
-export function addCommand(parent: Command, { usage, description, options = [], example }: CommandSpec): Command {
+export function addCommand(parent: Command, spec: CommandSpec): Command {
+  const { usage, description, options = [], details, example } = spec;
   const command = parent.command(usage).description(description);
   for (const option of [...options, outputOption()]) command.addOption(option);
   const indented = example.replaceAll("\n", "\n  ");
+  if (details !== undefined) command.addHelpText("after", details);
   return addSettings(command, clientSettings).addHelpText("after", `\nExample:\n  ${indented}`);
 }

@@ -23,11 +23,21 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
         .argParser(limitOf)
         .default(100),
     ],
+    details: `
+Counts stop at 1000+, and long values are truncated. --json prints one line per row, with complete values, and its field
+capped names the counts that have stopped. Repeats are counted too, but -o simple omits a count of 0.
+
+If the option replace has given a running item a new value, that value is listed as waiting, with change=true.
+
+An item in a line has its orderingKey, and behind=true while it waits for earlier items of that line. An item that only
+advances in its line is printed once, so a script may remove items while it reads the output.`,
     example: "balsa queue ls\nbalsa queue ls mails --state dead\nbalsa queue ls mails --json   (one line per item)",
   },
   show: {
     usage: "show <queue> [id]",
     description: "print the exact counts of a queue, or an item with its value",
+    details: `
+An item in a line has its orderingKey. A queue's repeats are counted too, but -o simple omits a count of 0.`,
     example: "balsa queue show mails\nbalsa queue show mails welcome/ada --json",
   },
   add: {
@@ -42,6 +52,8 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
         "priority",
       ]),
     ],
+    details: `
+--ordering-key appends the item to the line of that key, and cannot be used with --delay or --priority.`,
     example: `balsa queue add mails ${shellWord('{"to":"ada@example.com"}')} --id welcome/ada\nbalsa queue add mails - < mail.json`,
   },
   retry: {
@@ -52,17 +64,29 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
       new Option("--all", "retry each dead item once"),
       new Option("--prefix <text>", "with --all: only the ids that start with this"),
     ],
+    details: `
+Exits 1 if it has skipped any of the ids.
+
+--all retries the dead items of each line in the order in which they died, or by id after an import. It stops at the
+first error, so repeating it keeps that order.
+
+With --now, waiting items keep their attempts, and their places in their lines. It skips an item that waits for its own
+delay, and cannot be used with --all.`,
     example:
       "balsa queue retry mails welcome/ada\nbalsa queue retry mails welcome/ada --now\nbalsa queue retry mails --all",
   },
   remove: {
     usage: "remove <queue> <id...>",
     description: "delete waiting, dead or done items, and print how many",
+    details: `
+Exits 1 if it has skipped any of the ids. Only balsa queue cancel deletes a running item.`,
     example: "balsa queue remove mails welcome/ada",
   },
   cancel: {
     usage: "cancel <queue> <id...>",
     description: "delete items in any state, end their running attempts, and print how many",
+    details: `
+Exits 1 if it has skipped any of the ids.`,
     example: "balsa queue cancel mails welcome/ada",
   },
   clear: {
@@ -78,11 +102,16 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
       new Option("--prefix <text>", "only the ids that start with this"),
       new Option("--limit <n>", "print at most this many repeats").argParser(limitOf).default(100),
     ],
+    details: `
+next is the first tick that no worker has handled, so it lies in the past while no worker runs. A value above 16 KiB is
+printed only with --json.`,
     example: "balsa queue repeats mails\nbalsa queue repeats mails --json   (one line per repeat)",
   },
   unrepeat: {
     usage: "unrepeat <queue> <id...>",
     description: "delete repeats, but not the items that they have added, and print how many",
+    details: `
+Exits 1 if any of the repeats did not exist. A program that calls repeat when it starts stores its repeat again.`,
     example: "balsa queue unrepeat mails digest",
   },
   pause: {
