@@ -48,23 +48,30 @@ const appWorkloadNames = appWorkloads.map(({ name }) => name);
 
 export const usage: string = `npm run bench                        Balsa beside etcd and Redis, through their Node.js clients
     --parts A,B              ${parts.join(", ")} (default all)
+                             listing reads pages of 500 keys
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
     --rounds N               slices of each store, for each workload (default 3); lines has 8 pairs in each,
                              and http-items, continuous and history 4
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
-                             lines: items of the blocked line, beside a hundredth as many lines
+                             lines: items of the blocked line, beside a hundredth as many lines of 3 items
                              history: keys that are searched; a history lies among ten times and a tenth as many writes
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone
     --pairs N                slices of each build, for each scenario (default 24)
-    --recipes                only plain queue items and locks, through the client of each build
+    --recipes                only plain queue items and locks, through the client of each build: add, work,
+                             work with job.done, free locks and one contended lock
     --value-bytes N          only puts of this size, through the client
-    --sustained              such puts (default 131072 bytes) while nodes take snapshots and drop history
+    --sustained              such puts (default 131072 bytes) while nodes take snapshots and drop history,
+                             as in the part sustained-128k
     --sustained-seconds X    as above
     --at-least X             exit 1 when the median of a ratio of rates is below X
+
+It prints Markdown tables. It needs etcd on the PATH, or it measures Balsa alone, and redis-server, or it skips those
+parts. CPU time, bytes written and memory need Linux. It exits 1 if an operation fails, a leader changes, a node takes
+no snapshot in the sustained part, or a call of aged exceeds its limit.
 `;
 
 const countMax = 1_000;

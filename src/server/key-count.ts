@@ -12,7 +12,10 @@ import { type Family, gauge } from "./status/family.ts";
 import { waitBriefly, waitMsMax } from "./status/scrape-wait.ts";
 
 const allKeys: KeyRange = { from: new Uint8Array(0), to: null };
-/** After a slow count, the next waits this many times as long. So slow counts run for under 5 % of the time. */
+/**
+ * After a count of over `waitMsMax`, scrapes get its result for this many times as long. So slow counts run for under
+ * 5 % of the time.
+ */
 const restFactor = 20;
 
 export class KeyCount {
