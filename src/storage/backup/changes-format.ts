@@ -6,18 +6,19 @@
  * | part | |
  * |---|---|
  * | first line | `balsa changes 1`; the number is the format version |
- * | second line | a JSON object, the fields of `ChangesHeader` |
- * | blocks | as in a backup (`format.ts`), in the order below |
+ * | second line | a JSON object, the fields of `ChangesHeader`: those of a backup, and four more |
+ * | blocks | as in a backup (`format.ts`), with a CRC-32 each, in the order below |
  * | last 32 bytes | sha-256 of all bytes before them |
  *
  * | kind of block | payload |
  * |---|---|
- * | `k` | keys as in a backup, ascending; a deleted key is `[key]` |
+ * | `k` | the current record of each changed key as in a backup, ascending; a deleted key is `[key]` |
  * | `l` | the leases of these keys, as in a backup |
- * | `s` | all cluster metadata that a periodic backup would hold |
+ * | `s` | all cache groups, and with `tokens` all tokens, whether or not they have changed |
  * | `e` | the end: an empty list |
  *
- * Every format version must keep the first line and the last 32 bytes. They tell a later version from a damaged file.
+ * Every format version must keep the first line and the last 32 bytes. They tell a later version from a damaged file:
+ * a file with an unknown format version counts as damaged only if its SHA-256 is wrong.
  */
 
 import { createHash } from "node:crypto";
@@ -32,7 +33,7 @@ export type { ChangesRequest, ChangesResult };
 
 export interface ChangesHeader extends BackupHeader, Pick<ChangesRequest, "afterIndex" | "afterRevision"> {
   readonly appliedTerm: number;
-  /** The hash of all keys at `revision`, including the unchanged ones. */
+  /** The hash of all keys at `revision`, including the unchanged ones. It covers no leases or metadata. */
   readonly stateHash: number;
 }
 

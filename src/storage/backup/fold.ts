@@ -2,6 +2,10 @@
  * @module
  * Folds a periodic backup and its chain of change files into a backup at the chain's end. The bytes depend only on the
  * inputs. Memory holds one block of each open file: a long chain is first merged in groups, through temporary files.
+ *
+ * - The result is an ordinary backup. The fold succeeds only if that has the last file's `stateHash`.
+ * - The header and the metadata are the last file's. The format version is 6 with `keepsTtls`, and otherwise 4.
+ * - Leases without keys are dropped. The others keep the remaining time of the last file that holds them.
  */
 
 import { mkdir, mkdtemp, rm, stat, writeFile } from "node:fs/promises";

@@ -103,7 +103,7 @@ describe("the package", function () {
       ...["index.html", "console.js", "console.css", "icon.svg"].map((name) => `dist/console/${name}`),
       ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "docs/*.mjs", "docs/*.png", "package.json"],
       ...["docs/*.cjs", "docs/*.js", "docs/*.json", "docs/*.ts", "src/*.ts", "test/*.ts", "scripts/build.mjs"],
-      ...["scripts/bench/README.md"],
+      ...["scripts/bench/README.md", "src/*.md"],
       ...readdirSync(posix.join(root, "scripts/deploy"), { recursive: true, withFileTypes: true })
         .filter((entry) => entry.isFile())
         .map(({ parentPath, name }) => posix.relative(root, posix.join(parentPath, name))),
