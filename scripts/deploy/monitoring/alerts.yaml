@@ -118,6 +118,7 @@ groups:
   # leader neither resolves an alert nor restarts its `for`.
   - name: balsa-jobs
     rules:
+      # Fires when a queue has had due items and no worker for 5 minutes. Start a process that calls `work`.
       - alert: BalsaQueueWithoutWorker
         expr: |
           max by (job, queue) (last_over_time(balsa_queue_oldest_wait_seconds[3m])) > 0
@@ -127,6 +128,8 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The queue {{ $labels.queue }} has due items and no worker. Start one."
+      # Fires when for 3 minutes, the oldest wait has been above 5 minutes and growing. Look for a hung job with
+      # `balsa queue ls NAME --state running`, or add workers.
       - alert: BalsaQueueWaitGrows
         expr: |
           max by (job, queue) (last_over_time(balsa_queue_oldest_wait_seconds[3m])) > 300
@@ -137,6 +140,8 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The wait in the queue {{ $labels.queue }} keeps growing. Look for a hung job, or add workers."
+      # Fires when a queue has had at least one blocked line for 15 minutes. `balsa queue ls NAME --state waiting` shows
+      # the failed items. Fix the cause, and run `balsa queue retry NAME ID --now` for each front.
       - alert: BalsaQueueLineBlocked
         expr: |
           max by (job, queue) (last_over_time(balsa_queue_blocked_lines[3m])) > 0
@@ -145,6 +150,8 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A line of the queue {{ $labels.queue }} is blocked. Fix the error of its front, and run `balsa queue retry --now`."
+      # Fires when a queue has more dead items than 10 to 15 minutes ago. `balsa queue ls NAME --state dead` lists them.
+      # Fix the cause, and run `balsa queue retry NAME --all`.
       # A queue that an earlier, complete response lacked had no dead items then.
       - alert: BalsaQueueNewDeadItems
         expr: |
@@ -156,18 +163,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The queue {{ $labels.queue }} has new dead items. Read their errors, and retry or remove them."
+      # Fires when a tick has been due for 6 minutes, and no process has started it. Start a process that calls
+      # `schedule`, or end the run that blocks it.
       - alert: BalsaScheduleOverdue
         expr: max by (job, schedule) (last_over_time(balsa_schedule_overdue_seconds[3m])) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The schedule {{ $labels.schedule }} has missed a tick. Start its process, or look for a hung run."
+      # Fires when a run has failed, and none has succeeded in the 5 minutes since. Read the error in the console, or in
+      # the key `balsa/schedule/NAME/error`. Deleting that key ends the alert before the next run.
       - alert: BalsaScheduleFailing
         expr: max by (job, schedule) (last_over_time(balsa_schedule_failing[3m])) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The last run of the schedule {{ $labels.schedule }} failed. Read its error in the console."
+      # Fires when a repeat has lacked the item of a tick for 6 minutes. Start a process that calls `work`, or cancel
+      # the blocking item, whose id starts with `repeat:`.
       - alert: BalsaQueueRepeatOverdue
         expr: |
           max by (job, queue) (last_over_time(balsa_queue_repeat_overdue_seconds[3m])) > 60
@@ -176,6 +189,8 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A repeat of the queue {{ $labels.queue }} has missed a tick. Start a worker, or end its last item."
+      # Fires when queues or schedules have been left out for 15 minutes. Give the token both `--read` prefixes, or
+      # remove unused queues and schedules. Drop the rule if you limit the token on purpose.
       - alert: BalsaRecipesOmitted
         expr: max by (job) (last_over_time(balsa_recipes_omitted[3m])) > 0
         for: 15m
