@@ -128,7 +128,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The queue {{ $labels.queue }} has due items and no worker. Start one."
-      # Fires when for 3 minutes, the oldest wait has been above 5 minutes and growing. Look for a hung job with
+      # Fires when the oldest wait has been above 5 minutes, and growing, for 3 minutes. Look for a hung job with
       # `balsa queue ls NAME --state running`, or add workers.
       - alert: BalsaQueueWaitGrows
         expr: |
