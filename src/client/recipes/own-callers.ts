@@ -39,6 +39,8 @@ export interface CallerLimits {
   readonly signal: AbortSignal;
   /** Whether `waitMs` or `timeoutMs` limits its wait. */
   readonly hasLimit: boolean;
+  /** Whether it may give up, after such a limit or by its own signal. */
+  readonly isImpatient: boolean;
 }
 
 /** A permission that is granted or denied once. */
@@ -215,7 +217,8 @@ export class OwnCallers {
 
 /**
  * Grants the permits at the front of a line, for at most `capacity` keys. A caller joins only after those ahead have their
- * leases, so the requests leave in order. Returns the first caller that has a lease, and may not join yet.
+ * leases, so the requests leave in order. An impatient one does not wait for that: the order must not cost it a free slot.
+ * Returns the first caller that has a lease, and may not join yet.
  */
 function admit(line: Iterable<OwnCaller>, capacity: number): OwnCaller | undefined {
   let position = 0;
@@ -226,8 +229,9 @@ function admit(line: Iterable<OwnCaller>, capacity: number): OwnCaller | undefin
     if (position >= width - 1 + earlyLeasesMax) break;
     caller.mayGetLease.grant();
     const hasLease = caller.leasedAtMs !== undefined;
-    isJoining &&= hasLease && position < Math.min(width, capacity);
-    if (isJoining) caller.mayJoin.grant();
+    const hasSlot = hasLease && position < Math.min(width, capacity);
+    isJoining &&= hasSlot;
+    if (isJoining || (hasSlot && caller.isImpatient)) caller.mayJoin.grant();
     else if (hasLease && !caller.mayJoin.isGranted) waiting ??= caller;
     position += 1;
   }

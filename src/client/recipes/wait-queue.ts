@@ -87,7 +87,8 @@ export async function waitInQueue(context: QueueContext, entry: Entry, options: 
   awaited.set(prefix, queue);
   const { callers } = queue;
   const hasLimit = Number.isFinite(deadlineMs) || callMs !== undefined;
-  const caller = callers.add({ holders, deadlineMs, requestMs, signal: call.signal, hasLimit });
+  const isImpatient = hasLimit || options.signal !== undefined;
+  const caller = callers.add({ holders, deadlineMs, requestMs, signal: call.signal, hasLimit, isImpatient });
   const onFailedRequest = (cause: unknown): never => {
     if (!call.signal.aborted) callers.onFailedRequest(caller, cause);
     throw cause;

@@ -219,6 +219,15 @@ describe("a burst of callers at one lock", () => {
     expect(order).to.deep.equal(["late"]);
   });
 
+  for (const limit of [{ waitMs: 500 }, { timeoutMs: 900 }, { signal: new AbortController().signal }])
+    it(`takes a free slot at once beside a silent /lease, with ${Object.keys(limit).join()}`, async () => {
+      silence("/lease");
+      const order: unknown[] = [];
+      run(order, upTo(8), { ...limit, holders: 10 });
+      await world.clock.advance(1);
+      expect(order).to.deep.equal(upTo(8).slice(1));
+    });
+
   it("passes several silent requests at once", async () => {
     silence("/lease", 5);
     const order: unknown[] = [];
