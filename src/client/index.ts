@@ -86,5 +86,5 @@ export type { ClearedState } from "./recipes/queue/removal.ts";
 export type { Repeat, RepeatOptions } from "./recipes/queue/repeats/repeats.ts";
 export type { ScheduledTurn, ScheduleOptions } from "./recipes/schedule/schedule.ts";
 export { type KeyLike, textOf } from "./support/bytes.ts";
-export type { AddedOptions, Widened } from "./support/widened.ts";
+export type { AddedOptions, Widened, WidenedParameter } from "./support/widened.ts";
 export type { Task, TaskOptions, Turn } from "./tasks/task.ts";

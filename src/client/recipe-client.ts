@@ -22,7 +22,7 @@ import { type ScheduledTurn, type ScheduleOptions, schedule } from "./recipes/sc
 import { singleton } from "./recipes/singleton.ts";
 import type { QueueContext } from "./recipes/wait-queue.ts";
 import { formatValue, runCall } from "./support/call-error.ts";
-import type { AddedOptions, Widened } from "./support/widened.ts";
+import type { AddedOptions, Widened, WidenedParameter } from "./support/widened.ts";
 import { TaskRuntime } from "./tasks/runtime.ts";
 import type { Task, TaskOptions, Turn } from "./tasks/task.ts";
 
@@ -50,11 +50,11 @@ export class RecipeClient extends KeyClient {
    */
   follow<T = unknown, Call = true>(
     prefix: string,
-    options?: Widened<Call, AddedOptions<FollowOptions<T>>>,
+    options?: WidenedParameter<Call, AddedOptions<FollowOptions<Widened<Call, T>>>>,
   ): Promise<Followed<T>>;
   follow<T = unknown, Call = true>(
     prefix: string,
-    options?: Widened<Call, AddedOptions<FollowOptions<T>>>,
+    options?: WidenedParameter<Call, AddedOptions<FollowOptions<Widened<Call, T>>>>,
   ): Promise<Followed<T>>;
   async follow<T = unknown>(prefix: string, options?: AddedOptions<FollowOptions<T>>): Promise<Followed<T>> {
     const hasOptions = isFollowOptions(options);

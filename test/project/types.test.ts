@@ -159,6 +159,11 @@ const queue = client.queue<string>("mails");
 export const listen = <V>(on: (listener: (key: string, value: V) => void) => void) => on(queue.retry);
 export const logged: typeof queue = { ...queue, retry: (...given) => queue.retry(...given) };
 export const traced = <T>(...given: Parameters<BalsaClient["follow"]>) => client.follow<T>(...given);
+const following = (...given: Parameters<BalsaClient["follow"]>) => client.follow(...given);
+await following("a/", { parse: (text) => text.length });
+await client.follow.call(client, "a/", { parse: (text) => text.length });
+// @ts-expect-error: the names of the options count through a wrapper too.
+await following("a/", { prase: String });
 export const length = (await client.follow("a/", { parse: (text) => text.length })).get("b")?.toFixed();
 export const retryAny = (either: typeof queue | ReturnType<typeof numbers>) => either.retry("a", { now: true });
 const numbers = () => client.queue<number>("numbers");

@@ -3,7 +3,7 @@
  * The work queue as its users see it. Each type extends the one before, so that implementations of that stay valid.
  */
 
-import type { AddedOptions, Widened } from "../../support/widened.ts";
+import type { AddedOptions, WidenedParameter } from "../../support/widened.ts";
 import type { Task } from "../../tasks/task.ts";
 import type { AddedItem } from "./adding/adder.ts";
 import type { Job } from "./attempt.ts";
@@ -196,8 +196,8 @@ export interface FullQueue<T> extends Queue<T> {
    * @example
    * await mails.retry("welcome/ada", { now: true });
    */
-  retry<Call = true>(id: string, options?: Widened<Call, AddedOptions<OptionsOfRetry>>): Promise<void>;
-  retry<Call = true>(id: string, options?: Widened<Call, AddedOptions<OptionsOfRetry>>): Promise<void>;
+  retry<Call = true>(id: string, options?: WidenedParameter<Call, AddedOptions<OptionsOfRetry>>): Promise<void>;
+  retry<Call = true>(id: string, options?: WidenedParameter<Call, AddedOptions<OptionsOfRetry>>): Promise<void>;
 
   /**
    * Lists the items in one state, a page at a time. It may miss or repeat an item that moves meanwhile. `waiting`
