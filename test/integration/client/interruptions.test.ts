@@ -17,6 +17,9 @@ import { testSeed } from "../../support/host/seed.ts";
 const program = fileURLToPath(new URL("../../support/client/interrupted-calls.js", import.meta.url));
 const seed = process.env["INTERRUPT_SEED"] ?? String(testSeed);
 const rounds = process.env["INTERRUPT_ROUNDS"] ?? "64";
+/** The program's proxies do hold streams back. Whether the client notices that before it is closed depends on timing. */
+const heldStreamWarnings =
+  /^\(node:\d+\) BalsaWarning: .*(?:may be buffering its stream|may hold all six connections).*\n(?:\(Use .*\n)?/gm;
 
 describe("an app whose calls are aborted, timed out, reset and closed at random points", function () {
   this.timeout(180_000);
@@ -37,7 +40,7 @@ describe("an app whose calls are aborted, timed out, reset and closed at random 
     it(`keeps running, and leaves nothing open, over ${transport} (seed ${seed})`, async () => {
       const args = [program, transport, new URL(node.httpUrl).port, seed, rounds];
       const { code, stdout, stderr } = await new Child(process.execPath, args, { timeoutMs: 170_000 }).exited;
-      expect(stderr, stderr).to.equal("");
+      expect(stderr.replace(heldStreamWarnings, ""), stderr).to.equal("");
       expect(code).to.equal(0);
       const { batches, results } = JSON.parse(stdout) as { batches: number; results: object };
       expect(results).to.include.keys("ok", "aborted", "CONNECTION_LOST");
