@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
+import { snapshotsIn } from "../../support/kv/state-damage.ts";
 import { failureOf, until } from "../../support/until.ts";
 import { cleansUp, cleanUp, temporaryDirectory } from "../../unit/storage/state/support.ts";
 
@@ -26,10 +27,6 @@ async function directoryOf(owner: string, hasSnapshot = false): Promise<string> 
   }
   await node.close();
   return data;
-}
-
-async function snapshotsIn(data: string): Promise<readonly string[]> {
-  return (await readdir(join(data, "snapshots"))).filter((name) => name.endsWith(".snap"));
 }
 
 async function replace(folder: string, from: string, to: string): Promise<void> {
