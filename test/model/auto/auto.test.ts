@@ -35,7 +35,8 @@ describe("simulated instances of auto", function () {
   });
 
   it("wait, and found no second cluster, if a disk is lost just as the leader removes another voter", () => {
-    for (const seed of [201_335_307, 201_335_580]) expect(simulate(seed).recoveryMs).to.equal(null);
+    // In the last seed, the leader is cut off from the node when its disk is lost.
+    for (const seed of [201_335_307, 201_335_580, 611_577_261]) expect(simulate(seed).recoveryMs).to.equal(null);
   });
 
   it("found a cluster of three within 0.7 s of simulated time after the list is stable", () => {

@@ -30,9 +30,11 @@ export interface SimNode {
 }
 
 export class Nodes {
-  /** For each node whose disk a fault has taken, the last tick in which its leader may still count it as live. */
+  /** The nodes whose disks a fault has taken. */
+  readonly #lost = new Set<string>();
+  /** For each link, named `leader>node`, the last tick in which the leader may count the node as live. */
   readonly #seemsLiveUntil = new Map<string, number>();
-  /** Sets of voters that a leader has chosen, although only such nodes gave them a majority. */
+  /** Sets of voters that a leader has chosen, although only lost nodes that seemed live gave them a majority. */
   readonly #doomedVoters = new Set<string>();
   #ticks = 0;
   readonly #cores = new CoreCluster([]);
@@ -95,7 +97,10 @@ export class Nodes {
     }
     this.#cores.tick(1);
     this.#ticks += 1;
-    for (const { core } of this.all) if (core.alive && core.state.role === "leader") this.#noteDoomedVoters(core);
+    for (const leader of this.all.filter(({ core }) => core.alive && core.state.role === "leader")) {
+      this.#noteContacts(leader);
+      this.#noteDoomedVoters(leader.core);
+    }
     // A write that takes longer than a tick has timed out, and its outcome is unknown.
     for (const { core, write } of this.#pending) {
       if (core.commands.includes(write)) this.#checker.acknowledge(core, write);
@@ -131,12 +136,9 @@ export class Nodes {
       .every(({ voters, learners }) => survives(voters) && survives([...voters, ...learners]));
   }
 
-  /** Call it just before a fault takes the node's disk. */
+  /** Call it when a fault takes the node's disk. */
   noteLoss(node: SimNode | null): void {
-    if (node === null || !this.all.some((other) => other.core.state.role === "leader" && this.#connects(node, other)))
-      return;
-    const { id } = node.core;
-    this.#seemsLiveUntil.set(id, this.#ticks + Math.ceil(optionsOf(id).electionTimeoutTicks / 2));
+    if (node !== null) this.#lost.add(node.core.id);
   }
 
   /**
@@ -147,8 +149,15 @@ export class Nodes {
     return this.all.some(({ core }) => this.#doomedVoters.has(core.disk.configuration.voters.join()));
   }
 
+  #noteContacts(leader: SimNode): void {
+    const until = this.#ticks + Math.ceil(optionsOf(leader.core.id).electionTimeoutTicks / 2);
+    for (const id of this.#reachedBy(leader)) this.#seemsLiveUntil.set(`${leader.core.id}>${id}`, until);
+  }
+
   #noteDoomedVoters(leader: CoreNode): void {
-    const unnoticed = [...this.#seemsLiveUntil].filter(([, until]) => until >= this.#ticks).map(([id]) => id);
+    const unnoticed = [...this.#lost].filter(
+      (id) => (this.#seemsLiveUntil.get(`${leader.id}>${id}`) ?? 0) >= this.#ticks,
+    );
     if (unnoticed.length === 0) return;
     for (const { voters } of configurationsOf(leader)) {
       const left = voters.filter((id) => this.#nodes.has(id)).length;
