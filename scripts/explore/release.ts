@@ -40,12 +40,12 @@ function secondsOf(steps: readonly TimedStep[]): number {
   return steps.reduce((sum, { seconds }) => sum + seconds, 0);
 }
 
-/** Together as long as the soak. The first two leave it a core during its first minutes, which are a heavy load. */
+/** Together no longer than the soak. The first two leave it a core during its first minutes, which are a heavy load. */
 function besideSoak({ seed, tools }: ReleaseSearch): readonly TimedStep[] {
   return [
     ...timed(180, tools),
     ...timed(574, script("install-check")),
-    ...timed(900, tests(seed, "--seeded")),
+    ...timed(300, tests(seed, "--seeded")),
     ...timed(190, ...simulations(seed, 3)),
     ...timed(100, ...autoSimulations(seed, "--minutes", 1.5)),
     ...timed(350, ...tortures(seed, 4)),
@@ -79,7 +79,7 @@ export async function searchForRelease(search: ReleaseSearch, runner: Runner<Tim
   const required = [
     ...timed(90, script("prove", "linearizable")),
     ...timed(211, script("prove", `upgrade:${lastRelease}`)),
-    ...timed(270, fuzz(seed, 4)),
+    ...timed(280, fuzz(seed, 4)),
   ];
   const waiting = new Set([...groups.slice(at), ...groups.slice(0, at)].flat());
   const rotationStart = (after?: TimedStep): number =>

@@ -19,16 +19,16 @@ function scope(name: string, seconds: number, ...folders: readonly string[]): Sc
 /** All experiments but `soak`, `linearizable` and `upgrade`, which every release runs. */
 export const scopes: readonly Scope[] = [
   scope("quickstart", 20, "src/cli", "src/cluster/launch"),
-  scope("failover", 45, "src/raft", "src/actors/raft", "src/actors/ingress"),
+  scope("failover", 100, "src/raft", "src/actors/raft", "src/actors/ingress"),
   scope("isolation", 50, "src/actors/runtime", "src/actors/ingress", "src/actors/transport", "workers"),
   scope("restart", 40, "src/storage", "src/actors/log", "src/actors/store"),
   scope("heal", 135, "src/cluster/heal", "src/storage", "src/raft/rollback"),
-  scope("membership", 40, "src/raft/members", "src/cluster/join", "src/storage/snapshot"),
+  scope("membership", 60, "src/raft/members", "src/cluster/join", "src/storage/snapshot"),
   scope("partitions", 150, "src/raft", "src/actors/raft", "src/actors/transport"),
-  scope("stalls", 100, "src/raft", "src/actors/raft", "src/actors/log", "src/actors/store"),
+  scope("stalls", 110, "src/raft", "src/actors/raft", "src/actors/log", "src/actors/store"),
   scope("overload", 110, "src/server/http", "src/server/listener", "src/server/parse", "src/actors/ingress"),
   scope("watch", 75, "src/server/service", "src/server/http", "src/actors/store"),
-  scope("watchers", 40, "src/server/service", "src/actors/store"),
+  scope("watchers", 60, "src/server/service", "src/actors/store"),
   scope("exactly-once", 75, "src/kv", "src/actors/ingress"),
   scope("network", 600, "src/actors/transport", "src/client/transport", "src/client/call", "src/base/dns"),
   scope("leases", 80, "src/kv", "src/actors/store"),
@@ -41,14 +41,14 @@ export const scopes: readonly Scope[] = [
   scope("auth", 50, "src/server/service/auth", "src/server/listener", "src/base/tls"),
   scope("auto", 1417, "src/auto", "src/cluster/join", "src/raft/members"),
   scope("catch-up", 340, "src/auto/hand-over", "src/storage/snapshot", "src/raft/replication"),
-  scope("kills", 330, "src/auto/changes", "src/auto/backups", "src/auto/s3"),
+  scope("kills", 550, "src/auto/changes", "src/auto/backups", "src/auto/s3"),
   scope("lines", 120, "src/client/recipes/queue", "src/kv/queue"),
   scope("large-backups", 700, "src/auto/backups", "src/auto/changes", "src/storage/backup"),
-  scope("apps", 300, "src/client", "src/kv/queue", "src/server/recipes"),
+  scope("apps", 330, "src/client", "src/kv/queue", "src/server/recipes"),
   scope("limits", 240, "src/client/recipes", "src/adapters", "src/storage/disk"),
   scope("deploy", 300, "scripts/deploy"),
   scope("small", 876, "src/cluster/host", "src/actors/runtime", "src/storage/state"),
-  scope("windows", 400, "src/storage/disk", "src/storage/directory", "src/auto/restart", "src/cli"),
+  scope("windows", 200, "src/storage/disk", "src/storage/directory", "src/auto/restart", "src/cli"),
 ];
 
 /** Sums the output of `git diff --numstat -z --no-renames` over the folders. A binary file counts as one line. */
