@@ -33,7 +33,14 @@ export class RecipeClient extends KeyClient {
 
   constructor(link: ClusterLink) {
     super(link);
-    this.#queues = { client: this, link, deletions: new Deletions(link), awaited: new Map() };
+    const crowd: QueueContext["crowd"] = { permitted: new Set(), joiningLocks: new Set() };
+    this.#queues = {
+      client: this,
+      link,
+      deletions: new Deletions(link),
+      awaited: new Map(),
+      crowd,
+    };
     this.#tasks = new TaskRuntime(link);
     this.#channels = { runtime: this.#tasks, publisher: new Publisher(this, link), feed: new RelayFeed(link) };
     setInternalsOf(this, { ...this.#channels, link });
@@ -50,7 +57,7 @@ export class RecipeClient extends KeyClient {
    */
   follow<T = unknown, Call = true>(
     prefix: string,
-    options?: WidenedParameter<Call, AddedOptions<FollowOptions<Widened<Call, T>>>>,
+    options?: WidenedParameter<Call, AddedOptions<FollowOptions<T>>>,
   ): Promise<Followed<T>>;
   follow<T = unknown, Call = true>(
     prefix: string,

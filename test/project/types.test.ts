@@ -165,6 +165,11 @@ await client.follow.call(client, "a/", { parse: (text) => text.length });
 // @ts-expect-error: the names of the options count through a wrapper too.
 await following("a/", { prase: String });
 export const length = (await client.follow("a/", { parse: (text) => text.length })).get("b")?.toFixed();
+const mixed = await client.follow("a/", { parse: (text) => (text === "" ? 0 : text) });
+export const numberOrText: number | string | undefined = mixed.get("b");
+type Flag = { kind: "on" } | { kind: "share"; percent: number };
+const flag = (await client.follow("a/", { parse: (text) => JSON.parse(text) as Flag })).get("b");
+export const percent: number = flag?.kind === "share" ? flag.percent : 100;
 export const retryAny = (either: typeof queue | ReturnType<typeof numbers>) => either.retry("a", { now: true });
 const numbers = () => client.queue<number>("numbers");
 // @ts-expect-error: the names of the options still count.

@@ -12,13 +12,16 @@ import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isTransient } from "../call/call.ts";
+import { callsMax } from "../call/caller.ts";
 import { holdersMax } from "../check/call-options.ts";
 import { withoutCall } from "../support/call-error.ts";
 
 /** The next callers get their leases in advance, so that each delays the others by one request only. */
 const earlyLeasesMax = 8;
-/** The most callers that create their keys at once. */
+/** The most callers of a client that create their keys at once, unless it awaits more locks than that. */
 const joiningMax = 64;
+/** A caller behind its lock's first `earlyLeasesMax` gets a lease only while the client has fewer permitted callers. */
+const permittedMax = joiningMax - 1 + earlyLeasesMax;
 /**
  * The first caller is passed once it has kept a passer with a lease waiting this long. The lease rules out an outage.
  * So calls that start during an outage keep their order.
@@ -75,6 +78,17 @@ export interface OwnCaller extends CallerLimits {
   timer?: ClockTimer;
 }
 
+/**
+ * What all locks of one client share. Each may always do what a lock with one holder does. Beyond that, all together may do
+ * what one wide lock does, so that they do not overflow the client's calls in flight.
+ */
+export interface ClientCrowd {
+  /** The callers that may get a lease, and have no key yet. */
+  readonly permitted: Set<OwnCaller>;
+  /** The locks with callers that have no key yet. They divide `joiningMax` among them. */
+  readonly joiningLocks: Set<OwnCallers>;
+}
+
 /** The caller that the passers wait for. */
 interface Front {
   readonly caller: OwnCaller;
@@ -86,6 +100,7 @@ interface Front {
 
 export class OwnCallers {
   readonly #clock: Clock;
+  readonly #crowd: ClientCrowd;
   /** In order of arrival. */
   readonly #all = new Set<OwnCaller>();
   /** The callers that have no key yet, in order of arrival. */
@@ -100,8 +115,9 @@ export class OwnCallers {
   /** The failed requests since a caller last created its key. */
   #failures = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, crowd: ClientCrowd) {
     this.#clock = clock;
+    this.#crowd = crowd;
   }
 
   get size(): number {
@@ -162,16 +178,19 @@ export class OwnCallers {
 
   #leaveLine(caller: OwnCaller): void {
     for (const callers of [this.#keyless, this.#passers, this.#passed]) callers.delete(caller);
+    this.#crowd.permitted.delete(caller);
     caller.timer?.cancel();
     this.#advance();
   }
 
   #advance(): void {
+    if (this.#keyless.size > 0) this.#crowd.joiningLocks.add(this);
+    else this.#crowd.joiningLocks.delete(this);
     const capacity = waitingKeysMax - (this.#all.size - this.#keyless.size);
     const isPassing = this.#passed.size > 0;
-    admit(this.#keyless, capacity);
+    admit(this.#keyless, capacity, this.#crowd);
     // Behind many other callers, a passer still needs its lease.
-    const passer = admit(this.#passers, isPassing ? capacity - this.#passed.size : 0);
+    const passer = admit(this.#passers, isPassing ? capacity - this.#passed.size : 0, this.#crowd);
     const [first] = capacity <= this.#passed.size ? [] : isPassing ? this.#passers : this.#keyless;
     if (first !== this.#front?.caller) {
       this.#front?.timer?.cancel();
@@ -194,7 +213,7 @@ export class OwnCallers {
       if (other === passer) break;
       this.#passed.add(other);
     }
-    for (const passed of this.#passed) if (this.#passers.delete(passed)) grant(passed);
+    for (const passed of this.#passed) if (this.#passers.delete(passed)) grant(passed, this.#crowd);
     this.#advance();
   }
 
@@ -211,23 +230,24 @@ export class OwnCallers {
       const why = "an earlier caller of this client is still ahead in the queue";
       return deny(caller, new BalsaError("TIMEOUT", why, "not-applied"));
     }
-    grant(caller);
+    grant(caller, this.#crowd);
   }
 }
 
 /**
  * Grants the permits at the front of a line, for at most `capacity` keys. A caller joins only after those ahead have their
  * leases, so the requests leave in order. An impatient one does not wait for that: the order must not cost it a free slot.
- * Returns the first caller that has a lease, and may not join yet.
+ * Returns the first caller that has a lease, and may not join yet, unless the client is overloaded.
  */
-function admit(line: Iterable<OwnCaller>, capacity: number): OwnCaller | undefined {
+function admit(line: Iterable<OwnCaller>, capacity: number, crowd: ClientCrowd): OwnCaller | undefined {
+  const share = Math.max(1, Math.floor(joiningMax / crowd.joiningLocks.size));
   let position = 0;
   let isJoining = true;
   let waiting: OwnCaller | undefined;
   for (const caller of line) {
-    const width = Math.min(caller.holders, joiningMax);
+    const width = Math.min(caller.holders, share);
     if (position >= width - 1 + earlyLeasesMax) break;
-    caller.mayGetLease.grant();
+    if (position < earlyLeasesMax || crowd.permitted.size < permittedMax) permitLease(caller, crowd);
     const hasLease = caller.leasedAtMs !== undefined;
     const hasSlot = hasLease && position < Math.min(width, capacity);
     isJoining &&= hasSlot;
@@ -235,11 +255,17 @@ function admit(line: Iterable<OwnCaller>, capacity: number): OwnCaller | undefin
     else if (hasLease && !caller.mayJoin.isGranted) waiting ??= caller;
     position += 1;
   }
-  return waiting;
+  // Beyond this, the first caller's request may still wait in the client, and passing it would lengthen that queue.
+  return crowd.permitted.size > callsMax ? undefined : waiting;
 }
 
-function grant(caller: OwnCaller): void {
+function permitLease(caller: OwnCaller, { permitted }: ClientCrowd): void {
+  permitted.add(caller);
   caller.mayGetLease.grant();
+}
+
+function grant(caller: OwnCaller, crowd: ClientCrowd): void {
+  permitLease(caller, crowd);
   caller.mayJoin.grant();
 }
 

@@ -24,7 +24,7 @@ import { OptionError } from "../support/call-error.ts";
 import { kindPrefixOf } from "../tasks/options.ts";
 import type { Target } from "../tasks/watch-stream.ts";
 import { HeldKey } from "./held-key.ts";
-import { OwnCallers } from "./own-callers.ts";
+import { type ClientCrowd, OwnCallers } from "./own-callers.ts";
 import { type Arrival, joinQueue, type QueueKey } from "./queue-key.ts";
 import { listQueue, missingKeyError, stillAheadError } from "./queue-listing.ts";
 import { QueueView, type ViewContext, type WaitLimits } from "./queue-view.ts";
@@ -33,6 +33,7 @@ import { QueueView, type ViewContext, type WaitLimits } from "./queue-view.ts";
 export interface QueueContext extends ViewContext {
   /** The queues that callers of this client await, by their prefixes. */
   readonly awaited: Map<string, AwaitedQueue>;
+  readonly crowd: ClientCrowd;
 }
 
 interface AwaitedQueue {
@@ -83,7 +84,7 @@ export async function waitInQueue(context: QueueContext, entry: Entry, options: 
     timeout.abort(new BalsaError("TIMEOUT", `still waiting after ${callMs} ms`, "not-applied"));
   const timer = callMs === undefined ? undefined : setResponseTimer(clock, callMs, onTimeout);
   const call = joinSignals([options.signal, timeout.signal]);
-  const queue = awaited.get(prefix) ?? { callers: new OwnCallers(clock) };
+  const queue = awaited.get(prefix) ?? { callers: new OwnCallers(clock, context.crowd) };
   awaited.set(prefix, queue);
   const { callers } = queue;
   const hasLimit = Number.isFinite(deadlineMs) || callMs !== undefined;

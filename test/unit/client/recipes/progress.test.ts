@@ -1,6 +1,7 @@
 /**
  * @module
- * Each recipe makes progress on a slow link, past a request without a response, and in an app that blocks its event loop.
+ * Each recipe makes progress on a slow link or disk, past a request without a response, and in an app that blocks its
+ * event loop. So do crowds of callers at many locks, which share the client's calls in flight.
  */
 
 import { expect } from "chai";
@@ -24,6 +25,8 @@ class App implements Transport {
   readonly clock: Clock;
   readonly client: BalsaClient;
   oneWayMs = 1;
+  /** How long the node takes for each write. */
+  writeMs = 0;
   /** The next request whose path matches gets no response. */
   silent: RegExp | undefined;
   readonly #world: SimulatedProcesses;
@@ -85,11 +88,12 @@ class App implements Transport {
       this.silent = undefined;
       return await new Promise((_, reject) => request.cancellation.onEnd(() => reject(new TransportError("", true))));
     }
-    const travel = () => new Promise<void>((resolve) => this.#world.clock.setTimer(this.oneWayMs, resolve));
+    const wait = (ms: number) => new Promise<void>((resolve) => this.#world.clock.setTimer(ms, resolve));
+    const isWrite = request.method !== "GET" && request.isStream !== true;
     await new Promise<void>((resolve) => this.#whenFree("requests", resolve));
-    await travel();
+    await wait(this.oneWayMs + (isWrite ? this.writeMs : 0));
     const response = await this.#network.request(request);
-    await travel();
+    await wait(this.oneWayMs);
     await new Promise<void>((resolve) => this.#whenFree("responses", resolve));
     return response;
   }
@@ -133,12 +137,14 @@ const recipes: Record<string, Recipe> = {
 
 interface Condition {
   readonly oneWayMs?: number;
+  readonly writeMs?: number;
   readonly silent?: RegExp;
   readonly stepMs?: number;
 }
 
 const conditions: Record<string, Condition> = {
   "with a round trip of 200 ms": { oneWayMs: 100 },
+  "with 1.5 s for each write": { writeMs: 1_500 },
   "if a request for a lease gets no response": { silent: /^\/lease$/ },
   "if the first request after that gets no response": { silent: /^\/(txn|lease\/)/ },
   "if a keep-alive gets no response": { silent: /keepalive$/ },
@@ -163,9 +169,9 @@ for (const [name, { slots, runs, roundTrips, silenceMs, start }] of Object.entri
       return world.close();
     });
 
-    for (const [title, { oneWayMs = 1, silent, stepMs }] of Object.entries(conditions)) {
+    for (const [title, { oneWayMs = 1, writeMs = 0, silent, stepMs }] of Object.entries(conditions)) {
       it(title, async () => {
-        Object.assign(app, { oneWayMs, silent });
+        Object.assign(app, { oneWayMs, writeMs, silent });
         const signals: AbortSignal[] = [];
         let finish = ignore;
         const finished = new Promise<void>((resolve) => (finish = resolve));
@@ -173,7 +179,7 @@ for (const [name, { slots, runs, roundTrips, silenceMs, start }] of Object.entri
           signals.push(lost);
           return finished;
         });
-        await world.clock.advance(silent === undefined ? roundTrips * 2 * oneWayMs : silenceMs);
+        await world.clock.advance(silent === undefined ? roundTrips * (2 * oneWayMs + writeMs) : silenceMs);
         expect(signals).to.have.length(slots);
 
         if (stepMs === undefined) await world.clock.advance(30_000);
@@ -182,8 +188,51 @@ for (const [name, { slots, runs, roundTrips, silenceMs, start }] of Object.entri
         expect(app.silent).to.equal(undefined);
 
         finish();
-        await world.clock.advance(5_000);
+        await world.clock.advance(5_000 + 10 * writeMs);
         expect(signals.length).to.be.at.least(runs);
+      });
+    }
+  });
+}
+
+const crowds = [1, 40].flatMap((locks) => [1, 20].map((holders) => ({ locks, holders })));
+
+for (const { locks, holders } of crowds) {
+  const size = locks > 1 ? " @slow" : "";
+
+  describe(`30 callers at each of ${locks} locks with ${holders} holders are admitted, and a get succeeds meanwhile${size}`, () => {
+    for (const [title, { oneWayMs = 1, writeMs = 0, silent, stepMs }] of Object.entries(conditions)) {
+      it(title, async function () {
+        this.timeout(120_000);
+        const world = await SimulatedProcesses.start(Date.UTC(2030, 0));
+        const app = new App(world);
+        const { client } = app;
+        await world.add().client.put("plain", "value");
+        Object.assign(app, { oneWayMs, writeMs, silent });
+        const failures: string[] = [];
+        let [open, reads] = [0, 0];
+        const track = (call: Promise<unknown>): void => {
+          open += 1;
+          void call.catch((cause: unknown) => failures.push(String(cause))).finally(() => (open -= 1));
+        };
+        const work = () => new Promise<void>((resolve) => app.clock.setTimer(50, resolve));
+        try {
+          for (let at = 0; at < 30 * locks; at++) track(client.lock(`tenant/${at % locks}`, { holders }, work));
+          for (let seconds = 0; seconds < 3_000; seconds++) {
+            track(client.getText("plain").then((text) => (reads += Number(text === "value"))));
+            if (stepMs !== undefined && seconds === 1) await app.step(stepMs);
+            await world.clock.advance(1_000);
+            if (open === 0) break;
+          }
+          // The silent request may fail its own caller.
+          expect(failures.length, failures[0]).to.be.at.most(silent === undefined ? 0 : 1);
+          expect(failures.filter((failure) => !failure.includes("lock"))).to.deep.equal([]);
+          expect(open).to.equal(0);
+          expect(reads).to.be.above(0);
+        } finally {
+          client.close();
+          await world.close();
+        }
       });
     }
   });
