@@ -4,6 +4,8 @@
  */
 
 import { crc32 } from "node:zlib";
+import { hasFreeDescriptors } from "../../base/async/lazy-import.ts";
+import { sleep } from "../../base/async/timer.ts";
 import { DamageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { seeSymptom } from "../../base/errors/symptoms.ts";
@@ -68,6 +70,7 @@ const shortBytesMin = 1024 * 1024;
 const tightChangedShare = 1;
 /** The share of changed bytes that starts a compaction while space is short. The reserve counts them four times. */
 const shortChangedShare = 1 / 16;
+const descriptorsPollMs = 250;
 
 /** An open generation, with its row cache, redo file and collector. */
 interface Live extends OpenedGeneration {
@@ -95,6 +98,7 @@ export class StoreDisk {
   #reclaim: Reclaim;
   #isStopped = false;
   #isSnapshotAbandoned = false;
+  #wasShortOfDescriptors = false;
   /** While space is short, dropped rows are compacted sooner. */
   readonly #spaceBounds: ReclaimLimits;
 
@@ -202,7 +206,7 @@ export class StoreDisk {
         await this.#keepSnapshot(task.snapshot);
         return null;
       case "removeSnapshots":
-        await this.#whileReading(this.#dependencies.snapshots.removeBelow(task.belowIndex));
+        await this.#whileReading(this.#removeSnapshots(task.belowIndex));
         return null;
       case "retire":
         this.#retiring = this.#retire();
@@ -244,6 +248,7 @@ export class StoreDisk {
   }
 
   async #makeSnapshot(omitsCompacted: boolean): Promise<StoreInput> {
+    if (this.#lacksDescriptors()) return noSnapshot;
     const { generations, snapshots, jobs, writeSessionBytes } = this.#dependencies;
     const opened = this.#opened;
     const { storage } = opened;
@@ -294,6 +299,24 @@ export class StoreDisk {
     } finally {
       await Promise.all([rows.close(), measuredRows.close()]);
     }
+  }
+
+  /** Waits while no descriptor is free, since raft requests each removal only once. */
+  async #removeSnapshots(belowIndex: number): Promise<void> {
+    while (this.#lacksDescriptors()) {
+      await sleep(descriptorsPollMs);
+      if (this.#isStopped) return;
+    }
+    await this.#dependencies.snapshots.removeBelow(belowIndex);
+  }
+
+  /** Warns once per shortage. */
+  #lacksDescriptors(): boolean {
+    const isShort = !hasFreeDescriptors();
+    if (isShort && !this.#wasShortOfDescriptors)
+      this.#dependencies.log("warn", "this process has no free file descriptors, so work on snapshots waits");
+    this.#wasShortOfDescriptors = isShort;
+    return isShort;
   }
 
   async #readChunk(message: ReadSnapshotChunk): Promise<StoreInput> {

@@ -4,7 +4,8 @@
  * to other work.
  */
 
-import type { SpaceReclaimer } from "../../storage/state/space-reclaimer.ts";
+import { hasFreeDescriptors, lacksDescriptors } from "../../base/async/lazy-import.ts";
+import type { ReclaimResult, SpaceReclaimer } from "../../storage/state/space-reclaimer.ts";
 import { monotonicMs } from "../runtime/clock.ts";
 
 /** The delay from a drop to the first check, and between checks while reclaiming is not yet worthwhile. */
@@ -91,12 +92,22 @@ export class Reclaim {
     this.#isChecking = true;
     this.#isStale = false;
     const startedAtMs = monotonicMs();
-    const step = await this.#space.step();
+    const step = await this.#step();
     this.#isChecking = false;
     if (step === "more") this.#schedule(pauseFactor * (monotonicMs() - startedAtMs));
     else if (step === "later") this.#schedule(this.#waitMs);
     else if (this.#isStale) this.#schedule(this.#checkMs);
     this.#waitMs = step === "later" ? Math.min(this.#waitMs * 2, checkMsMax) : this.#checkMs;
     if (this.#isStale && this.#isUrgent()) this.hurry();
+  }
+
+  /** A merge that finds no free descriptor would make LevelDB reject all later writes. */
+  async #step(): Promise<ReclaimResult> {
+    try {
+      return hasFreeDescriptors() ? await this.#space.step() : "later";
+    } catch (cause) {
+      if (lacksDescriptors(cause)) return "later";
+      throw cause;
+    }
   }
 }

@@ -3,6 +3,7 @@
  * Monitors the free space on the data directory's disks: once a second, and after every few megabytes written.
  */
 
+import { lacksDescriptors } from "../../base/async/lazy-import.ts";
 import type { FreeSpace } from "../../raft/types.ts";
 import {
   classifyFreeSpace,
@@ -104,11 +105,11 @@ export class SpaceWatch {
     void this.check();
   }
 
-  /** Checks the disks; never rejects. Concurrent calls share one check. */
+  /** Checks the disks; never rejects. Concurrent calls share one check. Without a free descriptor, it is skipped. */
   check(): Promise<void> {
     this.#checking ??= this.#check()
       .catch((cause: unknown) => {
-        if (this.#handlers !== null) this.#context.fail(cause);
+        if (this.#handlers !== null && !lacksDescriptors(cause)) this.#context.fail(cause);
       })
       .finally(() => {
         this.#checking = null;

@@ -34,6 +34,18 @@ export function requireDescriptors(): void {
   }
 }
 
-export function lacksDescriptors(cause: unknown): boolean {
-  return isError(cause) && "code" in cause && (cause.code === "EMFILE" || cause.code === "ENFILE");
+/** For work that can wait, and that a lack of descriptors in its middle could not survive. */
+export function hasFreeDescriptors(): boolean {
+  try {
+    requireDescriptors();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Whether this error, or its cause, is `EMFILE` or `ENFILE`. */
+export function lacksDescriptors(error: unknown): boolean {
+  if (!isError(error)) return false;
+  return ("code" in error && (error.code === "EMFILE" || error.code === "ENFILE")) || lacksDescriptors(error.cause);
 }

@@ -4,6 +4,7 @@
  * bytes remain among live values, the emptiest files are evacuated.
  */
 
+import { hasFreeDescriptors } from "../../../base/async/lazy-import.ts";
 import { diskSpaceOf, isDiskFull } from "../../disk/disk-space.ts";
 import type { ReclaimResult } from "../space-reclaimer.ts";
 import type { ValueFile } from "./value-files.ts";
@@ -116,7 +117,8 @@ export class ValueCollector {
   async #run(): Promise<void> {
     this.#isWoken = false;
     try {
-      const result = await this.round();
+      // A round opens files to sync them, and a failed sync stops the node.
+      const result = await (hasFreeDescriptors() ? this.round() : Promise.resolve("later"));
       this.#running = null;
       if (result === "more") this.#schedule(0);
       else if (result === "later" || this.#isWoken) this.wake();

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { Reclaim } from "../../../../src/actors/store/reclaim.ts";
 import { type ReclaimableRows, SpaceReclaimer } from "../../../../src/storage/state/space-reclaimer.ts";
+import { noDescriptorError, withoutDescriptors } from "../../../support/host/descriptors.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { applyMessage, command, put, SteppedStore } from "./support.ts";
 
@@ -87,6 +88,21 @@ describe("the disk space of dropped rows", () => {
       reclaim.onDropped(2, 0);
     };
     await untilTrue("the next look", () => files.pieces === 1 && files.filed === 0);
+  });
+
+  it("is not merged while no descriptor is free, and a listing that finds none is repeated", async () => {
+    const files = new FilesDouble();
+    files.filed = 50;
+    await withoutDescriptors(async (probes) => {
+      reclaimOf(files);
+      await untilTrue("two checks", () => probes() >= 2);
+      expect(files.pieces).to.equal(0);
+      files.failure = new Error("cannot list", { cause: noDescriptorError() });
+    });
+    await untilTrue("two failed steps", () => files.pieces >= 2);
+    files.failure = null;
+    await untilTrue("the space is reclaimed", () => files.filed === 0);
+    expect(failures).to.deep.equal([]);
   });
 
   it("fails the store on a disk error, and is left alone after close", async () => {

@@ -17,6 +17,7 @@ import type { LogExtent } from "../../../../src/raft/log/log-extent.ts";
 import type { SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
+import { withoutDescriptors } from "../../../support/host/descriptors.ts";
 import { skip } from "../../../support/host/platform.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { cleansUp, cleanUp, TestLevelHandles, temporaryDirectory } from "../../storage/state/support.ts";
@@ -314,6 +315,25 @@ describe("the store on its thread", () => {
     leader.raft.edge.send([{ kind: "removeSnapshots", belowIndex: 600 }]);
     await untilTrue("the older one is removed", () => !existsSync(file));
     expect(await readdir(join(file, ".."))).to.deep.equal(["601-1.snap"]);
+    expect(leader.failures).to.deep.equal([]);
+  });
+
+  it("declines a snapshot while no descriptor is free, and removes old ones afterwards", async () => {
+    const { leader, file } = await startWithSnapshot();
+    leader.raft.edge.send([puts(600, 602)]);
+    await leader.raft.next("applied", ({ index }) => index === 601);
+    await withoutDescriptors(async () => {
+      leader.raft.edge.send([{ kind: "takeSnapshot" }]);
+      expect((await leader.raft.next("snapshotTaken")).snapshot).to.equal(null);
+    });
+    leader.raft.edge.send([{ kind: "takeSnapshot" }]);
+    expect((await leader.raft.next("snapshotTaken")).snapshot?.lastIncludedIndex).to.equal(601);
+    await withoutDescriptors(async (probes) => {
+      leader.raft.edge.send([{ kind: "removeSnapshots", belowIndex: 600 }]);
+      await untilTrue("it tries again", () => probes() >= 2);
+      expect(existsSync(file)).to.equal(true);
+    });
+    await untilTrue("the older one is removed", () => !existsSync(file));
     expect(leader.failures).to.deep.equal([]);
   });
 

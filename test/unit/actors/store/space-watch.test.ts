@@ -3,6 +3,7 @@ import { afterEach, describe, it } from "mocha";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { SpaceWatch } from "../../../../src/actors/store/space-watch.ts";
 import type { FreeSpace } from "../../../../src/raft/types.ts";
+import { noDescriptorError } from "../../../support/host/descriptors.ts";
 
 const mebibyte = 1024 * 1024;
 const totalBytes = 1000 * mebibyte;
@@ -15,6 +16,7 @@ describe("the disk space monitor", () => {
   const spares: number[] = [];
   let stateBytes = 0;
   let largestSnapshotBytes = 0;
+  let failure: Error | undefined;
   let watch: SpaceWatch | undefined;
 
   async function start(): Promise<SpaceWatch> {
@@ -31,7 +33,10 @@ describe("the disk space monitor", () => {
     });
     watch = made;
     made.start({
-      sizeOf: async () => ({ stateBytes, snapshotBytes: 0, largestSnapshotBytes }),
+      sizeOf: async () => {
+        if (failure !== undefined) throw failure;
+        return { stateBytes, snapshotBytes: 0, largestSnapshotBytes };
+      },
       onFreeSpace: (capacity) => rooms.push(capacity),
       onSpare: (bytes) => spares.push(bytes / mebibyte),
     });
@@ -43,6 +48,7 @@ describe("the disk space monitor", () => {
     await watch?.close();
     for (const list of [rooms, lines, spares]) list.length = 0;
     free.clear();
+    failure = undefined;
     stateBytes = 0;
     largestSnapshotBytes = 0;
     counters.set("historyBytes", 0);
@@ -60,6 +66,18 @@ describe("the disk space monitor", () => {
     stateBytes = 0;
     await made.check();
     expect(counters.get("snapshotCost")).to.equal(16 * mebibyte);
+  });
+
+  it("skips a check that finds no free descriptor, and fails for other errors", async () => {
+    free.set("state", 900 * mebibyte);
+    failure = new Error("cannot list", { cause: noDescriptorError() });
+    const made = await start();
+    [failure, largestSnapshotBytes] = [undefined, 7];
+    await made.check();
+    expect(counters.get("largestSnapshotBytes")).to.equal(7);
+    failure = new Error("the disk is broken");
+    made.onSnapshotMade();
+    expect(await made.check().catch((cause: unknown) => cause)).to.equal(failure);
   });
 
   it("uses the fullest disk, and reports each change once", async () => {

@@ -27,6 +27,7 @@ import { collectionLimits, ValueCollector } from "../../../../../src/storage/sta
 import { ownerRange } from "../../../../../src/storage/state/values/stub.ts";
 import { valueFilePath } from "../../../../../src/storage/state/values/value-files.ts";
 import { StateGenerations } from "../../../../../src/storage/state-generations.ts";
+import { withoutDescriptors } from "../../../../support/host/descriptors.ts";
 import { untilTrue } from "../../../../support/until.ts";
 import { command } from "../../../kv/support.ts";
 import { CountingRowView } from "../read-views.ts";
@@ -334,7 +335,7 @@ describe("the collection of value files", () => {
     expect(await collector.round()).to.equal("more");
   });
 
-  it("frees what an earlier process left, without a write", async () => {
+  it("frees what an earlier process left, without a write, once a descriptor is free", async () => {
     const state = await halfDead();
     await state.reopen();
     const failures: unknown[] = [];
@@ -344,7 +345,11 @@ describe("the collection of value files", () => {
       fail: (cause) => failures.push(cause),
     });
     cleanUp(() => collector.close());
-    collector.start();
+    await withoutDescriptors(async (probes) => {
+      collector.start();
+      await untilTrue("two rounds are put off", () => probes() >= 2);
+      expect(state.fileNames()).to.include("1.values");
+    });
     await untilTrue("the file is gone", () => state.fileNames().join() === "2.values");
     await state.apply(del("a"));
     await state.dropHistory();
