@@ -15,7 +15,7 @@ import { decodeMeta, type StateMeta } from "../kv/rows/meta.ts";
 import { RecordFormatError } from "../kv/rows/record.ts";
 import type { RowChange, RowReader } from "../kv/rows/row.ts";
 import { findMismatch, type LogExtent } from "../raft/log/log-extent.ts";
-import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../raft/types.ts";
+import { type Configuration, type EntryId, emptyConfiguration, type SnapshotMetadata } from "../raft/types.ts";
 import type { NodeIdentity } from "./directory/data-directory.ts";
 import { isDiskFull } from "./disk/disk-space.ts";
 import { makeDirectoryDurably, removeDurably, renameDurably } from "./disk/files.ts";
@@ -37,7 +37,7 @@ import { isSameSnapshot, listsOwner, readClusterId, writeClusterId } from "./sta
 import { RedoFile } from "./state/redo-file.ts";
 import { localValueCells, type ValueCells } from "./state/values/pins.ts";
 import { ValueStorage } from "./state/values/value-storage.ts";
-import { inspectRecords, RecordSum } from "./state/verify/record-sum.ts";
+import { inspectRecords, RecordSum, salvageAdvice } from "./state/verify/record-sum.ts";
 import { type InspectedTables, inspectTables } from "./state/verify/tables.ts";
 import { verifyAndRedo, verifyState } from "./state/verify/verify.ts";
 
@@ -69,14 +69,15 @@ export interface OpenedState extends OpenedGeneration {
   readonly warnings: readonly string[];
   /** The last entry that a damaged state of this cluster had applied, if that was still readable. */
   readonly damagedAt?: EntryId | undefined;
+  /** Whether the damaged state was a sole voter's, and only its records failed their check. */
+  readonly isSalvageable?: boolean | undefined;
 }
 
 /** Resolves once the log is verified; with null if there is no log to rely on. */
 export type ReadLog = () => Promise<LogExtent | null>;
 
-interface Invalid {
+interface Invalid extends Pick<OpenedState, "damagedAt" | "isSalvageable"> {
   readonly reason: string;
-  readonly damagedAt?: EntryId | undefined;
 }
 
 export class StateGenerations {
@@ -111,7 +112,8 @@ export class StateGenerations {
    * the generation may have to be replaced.
    *
    * Throws a StartError if the state names another cluster, and a LostDataError if snapshot and log cannot replace it.
-   * No state is removed then.
+   * No state is removed then. A salvageable state causes a StartError instead, so that no loss is recorded: no member
+   * could resync it, and releases before 0.12 still open it.
    */
   async open(readLog: ReadLog = async () => null): Promise<OpenedState> {
     await makeDirectoryDurably(this.#directory);
@@ -124,12 +126,17 @@ export class StateGenerations {
       return await this.#rebuild(snapshotIndex === 0 ? null : await readLog());
     }
     if ("reason" in found) {
-      const { reason, damagedAt } = found;
+      const { reason, damagedAt, isSalvageable = false } = found;
       const log = await readLog();
       if (log !== null && damagedAt !== undefined) requireAppliedFrom(log, damagedAt);
-      const rebuilt = await this.#rebuild(log, found.path);
+      const rebuilt = await this.#rebuild(log, found.path).catch((cause: unknown) => {
+        if (!(cause instanceof LostDataError)) throw cause;
+        const damage = `the state in ${found.path} is damaged: ${reason}`;
+        if (isSalvageable) throw new StartError(`${damage}. ${salvageAdvice}`);
+        throw new LostDataError(`${damage}, and ${cause.message}`);
+      });
       const warning = `the state in ${found.path} is rebuilt from snapshot and log: ${reason}`;
-      return { ...rebuilt, warnings: [warning, ...rebuilt.warnings], damagedAt };
+      return { ...rebuilt, warnings: [warning, ...rebuilt.warnings], damagedAt, isSalvageable };
     }
     const log = found.meta.appliedIndex < snapshotIndex ? await readLog() : null;
     if (log === null || found.meta.appliedIndex >= log.logStart.index) return { ...found, warnings: [] };
@@ -270,6 +277,7 @@ export class StateGenerations {
     let storage: ValueStorage | null = null;
     let reason: string;
     let damagedAt: EntryId | undefined;
+    let isSalvageable = false;
     try {
       await this.#handles.acquire(path);
       level = await LevelStateStorage.open(path);
@@ -285,6 +293,7 @@ export class StateGenerations {
         const damage = this.#trustsRecords ? null : await inspectRecords(storage, verification.meta);
         if (damage === null) return { storage, meta: verification.meta };
         reason = damage;
+        isSalvageable = isSoleVoter(configurationIn(storage) ?? emptyConfiguration, this.#owner);
         damagedAt ??= lastAppliedIn(level);
       }
     } catch (error) {
@@ -295,7 +304,7 @@ export class StateGenerations {
       reason = messageOf(error);
     }
     await this.#closeHandles(path, storage ?? level);
-    return { reason, damagedAt };
+    return { reason, damagedAt, isSalvageable };
   }
 
   /** Writes the cluster id into a generation that lacks it. False, and nothing is written, if it does not list this directory. */
@@ -314,6 +323,10 @@ export class StateGenerations {
 function requireAppliedFrom(log: LogExtent, applied: EntryId): void {
   const mismatch = findMismatch(log, applied);
   if (mismatch !== null) throw new LostDataError(mismatch);
+}
+
+function isSoleVoter({ voters, votersOutgoing }: Configuration, { nodeId }: NodeIdentity): boolean {
+  return [...voters, ...votersOutgoing].every((id) => id === nodeId);
 }
 
 function idOf({ lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): EntryId {

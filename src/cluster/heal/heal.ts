@@ -56,7 +56,7 @@ export async function heal(directory: DataDirectory, loss: string, dependencies:
   if (endpoints.length === 0) {
     throw new StartError(
       `${loss}. No other member is known that could resync it: name one with --peer URL, or restore a backup ` +
-        "(balsa snapshot restore)",
+        "(balsa snapshot restore). balsa snapshot save FILE --data DIR saves what this directory still has",
     );
   }
   log.error(`${loss}. This node neither votes nor acknowledges until its cluster has added it again`);

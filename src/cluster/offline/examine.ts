@@ -21,6 +21,7 @@ import { copyPart, errorCode } from "../../storage/disk/files.ts";
 import { findLostIdentity } from "../../storage/log/lost-identity.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
+import { salvageAdvice, wrongSum } from "../../storage/state/verify/record-sum.ts";
 import { StateGenerations } from "../../storage/state-generations.ts";
 import { readHealingRecord } from "../heal/record.ts";
 import { withStoppedNode } from "../host/directory-claim.ts";
@@ -97,12 +98,18 @@ async function examineCopy(copy: string, original: string): Promise<Examination>
   const log = await withInlineLog(directory, identity, async ({ opened }) => opened).catch(messageOf);
   if (typeof log === "string") add("log", log, true);
   else add("log", `entries ${log.logStart.index + 1} to ${log.lastIndex}, term ${log.hardState.currentTerm}`);
-  const others = await examineState(directory, identity, typeof log === "string" ? null : log, add);
+  const { others, isBeyondRebuild } = await examineState(
+    directory,
+    identity,
+    typeof log === "string" ? null : log,
+    add,
+  );
   const { divergence } = await readHealingRecord(copy);
   if (divergence !== undefined) {
     add("log", "it has committed entries that its cluster lacks", true);
     return { findings, advice: divergence };
   }
+  if (isBeyondRebuild === true) return { findings, advice: `the state is damaged: ${wrongSum}. ${salvageAdvice}` };
   const isLogLost = findings.some(({ part, isDamaged }) => part === "log" && isDamaged);
   const isDamaged = findings.some((finding) => finding.isDamaged);
   return { findings, advice: adviceFor(identity.nodeId, isLogLost, isDamaged, others) };
@@ -118,13 +125,19 @@ async function ownerOf(copy: string): Promise<{ directory: DataDirectory; identi
 
 type AddFinding = (part: Part, text: string, isDamaged?: boolean) => void;
 
-/** Returns the ids of the other members in the state's configuration. */
+interface ExaminedState {
+  /** The ids of the other members in the state's configuration. */
+  readonly others: readonly string[];
+  /** Whether it is a sole voter's, with damaged keys that no snapshot can replace. */
+  readonly isBeyondRebuild?: boolean;
+}
+
 async function examineState(
   directory: DataDirectory,
   owner: DirectoryIdentity,
   log: LogOpened | null,
   add: AddFinding,
-): Promise<readonly string[]> {
+): Promise<ExaminedState> {
   const jobs = openJobPool();
   const levelHandles = new LevelHandles();
   try {
@@ -140,6 +153,12 @@ async function examineState(
       jobs,
     );
     const opened = await generations.open();
+    if (opened.isSalvageable === true && !(await isContinued(opened.meta.appliedIndex, log, generations))) {
+      await generations.close(opened);
+      add("state", wrongSum, true);
+      add("snapshots", "none that the log continues is usable", true);
+      return { others: [], isBeyondRebuild: true };
+    }
     for (const warning of opened.warnings) add("state", warning, true);
     if (opened.recordDamage !== undefined)
       add("snapshots", `the newest holds damage, which no start repairs. ${seeSymptom.damagedSnapshot}`, true);
@@ -154,14 +173,20 @@ async function examineState(
         `it ends at entry ${log.lastIndex}, and ${appliedIndex} is applied: log and state are from different times`,
         true,
       );
-    return members.filter((id) => id !== directory.identity?.nodeId);
+    return { others: members.filter((id) => id !== directory.identity?.nodeId) };
   } catch (cause) {
     add("state", messageOf(cause), true);
-    return [];
+    return { others: [] };
   } finally {
     await levelHandles.releaseAll();
     await jobs.close();
   }
+}
+
+/** Whether the log continues a state that was rebuilt up to `index`, or else its own snapshot is usable. */
+async function isContinued(index: number, log: LogOpened | null, generations: StateGenerations): Promise<boolean> {
+  if (log === null || log.snapshot === null || index >= log.logStart.index) return true;
+  return (await generations.verifyRecorded(log.snapshot).catch(() => null)) !== null;
 }
 
 function adviceFor(nodeId: string, isLogLost: boolean, isDamaged: boolean, others: readonly string[]): string {

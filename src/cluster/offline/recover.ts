@@ -36,6 +36,7 @@ import { lockDirectory } from "../../storage/log/directory-lock.ts";
 import { restoreLostIdentity } from "../../storage/log/lost-identity.ts";
 import { scanBackup } from "../../storage/snapshot/backup-state.ts";
 import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
+import { salvageAdvice, wrongSum } from "../../storage/state/verify/record-sum.ts";
 import { saveBackup } from "../backup/save-backup.ts";
 import { withStoppedNode } from "../host/directory-claim.ts";
 import { exchangeJson } from "../join/http-exchange.ts";
@@ -133,9 +134,13 @@ async function saveAll(
   const { path, stateDirectory } = directory;
   const { nodeId, clusterId } = old;
   const copy = join(recoveryPathOf(path), "state");
-  const save = async (store: InlineStore): Promise<Omit<Survivor, "logLoss">> => {
+  const save = async (store: InlineStore, isDamaged: boolean): Promise<Omit<Survivor, "logLoss">> => {
     const configurations = log === null ? [store.opened.configuration] : await applyWholeLog(log, store);
     const others = otherVoters(nodeId, configurations);
+    if (others.length === 0 && isDamaged)
+      throw new StartError(
+        `the state of ${nodeId}, its cluster's only voter, is damaged: ${wrongSum}. ${salvageAdvice}`,
+      );
     if (others.length === 0)
       throw new StartError(`${nodeId} is the only voter of its cluster, so nothing is lost: start it as it is`);
     if (!areOthersStopped) await requireNoneRunning(old, others);
@@ -152,13 +157,19 @@ async function saveAll(
     const voters = configurations.at(-1)?.voters ?? [];
     return { ...backup, nodeId, voters, others: others.map(({ id }) => id), position: { clusterId, term, index } };
   };
-  const saveCopy = async (trustsRecords: boolean): Promise<Omit<Survivor, "logLoss">> => {
+  const saveCopy = async (isDamaged: boolean): Promise<Omit<Survivor, "logLoss">> => {
     await removeDurably(copy);
     await copyPart(stateDirectory, copy);
-    return await withInlineStore({ ...directory, stateDirectory: copy }, old, save, { trustsRecords });
+    // A rebuild of damaged records needs the log, and the snapshot that the log continues.
+    const options = { trustsRecords: isDamaged || log === null };
+    return await withInlineStore(
+      { ...directory, stateDirectory: copy },
+      old,
+      (store) => save(store, isDamaged),
+      options,
+    );
   };
-  // A rebuild of damaged records needs the log, and the snapshot that the log continues.
-  const survivor = await saveCopy(log === null).catch(async (cause: unknown) => {
+  const survivor = await saveCopy(false).catch(async (cause: unknown) => {
     if (log === null || !(cause instanceof LostDataError)) throw cause;
     return { ...(await saveCopy(true)), stateDamage: cause.message };
   });

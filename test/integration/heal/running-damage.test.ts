@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -58,12 +59,18 @@ async function writeUntilSnapshot({ cluster, lines }: Logged, node: BalsaNode): 
   return failure;
 }
 
-/** Adds `n2`, once the log has dropped its first entries. It retains up to 64 MiB. */
-async function addBySnapshot(logged: Logged): Promise<BalsaNode> {
-  const { cluster, lines } = logged;
+/** Writes until the log has dropped its first entries. It retains up to 64 MiB. */
+async function compactLog(logged: Logged): Promise<void> {
+  const { cluster } = logged;
   for (let writes = 0; writes < 70; writes++)
     await cluster.client.compact((await cluster.client.put("filler", Buffer.alloc(1_000_000))).revision);
   await writeUntilSnapshot(logged, cluster.node("n1"));
+}
+
+/** Adds `n2`, which needs a snapshot. */
+async function addBySnapshot(logged: Logged): Promise<BalsaNode> {
+  const { cluster, lines } = logged;
+  await compactLog(logged);
   const newcomer = await cluster.add();
   await until("n2 installs", () => lines.find((line) => /n2: the leader's snapshot .* is installed/.test(line)));
   return newcomer;
@@ -153,6 +160,34 @@ describe("damage to the state of a running node", function () {
     expect(stderr).to.contain("keys may be missing").and.not.contain("The log is lost");
     // `a`, `z`, `filler`, and the last write.
     expect(String(stdout)).to.contain("keys=4");
+  });
+
+  it("leads a sole voter without a snapshot to a backup of its other keys, and records no loss", async () => {
+    const logged = await start();
+    const node = logged.cluster.node("n1");
+    await compactLog(logged);
+    await node.close();
+    await harmState(node.data, "key", hidden);
+    for (const path of await snapshotsIn(node.data)) await rm(path);
+    const advice = /keys do not add up to its state hash.* balsa snapshot save FILE --data DIR/;
+    expect(String(await failureOf(restart(logged)))).to.match(advice);
+    expect(existsSync(join(node.data, "healing.json"))).to.equal(false);
+    expect(String((await callCli(["doctor", "--data", node.data])).stdout)).to.match(advice);
+    expect((await callCli(["recover", "--yes", "--data", node.data])).stderr).to.match(advice);
+
+    const folder = await temporaryDirectory();
+    expect((await callCli(["snapshot", "save", join(folder, "a"), "--data", node.data])).code).to.equal(0);
+    const restored = await callCli([
+      "snapshot",
+      "restore",
+      join(folder, "a"),
+      "--data",
+      join(folder, "b"),
+      "--id",
+      "n1",
+    ]);
+    // `a`, `z` and `filler`.
+    expect(String(restored.stdout)).to.contain("keys=3");
   });
 
   it("is reported by balsa doctor, and does not fail the backup of the stopped node", async () => {

@@ -8,6 +8,7 @@
 
 import { crc32 } from "node:zlib";
 import { DamageError } from "../../../base/errors/balsa-error.ts";
+import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import { keyOfCurrent, rangeOf, rowPrefixes, successorOf } from "../../../kv/rows/keys.ts";
 import { exchangeHash, type StateMeta } from "../../../kv/rows/meta.ts";
 import { hashOfRow, isDeletedRow, RecordFormatError, verifyRecord } from "../../../kv/rows/record.ts";
@@ -61,6 +62,11 @@ export async function inspectRecords(storage: Pick<StateStorage, "read">, meta: 
     from = successorOf(last.key);
   }
 }
+
+/** The way out for a sole voter whose damaged records nothing can rebuild. A backup of its directory has the other keys. */
+export const salvageAdvice: string =
+  "No snapshot can rebuild it. To keep its other keys, run balsa snapshot save FILE --data DIR, and restore that " +
+  `backup. ${seeSymptom.damagedSnapshot}`;
 
 /** The error with which a running node stops. */
 export function damagedStateError(damage: string): DamageError {
