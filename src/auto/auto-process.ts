@@ -41,6 +41,8 @@ const tasksStopMsMax = 10_000;
 export interface StartedInstance extends AutoInstance {
   /** Where the instance was when it became ready. */
   readonly owner: Owner;
+  /** Aborts once the instance has stopped for good, because its directory was replaced. It has logged that. */
+  readonly replaced: AbortSignal;
 }
 
 export class AutoProcess implements ExitHook {
@@ -67,6 +69,7 @@ export class AutoProcess implements ExitHook {
       openTasks: () => (this.isClosing ? null : this.#runningTasks()),
       holdFailures: (released) => this.#holdFailures(released),
     });
+    onAbort(this.#runner.replaced, () => leaseFiles?.abandon());
   }
 
   /** Resolves when the instance is ready. Everything has stopped if it rejects. */
@@ -119,14 +122,7 @@ export class AutoProcess implements ExitHook {
   }
 
   startExit(): () => boolean {
-    // An error of the program's `log` must not change how the process ends.
-    const write = (line: LogLine): void => {
-      try {
-        this.#config.options.log(line);
-      } catch {
-        // It cannot be reported.
-      }
-    };
+    const write = this.#write;
     const runner = this.#runner;
     try {
       runner.notify({ kind: "startPeriod" });
@@ -143,6 +139,15 @@ export class AutoProcess implements ExitHook {
       return () => true;
     }
   }
+
+  /** Like the program's `log`, whose error must neither end the process, nor change how it ends. */
+  readonly #write = (line: LogLine): void => {
+    try {
+      this.#config.options.log(line);
+    } catch {
+      // It cannot be reported.
+    }
+  };
 
   /** Whether the node may stop while the program still runs, before a signal ends the process. */
   get #holdsFailures(): boolean {
@@ -167,7 +172,7 @@ export class AutoProcess implements ExitHook {
     const unsubscribe = onAbort(signal, () => void this.#stopAfterTasks(client));
     if (!handOver && backups?.restore === true)
       this.#log.warn("with handOver: false, only an awaited close() saves a final backup");
-    if (isTemporary) keepDirectoryIf(data, () => keepsDirectory(runner.finalOutcome));
+    if (isTemporary) keepDirectoryIf(data, () => keepsDirectory(runner.finalOutcome) || runner.replaced.aborted);
     const removeExitHook = handOver ? onProcessEnd(this) : () => undefined;
     const stopped = withCleanup(runner.run(), async () => {
       unsubscribe();
@@ -203,8 +208,10 @@ export class AutoProcess implements ExitHook {
       throw cause;
     }
     stopped.catch((cause: unknown) => this.#log.error(`the instance did not close in order: ${messageOf(cause)}`));
+    onAbort(runner.replaced, () => loggerOf(this.#write).error(messageOf(runner.replaced.reason)));
     return {
       client,
+      replaced: runner.replaced,
       get role() {
         return runner.instance?.role ?? "client";
       },

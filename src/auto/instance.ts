@@ -17,6 +17,7 @@ import { etcdListenOf, localUrl } from "../cluster/options/addresses.ts";
 import { type NodeOptions } from "../cluster/options/options.ts";
 import type { RunningNode } from "../cluster/running-node.ts";
 import { type NodeEnvironment } from "../cluster/start-node-in.ts";
+import type { DirectoryWatch } from "../storage/directory/directory-watch.ts";
 import { removeDurably } from "../storage/disk/files.ts";
 import { clusterVersionMax } from "../storage/format/cluster-version.ts";
 import { Backups, requireNoRestore } from "./backups/backups.ts";
@@ -66,6 +67,8 @@ export interface InstanceConfig {
   readonly options: NodeOptions;
   readonly environment: NodeEnvironment;
   readonly directory: InstanceDirectory;
+  /** Once it finds another directory at the path, the runner ends the instance, and no further task starts. */
+  readonly directoryWatch: DirectoryWatch;
   /** The record that is on disk. */
   readonly record: InstanceRecord;
   readonly list: PeerList;
@@ -110,7 +113,7 @@ export class Instance {
   constructor(config: InstanceConfig) {
     const { options, credentials, environment } = config;
     // One token for all nodes and the status server, so that it outlasts a recovery.
-    const local = new LocalAccess(environment.localToken ?? newLocalToken());
+    const local = new LocalAccess(environment.localToken ?? newLocalToken(), config.directoryWatch);
     this.#config = config;
     this.#log = loggerOf(config.options.log);
     this.#polls = new Polls(credentials, () => this.#step({ kind: "pollChanged" }));
@@ -322,6 +325,8 @@ export class Instance {
   }
 
   #step(input: Input): void {
+    // A failure may come from another directory's files. The runner then ends the instance, before a retry is logged.
+    if (input.kind === "nodeStopped" || input.kind === "failed") this.#config.directoryWatch.isReplaced();
     const context = this.#context();
     for (const effect of stepLoop(this.#state, input, context)) this.#perform(effect);
     if (this.#state.dueAtMs <= context.nowMs) this.#wake();
@@ -367,7 +372,8 @@ export class Instance {
   }
 
   async #run(task: Task): Promise<FinishedTask> {
-    const { directory, options } = this.#config;
+    const { directory, directoryWatch, options } = this.#config;
+    directoryWatch.requireSame();
     const node = this.#node;
     switch (task.kind) {
       case "loadNode":

@@ -6,9 +6,10 @@
 
 import { randomBytes } from "node:crypto";
 import { Agent } from "node:https";
+import { onAbort } from "../base/async/abort.ts";
 import { withCleanup } from "../base/async/cleanup.ts";
 import { type ClockTimer, systemClock } from "../base/async/clock.ts";
-import { sleep } from "../base/async/timer.ts";
+import { sleep, timerMsMax } from "../base/async/timer.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { codeOf, messageOf } from "../base/errors/caught.ts";
 import { type Logger, loggerOf } from "../base/logger.ts";
@@ -20,6 +21,7 @@ import { leaveMsMax } from "../cluster/options/defaults.ts";
 import type { NodeOptions } from "../cluster/options/options.ts";
 import { loadLevel } from "../cluster/package-files.ts";
 import type { NodeEnvironment } from "../cluster/start-node-in.ts";
+import { DirectoryWatch } from "../storage/directory/directory-watch.ts";
 import { chooseAddresses, type InstanceAddresses } from "./addresses.ts";
 import { type FinalBackup, saveFinalBackup } from "./backups/final-backup.ts";
 import { uncheckedMarkers } from "./backups/starting.ts";
@@ -95,6 +97,11 @@ export class InstanceRunner {
   readonly siblings: Siblings;
   /** Resolves when `auto` may. */
   readonly ready: Promise<Owner>;
+  /** Aborts with a StartError once another directory has taken the path. This process then only waits for `stop`. */
+  readonly replaced: AbortSignal;
+  readonly #replacement = new AbortController();
+  /** Checks the directory while this process has its lock. */
+  #directoryWatch = new DirectoryWatch(undefined);
   readonly #config: RunnerConfig;
   readonly #log: Logger;
   readonly #nodeObstacle = obstacleToNode();
@@ -126,6 +133,7 @@ export class InstanceRunner {
     this.#config = config;
     this.#log = loggerOf(config.options.log);
     this.#host = host;
+    this.replaced = this.#replacement.signal;
     this.#stopState = newStop({ graceMs: config.graceMs, stopAtMs: null, restore: config.backups?.restore === true });
     this.siblings = new Siblings(config.directory.root);
     this.ready = new Promise((resolve) => {
@@ -135,7 +143,7 @@ export class InstanceRunner {
 
   /** Null while this process does not run it. */
   get instance(): Instance | null {
-    return this.#instance;
+    return this.replaced.aborted ? null : this.#instance;
   }
 
   /** A final backup that has not ended counts as failed. */
@@ -171,7 +179,7 @@ export class InstanceRunner {
       ...(this.#lastInstance?.ending ?? { isHandedOver: false, isCopy: false }),
       nowMs: performance.now(),
       wallMs: Date.now(),
-      isOwner: this.#isOwner,
+      isOwner: this.#isOwner && !this.replaced.aborted,
       mayVote: this.#instance?.mayVote ?? true,
       backupMs: this.#lastInstance?.backupMs ?? 0,
       isPassedOn: () => this.siblings.isPassedOn,
@@ -297,6 +305,8 @@ export class InstanceRunner {
 
   /** Resolves when the effects have ended. */
   async #step(input: StopInput): Promise<void> {
+    // A hand-over or a final backup may follow before the next periodic check.
+    if (input.kind !== "tick") this.#directoryWatch.isReplaced();
     const [state, context] = [this.#stopState, this.#stopContext];
     const { dueAtMs } = state;
     const effects = stepStop(state, input, context);
@@ -356,9 +366,11 @@ export class InstanceRunner {
     const { given } = this.#config;
     let conflicts = 0;
     while (!signal.aborted) {
+      if (this.replaced.aborted) return await this.#stayStopped();
       try {
         await (isSuspended(this.#stopState) ? this.#staySuspended() : this.#runOrFollow());
       } catch (cause) {
+        if (this.#directoryWatch.isReplaced()) return await this.#stayStopped();
         // Instances on one machine may choose the same free entry of the list at the same time.
         const isConflict = given.http === undefined && codeOf(cause) === "EADDRINUSE";
         const mayRetry = this.#isReady || (isConflict && ++conflicts <= conflictsMax);
@@ -370,11 +382,28 @@ export class InstanceRunner {
     }
   }
 
+  /** The client stays open, and can use the other members. */
+  async #stayStopped(): Promise<void> {
+    if (!this.#isReady) this.replaced.throwIfAborted();
+    const { signal } = this.#stop;
+    while (!signal.aborted) await sleep(timerMsMax, signal, { background: isTestRunner() });
+  }
+
+  #watchDirectory(): void {
+    this.#directoryWatch = DirectoryWatch.open(this.#config.directory.root).start();
+    const { replaced } = this.#directoryWatch;
+    onAbort(replaced, () => {
+      this.#replacement.abort(replaced.reason);
+      this.#interruption.abort();
+    });
+  }
+
   async #runOrFollow(): Promise<void> {
     if (!this.#hasLock && (this.#isOwner || !this.siblings.hasNewerOffer)) {
       this.#release = await this.#config.directory.tryLock(this.#abandonment.attempt.signal);
       this.#hasLock = this.#release !== null;
       this.#isOwner = this.#hasLock;
+      if (this.#hasLock) this.#watchDirectory();
     }
     await (this.#hasLock ? this.#runInstance() : this.#followOwner());
   }
@@ -385,6 +414,7 @@ export class InstanceRunner {
     if (release === null) return;
     this.#release = null;
     this.#hasLock = false;
+    this.#directoryWatch.close();
     await release();
   }
 
@@ -429,6 +459,7 @@ export class InstanceRunner {
     const addresses = alone ?? (await this.#awaitAddresses(list));
     if (addresses === null) return;
     requireSecured(this.#config.options, [addresses.http, addresses.raft]);
+    this.#directoryWatch.requireSame();
     const stored = await directory.readRecord();
     const record = stored ?? emptyRecord(cluster.name, randomBytes(16).toString("hex"));
     if (stored === null) await directory.writeRecord(record);
@@ -442,6 +473,7 @@ export class InstanceRunner {
       options,
       environment: { ...environment, abandoned: this.#abandonment.node.signal },
       directory,
+      directoryWatch: this.#directoryWatch,
       record,
       list,
       credentials,

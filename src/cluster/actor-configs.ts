@@ -14,6 +14,7 @@ import type {
 import type { ThreadsOptions } from "../actors/runtime/threads.ts";
 import { originUrl } from "../base/cache/group-rules.ts";
 import type { DataDirectory, NodeOrigin } from "../storage/directory/data-directory.ts";
+import type { DirectoryWatch } from "../storage/directory/directory-watch.ts";
 import { memoryScaleOf, resourceLimitsOf } from "./host/container-memory.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
 import type { ConnectionBounds } from "./host/open-files.ts";
@@ -28,6 +29,7 @@ export interface NodeConfig {
   readonly options: NodeOptions;
   readonly addresses: Addresses;
   readonly directory: DataDirectory;
+  readonly directoryWatch: DirectoryWatch;
   readonly identity: Identity;
   readonly begin: NodeOrigin;
   readonly origin: number;
@@ -59,9 +61,9 @@ export function actorSpecsOf(config: NodeConfig): ThreadsOptions["actors"] {
   };
 }
 
-function logConfig({ identity, directory }: NodeConfig): LogConfig {
+function logConfig({ identity, directory, directoryWatch }: NodeConfig): LogConfig {
   const { path: dataDirectory, logDirectory, watermarkFile } = directory;
-  return { identity, dataDirectory, directory: logDirectory, watermarkFile };
+  return { identity, dataDirectory, directory: logDirectory, watermarkFile, held: directoryWatch.held };
 }
 
 function storeConfig({ identity, directory, origin, options }: NodeConfig): StoreConfig {

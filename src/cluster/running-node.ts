@@ -21,6 +21,7 @@ import type { BalsaClient } from "../client/balsa-client.ts";
 import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import type { ChangesRequest, ChangesResult } from "../storage/backup/changes-format.ts";
 import { type DataDirectory, type NodeOrigin, newIncarnation } from "../storage/directory/data-directory.ts";
+import type { DirectoryWatch } from "../storage/directory/directory-watch.ts";
 import { actorSpecsOf, type NodeConfig } from "./actor-configs.ts";
 import { joinOrReclaim } from "./heal/lost-member.ts";
 import { updateHealingRecord } from "./heal/record.ts";
@@ -74,6 +75,7 @@ export class RunningNode implements BalsaNode {
   readonly #ports = new Map<ListenerName, number>();
   readonly #begin: NodeOrigin;
   readonly #directory: DataDirectory;
+  readonly #directoryWatch: DirectoryWatch;
   readonly #identity: Identity;
   readonly #credentials: NodeCredentials;
   readonly #calls: NodeCalls;
@@ -99,12 +101,13 @@ export class RunningNode implements BalsaNode {
     this.id = options.id;
     this.data = options.data;
     this.#isTemporary = isTemporary;
-    this.#localAccess = new LocalAccess(localToken);
+    this.#localAccess = new LocalAccess(localToken, config.directoryWatch);
     this.#levelHandles = new LevelHandles(config.containerBytes);
     this.#options = options;
     this.#addresses = addresses;
     this.#begin = begin;
     this.#directory = config.directory;
+    this.#directoryWatch = config.directoryWatch;
     this.#identity = identity;
     this.#credentials = config.credentials;
     this.#calls = config.calls;
@@ -142,6 +145,8 @@ export class RunningNode implements BalsaNode {
     if (options.caches !== undefined) this.#connect().catch((cause: unknown) => this.#fail(cause));
     this.#loopTimer = watchEventLoop(this.counters, "loopDelay:main");
     this.#endHeadroom = hasHeadroom ? giveHeadroomOnDemand(this.counters) : undefined;
+    const { replaced } = config.directoryWatch;
+    onAbort(replaced, () => this.#fail(replaced.reason));
     void this.#threads.firstEnd.then((end) => this.#fail(end));
   }
 
@@ -271,6 +276,8 @@ export class RunningNode implements BalsaNode {
 
   /** Like `close`. `requestsMsMax` shortens the wait for open requests. */
   stop(requestsMsMax?: number): Promise<void> {
+    // An orderly stop writes files. If the check finds another directory, the node has failed by now.
+    this.#directoryWatch.isReplaced();
     this.#closing ??= this.#close(requestsMsMax);
     return this.#closing;
   }
@@ -349,11 +356,14 @@ export class RunningNode implements BalsaNode {
   }
 
   /** Stops all threads immediately, and rejects `closed` with the cause. */
-  async #terminate(cause: unknown): Promise<void> {
+  async #terminate(first: unknown): Promise<void> {
+    let cause = first;
     this.messagePort.close();
     this.#cancellation.abort();
     try {
       await this.#threads.terminate();
+      // Another directory's files cause all kinds of errors, and none of them may lead to a repair.
+      if (this.#directoryWatch.isReplaced()) cause = this.#directoryWatch.replaced.reason;
       if (isLoss(cause) && !this.#isTemporary) await updateHealingRecord(this.data, { loss: cause.failure.message });
       if (isDivergence(cause) && !this.#isTemporary)
         await updateHealingRecord(this.data, { divergence: cause.failure.message });
@@ -377,7 +387,7 @@ export class RunningNode implements BalsaNode {
     this.#localAccess.close();
     this.#client?.close();
     await this.#levelHandles.releaseAll();
-    if (this.#isTemporary) await removeDirectory(this.data);
+    if (this.#isTemporary && !this.#directoryWatch.isReplaced()) await removeDirectory(this.data);
   }
 
   /** What joining and announcing need from this node. */

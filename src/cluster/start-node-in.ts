@@ -7,9 +7,11 @@
 import { stat } from "node:fs/promises";
 import type { LinkCuts } from "../actors/runtime/context.ts";
 import { isActorThread } from "../actors/runtime/thread.ts";
+import { joinSignals } from "../base/async/abort.ts";
 import { LostDataError, StartError } from "../base/errors/balsa-error.ts";
 import { loggerOf } from "../base/logger.ts";
 import { type DataDirectory, makeDataDirectory, openDataDirectory } from "../storage/directory/data-directory.ts";
+import type { DirectoryWatch } from "../storage/directory/directory-watch.ts";
 import { requireReadable } from "../storage/directory/readable.ts";
 import { openModeWarning } from "../storage/disk/files.ts";
 import { removeLeftovers } from "./heal/full-disk.ts";
@@ -95,19 +97,26 @@ interface StartContext {
   readonly calls: NodeCalls;
   /** Whether the directory is removed when the node stops. */
   readonly temporary: boolean;
+  readonly directoryWatch: DirectoryWatch;
 }
 
 /** Holds the directory's lock from before the first read until the node has stopped. */
-async function startLocked(start: StartContext): Promise<RunningNode> {
+async function startLocked(start: Omit<StartContext, "directoryWatch">): Promise<RunningNode> {
   const { id, data } = start.options;
   const root = await makeDataDirectory(data);
   const openMode = openModeWarning(`the data directory ${root}`, await stat(root));
-  const { weakness, release } = await claimDirectory(root, id, start.environment.abandoned);
+  const { weakness, watch, release } = await claimDirectory(root, id, start.environment.abandoned);
   await removeLeftovers(root);
-  const node = await startWithResync(start).catch((cause: unknown) => {
-    release();
-    throw cause;
-  });
+  // A start may wait for its cluster, and then writes or deletes files.
+  const cancellation = joinSignals([start.options.signal, watch.replaced]);
+  const options = { ...start.options, signal: cancellation.signal };
+  const node = await startWithResync({ ...start, options, directoryWatch: watch })
+    .catch((cause: unknown) => {
+      release();
+      watch.replaced.throwIfAborted();
+      throw cause;
+    })
+    .finally(cancellation.release);
   node.closed.then(release, release);
   // After the start, so that a rejected start is still reported in one line.
   const log = loggerOf(start.options.log);
@@ -169,7 +178,7 @@ async function resync(
 
 async function startActors(
   directory: DataDirectory,
-  { options, environment, credentials, calls, temporary }: StartContext,
+  { options, environment, credentials, calls, temporary, directoryWatch }: StartContext,
 ): Promise<RunningNode> {
   const { signal } = options;
   // Imported lazily: most nodes have no schedule.
@@ -183,8 +192,9 @@ async function startActors(
   const ports = addresses.etcdListen === undefined ? 1 : 2;
   const connections = chooseBounds(environment.nodesInProcess * ports, loggerOf(options.log));
   const containerBytes = readContainerBytes();
+  const files = { directory, directoryWatch };
   const node = new RunningNode(
-    { ...environment, options, addresses, directory, identity, begin, connections, containerBytes, credentials, calls },
+    { ...environment, ...files, options, addresses, identity, begin, connections, containerBytes, credentials, calls },
     { isTemporary: temporary, localToken: environment.localToken ?? newLocalToken() },
   );
   await node.start(environment.cuts, signal, managed);

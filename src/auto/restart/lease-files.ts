@@ -48,6 +48,7 @@ export class LeaseFiles {
   readonly #lasting = new WeakSet<RecipeLease>();
   #removeExitCallback: (() => void) | undefined;
   #isSignalled = false;
+  #isAbandoned = false;
 
   private constructor(folder: string, scope: string) {
     this.#folder = folder;
@@ -90,6 +91,11 @@ export class LeaseFiles {
     this.#removeExitCallback = undefined;
   }
 
+  /** From now on, no file is read or written: another directory has taken the path. */
+  abandon(): void {
+    this.#isAbandoned = true;
+  }
+
   /** From now on, no exit counts as the process's own decision. */
   markSignalled(): void {
     this.#isSignalled = true;
@@ -102,6 +108,7 @@ export class LeaseFiles {
 
   /** Calls `release` for each process that has provably ended, and then removes its file. */
   async sweep(release: (ended: EndedProcess) => Promise<void>): Promise<void> {
+    if (this.#isAbandoned) return;
     const names = await readdir(this.#folder);
     this.hasOthers = names.some((name) => name !== this.#ownName && name.startsWith(`${this.#scope}-`));
     for (const name of names) {
@@ -122,7 +129,7 @@ export class LeaseFiles {
 
   #write(text: string, flag: "a" | "w"): void {
     try {
-      writeFileSync(join(this.#folder, this.#ownName), text, { flag, mode: privateFileMode });
+      if (!this.#isAbandoned) writeFileSync(join(this.#folder, this.#ownName), text, { flag, mode: privateFileMode });
     } catch {
       // The leases then last for their time to live.
     }

@@ -6,8 +6,10 @@
 import { mkdtemp, open, readdir, realpath, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { onAbort } from "../../base/async/abort.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { explainOpenFailure } from "../../storage/directory/data-directory.ts";
+import { DirectoryWatch } from "../../storage/directory/directory-watch.ts";
 import { errorCode } from "../../storage/disk/files.ts";
 import { type SystemLock, tryLockDirectory } from "../../storage/disk/system-lock.ts";
 import { loadLevel } from "../package-files.ts";
@@ -21,8 +23,13 @@ function nodesInProcess(): Map<string, string> {
   return (global[key] ??= new Map<string, string>());
 }
 
+export interface DirectoryClaim extends SystemLock {
+  /** Checks each second, until the release, that the locked directory is still at its path. */
+  readonly watch: DirectoryWatch;
+}
+
 /** Locks the directory of this real path for a node. Throws a StartError while it is in use. */
-export async function claimDirectory(path: string, nodeId: string, abandoned?: AbortSignal): Promise<SystemLock> {
+export async function claimDirectory(path: string, nodeId: string, abandoned?: AbortSignal): Promise<DirectoryClaim> {
   const claimed = nodesInProcess();
   const owner = claimed.get(path);
   if (owner !== undefined) {
@@ -34,11 +41,16 @@ export async function claimDirectory(path: string, nodeId: string, abandoned?: A
   try {
     const lock = await tryLockDirectory(path, { abandoned });
     if (lock === null) throw new StartError(`another process uses ${path}`);
+    const { descriptor } = lock;
+    const watch = new DirectoryWatch(descriptor === undefined ? undefined : { path, descriptor }).start();
+    const unsubscribe = onAbort(abandoned, () => watch.close());
     const release = (): void => {
+      unsubscribe();
+      watch.close();
       lock.release();
       claimed.delete(path);
     };
-    return { ...lock, release };
+    return { ...lock, watch, release };
   } catch (cause) {
     claimed.delete(path);
     throw cause;

@@ -15,6 +15,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
 import { BalsaClient, type ClientOptions } from "../../client/balsa-client.ts";
 import { NodeTransport } from "../../client/transport/node-transport.ts";
+import type { DirectoryWatch } from "../../storage/directory/directory-watch.ts";
 import { errorCode, privateFileMode } from "../../storage/disk/files.ts";
 import { type FindPort, LocalTransport } from "./local-transport.ts";
 
@@ -32,9 +33,12 @@ export interface LocalEndpoint {
 
 export class LocalAccess {
   readonly token: string;
+  readonly #watch: DirectoryWatch | undefined;
   #path: string | null = null;
 
-  constructor(token: string) {
+  /** Once `watch` finds another directory at the path, the file there is not removed. */
+  constructor(token: string, watch?: DirectoryWatch) {
+    this.#watch = watch;
     this.token = token;
   }
 
@@ -56,7 +60,7 @@ export class LocalAccess {
   }
 
   close(): void {
-    if (this.#path !== null) rmSync(this.#path, { force: true });
+    if (this.#path !== null && this.#watch?.isReplaced() !== true) rmSync(this.#path, { force: true });
     this.#path = null;
   }
 }

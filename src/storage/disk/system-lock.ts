@@ -21,6 +21,8 @@ import { errorCode } from "./files.ts";
 export interface SystemLock {
   /** Why the lock is not held, so that exclusion is weaker. Null if it is held. */
   readonly weakness: string | null;
+  /** The open directory, until the release. Absent on Windows, and on systems without `flock`. */
+  readonly descriptor?: number;
   /** Takes effect at once. Call it only once. */
   readonly release: () => void;
 }
@@ -64,7 +66,7 @@ function releaser(abandoned: AbortSignal | undefined, release: () => void): () =
 function lockOnBsd(path: string, { abandoned }: LockOptions): SystemLock | null {
   try {
     const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | openWithLock);
-    return { weakness: null, release: releaser(abandoned, () => closeSync(descriptor)) };
+    return { weakness: null, descriptor, release: releaser(abandoned, () => closeSync(descriptor)) };
   } catch (cause) {
     if (errorCode(cause) === "EAGAIN") return null;
     if (errorCode(cause) === "EACCES") throw cause;
@@ -111,7 +113,7 @@ async function lockOnLinux(
     closeSync(descriptor);
   });
   const outcome = (await bindSocket(server, descriptor)) ? await runFlock(flockProgram, descriptor) : null;
-  if (outcome !== null) return { ...outcome, release };
+  if (outcome !== null) return { ...outcome, descriptor, release };
   release();
   return null;
 }

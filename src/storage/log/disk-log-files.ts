@@ -36,8 +36,15 @@ export class DiskLogFiles implements LogFiles {
   readonly location: string;
   readonly #descriptors = new Map<string, number>();
   readonly #spaceOf: typeof diskSpaceOf;
+  readonly #beforePathUse: () => void;
 
-  constructor(directory: string, spaceOf: typeof diskSpaceOf = diskSpaceOf) {
+  /** `beforePathUse` runs before a file is created, opened, renamed or removed. It throws to prevent that. */
+  constructor(
+    directory: string,
+    spaceOf: typeof diskSpaceOf = diskSpaceOf,
+    beforePathUse: () => void = () => undefined,
+  ) {
+    this.#beforePathUse = beforePathUse;
     this.#spaceOf = spaceOf;
     this.location = directory;
   }
@@ -69,7 +76,7 @@ export class DiskLogFiles implements LogFiles {
   }
 
   async create(name: string, bytes: number, isSparse: boolean): Promise<void> {
-    const path = join(this.location, name);
+    const path = this.#pathOf(name);
     try {
       await withFile(path, "w", async (file) => {
         const isFilled = !isSparse && (await this.#hasSpaceFor(bytes));
@@ -92,7 +99,7 @@ export class DiskLogFiles implements LogFiles {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await renameDurably(join(this.location, from), join(this.location, to));
+    await renameDurably(this.#pathOf(from), join(this.location, to));
     const descriptor = this.#descriptors.get(from);
     this.#descriptors.delete(from);
     if (descriptor !== undefined) this.#descriptors.set(to, descriptor);
@@ -102,7 +109,7 @@ export class DiskLogFiles implements LogFiles {
     const descriptor = this.#descriptors.get(name);
     this.#descriptors.delete(name);
     if (descriptor !== undefined) closeSync(descriptor);
-    await removeDurably(join(this.location, name));
+    await removeDurably(this.#pathOf(name));
   }
 
   close(): void {
@@ -116,11 +123,16 @@ export class DiskLogFiles implements LogFiles {
     return space === null || space.availableBytes - bytes >= 2 * floorBytesOf(space.totalBytes);
   }
 
+  #pathOf(name: string): string {
+    this.#beforePathUse();
+    return join(this.location, name);
+  }
+
   #withDescriptor<Result>(name: string, verb: string, call: (descriptor: number) => Result): Result {
     try {
       let descriptor = this.#descriptors.get(name);
       if (descriptor === undefined) {
-        descriptor = openSync(join(this.location, name), "r+");
+        descriptor = openSync(this.#pathOf(name), "r+");
         this.#descriptors.set(name, descriptor);
       }
       return call(descriptor);

@@ -12,6 +12,7 @@
 
 import { join } from "node:path";
 import { declareSegments, hasLevelLog } from "../directory/data-directory.ts";
+import { DirectoryWatch, type HeldDirectory } from "../directory/directory-watch.ts";
 import { isAccessible, makeDirectoryDurably, removeDurably, syncDirectory } from "../disk/files.ts";
 import { lockDirectory } from "./directory-lock.ts";
 import { DiskLogFiles } from "./disk-log-files.ts";
@@ -26,18 +27,20 @@ export interface LogDirectory {
 
 /**
  * Locks the log's directory, and migrates an old log. `directory` and `root`, the data directory, are real paths.
+ * With `held`, no segment is created or reused once another directory is at `root`.
  *
  * Throws `StartError` if another process uses the log. Throws `DamageError`, and changes nothing, if an old log does
  * not verify.
  */
-export async function openLogDirectory(directory: string, root: string): Promise<LogDirectory> {
+export async function openLogDirectory(directory: string, root: string, held?: HeldDirectory): Promise<LogDirectory> {
+  const watch = new DirectoryWatch(held);
   await makeDirectoryDurably(directory);
   const release = await lockDirectory(join(directory, "in-use"), directory);
   const segments = join(directory, "segments");
   try {
     if (await hasLevelLog(root)) await migrateToSegments(directory, segments, root);
     await removeLevelLog(directory);
-    return { files: new DiskLogFiles(segments), release };
+    return { files: new DiskLogFiles(segments, undefined, () => watch.requireSame()), release };
   } catch (cause) {
     await release();
     throw cause;

@@ -5,6 +5,7 @@
 
 import { once } from "node:events";
 import { checkAutoOptions, type SetupWithPeers } from "../../../auto/check-options.ts";
+import { joinSignals } from "../../../base/async/abort.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { type Logger } from "../../../base/logger.ts";
 import { flagSyntax } from "../../../cluster/options/option-names.ts";
@@ -34,7 +35,12 @@ export async function serveAuto(
   const { id, url, raftAddr } = instance.owner;
   writeOut(`ready id=${id} http=${url} raft=${raftAddr} role=${instance.role}\n`);
   log.info("ready");
-  if (!signal.aborted) await once(signal, "abort");
+  const ended = joinSignals([signal, instance.replaced]).signal;
+  if (!ended.aborted) await once(ended, "abort");
+  if (!signal.aborted) {
+    await instance.close().catch(() => undefined);
+    return 1; // The instance has logged why.
+  }
   log.info(`${messageOf(signal.reason)}: leaving the cluster, then closing`);
   try {
     await instance.close();
