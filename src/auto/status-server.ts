@@ -16,6 +16,7 @@ import { json, MainServer, problem, type Reply, readPathOf } from "../cluster/ho
 import type { NodeCredentials } from "../cluster/host/node-credentials.ts";
 import { isTestRunner } from "../cluster/host/process.ts";
 import { localUrl } from "../cluster/options/addresses.ts";
+import { chooseLocalHost } from "../cluster/options/local-address.ts";
 import type { NodeOptions } from "../cluster/options/options.ts";
 import { parseRecoveryOrder, recoveryDenied } from "../server/http/admin/status.ts";
 import { errorCode } from "../storage/disk/files.ts";
@@ -55,6 +56,7 @@ export class StatusServer {
     const { http } = this.#options;
     const address = parseAddress(http);
     assert(address !== null, "the addresses of an instance are validated");
+    await chooseLocalHost([http]);
     const tls = this.#credentials.of("http");
     const server = new MainServer(this.#options, tls, (request) => this.#replyTo(request), this.#peerCas);
     if (isTestRunner()) server.unref();

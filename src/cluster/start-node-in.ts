@@ -32,6 +32,7 @@ import type { ManagedOptions } from "./join/managed-member.ts";
 import { NodeCalls } from "./join/node-calls.ts";
 import { addressesOf } from "./options/addresses.ts";
 import { healSilenceMs, voteHoldMs } from "./options/defaults.ts";
+import { chooseLocalHost } from "./options/local-address.ts";
 import { type OptionSyntax, programSyntax } from "./options/option-names.ts";
 import type { NodeOptions, StartOptions } from "./options/options.ts";
 import { completeOptions } from "./options/start-options.ts";
@@ -175,6 +176,7 @@ async function startActors(
   // Imported lazily: most nodes have no schedule.
   const schedule = options.backups === undefined ? null : await import("./backup/backup-schedule.ts");
   const addresses = addressesOf(options);
+  await chooseLocalHost([addresses.httpListen, addresses.etcdListen]);
   const { syntax, managed } = environment;
   const { begin, ...identity } = await identify(directory, options, syntax, calls, managed?.identity);
   await renewVoteHold(directory.voteHoldFile, voteHoldMs(options));

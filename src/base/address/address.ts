@@ -45,9 +45,3 @@ export function isLoopback(host: string): boolean {
 export function isUnspecified(host: string): boolean {
   return host === "0.0.0.0" || /^[0:]+$/.test(host);
 }
-
-/** The address at which this machine reaches its own listener. */
-export function localAddressOf({ host, port }: Address): Address {
-  if (!isUnspecified(host)) return { host, port };
-  return { host: host.includes(":") ? "::1" : "127.0.0.1", port };
-}

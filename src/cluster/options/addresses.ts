@@ -5,16 +5,10 @@
 
 import type { Addresses } from "../../actors/protocol/config.ts";
 import type { ListenerName } from "../../actors/runtime/context.ts";
-import {
-  type Address,
-  formatAddress,
-  isLoopback,
-  isUnspecified,
-  localAddressOf,
-  parseAddress,
-} from "../../base/address/address.ts";
+import { type Address, formatAddress, isLoopback, isUnspecified, parseAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { TlsMode } from "../../base/tls/mode.ts";
+import { localAddressOf } from "./local-address.ts";
 import type { NodeOptions } from "./options.ts";
 
 /**

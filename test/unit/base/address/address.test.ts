@@ -4,11 +4,11 @@ import {
   formatAddress,
   isLoopback,
   isUnspecified,
-  localAddressOf,
   parseAddress,
   parseDialledAddress,
 } from "../../../../src/base/address/address.ts";
 import { isIncarnation, isNodeId } from "../../../../src/base/address/node-id.ts";
+import { localAddressOf } from "../../../../src/cluster/options/local-address.ts";
 
 describe("addresses", () => {
   it("are parsed as names, IPv4 and bracketed IPv6 with a port, and formatted the same way", () => {
