@@ -5,8 +5,8 @@
  */
 
 import { isIP } from "node:net";
-import { networkInterfaces } from "node:os";
 import { type Address, formatAddress, isLoopback, isUnspecified, parseAddress } from "../base/address/address.ts";
+import { interfaceIps } from "../cluster/host/interfaces.ts";
 
 export interface OtherFamilyConfig {
   /** Where the instance listens. */
@@ -63,7 +63,7 @@ function entriesOfOtherFamily({ host, port }: Address, peers: readonly string[])
 
 function machineIps(): readonly string[] {
   try {
-    return Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+    return interfaceIps();
   } catch {
     return []; // A sandbox may forbid the call, and it needs a free file descriptor.
   }

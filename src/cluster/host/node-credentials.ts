@@ -4,7 +4,7 @@
  * renewed while the node runs.
  */
 
-import { hostname, networkInterfaces } from "node:os";
+import { hostname } from "node:os";
 import { isLoopback, isUnspecified, parseAddress } from "../../base/address/address.ts";
 import { lazyImport } from "../../base/async/lazy-import.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
@@ -19,6 +19,7 @@ import { ReloadingCa } from "../../base/tls/reloading-ca.ts";
 import { ReloadingCredentials, type ValidateCredentials } from "../../base/tls/reloading-credentials.ts";
 import { etcdListenOf } from "../options/addresses.ts";
 import type { NodeOptions } from "../options/options.ts";
+import { interfaceIps } from "./interfaces.ts";
 
 const loadSecretCredentials = lazyImport(() => import("../../base/tls/secret-credentials.ts"));
 
@@ -169,8 +170,7 @@ function certificateHostsOf(options: CredentialOptions): readonly string[] {
   const { http, advertiseHttp = http, allowedHosts } = options;
   const etcd = [options.advertiseEtcd, etcdListenOf(options)].filter((text) => text !== undefined);
   const isWildcard = [http, ...etcd].some((text) => isUnspecified(parseAddress(text)?.host ?? ""));
-  const interfaces = isWildcard ? Object.values(networkInterfaces()).flat() : [];
-  const addresses = interfaces.map((each) => each?.address ?? "");
+  const addresses = isWildcard ? interfaceIps() : [];
   return [
     advertiseHttp,
     http,
