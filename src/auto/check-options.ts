@@ -107,10 +107,15 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
   return backups === undefined ? checked : { ...checked, backups: checkBackups(backups) };
 }
 
+/** Whether these options let an instance listen outside loopback. */
+export function mayListenOutside(options: StartOptions): boolean {
+  const { http, raft } = securedPorts(options);
+  return options.insecure === true || (http && raft);
+}
+
 /** Throws a StartError if one of the addresses is outside loopback, and the options leave a port open. */
 export function requireSecured(options: StartOptions, addresses: readonly (string | undefined)[]): void {
-  const { http, raft } = securedPorts(options);
-  if (options.insecure === true || (http && raft)) return;
+  if (mayListenOutside(options)) return;
   const outside = addresses.find((text) => !isLoopback(parseAddress(text ?? "")?.host ?? "localhost"));
   if (outside === undefined) return;
   throw new StartError(
