@@ -6,7 +6,6 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { waitFor } from "./measure.ts";
 
 /** Runs shell commands on the router, and returns their output. Throws at the first failure. */
 export function shell(...commands: readonly string[]): string {
@@ -52,8 +51,6 @@ export class Host {
       // Linux's default congestion control, whichever this machine has chosen.
       `ip route add 10.77.0.0/16 via ${gateway} congctl cubic`,
     );
-    // Linux may take a second to mark a new link as running. Until then, `os.networkInterfaces` omits its address.
-    await waitFor(`the link of ${host.name}`, () => /state (UP|UNKNOWN)/.test(host.shell("ip link show eth0")));
     return host;
   }
 
