@@ -26,7 +26,8 @@ x-node: &node
     timeout: 3s
     # Tolerates 30 s: the largest deletion can stall all nodes at once for 10 s.
     retries: 7
-    start_period: 30s
+    # A node may wait 30 s for its network before it listens.
+    start_period: 60s
 
 services:
   n1: { <<: *node, ports: ["127.0.0.1:8091:8091"], volumes: ["n1:/data"] }

@@ -99,7 +99,7 @@ spec:
           lifecycle:
             preStop:
               exec: { command: ["sleep", "5"] }
-          # Opening a large store takes time.
+          # A node may wait 30 s for its network before it listens, and opening a large store takes time.
           startupProbe:
             httpGet: { path: /livez, port: 8091, scheme: HTTPS }
             periodSeconds: 2

@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { addressWaitMs } from "../../src/auto/setup/address-wait.ts";
 import { flagOf, variableOf } from "../../src/cli/command/args/setting.ts";
 import { serveSettings } from "../../src/cli/command/args/settings.ts";
 import { secretVariable } from "../../src/cli/command/args/variables.ts";
@@ -206,6 +207,17 @@ describe("the deployment files with --auto", () => {
     expect(numberIn("kubernetes-app.yaml", grace)).to.be.above(30);
     expect(numberIn("compose.yaml", /stop_grace_period: (\d+)s/)).to.be.above(30);
     expect(numberIn("balsa.service", /TimeoutStopSec=(\d+)/)).to.be.above(30);
+  });
+
+  it("allow the wait for the network, and as long again for the start", () => {
+    const startup = (setting: string): number =>
+      numberIn("kubernetes.yaml", new RegExp(`startupProbe:[^]*?${setting}: (\\d+)`));
+    const seconds = (2 * addressWaitMs) / 1_000;
+    expect(startup("periodSeconds") * startup("failureThreshold")).to.be.at.least(seconds);
+    expect(numberIn("compose.yaml", /start_period: (\d+)s/)).to.be.at.least(seconds);
+    // A readiness probe never restarts a pod.
+    for (const name of ["kubernetes-app.yaml", "kubernetes-running-app.yaml"] as const)
+      expect(text(name), name).not.to.match(/(?:liveness|startup)Probe/);
   });
 
   it("set BALSA_GRACE_PERIOD to the time between the stop signal and the kill", () => {
