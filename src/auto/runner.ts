@@ -25,7 +25,7 @@ import { DirectoryWatch } from "../storage/directory/directory-watch.ts";
 import { chooseAddresses, type InstanceAddresses } from "./addresses.ts";
 import { type FinalBackup, saveFinalBackup } from "./backups/final-backup.ts";
 import { uncheckedMarkers } from "./backups/starting.ts";
-import { type CheckedOptions, requireSecured } from "./check-options.ts";
+import { type CheckedOptions, mayListenOutside, requireSecured } from "./check-options.ts";
 import { seriesOf } from "./decide/backup-name.ts";
 import { emptyRecord } from "./decide/types.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
@@ -48,6 +48,7 @@ import { Instance } from "./instance.ts";
 import { type LeaveOutcome, removalMs } from "./loop/leaving.ts";
 import { listFailureOf } from "./loop/list.ts";
 import { isLineDue, newWaitLog } from "./loop/wait-log.ts";
+import { AddressWait } from "./setup/address-wait.ts";
 import { chooseAloneAddresses } from "./setup/alone.ts";
 
 const retryMs = 200;
@@ -502,13 +503,20 @@ export class InstanceRunner {
   /** Null if the process stops first. */
   async #awaitAddresses(list: PeerList): Promise<InstanceAddresses | null> {
     const { signal } = this.#interruption;
-    const { directory, given } = this.#config;
-    const previous = (await directory.readOwner())?.httpAddr;
+    const { directory, given, options } = this.#config;
+    const request = {
+      given,
+      previous: (await directory.readOwner())?.httpAddr,
+      mayListenOutside: mayListenOutside(options),
+      isTakeOver: this.#isReady,
+      wait: new AddressWait(),
+      signal,
+    };
     while (!signal.aborted) {
       await sleep(10 * retryMs, signal, { until: list.refresh() });
       list.requireWellFormed();
       const isFixed = list.state.source === "fixed";
-      const chosen = await chooseAddresses({ given, peers: list.addresses, isFixed, previous });
+      const chosen = await chooseAddresses({ ...request, peers: list.addresses, isFixed });
       if (!("waitsFor" in chosen)) return signal.aborted ? null : chosen;
       this.#logWaiting(listFailureOf(list.state) ?? chosen.waitsFor);
       await sleep(retryMs, signal, { background: isTestRunner() });
