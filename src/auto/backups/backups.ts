@@ -25,12 +25,11 @@ import type { InstanceDirectory } from "../directory.ts";
 import { restoredLine, restoreWarnings } from "../founding-line.ts";
 import type { Listing } from "../history/listing.ts";
 import { restoreNode } from "../offline/thread.ts";
-import { silenceMsOf } from "./attempts.ts";
 import type { CheckedBackups } from "./check-options.ts";
 import { directoryOf, isOverHalfFull, listBackups, locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { savePeriodicBackup } from "./periodic-backup.ts";
-import { recoverySilenceMsMax } from "./recovering.ts";
+import { recoverySilenceMsMax, recoveryUploadMsMax } from "./recovering.ts";
 import type { BackupsConfig, BackupsInput, FoldOutcome, SavedBackup, ShipResult, StoreEffect } from "./state.ts";
 import { watchedStore } from "./watched-store.ts";
 
@@ -260,13 +259,11 @@ export class Backups {
 
   /** No node runs during a recovery, so even a directory gets time limits. */
   #recoveryStore(uploadBytes = 0): BackupStore {
-    const stallMs = recoverySilenceMsMax;
-    const uploadStallMs = Math.max(stallMs, silenceMsOf(uploadBytes));
     return watchedStore(this.#store, {
       warn: this.#dependencies.log.warn,
       hasTimeLimits: true,
-      stallMs,
-      uploadStallMs,
+      stallMs: recoverySilenceMsMax,
+      uploadStallMs: recoveryUploadMsMax(uploadBytes),
     });
   }
 

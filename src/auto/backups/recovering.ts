@@ -12,11 +12,17 @@ import { cancelFold, startFold } from "../changes/folding.ts";
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { comparePositions, type LogPosition } from "../decide/types.ts";
 import { isDismissed } from "../history/history.ts";
+import { silenceMsOf } from "./attempts.ts";
 import { assessmentOf, ensureListedAfter } from "./files.ts";
 import type { BackupsState, BackupsStep } from "./state.ts";
 
 /** How long a recovery waits for a listing, and for each part of a download. */
 export const recoverySilenceMsMax = 10_000;
+
+/** A bucket's store repeats a silent upload. The repeat needs time, and slows the first request on a thin link. */
+export function recoveryUploadMsMax(bytes: number): number {
+  return silenceMsOf(bytes) + recoverySilenceMsMax;
+}
 /** Each voter saves a final backup, so another file often has the writes of a damaged one. */
 const downloadsMax = 3;
 

@@ -57,15 +57,19 @@ const adviceByCode: Readonly<Record<string, string>> = {
   SlowDown: "S3 is throttling requests; a higher maxAttempts makes the client retry for longer",
 };
 
-/** Runs `send`. Rejects with the reason of `signal`, or with an error whose `cause` is that of the SDK. */
+/**
+ * Runs `send`. Rejects with the reason of `signal`, or with an error whose `cause` is that of the SDK. `extraMs` extends
+ * the action's time limit.
+ */
 export async function request<T>(
   action: Action,
   object: S3Object,
   signal: AbortSignal | undefined,
   send: (abortSignal: AbortSignal) => Promise<T>,
+  extraMs = 0,
 ): Promise<T> {
   signal?.throwIfAborted();
-  const { limitMs } = actions[action];
+  const limitMs = actions[action].limitMs + extraMs;
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(new Error(`no response within ${limitMs / 1000} s`)), limitMs);
   const joined = joinSignals([signal, timeout.signal]);

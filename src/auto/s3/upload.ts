@@ -4,17 +4,25 @@
  */
 
 import { createHash } from "node:crypto";
+import { posix } from "node:path";
 import type { CompletedPart } from "@aws-sdk/client-s3";
 import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import { warnOnce } from "../../client/support/warn.ts";
+import { silenceMsOf } from "../backups/attempts.ts";
+import { parseBackupName } from "../decide/backup-name.ts";
 import type { S3Object } from "./folder.ts";
 import { request, type S3 } from "./request.ts";
 
 const partsInFlightMax = 3;
 /** How long a failed upload waits for its requests in flight. */
 const drainMsMax = 3_000;
+/**
+ * How long the repeat of a silent upload may take. On a thin link it takes bandwidth from the first request, whose limit
+ * is longer by this time. So an upload that would finish alone still does.
+ */
+const repeatMsMax = 60_000;
 
 /** A multipart upload that has started. */
 interface Upload extends S3Object {
@@ -31,15 +39,53 @@ export async function upload(
   const parts = partsOf(chunks);
   try {
     const first = await nextPart(parts, signal);
-    if (first.isLast) {
-      await request("write", object, signal, async (abortSignal) => {
-        const command = new s3.sdk.PutObjectCommand({ ...object, ...(await contentOf(s3, object, first)) });
-        await s3.client.send(command, { abortSignal });
-      });
-    } else await uploadInParts(s3, object, first, parts, signal);
+    if (first.isLast) await uploadAtOnce(s3, object, first, signal);
+    else await uploadInParts(s3, object, first, parts, signal);
   } finally {
     // Closes the source. Not awaited, because it queues behind a read that may never end.
     parts.return(undefined).catch(() => undefined);
+  }
+}
+
+/** Later backups and change files wait for a periodic backup. Final backups and change files have their own repeats. */
+async function uploadAtOnce(s3: S3, object: S3Object, part: Part, signal: AbortSignal): Promise<void> {
+  const put = async (abortSignal: AbortSignal): Promise<void> => {
+    const command = new s3.sdk.PutObjectCommand({ ...object, ...(await contentOf(s3, object, part)) });
+    await s3.client.send(command, { abortSignal });
+  };
+  const isPeriodic = parseBackupName(posix.basename(object.Key))?.final === null;
+  if (!isPeriodic) return await request("write", object, signal, put);
+  const silenceMs = silenceMsOf(part.bytes.length);
+  await request("write", object, signal, (limit) => repeatedOnce(put, silenceMs, limit), repeatMsMax);
+}
+
+/**
+ * Runs `put` a second time if it has not ended after `silenceMs`. The first call continues, because it may only be slow.
+ * Resolves at the first success, and otherwise rejects with the first call's error.
+ */
+async function repeatedOnce(
+  put: (abortSignal: AbortSignal) => Promise<void>,
+  silenceMs: number,
+  callerSignal: AbortSignal,
+): Promise<void> {
+  const running = new Set<AbortController>();
+  const start = (attempt: AbortController): Promise<void> => {
+    running.add(attempt);
+    return unlessAborted(put(attempt.signal), attempt.signal).finally(() => running.delete(attempt));
+  };
+  const first = start(new AbortController());
+  const repeat = async (): Promise<void> => {
+    await sleep(silenceMs, callerSignal, { until: first });
+    if (running.size === 0 || callerSignal.aborted) return await first;
+    const attempt = new AbortController();
+    const timer = setTimeout(() => attempt.abort(), repeatMsMax);
+    await start(attempt).finally(() => clearTimeout(timer));
+  };
+  try {
+    const either = Promise.any([first, repeat()]).catch(() => first);
+    await unlessAborted(either, callerSignal);
+  } finally {
+    for (const attempt of running) attempt.abort();
   }
 }
 

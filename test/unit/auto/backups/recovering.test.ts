@@ -1,5 +1,13 @@
 import { expect } from "chai";
-import { endSearch, newSearch, type SearchResult, searchBackup } from "../../../../src/auto/backups/recovering.ts";
+import { silenceMsOf } from "../../../../src/auto/backups/attempts.ts";
+import {
+  endSearch,
+  newSearch,
+  recoverySilenceMsMax,
+  recoveryUploadMsMax,
+  type SearchResult,
+  searchBackup,
+} from "../../../../src/auto/backups/recovering.ts";
 import { formatMarker } from "../../../../src/auto/history/markers.ts";
 import { backup, by, clusterOf, from, ran, series } from "./files.ts";
 import { day, minute, Rig } from "./rig.ts";
@@ -81,5 +89,16 @@ describe("a recovery's search for a backup", () => {
     for (const failed of names.slice(0, 3)) expect(notes).to.include(`could not check the backup ${failed}`);
     endSearch(rig.state);
     expect(search(rig, () => rig.count("fetch") > 3 && rig.failing.clear()).name).to.equal(names[1]);
+  });
+});
+
+describe("the upload of a recovery", () => {
+  it("has time for its repeat, and for a first request that shares a thin link with it", () => {
+    for (const bytes of [100, 2 ** 20, 2 ** 21, 2 ** 23]) {
+      const silenceMs = silenceMsOf(bytes);
+      const aloneMs = Math.max(recoverySilenceMsMax, silenceMs);
+      expect(recoveryUploadMsMax(bytes)).to.be.above(silenceMs);
+      expect(recoveryUploadMsMax(bytes)).to.be.at.least(silenceMs + 2 * (aloneMs - silenceMs));
+    }
   });
 });

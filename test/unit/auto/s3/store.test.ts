@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setImmediate } from "node:timers/promises";
 import { S3Client } from "@aws-sdk/client-s3";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -15,10 +16,11 @@ import type { BackupStore } from "../../../../src/auto/backups/options.ts";
 import { s3Backups } from "../../../../src/auto/s3/index.ts";
 import { partBytes, partsMax } from "../../../../src/auto/s3/upload.ts";
 import { messageOf } from "../../../../src/base/errors/caught.ts";
-import { fakeClocks } from "../../../support/fake-clock.ts";
+import { type FakeClock, fakeClocks } from "../../../support/fake-clock.ts";
 import { collect, streamOf } from "../../../support/streams.ts";
-import { failureOf, untilTrue } from "../../../support/until.ts";
+import { failureOf, until, untilTrue } from "../../../support/until.ts";
 import { warningsDuring } from "../../../support/warnings.ts";
+import { backup, by } from "../backups/files.ts";
 
 const { signal } = new AbortController();
 const fullPart = Buffer.alloc(partBytes(1));
@@ -281,6 +283,105 @@ describe("s3Backups", () => {
     expect(await names).to.eql(["a", "b"]);
     await untilTrue("the end of all requests", () => held.every(({ closed }) => closed));
     expect(received).to.have.length(5);
+  });
+
+  describe("an upload without a response", () => {
+    const periodic = backup(1, 20);
+    let held: ServerResponse[];
+    let clock: FakeClock;
+    /** How many requests the store has started. The server sees them only later. */
+    let sent: number;
+
+    beforeEach(() => {
+      [held, clock, sent] = [[], useFakeClock(), 0];
+      script = { put: Array<Handler>(3).fill((response) => void held.push(response)) };
+      const send = client.send.bind(client);
+      client.send = ((...values: Parameters<typeof send>) => {
+        sent += 1;
+        return send(...values);
+      }) as typeof send;
+    });
+
+    const heldAt = (at: number): Promise<ServerResponse> => until(`request ${at + 1}`, () => held[at]);
+    const untilClosed = (at: number): Promise<void> => untilTrue("the request's end", () => held[at]?.closed === true);
+
+    async function advance(ms: number): Promise<void> {
+      clock.tick(ms);
+      await setImmediate();
+    }
+
+    /** Resolves when both requests have arrived. */
+    async function repeated(bytes: number, silenceMs: number, own = signal): Promise<{ failure: Promise<unknown> }> {
+      const failure = failureOf(store.write(periodic, streamOf(Buffer.alloc(bytes)), own));
+      await heldAt(0);
+      await advance(silenceMs - 1);
+      expect(sent).to.equal(1);
+      await advance(1);
+      await heldAt(1);
+      return { failure };
+    }
+
+    for (const winner of [0, 1]) {
+      it(`is repeated for a periodic backup, and ends when request ${winner + 1} succeeds`, async () => {
+        const { failure } = await repeated(100, 5_000);
+        ok("")(await heldAt(winner));
+        expect(await failure).to.equal(undefined);
+        await untilClosed(1 - winner);
+      });
+
+      it(`succeeds by request ${winner + 1} after the other has failed`, async () => {
+        const { failure } = await repeated(100, 5_000);
+        fail(403, "AccessDenied")(await heldAt(1 - winner));
+        await untilClosed(1 - winner);
+        ok("")(await heldAt(winner));
+        expect(await failure).to.equal(undefined);
+      });
+    }
+
+    it("finishes on a thin link, where the repeat takes a minute from the 10 minutes that it needs", async () => {
+      const { failure } = await repeated(fullPart.length, 40_000);
+      await advance(60_000);
+      await untilClosed(1);
+      await advance(559_999);
+      ok("")(await heldAt(0));
+      expect([await failure, sent]).to.eql([undefined, 2]);
+    });
+
+    it("fails after 11 minutes if its repeat is silent too", async () => {
+      const { failure } = await repeated(100, 5_000);
+      await advance(655_000);
+      expect(messageOf(await failure)).to.equal(`cannot write s3://b/p/${periodic}: no response within 660 s`);
+      await untilClosed(0);
+    });
+
+    it("ends both requests with its signal", async () => {
+      const controller = new AbortController();
+      const { failure } = await repeated(100, 5_000, controller.signal);
+      controller.abort(new Error("stopping"));
+      expect(messageOf(await failure)).to.equal("stopping");
+      await Promise.all([0, 1].map(untilClosed));
+    });
+
+    it("is not repeated once it has failed", async () => {
+      script = { put: [fail(403, "AccessDenied")] };
+      expect(messageOf(await failureOf(store.write(periodic, streamOf(), signal)))).to.include("403 AccessDenied");
+      await advance(5_000);
+      expect(sent).to.equal(1);
+    });
+
+    for (const [kind, name] of [
+      ["final backup", backup(1, 20, by("n1"))],
+      ["change file", periodic.replace(".balsa", ".10-7.changes")],
+    ] as const) {
+      it(`is left to the caller's repeats for a ${kind}`, async () => {
+        const failure = failureOf(store.write(name, streamOf(Buffer.of(1)), signal));
+        await heldAt(0);
+        await advance(599_999);
+        expect(sent).to.equal(1);
+        await advance(1);
+        expect(messageOf(await failure)).to.include("no response within 600 s");
+      });
+    }
   });
 
   it("gives up on a server that does not respond", async () => {
