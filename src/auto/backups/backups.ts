@@ -73,7 +73,7 @@ export class Backups {
       hasTimeLimits: directoryOf(destination) === null,
     });
     this.#uploads = new Uploads(directoryOf(destination) !== null);
-    const location = locationOf(this.#store);
+    const location = plan.location ?? locationOf(this.#store);
     const commandTarget = typeof destination === "string" || location.startsWith("s3://") ? location : null;
     const series = seriesOf(name, isAlone);
     this.config = { ...policy, name, isAlone, series, location, commandTarget };

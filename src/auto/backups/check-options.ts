@@ -19,8 +19,10 @@ import type { AutoBackups, BackupStore } from "./options.ts";
 const recentBytesDefault = 2 ** 30;
 
 export interface CheckedBackups {
-  /** A directory, `s3://bucket/prefix`, or the program's store. */
+  /** A directory's absolute path, `s3://bucket/prefix`, or the program's store. */
   readonly destination: string | BackupStore;
+  /** A directory as it was given. Instances compare it, and their working directories may differ. */
+  readonly location?: string;
   readonly everyMs: number;
   /** Whether `everyMs` was given, and is not the default. */
   readonly hasInterval: boolean;
@@ -39,7 +41,7 @@ export interface CheckedBackups {
 /** Throws a StartError that names the field. */
 export function checkBackups(backups: AutoBackups): CheckedBackups {
   if (!isObject(backups)) rejectOption("backups", backups, '{ directory: "./backups", everyMs: 86_400_000, keep: 7 }');
-  return { ...checkBackupFields(backups), ...checkRequired(backups), destination: destinationOf(backups) };
+  return { ...checkBackupFields(backups), ...checkRequired(backups), ...checkDestination(backups) };
 }
 
 function checkRequired({ required = false, restore }: AutoBackups): Pick<CheckedBackups, "required"> {
@@ -70,20 +72,22 @@ export function checkBackupFields(given: AutoBackups): Omit<CheckedBackups, "des
   return { everyMs: Number(everyMs), hasInterval, keep, recentBytes, tokens, restore, ...checkContinuous(given) };
 }
 
-function destinationOf({ directory, store }: AutoBackups): string | BackupStore {
+function checkDestination({ directory, store }: AutoBackups): Pick<CheckedBackups, "destination" | "location"> {
   if ((directory === undefined) === (store === undefined))
     throw new StartError("backups needs either a directory or a store, and not both");
   if (store !== undefined) {
     const methods = ["list", "read", "write", "delete"];
-    if (isObject(store) && methods.every((name) => typeof store[name] === "function")) return store;
+    if (isObject(store) && methods.every((name) => typeof store[name] === "function")) return { destination: store };
     // The value is not shown: it may hold credentials.
     throw new StartError(`backups.store needs the methods ${methods.join(", ")}, as s3Backups(client, { bucket }) has`);
   }
   if (typeof directory !== "string" || directory === "")
     rejectOption("backups.directory", directory, "a path or s3://bucket/prefix");
   const destination = intendedDestination(directory, "backups.directory");
-  if (isBucketUrl(destination)) checkBucketSetup(destination);
-  return destination;
+  // The working directory may change, or be deleted.
+  if (!isBucketUrl(destination)) return { destination: resolve(destination), location: destination };
+  checkBucketSetup(destination);
+  return { destination };
 }
 
 /** Returns a directory, or `s3://bucket/prefix`. Throws a StartError that begins with `setting`. */

@@ -24,6 +24,7 @@ import {
 } from "../hand-over/ending.ts";
 import { withKeepAlive } from "../hand-over/with-keep-alive.ts";
 import { type FinalFile, saveFinalFile } from "../offline/thread.ts";
+import { leaveDeletedDirectory } from "../offline/working-directory.ts";
 import { type AttemptInput, firstAttempts, silenceMsOf, stepAttempts } from "./attempts.ts";
 import { locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
@@ -56,7 +57,7 @@ export async function saveFinalBackup(final: FinalBackup, log: Logger): Promise<
   const timers = [setTimeout(warn, quietMs), setInterval(warn, stillSavingMs)];
   const retry = retrier(final.time, (reason) => log.warn(`trying the final backup in ${place} again: ${reason}`));
   try {
-    const file = await withKeepAlive(final, () => saveFromFiles(final, store, retry));
+    const file = await withKeepAlive(final, () => saveFromFiles(final, store, retry, log));
     if (file === null) return "none";
     log.info(`a final backup was written to ${place} as ${file}`);
     return "saved";
@@ -73,15 +74,22 @@ export function failureLine({ destination, root }: FinalBackup, reason: string):
 }
 
 /** Returns the backup's name, or null if none is due. */
-async function saveFromFiles(final: FinalBackup, store: BackupStore, retry: Retry): Promise<string | null> {
+async function saveFromFiles(
+  final: FinalBackup,
+  store: BackupStore,
+  retry: Retry,
+  log: Logger,
+): Promise<string | null> {
   const { root, name, series, secret } = final;
   const release = final.hasLock ? () => undefined : await new InstanceDirectory(root).tryLock();
   if (release === null) return null;
   let attempts = 0;
   try {
     return await withWorkFolder(root, async (folder) => {
-      const make = (): Promise<FinalFile> =>
-        saveFinalFile({ root, name, series, secret, work: join(folder, String(++attempts)) });
+      const make = (): Promise<FinalFile> => {
+        leaveDeletedDirectory(log);
+        return saveFinalFile({ root, name, series, secret, work: join(folder, String(++attempts)) });
+      };
       const made = await retry(finalBackupMsMax, make);
       if (made.kind === "none") return null;
       if (made.kind === "impossible") throw new Error(made.reason);

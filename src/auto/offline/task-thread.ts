@@ -9,10 +9,11 @@ import { threadOptions, withPreloads } from "../../actors/runtime/preloads.ts";
 import { onAbort } from "../../base/async/abort.ts";
 import { shareLookups } from "../../base/dns/lookup.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { type LogLine } from "../../base/logger.ts";
+import { type LogLine, loggerOf } from "../../base/logger.ts";
 import { readContainerBytes, resourceLimitsOf } from "../../cluster/host/container-memory.ts";
 import { threadEntry } from "../../cluster/package-files.ts";
 import { programServers } from "../dns.ts";
+import { leaveDeletedDirectory } from "./working-directory.ts";
 
 export interface ThreadTask {
   readonly thread: "hand-over" | "take-over" | "offline";
@@ -71,14 +72,15 @@ export async function awaitTask<Value>(task: ThreadTask, signal?: AbortSignal): 
 }
 
 /**
- * Returns a function that never blocks, passes on the task's log lines, and gives null until the end. The task fails if
- * it logs nothing for `silenceMsMax`.
+ * For a process that exits. Returns a function that never blocks, passes on the task's log lines, and gives null until
+ * the end. The task fails if it logs nothing for `silenceMsMax`.
  */
 export function pollTask<Value>(
   task: ThreadTask,
   silenceMsMax: number,
   log: (line: LogLine) => void,
 ): () => TaskResult<Value> | null {
+  leaveDeletedDirectory(loggerOf(log));
   const { worker, port } = startThread(task);
   worker.on("error", () => undefined).unref();
   let deadlineMs = performance.now() + startMsMax;

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -8,6 +8,7 @@ import { Child } from "../../../scripts/stage/child.ts";
 import { s3ConfigOf, s3VariablesOf } from "../../../scripts/stage/s3-server.ts";
 import { rankBackups } from "../../../src/auto/decide/backup-name.ts";
 import { Instances } from "../../support/cluster/instances.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 
 const urlOf = (path: string): string => JSON.stringify(new URL(`../../../src/${path}`, import.meta.url).href);
 
@@ -129,6 +130,43 @@ describe("the final backup of an app whose process ends", () => {
       expect(interim).to.include({ final: null, term: final?.term, generation: final?.generation });
     });
   }
+
+  for (const [state, ending] of [
+    ["replaced", "await balsa.close()"],
+    ["replaced", "process.exit(0)"],
+    ["deleted", "await balsa.close()"],
+    ["deleted", "process.kill(process.pid); setInterval(() => {}, 1000)"],
+  ]) {
+    it(`reaches a relative directory after the working directory was ${state}, on ${ending}`, async function () {
+      skipOnWindows(this, "way to delete a working directory");
+      const cwd = join(realpathSync(instances.root), "app");
+      mkdirSync(cwd);
+      const { stderr } = await runWith(`const { mkdirSync } = await import("node:fs");
+        const cwd = ${JSON.stringify(cwd)};
+        process.chdir(cwd);
+        const balsa = await start({ backups: { directory: "../backups", restore: true } });
+        rmSync(cwd, { recursive: true });
+        ${state === "replaced" ? "mkdirSync(cwd);" : ""}
+        ${ending};`);
+      expect(finals(), stderr).to.have.length(1);
+      expect(stderr.match(/(?<=the process changes to )\S+/g)).to.eql([state === "replaced" ? cwd : "/"]);
+    });
+  }
+
+  it("is saved without a change of the working directory if that was only renamed", async function () {
+    skipOnWindows(this, "way to rename a working directory");
+    const cwd = join(realpathSync(instances.root), "app");
+    mkdirSync(cwd);
+    const { stdout, stderr } = await runWith(`const fs = await import("node:fs");
+      const cwd = ${JSON.stringify(cwd)};
+      process.chdir(cwd);
+      const balsa = await start();
+      fs.renameSync(cwd, cwd + ".old");
+      fs.mkdirSync(cwd);
+      await balsa.close();
+      console.log(fs.realpathSync.native("."));`);
+    expect([stdout, finals().length], stderr).to.eql([`${cwd}.old\n`, 1]);
+  });
 
   /** A keep-alive file whose count is in seconds. */
   const stoppingKeepAlive = /\.\d{10}\.alive\b/;

@@ -5,6 +5,7 @@ import { expect } from "chai";
 import { Child } from "../../../scripts/stage/child.ts";
 import type { AutoInstance } from "../../../src/index.ts";
 import { Instances } from "../../support/cluster/instances.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 import { untilTrue } from "../../support/until.ts";
 
 const library = new URL("../../../src/bundle/balsa.js", import.meta.url).href;
@@ -59,6 +60,19 @@ describe("an app with a voter whose process ends", () => {
       expect(await memberIds()).to.have.length(1);
     });
   }
+
+  it("hands over after a deploy has replaced its working directory", async function () {
+    skipOnWindows(this, "way to delete a working directory");
+    const { stderr } = await startApp(`const { mkdirSync, rmdirSync } = await import("node:fs");
+      const cwd = ${JSON.stringify(join(instances.root, "app"))};
+      mkdirSync(cwd);
+      process.chdir(cwd);
+      await start();
+      rmdirSync(cwd);
+      mkdirSync(cwd);
+      process.exit(0);`).exited;
+    expect(await memberIds(), stderr).to.have.length(1);
+  });
 
   it("hands nothing over with handOver: false", async () => {
     await startApp("await start({ handOver: false }); process.exit(0);").exited;
