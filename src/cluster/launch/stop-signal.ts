@@ -36,9 +36,10 @@ export function endIfHungUp(): void {
   process.kill(process.pid, "SIGHUP");
 }
 
-export function onStopSignal({ stop, stopAtOnce }: StopHandlers): void {
+/** `others` are further signals that request a stop. */
+export function onStopSignal({ stop, stopAtOnce }: StopHandlers, others: readonly NodeJS.Signals[] = []): void {
   let firstAtMs: number | undefined;
-  for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const) {
+  for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", ...others] as const) {
     process.on(signal, () => {
       hungUp ||= signal === "SIGHUP";
       if (firstAtMs === undefined) {

@@ -3,12 +3,14 @@
  * `balsa lock` with real commands: their environment, their exit codes, and what stops them.
  */
 
+import { constants } from "node:os";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { after, before, beforeEach, describe, it } from "mocha";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 
 const node = [process.execPath, "-e"];
 /** Prints `runs`, then waits to be killed. It exits after 20 s, so that a failed test leaves no process for long. */
@@ -85,12 +87,77 @@ describe("balsa lock", function () {
     expect((await lock(["signal", "--wait", "0", "--", ...node, ""])).code).to.equal(0);
   });
 
+  describe("with SIGQUIT, SIGUSR1 and SIGUSR2", () => {
+    const signals = ["SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
+    /** Prints these signals, and exits with 3 at SIGUSR2. */
+    const printing = `for (const name of ${JSON.stringify(signals)}) process.on(name, () => console.log(name));
+      process.on("SIGUSR2", () => process.exit(3)); ${endless}`;
+
+    beforeEach(function () {
+      skipOnWindows(this, "such signals");
+    });
+
+    it("forwards each, and waits for the command", async () => {
+      const end = await runCli(["lock", "each", "--", ...node, printing], {
+        env: { BALSA_ENDPOINTS: store.httpUrl },
+        onOutput: (stdout, balsa) => {
+          const next = signals[stdout.split("\n").length - 2];
+          if (next !== undefined) balsa.kill(next);
+        },
+      });
+      expect([end.code, String(end.stdout), end.stderr]).to.eql([3, `runs\n${signals.join("\n")}\n`, ""]);
+    });
+
+    it("does not forward SIGQUIT on a terminal, which sends it to both", async () => {
+      const end = await runCli(["lock", "terminal", "--", ...node, printing], {
+        env: { BALSA_ENDPOINTS: store.httpUrl, NODE_OPTIONS: "--import=data:text/javascript,process.stdin.isTTY=true" },
+        onOutput: (stdout, balsa) => {
+          if (stdout === "runs\n") for (const signal of ["SIGQUIT", "SIGUSR2"] as const) balsa.kill(signal);
+        },
+      });
+      expect([end.code, String(end.stdout)]).to.eql([3, "runs\nSIGUSR2\n"]);
+    });
+
+    for (const signal of signals) {
+      it(`ends the group of a command that dies of ${signal}, and only then releases the lock`, async () => {
+        const code = 128 + constants.signals[signal];
+        const program = `process.on("${signal}", () => undefined).on("SIGTERM", async () => {
+            const key = encodeURIComponent(process.env.BALSA_LOCK_KEY);
+            console.log((await fetch("${store.httpUrl}/key/" + key)).status);
+            process.exit();
+          }); ${endless}`;
+        // Node.js would dump its core at SIGQUIT, and open its debugger at SIGUSR1.
+        const wrapper = `${signal === "SIGUSR2" ? "" : `process.on("${signal}", () => process.exit(${code}));`}
+          require("child_process").spawn(process.execPath, ["-e", ${JSON.stringify(program)}], { stdio: "inherit" });`;
+        const options = { env: { BALSA_ENDPOINTS: store.httpUrl }, interruptAfterBytes: 1, interruptWith: signal };
+        const end = await runCli(["lock", signal, "--", ...node, wrapper], options);
+        expect([end.code, String(end.stdout)]).to.eql([code, "runs\n200\n"]);
+        expect(await store.client.count({ prefix: `balsa/lock/${signal}/` })).to.equal(0);
+      });
+    }
+
+    it("ends a wait for the lock at SIGQUIT", async () => {
+      const args = ["lock", "x", "--endpoints", "127.0.0.1:1", "--", ...node, ""];
+      const end = await runCli(args, { interruptAfterErrors: /no node responds/, interruptWith: "SIGQUIT" });
+      expect(end.code).to.equal(131);
+    });
+
+    it("survives SIGUSR1 and SIGUSR2 without a command, and releases the lock at SIGQUIT", async () => {
+      const end = await runCli(["lock", "bare"], {
+        env: { BALSA_ENDPOINTS: store.httpUrl },
+        onOutput: (_, balsa) => signals.toReversed().map((signal) => balsa.kill(signal)),
+      });
+      expect(end).to.include({ code: 0, stderr: "" });
+      expect(await store.client.count({ prefix: "balsa/lock/bare/" })).to.equal(0);
+    });
+  });
+
   it("kills the command and its children when the lock is lost, and reports it", async () => {
-    // The grace period ends when the stubborn process has printed its line: its SIGUSR2 advances the clock of balsa.
+    // The grace period ends when the stubborn process has printed its line: its SIGALRM advances the clock of balsa.
     const clock = `const now = performance.now.bind(performance);
-      process.on("SIGUSR2", () => (performance.now = () => now() + 60_000));`;
+      process.on("SIGALRM", () => (performance.now = () => now() + 60_000));`;
     const stubborn =
-      'process.on("SIGTERM", () => process.stdout.write("told\\n", () => process.kill(Number(process.argv[1]), "SIGUSR2")));';
+      'process.on("SIGTERM", () => process.stdout.write("told\\n", () => process.kill(Number(process.argv[1]), "SIGALRM")));';
     // Its parent exits on SIGTERM, but it does not.
     const script = `require("child_process").spawn(process.execPath, ["-e", ${JSON.stringify(`${stubborn}${endless}`)}, String(process.ppid)], { stdio: "inherit" });`;
     let revoked: Promise<string> | undefined;

@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 
 /** Prints its input, and fails for the value `bad`. A signal does not interrupt that. */
 const script = `
@@ -71,6 +72,26 @@ describe("balsa watch with a command", function () {
     const again = await watch([...args, "--on-failure", "retry", ...command], twice);
     expect(again.stdout.toString()).to.equal(twice);
     expect(again.stderr).to.include("running it again in 1 s");
+  });
+
+  it("forwards SIGUSR2 without stopping, and ends the group of a command that dies of it", async function () {
+    skipOnWindows(this, "SIGUSR2");
+    const { revision } = await store.client.putAll({ "user/a": "", "user/b": "" });
+    const program = `process.on("SIGUSR2", () => undefined).on("SIGTERM", () => (console.log("ended"), process.exit()));
+      console.log("runs"); setTimeout(() => undefined, 20_000);`;
+    const wrapper = `if (process.env.BALSA_WATCH_KEY === "user/b") process.stdout.write("next\\n");
+      else require("child_process").spawn(process.execPath, ["-e", ${JSON.stringify(program)}], { stdio: "inherit" });`;
+    const flags = ["--prefix", "--since", String(revision - 1), "--on-failure", "continue"];
+    const end = await runCli(["watch", "user/", ...flags, "--", process.execPath, "-e", wrapper], {
+      env: { BALSA_ENDPOINTS: store.httpUrl },
+      onOutput: (stdout, balsa) => {
+        if (stdout === "runs\n") balsa.kill("SIGUSR2");
+        if (stdout.endsWith("next\n")) balsa.kill("SIGINT");
+      },
+    });
+    expect(String(end.stdout)).to.equal("runs\nended\nnext\n");
+    // The signal may reach the last command while that ends.
+    expect(end.code).to.be.oneOf([0, 130]);
   });
 
   it("passes the complete change as JSON on request", async () => {

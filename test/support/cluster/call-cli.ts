@@ -42,7 +42,7 @@ async function call(
     replace("stdout", Object.assign(streamInto(stdout, fd, onStdout), { isTTY: isTerminal })),
     replace("stderr", Object.assign(streamInto(stderr, fd, onStderr), { isTTY: isTerminal })),
     saveUmask(),
-    ...["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"].map(saveListeners),
+    ...["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"].map(saveListeners),
   ];
   try {
     await run(args);

@@ -3,6 +3,7 @@
  * Runs the real binary and waits for its end.
  */
 
+import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { Child } from "../../../scripts/stage/child.ts";
 
@@ -21,10 +22,12 @@ export interface CliOptions {
   readonly stdin?: Uint8Array;
   /** Sends SIGINT once the binary has printed this many bytes. */
   readonly interruptAfterBytes?: number;
-  /** Called for each chunk of output, with all of stdout so far. */
-  readonly onOutput?: (stdout: string) => void;
+  /** Called for each chunk of output, with all of stdout so far, and the binary's process. */
+  readonly onOutput?: (stdout: string, binary: ChildProcess) => void;
   /** Sends it SIGINT once its stderr matches. */
   readonly interruptAfterErrors?: RegExp;
+  /** Is sent in place of SIGINT. */
+  readonly interruptWith?: NodeJS.Signals;
 }
 
 /** The environment is this process's without its own `BALSA_` variables. */
@@ -34,12 +37,12 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
   const child = new Child(process.execPath, [binary, ...args], { env, timeoutMs: endMsMax });
   const interrupt = (): void => {
     // A second signal would kill a process that is exiting.
-    if (!child.process.killed) child.process.kill("SIGINT");
+    if (!child.process.killed) child.process.kill(options.interruptWith ?? "SIGINT");
   };
   let bytes = 0;
   child.process.stdout.on("data", (chunk: Buffer) => {
     bytes += chunk.byteLength;
-    options.onOutput?.(String(child.output("stdout")));
+    options.onOutput?.(String(child.output("stdout")), child.process);
     if (bytes >= (options.interruptAfterBytes ?? Number.POSITIVE_INFINITY)) interrupt();
   });
   child.process.stderr.on("data", () => {

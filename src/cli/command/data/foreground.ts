@@ -1,20 +1,35 @@
 /**
  * @module
- * Child processes of commands, and their signals. A signal is forwarded to the running child, and interrupts any wait
- * between children.
+ * Child processes of commands, and their signals. A signal is forwarded to the running child. A stop signal also
+ * interrupts any wait between children.
  */
 
 import { type ChildProcess, spawnSync } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
 import spawn from "cross-spawn";
+import { onAbort } from "../../../base/async/abort.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import { codeOf, messageOf } from "../../../base/errors/caught.ts";
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import { shareStderr } from "../io/full-pipes.ts";
 
+/** Programs use these for requests such as reopening a log. The listener also keeps Node.js from opening its debugger. */
+const userSignals = ["SIGUSR1", "SIGUSR2"] as const;
+/** A shell dies of these, while the program that it has started may handle or ignore them, and run on. */
+const orphaningSignals = ["SIGQUIT", ...userSignals] as const;
+
+const graceMsDefault = 5_000;
+
+interface RunOptions extends ChildOptions {
+  /** Terminates the command. */
+  readonly signal?: AbortSignal;
+  /** The time from SIGTERM to SIGKILL. */
+  readonly graceMs?: number | undefined;
+}
+
 export class Foreground {
-  /** Aborts at the first signal, with its name as the reason. The running child is not forced to exit. */
+  /** Aborts at the first stop signal, with its name as the reason. The running child is not forced to exit. */
   readonly interrupted: AbortSignal;
   #child: ChildCommand | undefined;
 
@@ -29,7 +44,8 @@ export class Foreground {
       if (this.#child === undefined) process.exit(exitCodeOf(signal));
       this.#child.forward(signal);
     };
-    onStopSignal({ stop, stopAtOnce });
+    onStopSignal({ stop, stopAtOnce }, ["SIGQUIT"]);
+    for (const signal of userSignals) process.on(signal, () => this.#child?.forward(signal));
   }
 
   /** 128 + n after signal n, or 0 without a signal. */
@@ -37,14 +53,22 @@ export class Foreground {
     return this.interrupted.aborted ? exitCodeOf(this.interrupted.reason as NodeJS.Signals) : 0;
   }
 
-  start(command: readonly string[], options: ChildOptions): ChildCommand {
+  /** Runs one command at a time. Resolves with its exit code, after any termination of its group has ended. */
+  async run(command: readonly string[], { signal, graceMs = graceMsDefault, ...options }: RunOptions): Promise<number> {
     shareStderr();
     const child = new ChildCommand(command, options);
     this.#child = child;
-    void child.exited.then(() => {
-      if (this.#child === child) this.#child = undefined;
-    });
-    return child;
+    let terminating: Promise<void> | undefined;
+    const terminate = (): void => {
+      terminating ??= child.terminate(graceMs);
+    };
+    const unsubscribe = onAbort(signal, terminate);
+    const code = await child.exited;
+    unsubscribe();
+    if (orphaningSignals.map(exitCodeOf).includes(code)) terminate();
+    await terminating;
+    this.#child = undefined;
+    return code;
   }
 }
 
@@ -57,6 +81,9 @@ const notExecutableCode = 126;
 const notFoundCode = 127;
 
 const exitPollMs = 20;
+
+/** A terminal sends these to its whole foreground group, for Ctrl-C and Ctrl-\. */
+const terminalSignals: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT"];
 
 interface ChildOptions {
   /** Added to this process's environment. */
@@ -112,9 +139,9 @@ export class ChildCommand {
     });
   }
 
-  /** Forwards a signal that this process received. Ctrl-C has already reached a child without its own group. */
+  /** Forwards a signal that this process received. A terminal's has already reached a child without its own group. */
   forward(signal: NodeJS.Signals): void {
-    if (this.#running && (this.#hasGroup || signal !== "SIGINT")) this.#send(signal);
+    if (this.#running && (this.#hasGroup || !terminalSignals.includes(signal))) this.#send(signal);
   }
 
   /** Sends SIGTERM, then SIGKILL to processes that remain after `graceMs`. Resolves once the child has exited. */

@@ -3,7 +3,7 @@
  * `balsa lock`: acquires a lock, runs a command while holding it, and returns the command's exit code.
  */
 
-import { joinSignals } from "../../../base/async/abort.ts";
+import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
@@ -108,18 +108,10 @@ async function runWithLock(
     process.stderr.write(`balsa: ${lostText(lock)}; the command was not started\n`);
     return lockLostExitCode;
   }
-  const child = foreground.start(command, { env });
-  let terminating: Promise<void> | undefined;
-  const onLost = (): void => {
-    process.stderr.write(`balsa: ${lostText(lock)}; ending the command\n`);
-    terminating = child.terminate(numberFlag(flags, "grace") ?? 0);
-  };
-  lock.lost.addEventListener("abort", onLost, { once: true });
-  const code = await child.exited;
-  lock.lost.removeEventListener("abort", onLost);
-  if (terminating === undefined) return code;
-  await terminating;
-  return lockLostExitCode;
+  const unsubscribe = onAbort(lock.lost, () => process.stderr.write(`balsa: ${lostText(lock)}; ending the command\n`));
+  const code = await foreground.run(command, { env, signal: lock.lost, graceMs: numberFlag(flags, "grace") });
+  unsubscribe();
+  return lock.lost.aborted ? lockLostExitCode : code;
 }
 
 /** Holds the lock until Ctrl-C, for scripts that work alongside this process. */

@@ -46,7 +46,7 @@ export function addRunCommands(program: Command, run: Run): void {
     .option("--wait <time>", "how long to wait for the lock; 0 fails at once if it is taken", durationOrZeroOf)
     .option("--holders <number>", "how many may hold the lock at once, up to 1000 (default 1)", limitOf)
     .addOption(
-      new Option("--grace <time>", "if the lock is lost, send SIGKILL this long after SIGTERM")
+      new Option("--grace <time>", "to end the command, as when the lock is lost, send SIGKILL this long after SIGTERM")
         .argParser(durationOrZeroOf)
         .default(5_000, "5s"),
     )

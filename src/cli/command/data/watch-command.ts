@@ -96,7 +96,7 @@ class ChangeRunner {
     const { interrupted } = this.#foreground;
     const onFailure = textFlag(this.#flags, "onFailure") ?? "stop";
     for (let pauseMs = retryPauseMsMin; ; pauseMs = Math.min(2 * pauseMs, retryPauseMsMax)) {
-      const code = await this.#foreground.start(this.#command, this.#inputOf(change)).exited;
+      const code = await this.#foreground.run(this.#command, this.#inputOf(change));
       if (code === 0 || (onFailure === "continue" && !interrupted.aborted)) {
         if (code !== 0) printFailure(change, code, "continuing with the next change");
         this.#lastHandledId = change.id;
