@@ -5,6 +5,7 @@
  */
 
 import { badRequest, formatValue } from "../../support/call-error.ts";
+import { warnOnce } from "../../support/warn.ts";
 import { Cron } from "./croner.ts";
 
 const nicknames = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/i;
@@ -17,6 +18,11 @@ const longNames = new RegExp(
 /** A time zone that is a fixed offset, as `+05:30`. */
 const offsetPattern = /^([+-])(0\d|1[0-4]):([0-5]\d)$/;
 const knownTimezones = new Set(["UTC"]);
+/**
+ * Intl takes some three-letter abbreviations. Most stand for several zones, as IST does, or for only the winter time of a
+ * region, as EST does. The exceptions have one meaning.
+ */
+const ambiguousZone = /^(?!UTC|UCT|GMT|[CEMW]ET|[CE]AT|[HJ]ST|PRC|RO[CK])[A-Z]{3}$/i;
 
 /** Returns the expression with single spaces. croner also takes a seventh field, and a date with a colon. */
 export function checkExpression(cron: unknown): string {
@@ -30,6 +36,16 @@ export function checkExpression(cron: unknown): string {
 export function checkTimezone(timezone: unknown): string {
   if (typeof timezone === "string" && (offsetPattern.test(timezone) || isTimezone(timezone))) return timezone;
   throw badRequest(`timezone is ${formatValue(timezone)}, and takes the name of a time zone, such as "Europe/Berlin"`);
+}
+
+/** Takes a checked zone that the program has given. A stored one causes no warning in the processes that read it. */
+export function warnOfAmbiguousZone(timeZone: string): void {
+  if (!ambiguousZone.test(timeZone)) return;
+  const meaning = new Intl.DateTimeFormat("en-US", { timeZone }).resolvedOptions().timeZone;
+  warnOnce(
+    `the time zone ${formatValue(timeZone)} is an ambiguous abbreviation, which this runtime takes for ${meaning}. ` +
+      'Give the full name of the zone that you mean, such as "Europe/London" or "America/New_York"',
+  );
 }
 
 /** Takes checked arguments, and throws croner's errors. */

@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { ScheduledTurn, ScheduleOptions, Task } from "../../../../src/client/index.ts";
 import { type SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
 
 const start = Date.parse("2030-01-01T00:00Z");
 const [secondMs, minuteMs, dayMs] = [1_000, 60_000, 86_400_000];
@@ -53,6 +54,15 @@ describe("schedule", () => {
     };
     return by.client.schedule("job", cron, run, { onError: (error) => errors.push(error), ...options });
   }
+
+  it("warns of an ambiguous abbreviation of a time zone, and says which zone it takes", async () => {
+    const warningsOf = (tz: string) => warningsDuring(() => job(a, "0 6 * * *", { tz } as ScheduleOptions).stop());
+    expect((await warningsOf("BST")).join()).to.match(/"BST" is an ambiguous abbreviation, .* for Asia\/Dhaka/);
+    for (const zone of ["IST", "CST", "AST", "PST", "EST", "MST", "ART", "ECT", "NST", "sst"])
+      expect((await warningsOf(zone)).join()).to.include(`"${zone}" is an ambiguous abbreviation`);
+    for (const zone of ["UTC", "utc", "GMT", "CET", "JST", "GB", "EST5EDT", "Europe/London", "+01:00"])
+      expect(await warningsOf(zone), zone).to.eql([]);
+  });
 
   it("throws BAD_REQUEST for bad arguments, and sends nothing", async () => {
     const run = () => undefined;

@@ -15,6 +15,7 @@ import { badRequest, formatValue } from "../../../support/call-error.ts";
 import { decodeJson, encodeJson } from "../../../support/json-value.ts";
 import { warnOnce } from "../../../support/warn.ts";
 import { describeStoredTick, isTooFarAhead, readWithTime, type TimedRead } from "../../schedule/cluster-time.ts";
+import { warnOfAmbiguousZone } from "../../schedule/expression.ts";
 import { zoneNameIn, zoneOf } from "../../schedule/options.ts";
 import { floorOf, isSameExpression } from "../../schedule/record.ts";
 import { Ticks } from "../../schedule/ticks.ts";
@@ -71,6 +72,7 @@ export async function setRepeat(
   checkRepeatId(context, id);
   const { timezone, ...settings } = settingsOf(options);
   const ticks = new Ticks(cron, timezone, clock.now());
+  warnOfAmbiguousZone(ticks.timezone);
   const json = encodeJson(value);
   const rule: Rule = { cron: ticks.cron, timezone: ticks.timezone, ...settings, bytes: bytesOf(json).length };
   const puts = [

@@ -8,6 +8,7 @@ import { describe, it } from "mocha";
 import { type Job, PermanentError, type RepeatOptions, type WorkOptions } from "../../../../../src/client/index.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
+import { warningsDuring } from "../../../../support/warnings.ts";
 
 const prefix = "balsa/queue/q/";
 /** Spares the tests hours of keep-alives. */
@@ -65,6 +66,12 @@ describe("a queue's repeats", () => {
       expect([removed, await listed()]).to.deep.equal([[true, false, true], []]);
       await advance("25h");
       expect(await keys()).to.deep.equal([]);
+    });
+
+    it("keep an ambiguous abbreviation of a time zone, with a warning", async () => {
+      const warnings = await warningsDuring(() => queue().repeat("a", "0 12 * * *", 1, { timezone: "ACT" }));
+      expect(warnings.join()).to.match(/"ACT" is an ambiguous abbreviation, .* for Australia\/Darwin/);
+      expect((await listed())[0]).to.deep.include({ timezone: "ACT", next: new Date("2030-01-01T02:30Z") });
     });
 
     it("only read if the call is the same", async () => {
