@@ -195,6 +195,8 @@ interface JsonFault {
   /** The offset in UTF-16 code units. */
   readonly at: number;
   readonly why: string;
+  /** Set if `why` may quote a word of the text: the reason without that word. */
+  readonly unquotedWhy?: string;
 }
 
 /** Valid content of a string. The count is bounded, because each repetition takes space on the matcher's stack. */
@@ -203,7 +205,7 @@ const spaceForm = /[ \t\r\n]*/y;
 const numberForm = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordForm = /[\p{L}\p{N}_$.+-]+/uy;
 const literals: ReadonlySet<string> = new Set(["true", "false", "null"]);
-const foreignLiterals: ReadonlySet<string> = new Set(["NaN", "Infinity", "undefined", "None", "nil"]);
+const foreignLiterals: ReadonlySet<string> = new Set(["NaN", "Infinity", "-Infinity", "undefined", "None", "nil"]);
 /**
  * Words that are safe to quote in a message. Any other may be part of a secret, if a token file is read as JSON by
  * mistake.
@@ -235,8 +237,7 @@ function scanNumber(text: string, from: number): JsonFault | number {
   const end = endOf(numberForm, text, from);
   const wordEnd = endOf(wordForm, text, from);
   if (end > from && wordEnd <= end) return end;
-  const word = wordForMessage(text.slice(from, wordEnd));
-  return { at: from, why: `${word} is not a number as JSON writes them, such as 0.5 or -12` };
+  return wordFault(from, text.slice(from, wordEnd), "is not a number as JSON writes them, such as 0.5 or -12");
 }
 
 /** The offset after `true`, `false` or `null`, or an error for any other word. */
@@ -247,12 +248,13 @@ function scanLiteral(text: string, from: number): JsonFault | number {
   if (word === "") return { at: from, why: `${nameOf(text.slice(from))} begins no value` };
   const lower = word.toLowerCase();
   if (literals.has(lower)) return { at: from, why: `${word} is written ${lower}` };
-  if (foreignLiterals.has(word)) return { at: from, why: `JSON has no ${word}` };
-  return { at: from, why: `${wordForMessage(word)} is not a value: a string needs double quotes` };
+  return wordFault(from, word, "is not a value: a string needs double quotes");
 }
 
-function wordForMessage(word: string): string {
-  return harmlessWord.test(word) ? word : "this";
+function wordFault(at: number, word: string, problem: string): JsonFault {
+  if (foreignLiterals.has(word)) return { at, why: `JSON has no ${word}` };
+  const unquotedWhy = `this ${problem}`;
+  return { at, why: harmlessWord.test(word) ? `${word} ${problem}` : unquotedWhy, unquotedWhy };
 }
 
 /** The error for a character that other notations allow outside of strings, but JSON does not. */

@@ -17,8 +17,6 @@ import type { HttpOptions } from "./exchange/options.ts";
 import { type Scheme, Schemes } from "./guard/schemes.ts";
 import { findRoute, type GuardedEndpoint } from "./routes.ts";
 
-const routeNotFoundDetail = "there is nothing at this path; keys are at /key/<key>, members at /cluster/members";
-
 export class Router {
   readonly #service: Service;
   readonly #context: Context;
@@ -92,7 +90,8 @@ export class Router {
     const query = queryAt < 0 ? "" : url.slice(queryAt + 1);
     const found = findRoute(path);
     if (found === undefined && this.#console?.serve(exchange, path) === true) return;
-    if (found === undefined) throw new BalsaError("ROUTE_NOT_FOUND", routeNotFoundDetail);
+    if (found === undefined)
+      throw new BalsaError("ROUTE_NOT_FOUND", `there is nothing at this path; ${adviceOn(path)}`);
     const { endpoints } = found.route;
     const endpoint = endpoints.get(method);
     if (endpoint === undefined) {
@@ -116,6 +115,12 @@ export class Router {
     if (scope === "admin" && isAudited(exchange.request.method, target.path)) this.#audit.track(exchange);
     handler(this.#context, call, target);
   }
+}
+
+function adviceOn(unknownPath: string): string {
+  return unknownPath.startsWith("/queue")
+    ? "the items of a queue are at /queue/<name>/items, with no / at the end, and %2F for a / in the name"
+    : "keys are at /key/<key>, the items of a queue at /queue/<name>/items, members at /cluster/members";
 }
 
 /** True for every change, and for the one read that exports all data. */

@@ -45,9 +45,9 @@ export function checkedJsonText(body: Uint8Array, depthMax: number): string {
     return text;
   } catch {
     if (text === "") throw badRequest("the body is not JSON: it is empty");
-    // Only the position: the reason may quote a word of the user's value.
-    const position = formatPosition(text, findSyntaxError(text)?.at ?? 0);
-    throw badRequest(`the body is not JSON: it has a syntax error at ${position}`);
+    // The body is the user's value, so the error quotes none of its words.
+    const { at = 0, why = "it cannot be parsed", unquotedWhy = why } = findSyntaxError(text) ?? {};
+    throw badRequest(`the body is not JSON: ${formatPosition(text, at)}: ${unquotedWhy}`);
   }
 }
 

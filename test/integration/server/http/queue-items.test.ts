@@ -131,6 +131,28 @@ describe("the items of a queue over HTTP", () => {
     expect(await node.client.count({ prefix: "balsa/queue/bad" })).to.equal(0);
   });
 
+  it("names the cause of a syntax error, without a word of the value", async () => {
+    for (const [value, cause] of [
+      ["NaN", "JSON has no NaN"],
+      ["-Infinity", "JSON has no -Infinity"],
+      ["True", "True is written true"],
+      ["'a'", `strings and names need double quotes ("), not '`],
+      ["secret", "this is not a value: a string needs double quotes"],
+      ["0123", "this is not a number as JSON writes them, such as 0.5 or -12"],
+    ]) {
+      const detail = `the body is not JSON: line 1, column 7: ${cause}`;
+      expect(await add("syntax", "", `{"a": ${value}}`)).to.include({ status: 400, detail });
+    }
+  });
+
+  it("is named in the 404 for a guessed path", async () => {
+    for (const path of ["/queue", "/queue/a", "/queue/a/items/", "/queue/a/b/items", "/queues/a/jobs", "/jobs"]) {
+      const { status, detail } = await send(path, { method: "POST", body: "1" });
+      expect(status, path).to.equal(404);
+      expect(detail, path).to.include("/queue/<name>/items");
+    }
+  });
+
   it("takes the largest value, however many escapes it has", async () => {
     const value = '"'.repeat(2 ** 19 - 1);
     const { id } = await add("large", "", `\ufeff${JSON.stringify(value)}`);

@@ -15,6 +15,7 @@ const faults: readonly (readonly [what: string, text: string, why: RegExp])[] = 
   ["a text without quotes", '{"a": hello}', /^line 1, column 7: hello is not a value: a string needs double quotes$/],
   ["a word of Python", '{"a": True}', /^line 1, column 7: True is written true$/],
   ["a number that is none", '{"a": NaN}', /^line 1, column 7: JSON has no NaN$/],
+  ["Python's negative infinity", '{"a": -Infinity}', /^line 1, column 7: JSON has no -Infinity$/],
   ["code in Markdown", '```json\n{"a": 1}\n```', /^line 1, column 1: the marks around code in Markdown are no JSON$/],
   ["a missing comma", '{"a": 1\n "b": 2}', /^line 2, column 2: a comma is missing before this$/],
   ["a missing colon", '{"a" 1}', /^line 1, column 6: a colon is missing/],
