@@ -155,6 +155,18 @@ describe("a data directory", () => {
     );
   });
 
+  it("names the missing target if it, or a parent, is a link to a volume that is not mounted", async function () {
+    skipOnWindows(this, symbolicLinks);
+    const [link, volume] = [join(root, "link"), join(root, "volume")];
+    await symlink(volume, link);
+    for (const path of [link, join(link, "balsa", "n1")]) {
+      const error = await rejection(() => openDataDirectory(path, n1));
+      expect(error).to.be.instanceOf(StartError);
+      expect(error.message).to.include(`${link} is a link to ${volume}, which is missing`);
+    }
+    expect(await readdir(root)).to.eql(["link"]);
+  });
+
   it("is rejected when its format has another version", async () => {
     await claim(root);
     const file = join(root, "identity.json");
