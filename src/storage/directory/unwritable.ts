@@ -3,11 +3,9 @@
  * What to do about a data directory that cannot be written.
  */
 
-import { existsSync, readlinkSync } from "node:fs";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { isError } from "../../base/errors/caught.ts";
 import { seeSymptom } from "../../base/errors/symptoms.ts";
-import { errorCode } from "../disk/files.ts";
+import { errorCode, explainBrokenLink } from "../disk/files.ts";
 
 const remedies: Readonly<Record<string, string>> = {
   EROFS: "The file system is read-only: put the data on a writable volume",
@@ -25,15 +23,4 @@ export function unwritableError(problem: string, cause: unknown, setting = "data
   if (remedy === undefined) return new StartError(problem, { cause });
   const where = errorCode(cause) === "ERR_ACCESS_DENIED" ? "" : ` (${setting})`;
   return new StartError(`${problem}. ${remedy}${where}. ${seeSymptom.cannotStart}`, { cause });
-}
-
-/** `mkdir` fails with `EEXIST` at a symbolic link without a target. Undefined for any other error. */
-function explainBrokenLink(cause: unknown): string | undefined {
-  const path = isError(cause) && "path" in cause ? cause.path : undefined;
-  if (typeof path !== "string" || errorCode(cause) !== "EEXIST" || existsSync(path)) return undefined;
-  try {
-    return `${path} is a link to ${readlinkSync(path)}, which is missing: mount its volume, or correct the link`;
-  } catch {
-    return undefined; // It is no link.
-  }
 }

@@ -7,7 +7,7 @@
  * Also copies parts of a data directory, and checks who can access a file.
  */
 
-import { constants, type Stats } from "node:fs";
+import { constants, existsSync, readlinkSync, type Stats } from "node:fs";
 import { access, cp, type FileHandle, mkdir, open, readFile, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -68,9 +68,23 @@ export async function renameDurably(from: string, to: string): Promise<void> {
 /** Creates the directory and its missing parents. Durable when it resolves. */
 export async function makeDirectoryDurably(path: string): Promise<void> {
   const absolute = resolve(path);
-  const first = await orStorageError(`cannot make the directory ${absolute}`, () => makeMissing(absolute));
+  const first = await makeMissing(absolute).catch((cause: unknown) => {
+    const reason = explainBrokenLink(cause) ?? errorCode(cause);
+    throw new StorageError(`cannot make the directory ${absolute}: ${reason}`, { cause });
+  });
   if (first === undefined) return;
   for (let made = absolute; made.length >= first.length; made = dirname(made)) await syncDirectory(dirname(made));
+}
+
+/** `mkdir` fails with `EEXIST` at a symbolic link without a target. Undefined for any other error. */
+export function explainBrokenLink(cause: unknown): string | undefined {
+  const path = isError(cause) && "path" in cause ? cause.path : undefined;
+  if (typeof path !== "string" || errorCode(cause) !== "EEXIST" || existsSync(path)) return undefined;
+  try {
+    return `${path} is a link to ${readlinkSync(path)}, which is missing: mount its volume, or correct the link`;
+  } catch {
+    return undefined; // It is no link.
+  }
 }
 
 /**

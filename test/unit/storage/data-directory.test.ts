@@ -167,6 +167,12 @@ describe("a data directory", () => {
     expect(await readdir(root)).to.eql(["link"]);
   });
 
+  it("names the missing target of a linked log", async function () {
+    skipOnWindows(this, symbolicLinks);
+    await symlink(join(root, "volume"), join(root, "log"));
+    expect((await rejection(() => openDataDirectory(root, n1))).message).to.include("volume, which is missing");
+  });
+
   it("is rejected when its format has another version", async () => {
     await claim(root);
     const file = join(root, "identity.json");
