@@ -169,6 +169,8 @@ describe("a data directory", () => {
 
   it("names the missing target of a linked log", async function () {
     skipOnWindows(this, symbolicLinks);
+    await claim(root);
+    await rm(join(root, "log"), { recursive: true, force: true });
     await symlink(join(root, "volume"), join(root, "log"));
     expect((await rejection(() => openDataDirectory(root, n1))).message).to.include("volume, which is missing");
   });
