@@ -169,10 +169,10 @@ describe("a data directory", () => {
 
   it("names the missing target of a linked log", async function () {
     skipOnWindows(this, symbolicLinks);
-    await claim(root);
-    await rm(join(root, "log"), { recursive: true, force: true });
     await symlink(join(root, "volume"), join(root, "log"));
-    expect((await rejection(() => openDataDirectory(root, n1))).message).to.include("volume, which is missing");
+    expect((await rejection(() => makeDirectoryDurably(join(root, "log")))).message).to.include(
+      "volume, which is missing",
+    );
   });
 
   it("is rejected when its format has another version", async () => {
