@@ -23,8 +23,8 @@ export interface MemoryConfig {
   readonly ingress: IngressConfig;
 }
 
-export function memoryConfig(nowMs: number): MemoryConfig {
-  const { historyBytesMax, valueBytesMax, snapshotLogBytes } = defaults;
+export function memoryConfig(nowMs: number, valueBytesMax: number = defaults.valueBytesMax): MemoryConfig {
+  const { historyBytesMax, snapshotLogBytes } = defaults;
   const clusterId = randomBytes(16).toString("hex");
   const incarnation = randomBytes(16).toString("hex");
   const identity = { nodeId: "memory", clusterId, incarnation };
@@ -55,7 +55,7 @@ export function memoryConfig(nowMs: number): MemoryConfig {
       version: "memory",
       startedAtMs: nowMs,
       valueBytesMax,
-      bodyBytesMax: 2 * valueBytesMax,
+      bodyBytesMax: 2 * Math.max(valueBytesMax, defaults.valueBytesMax),
       connectionsMax,
       refusedConnectionsMax: 0,
       watchesMax: connectionsMax,

@@ -11,6 +11,7 @@ import { BalsaClient, type ClientOptions } from "../client/balsa-client.ts";
 import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import { checkOptions, namesOf } from "../client/check/options.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { defaults, nodeLimits } from "../cluster/options/defaults.ts";
 import { memoryAddress } from "./config.ts";
 import { ManualClock } from "./manual-clock.ts";
 import { MemoryNode } from "./memory-node.ts";
@@ -19,6 +20,8 @@ import { MemoryTransport } from "./memory-transport.ts";
 export interface MemoryClusterOptions {
   /** The time at which the cluster's clock starts. Default: the system's time. */
   readonly now?: Date | undefined;
+  /** The limit of a value, as for a node: up to 8 MiB. Default 1 MiB. */
+  readonly valueBytesMax?: number | undefined;
 }
 
 /** The options of a client that do not concern the network. */
@@ -69,7 +72,7 @@ export interface MemoryCluster extends AsyncDisposable {
 
 /** RFC 3339 has no later time. */
 const nowMsMax = Date.UTC(9999, 11, 31);
-const clusterOptions = namesOf<MemoryClusterOptions>({ now: true });
+const clusterOptions = namesOf<MemoryClusterOptions>({ now: true, valueBytesMax: true });
 const connectOptions = namesOf<ConnectOptions>({
   token: true,
   timeoutMs: true,
@@ -90,12 +93,15 @@ const connectOptions = namesOf<ConnectOptions>({
 export async function memoryCluster(options: MemoryClusterOptions = {}): Promise<MemoryCluster> {
   checkArguments(arguments, 1, "memoryCluster({ now })");
   if (types.isDate(options)) throw badRequest("memoryCluster takes its time as { now }");
-  checkOptions("memoryCluster", options, { known: clusterOptions, critical: clusterOptions });
-  const { now = new Date() } = options;
+  checkOptions("memoryCluster", options, { known: clusterOptions, critical: ["now"] });
+  const { now = new Date(), valueBytesMax = defaults.valueBytesMax } = options;
   if (!types.isDate(now) || !(now.getTime() >= 0 && now.getTime() <= nowMsMax))
     throw badRequest(`now is ${formatValue(now)}, and has to be a Date in the years 1970 to 9999`);
+  const { valueBytesMaxMax } = nodeLimits;
+  if (!Number.isInteger(valueBytesMax) || valueBytesMax < 0 || valueBytesMax > valueBytesMaxMax)
+    throw badRequest(`valueBytesMax is ${formatValue(valueBytesMax)}, and takes 0 to ${valueBytesMaxMax} bytes`);
   const clock = new ManualClock(now.getTime());
-  const node = new MemoryNode(clock);
+  const node = new MemoryNode(clock, valueBytesMax);
   await node.start();
   return new RunningCluster(node, clock);
 }

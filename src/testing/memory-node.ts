@@ -37,8 +37,8 @@ export class MemoryNode implements Backend {
   readonly #recorders: Recorders;
   readonly #exchanges = new Set<Exchange>();
 
-  constructor(clock: ManualClock) {
-    const config = memoryConfig(clock.now());
+  constructor(clock: ManualClock, valueBytesMax?: number) {
+    const config = memoryConfig(clock.now(), valueBytesMax);
     this.#clock = clock;
     this.#config = config.ingress;
     this.#actors = new MemoryActors(config, clock, {

@@ -222,7 +222,7 @@ describe("the Socket.IO adapter", () => {
       one.io.emit("after");
       expect(await received(other, 1)).to.deep.equal([["/", "after"]]);
     });
-    expect(warnings.join()).to.match(/at most 1048574 are allowed.*broken/);
+    expect(warnings.join()).to.match(/larger than 1048576 bytes.*broken/);
   });
 
   it("prints the stack of a callback that throws", async () => {
@@ -288,7 +288,9 @@ describe("the Socket.IO adapter", () => {
     other.io.on("connection", (socket) => (socket.data = "x".repeat(2 ** 20)));
     await visit(other.io, "/");
     await warningsDuring(async () => {
-      expect(String(await failureOf(one.io.fetchSockets()))).to.match(/cannot send its sockets.*are allowed/);
+      expect(String(await failureOf(one.io.fetchSockets()))).to.match(
+        /cannot send its sockets.*larger than 1048576 bytes/,
+      );
     });
   });
 

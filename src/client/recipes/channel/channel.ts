@@ -26,8 +26,9 @@ export interface ChannelOptions {
 
 export interface Channel<T> {
   /**
-   * Sends a JSON value of up to 1 MiB to all subscribers, and resolves when it is committed, or with
-   * `durable: false` when a node has accepted it. The messages of one client keep the order of its calls.
+   * Sends a JSON value to all subscribers, and resolves when it is committed, or with `durable: false` when a node has
+   * accepted it. The messages of one client keep the order of its calls. A message has up to 1 MiB, and a durable one up
+   * to 3 MiB if the nodes' `valueBytesMax` allows it.
    *
    * @example
    * await client.channel<string>("news").publish("hello");

@@ -10,13 +10,19 @@ import type { ClusterLink } from "../../call/cluster-link.ts";
 import type { KeyClient } from "../../key-client.ts";
 import { drainShared } from "../../support/async-context.ts";
 import { byteLengthOf } from "../../support/bytes.ts";
+import { withoutCall } from "../../support/call-error.ts";
 import { RelaySender } from "./relay-sender.ts";
 
-/** The default limit of a value, less the array's brackets. */
-const messageBytesMax = 2 ** 20 - 2;
+/**
+ * The default limit of a value, less the array's brackets. It also limits relayed messages, because all channels share the
+ * relay's memory.
+ */
+const smallBytesMax = 2 ** 20 - 2;
+/** The limit of a durable message, if the nodes accept such values. It fits into a subscriber's backlog. */
+const largeBytesMax = 3 * 2 ** 20;
 /** The limit of a put with several messages. */
 const batchBytesMax = 128 * 2 ** 10;
-/** The limit of all unacknowledged messages of a client. Each counts with an estimate of its bookkeeping. */
+/** The limit of a client's unacknowledged messages of each size. Each counts with an estimate of its bookkeeping. */
 const pendingBytesMax = 32 * 2 ** 20;
 const overheadBytes = 512;
 /** Subscribers read the key's history, so the key itself may go at any time. */
@@ -37,7 +43,9 @@ export class Publisher {
   readonly #relay: RelaySender;
   /** The unsent messages of each key that is being written. */
   readonly #queues = new Map<string, Message[]>();
-  #pendingBytes = 0;
+  readonly #pendingBytes = { small: 0, large: 0 };
+  /** The write of the first large message since none was pending. It shows whether the nodes accept large ones. */
+  #firstLarge: Promise<void> = Promise.resolve();
 
   constructor(client: KeyClient, link: ClusterLink) {
     this.#client = client;
@@ -48,19 +56,31 @@ export class Publisher {
   /** `text` is JSON. Resolves when it is committed, or else when a node has relayed it. */
   async publish(key: string, text: string, isDurable: boolean): Promise<void> {
     const bytes = byteLengthOf(text);
-    if (bytes > messageBytesMax) {
-      const detail = `the message has ${bytes} bytes as JSON, at most ${messageBytesMax} are allowed`;
-      throw new BalsaError("VALUE_TOO_LARGE", detail);
+    const bytesMax = isDurable ? largeBytesMax : smallBytesMax;
+    if (bytes > bytesMax) {
+      const detail = `the message has ${bytes} bytes as JSON, at most ${bytesMax} are allowed`;
+      throw new BalsaError("VALUE_TOO_LARGE", isDurable ? detail : `${detail} with durable: false`);
     }
-    if (this.#pendingBytes + bytes > pendingBytesMax)
+    const size = bytes > smallBytesMax ? "large" : "small";
+    const pendingBytes = this.#pendingBytes;
+    if (pendingBytes[size] + bytes > pendingBytesMax) {
+      // A caller must not retry a message that can never be sent.
+      const failure = size === "large" ? await this.#firstLarge.catch((cause: unknown) => cause) : undefined;
+      if (isTooLarge(failure)) throw new BalsaError(failure.code, "the nodes have just rejected a message above 1 MiB");
       throw new BalsaError("OVERLOADED", `${pendingBytesMax / 2 ** 20} MiB of messages are waiting for the cluster`);
-    this.#pendingBytes += bytes + overheadBytes;
+    }
+    const written = new Promise<void>((resolve, reject) => {
+      this.#queueOf(key).push({ text, bytes, isDurable, sinceMs: this.#link.clock.monotonic(), resolve, reject });
+    });
+    if (size === "large" && pendingBytes.large === 0) this.#firstLarge = written;
+    pendingBytes[size] += bytes + overheadBytes;
     try {
-      await new Promise<void>((resolve, reject) => {
-        this.#queueOf(key).push({ text, bytes, isDurable, sinceMs: this.#link.clock.monotonic(), resolve, reject });
-      });
+      await written;
+    } catch (cause) {
+      if (!isTooLarge(cause)) throw cause;
+      throw new BalsaError(cause.code, `the message has ${bytes} bytes as JSON: ${withoutCall(cause)}`, cause.outcome);
     } finally {
-      this.#pendingBytes -= bytes + overheadBytes;
+      pendingBytes[size] -= bytes + overheadBytes;
     }
   }
 
@@ -94,7 +114,7 @@ export class Publisher {
       if (!isRelayed) await this.#put(key, values);
       for (const message of batch) message.resolve();
     } catch (cause) {
-      if (cause instanceof BalsaError && cause.code === "VALUE_TOO_LARGE" && batch.length > 1) {
+      if (isTooLarge(cause) && batch.length > 1) {
         // The node or a proxy has a lower limit, which each message alone may meet.
         const half = Math.ceil(batch.length / 2);
         await this.#write(key, batch.slice(0, half), queue);
@@ -117,6 +137,10 @@ export class Publisher {
     const error = new BalsaError(code, "timed out behind earlier messages, which have failed", "not-applied");
     for (const message of takeWhile(queue, ({ sinceMs }) => sinceMs <= overdueMs)) message.reject(error);
   }
+}
+
+function isTooLarge(cause: unknown): cause is BalsaError & { readonly code: "VALUE_TOO_LARGE" } {
+  return cause instanceof BalsaError && cause.code === "VALUE_TOO_LARGE";
 }
 
 /** Removes and returns the first messages for which `test` holds. */
