@@ -70,7 +70,7 @@ export type { DeadItem } from "./recipes/queue/dead-items.ts";
 export { PermanentError } from "./recipes/queue/failure.ts";
 export type { QueueItem } from "./recipes/queue/find.ts";
 export type { FinishedOptions } from "./recipes/queue/listing/finished.ts";
-export type { ListedItem, ListedState } from "./recipes/queue/listing/states.ts";
+export type { DetailedItem, ListedItem, ListedState } from "./recipes/queue/listing/states.ts";
 export type {
   AddOptions,
   Backoff,

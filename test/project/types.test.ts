@@ -170,6 +170,8 @@ export const numberOrText: number | string | undefined = mixed.get("b");
 type Flag = { kind: "on" } | { kind: "share"; percent: number };
 const flag = (await client.follow("a/", { parse: (text) => JSON.parse(text) as Flag })).get("b");
 export const percent: number = flag?.kind === "share" ? flag.percent : 100;
+for await (const { stack, startedAt } of queue.list("dead", { stacks: true, startTimes: true })) console.log(stack?.length, startedAt?.getTime());
+export const details = queue.list("dead");
 export const retryAny = (either: typeof queue | ReturnType<typeof numbers>) => either.retry("a", { now: true });
 const numbers = () => client.queue<number>("numbers");
 // @ts-expect-error: the names of the options still count.

@@ -8,11 +8,13 @@ import { BalsaClient, type Job, type ManagedQueue, type Task, type WorkQueue } f
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { linesClusterVersion } from "../../../src/kv/limits.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
+import { isAtLeast } from "../../release/releases.ts";
 import { importFrom } from "../../stage/build.ts";
 import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { type Check, check, noneOf, same } from "../experiment.ts";
 import { acceptedLineCheck, rejectedLineChecks } from "./lines-upgrade.ts";
 import { additionChecks } from "./queue-additions.ts";
+import { detailsChecks } from "./queue-details.ts";
 import { removalChecks } from "./queue-removal.ts";
 import { tracingCheck } from "./queue-tracing.ts";
 import type { OldBuild } from "./stored-upgrade.ts";
@@ -51,6 +53,8 @@ export async function queueUpgradeChecks(stage: Stage, old: OldBuild): Promise<r
     await storeItems(oldClient, OldClient, endpoints);
     const checks = [await shared.round("on the old nodes")];
     checks.push(await changeCheck(oldClient, newClient, "on the old nodes"));
+    if (isAtLeast(old.release, "0.8.0"))
+      checks.push(...(await detailsChecks(oldClient, newClient, "on the old nodes")));
     checks.push(...(await additions(false, "on the old nodes")));
     const during = shared.round("while the nodes are replaced");
     const whileMixed = async (upgraded: number): Promise<void> => {

@@ -23,7 +23,7 @@ import { describeFailure, describeStack, hasCode } from "../../support/thrown.ts
 import { abortError, isAbortOf } from "../../tasks/abort-error.ts";
 import type { Turn, TurnControl } from "../../tasks/task.ts";
 import type { TracedOperation } from "../../tasks/tracer.ts";
-import { isPermanent } from "./failure.ts";
+import { failedAttemptOf, isPermanent } from "./failure.ts";
 import {
   cancelledTtlMs,
   doneRecord,
@@ -37,7 +37,7 @@ import {
 import type { SlotCheck } from "./monitors/slot-check.ts";
 import type { SpaceWatch } from "./monitors/space-watch.ts";
 import { orderingKeyIn } from "./options/ordering-key.ts";
-import type { FailedAttempt, WorkSettings } from "./options.ts";
+import type { WorkSettings } from "./options.ts";
 import type { Decision, Session } from "./session.ts";
 import type { Taken } from "./take.ts";
 
@@ -79,6 +79,8 @@ export class Attempt {
   readonly #settings: WorkSettings;
   readonly #slots: Slots;
   readonly #deadline: number;
+  /** By the wall clock. */
+  readonly #startedAt: number;
   /** The monotonic time at which the slot was last known to hold the item. */
   #heldAtMs: number;
   #isCancelled = false;
@@ -105,6 +107,7 @@ export class Attempt {
     this.#held = { key: session.heldKey(taken.slot), target: "createRevision", op: "=", operand: taken.fence };
     this.#settings = settings;
     this.#heldAtMs = session.context.clock.monotonic();
+    this.#startedAt = Math.floor(session.context.clock.now());
     this.#deadline = this.#heldAtMs + settings.timeoutMs;
   }
 
@@ -210,7 +213,7 @@ export class Attempt {
     if (this.#isAcknowledged) return task.report(cause, { subject: `${this.#subject}, after done()` });
     const { id, attempt } = this.#taken.running;
     const occasion = { subject: `${this.#subject}, ${dead ? "now dead" : "not dead"}`, isDead: dead };
-    task.report(cause, occasion, { id, attempt, dead } satisfies FailedAttempt);
+    task.report(cause, occasion, failedAttemptOf({ id, attempt, dead }, this.#taken.value));
   }
 
   #timedOut(detail = ""): { readonly cause: BalsaError } {
@@ -324,7 +327,7 @@ export class Attempt {
     const { running, value = "null" } = this.#taken;
     const now = clock.now();
     const expires = new Date(now + this.#settings.keepMs);
-    const record = doneRecord(now, running.attempt, result, running.own?.line);
+    const record = doneRecord(now, running.attempt, result, running.own?.line, this.#startedAt);
     return [
       { put: { key: layout.done + running.id, value: record, expires } },
       { put: { key: layout.kept + running.id, value, expires } },
@@ -352,9 +355,9 @@ export class Attempt {
       if (kind === undefined && isDoneStopped) return await this.#giveBack();
       if (kind === undefined && !wasPostponed(running.from)) return await this.#postpone(cause);
     }
-    const reason = { error: describeFailure(cause), stack: describeStack(cause) };
+    const reason = { error: describeFailure(cause), stack: describeStack(cause), startedAt: this.#startedAt };
     const operations = layout.fail(running, reason, clock.now(), kind);
-    const smaller = layout.fail(running, shortReasonOf(reason), clock.now(), kind);
+    const smaller = layout.fail(running, { ...reason, ...shortReasonOf(reason) }, clock.now(), kind);
     if (kind === undefined && !isLastAttempt(running)) {
       this.#report(cause, false);
       await this.#endUnfinished(operations, smaller);

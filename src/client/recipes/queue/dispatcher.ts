@@ -10,13 +10,15 @@ import { sleep } from "../../../base/async/timer.ts";
 import { isSuspect } from "../../../base/queue-format.ts";
 import { keysIn } from "../../api/transaction.ts";
 import { isUnsupported } from "../../call/optional-routes.ts";
+import { hasCode } from "../../support/thrown.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import type { SlotState, Slots } from "./attempt.ts";
+import { failedAttemptOf } from "./failure.ts";
 import { IdleWatch } from "./monitors/idle-watch.ts";
 import { SlotCheck } from "./monitors/slot-check.ts";
 import type { SpaceWatch } from "./monitors/space-watch.ts";
 import type { WorkSettings } from "./options.ts";
-import { listRunning, recover, silenceError } from "./orphans.ts";
+import { type Death, listRunning, recover, silenceError } from "./orphans.ts";
 import { applyPending } from "./pending-values.ts";
 import type { Ticker } from "./repeats/ticker.ts";
 import type { Session } from "./session.ts";
@@ -197,10 +199,7 @@ export class Dispatcher implements Slots {
       this.#recoveryDue = clock.monotonic() + recoveryPeriodMs;
       try {
         const { orphans } = await context.runtime.limit(() => listRunning(context, task.signal), task.signal);
-        for (const { id, attempt } of await recover(context, orphans, task.signal)) {
-          const subject = `item ${JSON.stringify(id)}, attempt ${attempt}, now dead`;
-          task.report(new Error(silenceError), { subject, isDead: true, isRemote: true }, { id, attempt, dead: true });
-        }
+        await this.#reportDeaths(await recover(context, orphans, task.signal));
         this.#replaced = await this.#applyPending();
         this.#pendingTimer?.cancel();
         if (this.#replaced.size > 0 && !task.signal.aborted && !lost.aborted)
@@ -212,6 +211,22 @@ export class Dispatcher implements Slots {
       }
     }
     this.#isRecovering = false;
+  }
+
+  /** Reads each value by itself, since a recovery's results have a limit. In an outage, only one read waits. */
+  async #reportDeaths(deaths: readonly Death[]): Promise<void> {
+    const { context, task } = this.#session;
+    let readsValues = this.#settings.hasOnError;
+    const onFailedRead = (cause: unknown): undefined => {
+      readsValues &&= hasCode(cause, "COMPACTED");
+    };
+    for (const { id, attempt, revision } of deaths) {
+      const read = () => context.client.getItem(context.layout.items + id, { revision, signal: task.signal });
+      const item = readsValues ? await context.runtime.limit(read, task.signal).catch(onFailedRead) : undefined;
+      const subject = `item ${JSON.stringify(id)}, attempt ${attempt}, now dead`;
+      const failed = failedAttemptOf({ id, attempt, dead: true }, item?.value);
+      task.report(new Error(silenceError), { subject, isDead: true, isRemote: true }, failed);
+    }
   }
 
   /** The request that looks for pending values also looks for repeats. */

@@ -1,9 +1,11 @@
 /**
  * @module
- * The error with which `run` ends an item at once.
+ * Failed attempts: the error with which `run` ends an item at once, and what `onError` learns about the attempt.
  */
 
 import { isError } from "../../../base/errors/caught.ts";
+import { decodeJson } from "../../support/json-value.ts";
+import type { FailedAttempt } from "./options.ts";
 
 /** A process may load several copies of this class, so it is not recognized by `instanceof`. */
 const permanent = Symbol.for("balsa.PermanentError");
@@ -31,5 +33,26 @@ export function isPermanent(cause: unknown): boolean {
   } catch {
     // The name may be a getter that throws.
     return false;
+  }
+}
+
+/** `value` is not enumerable, so that a program which logs or spreads the result reveals no payload. */
+export function failedAttemptOf(fields: FailedAttempt, json: Uint8Array | undefined): FailedAttempt {
+  let parsed: { readonly value: unknown } | undefined;
+  return Object.defineProperty(fields, "value", {
+    configurable: true,
+    get: () => (parsed ??= { value: json && parseOrUndefined(json) }).value,
+    // A program may have added a property of this name.
+    set(value: unknown) {
+      Object.defineProperty(fields, "value", { value, enumerable: true, writable: true });
+    },
+  });
+}
+
+function parseOrUndefined(json: Uint8Array): unknown {
+  try {
+    return decodeJson(json);
+  } catch {
+    return undefined;
   }
 }

@@ -89,6 +89,8 @@ export interface Dead {
   readonly priority?: number | undefined;
   /** When `keepDead` starts to count, in milliseconds since 1970. Releases before 0.6 write none. */
   readonly diedAt?: number | undefined;
+  /** When the last attempt began. Neither the recovery after a crash nor a release before 0.13 writes it. */
+  readonly startedAt?: number | undefined;
 }
 
 /** Where an item goes among the waiting ones. */
@@ -223,14 +225,16 @@ export class QueueLayout {
   /** Records a failed attempt: the item waits for its backoff, or is dead. */
   fail(
     running: Running,
-    reason: Pick<Dead, "error" | "stack">,
+    reason: Pick<Dead, "error" | "stack" | "startedAt">,
     now: number,
     cause?: "crash" | "permanent",
   ): Operation[] {
     const { id, attempt: attempts, priority, own, from } = running;
     const failed = { error: reason.error.slice(0, errorLengthMax), attempts, priority, own, stack: reason.stack };
-    if (cause === "permanent" || isLastAttempt(running))
-      return [{ put: { key: this.dead + id, value: JSON.stringify({ ...failed, diedAt: now } satisfies Dead) } }];
+    if (cause === "permanent" || isLastAttempt(running)) {
+      const dead: Dead = { ...failed, diedAt: now, startedAt: reason.startedAt };
+      return [{ put: { key: this.dead + id, value: JSON.stringify(dead) } }];
+    }
     const delayMs = pauseMsAfter(running);
     const position = { name: uniqueName(now + delayMs), isDelayed: delayMs > 0, isSuspect: cause === "crash" };
     return this.enqueue({ id, ...failed }, { ...position, wasPostponed: wasPostponed(from) });
@@ -365,9 +369,9 @@ export function deadOf(value: Uint8Array): Dead {
   return isObject(fields) ? { ...fields, error: String(fields["error"]) } : { error: "" };
 }
 
-/** The value of a done item's key. `result` is JSON. The time goes first, so that it can be read without the result. */
-export function doneRecord(now: number, attempts: number, result?: string, line?: string): string {
-  const fields = JSON.stringify({ doneAt: Math.floor(now), attempts, line });
+/** The value of a done item's key. `result` is JSON. Listings read the first three fields by their order, without the result. */
+export function doneRecord(now: number, attempts: number, result?: string, line?: string, startedAt?: number): string {
+  const fields = JSON.stringify({ doneAt: Math.floor(now), attempts, line, startedAt });
   return result === undefined ? fields : `${fields.slice(0, -1)},"result":${result}}`;
 }
 
@@ -377,7 +381,16 @@ const doneTimeBytes = 32;
 /** When an item died or was done. Undefined for a record of an earlier release that has no time. */
 export function finishedAtOf(state: "dead" | "done", record: Uint8Array): Date | undefined {
   const start = String.fromCharCode(...record.subarray(0, doneTimeBytes));
-  const time = state === "dead" ? deadOf(record).diedAt : Number(/^\{"doneAt":(\d+),/.exec(start)?.[1]);
+  return dateOf(state === "dead" ? deadOf(record).diedAt : Number(/^\{"doneAt":(\d+),/.exec(start)?.[1]));
+}
+
+/** When the last attempt of a dead or done item began. Undefined if its record lacks that. */
+export function startedAtOf(record: Uint8Array): Date | undefined {
+  const fields = parseJson(record);
+  return isObject(fields) ? dateOf(fields["startedAt"]) : undefined;
+}
+
+function dateOf(time: unknown): Date | undefined {
   return typeof time === "number" && Math.abs(time) <= timeMsMax ? new Date(time) : undefined;
 }
 

@@ -61,6 +61,8 @@ export interface FailedAttempt {
   readonly attempt: number;
   /** Whether the item gets no further attempt. */
   readonly dead: boolean;
+  /** The item's value; undefined if it cannot be read. It is not enumerable, so logging this object omits it. */
+  readonly value?: unknown;
 }
 
 /** A subset of a worker's options. `work` takes `RatedWorkOptions`. */
@@ -125,6 +127,7 @@ export interface WorkSettings {
   readonly keepMs: number;
   readonly keepDeadMs: number | undefined;
   readonly drainMs: number;
+  readonly hasOnError: boolean;
 }
 
 /** Each running item has a key under the client's lease, which holds 10 000 at most. */
@@ -254,6 +257,7 @@ export function workSettingsOf(run: unknown, options: WorkOptions & { readonly r
     keepMs: durationMsOf("keep", keep, 0),
     keepDeadMs: keepDead === undefined ? undefined : durationMsOf("keepDead", keepDead, 0),
     drainMs: durationMsOf("drain", drain, 0),
+    hasOnError: options.onError !== undefined,
   };
 }
 

@@ -114,6 +114,11 @@ export function countsOf(
   return { waiting: keys.waiting + orphans.length - deadOrphans, running: held, dead: keys.dead + deadOrphans };
 }
 
+/** The last attempt of an item, and the revision at which the item died. */
+export interface Death extends Running {
+  readonly revision: number;
+}
+
 /**
  * Records the failed attempts. Any number of processes may try: each attempt counts once, and only the process that
  * has recorded the last attempt of an item gets that attempt back.
@@ -122,8 +127,8 @@ export async function recover(
   { runtime, clock, layout }: QueueContext,
   orphans: readonly Orphan[],
   signal?: AbortSignal,
-): Promise<Running[]> {
-  const dead: Running[] = [];
+): Promise<Death[]> {
+  const dead: Death[] = [];
   for (let at = 0; at < orphans.length; at += recoveriesMax) {
     const batch = orphans.slice(at, at + recoveriesMax);
     const recoveries = batch.map(({ key, modRevision, running }) => ({
@@ -139,9 +144,9 @@ export async function recover(
         ],
       },
     }));
-    const { results } = await runtime.txn({ then: recoveries }, { signal });
+    const { results, revision } = await runtime.txn({ then: recoveries }, { signal });
     for (const [index, { running }] of batch.entries())
-      if (isLastAttempt(running) && hasRecordedFailure(results?.[index])) dead.push(running);
+      if (isLastAttempt(running) && hasRecordedFailure(results?.[index])) dead.push({ ...running, revision });
   }
   return dead;
 }

@@ -10,7 +10,7 @@ import type { Job } from "./attempt.ts";
 import type { DeadItem } from "./dead-items.ts";
 import type { QueueItem } from "./find.ts";
 import type { FinishedOptions } from "./listing/finished.ts";
-import type { ListedItem, ListedState } from "./listing/states.ts";
+import type { DetailedItem, ListedState } from "./listing/states.ts";
 import type { AddOptions, ItemOptions, RatedWorkOptions, WorkOptions } from "./options.ts";
 import type { QueueCounts } from "./orphans.ts";
 import type { ClearedState } from "./removal.ts";
@@ -152,6 +152,10 @@ type OptionsOfList = {
   readonly reverse?: boolean | undefined;
   /** Adds `finishedAt` to the done and dead items that have recorded it. Default false. */
   readonly times?: boolean | undefined;
+  /** Adds `startedAt` to the done and dead items that have recorded it. Default false. */
+  readonly startTimes?: boolean | undefined;
+  /** Adds `stack` to the dead and waiting items whose last failure has stored one. Default false. */
+  readonly stacks?: boolean | undefined;
   /** Lists only the items with this ordering key. The waiting ones are in the order of their line. */
   readonly orderingKey?: string | undefined;
 };
@@ -207,7 +211,7 @@ export interface FullQueue<T> extends Queue<T> {
    * for await (const { id, at } of mails.list("delayed")) console.log(id, at);
    * for await (const { finishedAt } of mails.list("done", { reverse: true, times: true })) console.log(finishedAt);
    */
-  list(state: ListedState, options?: AddedOptions<OptionsOfList>): AsyncIterable<ListedItem<T>>;
+  list(state: ListedState, options?: AddedOptions<OptionsOfList>): AsyncIterable<DetailedItem<T>>;
 
   /**
    * Counts the items in one state, at one revision. `waiting` includes the delayed items.

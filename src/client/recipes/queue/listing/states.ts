@@ -12,7 +12,7 @@ import { bytesOf, compareBytes, textOf } from "../../../support/bytes.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
 import { countKeys } from "../count-keys.ts";
 import { type Found, find, isKept, itemOf, type QueueItem, readAt, stateOf, type View } from "../find.ts";
-import { finishedAtOf, isLastAttempt, runningOf, waitingAfter } from "../layout.ts";
+import { deadOf, finishedAtOf, isLastAttempt, runningOf, startedAtOf, waitingAfter } from "../layout.ts";
 import type { ListSettings } from "../options/list-options.ts";
 import { despiteCompaction, listRunning, type Orphan, type QueueContext, type RunningItems } from "../orphans.ts";
 import { listPending } from "../pending-values.ts";
@@ -28,6 +28,14 @@ export interface ListedItem<T> extends QueueItem<T> {
   readonly at?: Date;
   /** With the option `times`: when the item died or was done, by the clock of the process that recorded it. */
   readonly finishedAt?: Date;
+}
+
+/** What `list` yields. It is a type of its own, so that types that extend `ListedItem` stay valid. */
+export interface DetailedItem<T> extends ListedItem<T> {
+  /** With the option `stacks`: the stack of a dead or waiting item's last failure, if that stored one. */
+  readonly stack?: string;
+  /** With the option `startTimes`: when the last attempt of a done or dead item began, by its worker's clock. */
+  readonly startedAt?: Date;
 }
 
 /**
@@ -53,7 +61,7 @@ export async function* listItems<T>(
   context: QueueContext,
   state: ListedState,
   settings: ListSettings,
-): AsyncGenerator<ListedItem<T>> {
+): AsyncGenerator<DetailedItem<T>> {
   checkState(state);
   if (settings.reverse) {
     for await (const rows of descendingPages(context, state)) yield* readRows<T>(context, state, rows, settings);
@@ -239,8 +247,9 @@ async function* readRows<T>(
   context: QueueContext,
   state: ListedState,
   rows: readonly Row[],
-  { times, orderingKey }: ListSettings,
-): AsyncGenerator<ListedItem<T>> {
+  settings: ListSettings,
+): AsyncGenerator<DetailedItem<T>> {
+  const { orderingKey } = settings;
   const groups = rows.map((row) => ({ ...row, keys: [context.layout.plans + row.id, ...row.keys] }));
   for await (const [{ id, locate }, [plan, value, ...others]] of readGroups(context, groups)) {
     const found = value && locate(value, others);
@@ -250,14 +259,27 @@ async function* readRows<T>(
     if (item === undefined || (orderingKey !== undefined && item.orderingKey !== orderingKey)) continue;
     const time = dueTimeOf(context, view);
     const due = state === "delayed" || time > context.clock.now() ? { at: new Date(time) } : null;
-    const finishedAt = times ? endOf(view) : undefined;
-    yield { id, ...item, ...due, ...(finishedAt && { finishedAt }) };
+    yield { id, ...item, ...due, ...detailsOf(view, settings) };
   }
 }
 
-function endOf({ found, pending }: View): Date | undefined {
-  if (pending !== undefined || found === undefined || !("record" in found)) return undefined;
-  return finishedAtOf(found.state, found.record.value);
+/** The fields that options add. A pending value is a new item, which has none of them. */
+function detailsOf({ found, pending }: View, { times, startTimes, stacks }: ListSettings): object | undefined {
+  if (pending !== undefined || found === undefined) return undefined;
+  const ended = "record" in found ? found : undefined;
+  const finishedAt = times && ended && finishedAtOf(ended.state, ended.record.value);
+  const startedAt = startTimes && ended && startedAtOf(ended.record.value);
+  const stack = stacks && stackOf(found);
+  return {
+    ...(finishedAt && { finishedAt }),
+    ...(startedAt && { startedAt }),
+    ...(typeof stack === "string" && { stack }),
+  };
+}
+
+function stackOf(found: Found): unknown {
+  if (found.state === "waiting") return found.waiting.stack;
+  return found.state === "dead" ? deadOf(found.record.value).stack : undefined;
 }
 
 function isIn(context: QueueContext, state: ListedState, view: View): boolean {

@@ -12,10 +12,14 @@ import { lineOf } from "./ordering-key.ts";
 export interface ListSettings {
   readonly reverse: boolean;
   readonly times: boolean;
+  readonly stacks: boolean;
+  readonly startTimes: boolean;
   readonly orderingKey: string | undefined;
 }
 
-const known = ["reverse", "times", "orderingKey"];
+const critical = ["reverse", "times", "orderingKey"];
+/** Names that resemble the later options only warn, since earlier programs may pass them. */
+const known = [...critical, "stacks", "startTimes"];
 
 /**
  * `given` are the arguments of `list`. As a callback, it may get an index or a job in place of its options. A job
@@ -27,7 +31,7 @@ export function listSettingsOf(given: readonly unknown[]): ListSettings {
   const isJob = "fence" in fields;
   const options = known.some((name) => name in fields && !(isJob && name === "orderingKey")) ? fields : undefined;
   checkArguments(given, options === undefined ? 1 : 2, "list(state) or list(state, { reverse, times })");
-  checkOptions("list", options, { known, critical: known });
+  checkOptions("list", options, { known, critical });
   const isSet = (name: string): boolean => {
     const value = options?.[name] ?? false;
     if (typeof value !== "boolean") throw badRequest(`${name} is ${formatValue(value)}, and takes true or false`);
@@ -36,7 +40,13 @@ export function listSettingsOf(given: readonly unknown[]): ListSettings {
   if (isSet("reverse") && state !== "dead" && state !== "done")
     throw badRequest(`the state is ${formatValue(state)}, and has to be "dead" or "done" for reverse`);
   const orderingKey = isJob ? undefined : checkKey(options?.["orderingKey"]);
-  return { reverse: isSet("reverse"), times: isSet("times"), orderingKey };
+  return {
+    reverse: isSet("reverse"),
+    times: isSet("times"),
+    stacks: isSet("stacks"),
+    startTimes: isSet("startTimes"),
+    orderingKey,
+  };
 }
 
 /** To `add`, null and "" mean no key. Here they must not select all items, since the loop may remove them. */
