@@ -5,19 +5,15 @@
  */
 
 import { createTraceState, isSpanContextValid, type SpanContext } from "@opentelemetry/api";
-import type { TraceFields } from "../../client/tasks/tracer.ts";
+import { type TraceFields, traceFieldsOf } from "../../client/tasks/tracer.ts";
 
-/** A take ignores all of `own`, with the item's attempts and backoff, if it exceeds 1024 bytes or is not ASCII. */
-const stateBytesMax = 512;
 const parentPattern = /^00-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})$/i;
 
 /** Undefined for the context of a span that was made without an SDK. */
 export function fieldsOf(span: SpanContext): TraceFields | undefined {
   if (!isSpanContextValid(span)) return undefined;
   const flags = (span.traceFlags & 0xff).toString(16).padStart(2, "0");
-  const state = span.traceState?.serialize() ?? "";
-  const fits = /^[ -~]+$/.test(state) && JSON.stringify(state).slice(1, -1).length <= stateBytesMax;
-  return { traceparent: `00-${span.traceId}-${span.spanId}-${flags}`, tracestate: fits ? state : undefined };
+  return traceFieldsOf(`00-${span.traceId}-${span.spanId}-${flags}`, span.traceState?.serialize());
 }
 
 /** Undefined if the fields are absent or invalid. */

@@ -3,7 +3,7 @@
  * What the CORS preflights of all ports allow.
  */
 
-/** Request headers that tracing libraries and HTTP clients add by themselves. Balsa needs none of them. */
+/** Request headers that tracing libraries and HTTP clients add by themselves. No request needs any of them. */
 export const ambientFields: string = [
   "Cache-Control, Pragma, X-Requested-With, X-Request-Id",
   "traceparent, tracestate, baggage, sentry-trace",

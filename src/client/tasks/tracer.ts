@@ -11,6 +11,15 @@ export interface TraceFields {
   readonly tracestate?: string | undefined;
 }
 
+/** A take ignores all of `own`, with the item's attempts and backoff, if it exceeds 1024 bytes or is not ASCII. */
+const stateBytesMax = 512;
+
+/** The fields that an item stores. A `tracestate` that would not fit is dropped. */
+export function traceFieldsOf(traceparent: string, state = ""): TraceFields {
+  const fits = /^[ -~]+$/.test(state) && JSON.stringify(state).slice(1, -1).length <= stateBytesMax;
+  return { traceparent, tracestate: fits ? state : undefined };
+}
+
 export interface TracedOperation {
   /** What an item stores so that its attempts continue this trace. */
   fields(): TraceFields | undefined;

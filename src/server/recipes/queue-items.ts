@@ -18,6 +18,7 @@ import { type AddSettings, addSettingsOf, checkId, type ItemOptions } from "../.
 import { bytesOf } from "../../client/support/bytes.ts";
 import { badRequest } from "../../client/support/call-error.ts";
 import { prefixOf } from "../../client/tasks/options.ts";
+import type { TraceFields } from "../../client/tasks/tracer.ts";
 import type { KeyRange } from "../../kv/rows/keys.ts";
 import type { ReadView } from "../../kv/state-view.ts";
 import { PacedReader, rangeBelow } from "./paced-reader.ts";
@@ -75,9 +76,9 @@ export class QueueItems {
   }
 
   /** Without `id`, the item gets a new one. */
-  addition(json: string, settings: AddSettings, id: string | undefined): Addition {
+  addition(json: string, settings: AddSettings, id: string | undefined, trace?: TraceFields): Addition {
     const name = uniqueName(settings.time);
-    const item = { id: id ?? name, json, name, settings };
+    const item = { id: id ?? name, json, name, settings, trace };
     // The compares are not nested, because the stored outcome of a retry may have only `succeeded`.
     const transaction = id === undefined ? { then: putItem(this.#layout, item) } : additionIfNew(this.#layout, item);
     return { id: item.id, transaction: transactionToWire(transaction) };

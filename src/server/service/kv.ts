@@ -37,6 +37,8 @@ import { type NeededRevision, reconnectMs, slowReaderMs } from "./watch/needed-r
 
 /** Maximum concurrent streams. Each holds a read view, which pins disk space, until it ends. */
 const streamsMax = 16;
+/** Maximum concurrent reads of `view`. The poll of a running item scans its queue, so polls have slots of their own. */
+const viewsMax = 4;
 /** How much is read and serialized without yielding. It blocks the thread for half a millisecond on an idle machine. */
 const pageStep = { rowsMax: 128, bytesMax: 128 * 1024 };
 const streamStep = { rowsMax: 128, bytesMax: 64 * 1024 };
@@ -91,6 +93,7 @@ export class KvService {
   readonly #reads: ViewReads;
   readonly #needed: NeededRevision;
   readonly #streams = new Semaphore(streamsMax, 0);
+  readonly #views: Semaphore;
   readonly #counts = new RangeCounts();
   /** The stale reads of this event-loop iteration. */
   #stale: PendingGet[] = [];
@@ -99,6 +102,7 @@ export class KvService {
     this.#dispatcher = dispatcher;
     this.#reads = reads;
     this.#needed = needed;
+    this.#views = new Semaphore(viewsMax, dispatcher.options.connectionsMax);
   }
 
   get<Request extends ServiceRequest, Options extends GetOptions>(
@@ -170,7 +174,7 @@ export class KvService {
     level: ReadLevel,
     onView: (view: ReadView, ageMs: number, deadlineMs: number) => Promise<void>,
   ): void {
-    this.#reads.submit(call, { level, accessRequest: { kind: "read", range } }, (view, ageMs) =>
+    this.#reads.submit(call, { level, accessRequest: { kind: "read", range }, slots: this.#views }, (view, ageMs) =>
       onView(view, ageMs, call.request.startedAtMs + this.#dispatcher.timeoutMsOf(call)),
     );
   }

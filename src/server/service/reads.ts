@@ -58,6 +58,8 @@ interface ViewRead {
   readonly accessRequest: AccessRequest;
   /** For a stream: the semaphore that limits streams of its kind. Other reads share one semaphore. */
   readonly streams?: Semaphore | undefined;
+  /** The semaphore of a kind of read that must not delay the others. */
+  readonly slots?: Semaphore;
   /** Whether it waits behind other reads for as long as its client does. Default: until its timeout. */
   readonly waitsWithClient?: boolean;
 }
@@ -87,7 +89,7 @@ export class ViewReads {
   }
 
   #start(call: Call, read: ViewRead, deadlineMs: number, onView: OnView): void {
-    const semaphore = read.streams ?? this.#semaphore;
+    const semaphore = read.streams ?? read.slots ?? this.#semaphore;
     const acquired = semaphore.acquire();
     if (acquired === undefined)
       throw new BalsaError("OVERLOADED", "this node has reached its limit of lists and streams");

@@ -11,7 +11,7 @@ import type { ServerClock } from "../../base/async/server-clock.ts";
 import { fingerprintOf } from "../../base/tls/fingerprint.ts";
 import type { Operation } from "../../kv/command.ts";
 import { clusterVersionOf } from "../../raft/members/configuration.ts";
-import { Access } from "./auth/access.ts";
+import { Access, type Call } from "./auth/access.ts";
 import type { Backend } from "./backend.ts";
 import { CacheService } from "./caches.ts";
 import { Dispatcher, linearizableRead } from "./dispatcher.ts";
@@ -115,6 +115,16 @@ export class Service {
   /** For a write that reads first: it gets its line in the audit log even if those reads fail. */
   expectWrite(request: ServiceRequest, operation: Operation): void {
     this.#dispatcher.audit?.start(request, operation);
+  }
+
+  /** Throws what the write would for a lack of permission, and audits that denial. For use before expensive parsing. */
+  authorizeWrite(call: Call, operation: Operation): void {
+    try {
+      call.authorize({ kind: "operation", operation });
+    } catch (denial) {
+      this.expectWrite(call.request, operation);
+      throw denial;
+    }
   }
 
   /** The client is gone. A write that was already proposed may still be applied. */

@@ -15,7 +15,11 @@ import { untilTrue } from "../../support/until.ts";
 describe("a node with audited prefixes", function () {
   this.timeout(60_000);
   const logged: LogLine[] = [];
-  const shared = sharedEtcdNode({ tokens: "accepted", auditPrefixes: ["c/"], log: (line) => void logged.push(line) });
+  const shared = sharedEtcdNode({
+    tokens: "accepted",
+    auditPrefixes: ["c/", "balsa/queue/audited/"],
+    log: (line) => void logged.push(line),
+  });
   const tokens = { writer: "", reader: "" };
   const value = "hunter2";
 
@@ -75,6 +79,20 @@ describe("a node with audited prefixes", function () {
     const init = { method: "POST", body: JSON.stringify({ then }), headers: { authorization: `Bearer ${token}` } };
     const lines = await linesDuring(async () => await (await fetch(`${shared.node.httpUrl}/txn`, init)).text());
     expect(lines.map(({ code, keys }) => [code, keys])).to.eql([["FORBIDDEN", '[{"prefix":"c/old/"}]']]);
+  });
+
+  it("denies an item before it parses the body, and logs that denial, but no malformed body", async () => {
+    const add = async (token: string): Promise<number> => {
+      const init = { method: "POST", body: "{", headers: { authorization: `Bearer ${token}` } };
+      const response = await fetch(`${shared.node.httpUrl}/queue/audited/items?id=a`, init);
+      await response.text();
+      return response.status;
+    };
+    const lines = await linesDuring(async () =>
+      expect([await add(tokens.reader), await add(tokens.writer)]).to.eql([403, 400]),
+    );
+    expect(lines.map(({ code }) => code)).to.eql(["FORBIDDEN"]);
+    expect(lines[0]?.["keys"]).to.include("balsa/queue/audited/item/a");
   });
 
   it("logs the app's own writes", async () => {

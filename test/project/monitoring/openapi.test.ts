@@ -3,7 +3,7 @@ import { Ajv2020 } from "ajv/dist/2020.js";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
-import { templateOf } from "../../../src/server/http/openapi/document.ts";
+import { isHeader, templateOf } from "../../../src/server/http/openapi/document.ts";
 import { type Content, operations } from "../../../src/server/http/openapi/operations.ts";
 import { everyEndpoint } from "../../../src/server/http/routes.ts";
 import { type Field, samples } from "../../model/fuzz/boundary-requests.ts";
@@ -131,7 +131,7 @@ describe("/openapi.json", () => {
     };
     for (const [name, { parameters = [] }] of Object.entries(operations)) {
       const [method = "", path = ""] = name.replace(":id", "1").replace("*", "a").split(" ");
-      const inQuery = parameters.filter((parameter) => /^[a-z]/.test(parameter));
+      const inQuery = parameters.filter((parameter) => !isHeader(parameter));
       if (inQuery.length === 0) continue;
       // The node names the first parameter that it does not know.
       const query = [...new Set(inQuery), "surplus"].map((parameter) => `${parameter}=1`).join("&");

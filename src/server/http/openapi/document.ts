@@ -107,7 +107,12 @@ function idOf(summary: string): string {
 
 function parameterOf(name: string): object {
   const [schema, description] = parameters[name] ?? [];
-  return { name, in: /^[A-Z]/.test(name) ? "header" : "query", description, schema };
+  return { name, in: isHeader(name) ? "header" : "query", description, schema };
+}
+
+/** A header's name is capitalized, except for those of W3C Trace Context. */
+export function isHeader(name: string): boolean {
+  return /^(?:[A-Z]|trace)/.test(name);
 }
 
 function headersOf(names: readonly string[]): object {

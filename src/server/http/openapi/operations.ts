@@ -150,7 +150,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "POST /queue/:id/items": {
     summary: "Add a queue item",
-    parameters: [...write, ...addParameters],
+    parameters: [...write, ...addParameters, "traceparent", "tracestate"],
     headers: revision,
     body: json(anyValue),
     responses: { 200: fields({ id: text, added: flag }) },

@@ -57,6 +57,8 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   "Balsa-Min-Revision": [integer, "Respond only after the node has applied this revision"],
   "Balsa-Timeout": [duration, "How long the request may wait for a leader, a quorum or a revision"],
   "Balsa-Cluster-Id": [text, "Handle the request only in this cluster"],
+  traceparent: [text, "The W3C trace context that the item's attempts continue; an invalid one is ignored"],
+  tracestate: [text, "Stored with traceparent, if it is ASCII of at most 512 bytes"],
   "Last-Event-ID": [text, "Resume after this event"],
 };
 

@@ -18,6 +18,7 @@ import { sendRejection } from "../writes/response.ts";
 import { transactionOf } from "../writes/transaction-body.ts";
 import { dateOf } from "../writes/transactions.ts";
 import { parseWriteOptions, writeOptionsOf, writeParameters } from "../writes/write-options.ts";
+import { parseTrace } from "./trace.ts";
 
 const postParameters: readonly string[] = [...addParameters, ...writeParameters];
 const getParameters: readonly string[] = ["id", ...levelParameters];
@@ -31,15 +32,20 @@ export function addItem(context: Context, call: ExchangeCall, { id: name, query 
   const queue = new QueueItems(decodeName(name), service.clock);
   const settings = queue.settingsOf(parameters);
   context.receive(call, options.valueBytesMax + byteOrderMarkBytes, (body) => {
+    const writeOptions = writeOptionsOf(call, parsed, body);
+    const { idempotency } = writeOptions;
+    const givenId = settings.id ?? (idempotency && derivedId(call, idempotency));
+    const writeOf = (json: string) => {
+      const { id, transaction: wire } = queue.addition(json, settings, givenId, parseTrace(call.request.headers));
+      const transaction = transactionOf(wire, options);
+      return { id, operation: { kind: "txn", transaction, ...dateOf(service, transaction) } as const };
+    };
+    // Parsing a large item takes long, and its permission does not depend on its value.
+    if (!call.isUnrestricted) service.authorizeWrite(call, writeOf("0").operation);
     const json = checkedJsonText(body, itemDepthMax);
     if (Buffer.byteLength(json) > options.valueBytesMax)
       throw new BalsaError("VALUE_TOO_LARGE", `the item is larger than ${options.valueBytesMax} bytes`);
-    const writeOptions = writeOptionsOf(call, parsed, body);
-    const { idempotency } = writeOptions;
-    const addition = queue.addition(json, settings, settings.id ?? (idempotency && derivedId(call, idempotency)));
-    const { id } = addition;
-    const transaction = transactionOf(addition.transaction, options);
-    const operation = { kind: "txn", transaction, ...dateOf(service, transaction) } as const;
+    const { id, operation } = writeOf(json);
     service.kv.write(call, operation, writeOptions, (exchange, revision, result) => {
       const headers = revisionHeaders(revision);
       if (result.kind === "txn") exchange.json(200, { id, added: result.succeeded }, headers);

@@ -99,6 +99,42 @@ describe("the items of a queue over HTTP", () => {
     expect(await node.client.queue("retries").count("waiting")).to.equal(4);
   });
 
+  it("stores a valid trace context beside the item's own options, and ignores an invalid one", async () => {
+    const ids = "0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+    const traceparent = `00-${ids}`;
+    const invalid = [
+      "",
+      "x",
+      `ff-${ids}`,
+      `${traceparent}-a`,
+      traceparent.toUpperCase(),
+      `${traceparent}, ${traceparent}`,
+    ];
+    invalid.push(`00-${"0".repeat(32)}${ids.slice(32)}`, `00-${ids.slice(0, 33)}${"0".repeat(16)}-01`);
+    const cases: [headers: object, stored: object][] = [
+      [{ traceparent }, { traceparent }],
+      [{ traceparent: `01-${ids}-later` }, { traceparent }],
+      [
+        { traceparent, tracestate: "a".repeat(512) },
+        { traceparent, tracestate: "a".repeat(512) },
+      ],
+      ...["a".repeat(513), '"'.repeat(300), "a=\xe9"].map((tracestate): [object, object] => [
+        { traceparent, tracestate },
+        { traceparent },
+      ]),
+      ...invalid.map((text): [object, object] => [{ traceparent: text, tracestate: "a=b" }, {}]),
+    ];
+    for (const [at, [headers, stored]] of cases.entries()) {
+      await add(`traced-${at}`, "?attempts=2", "1", headers);
+      const [waiting] = (await node.client.listPage({ prefix: `balsa/queue/traced-${at}/index/waiting/` })).items;
+      const { own } = JSON.parse(Buffer.from(waiting?.value ?? []).toString()) as Fields;
+      expect(own, JSON.stringify(headers)).to.deep.equal({ attemptsMax: 2, ...stored });
+    }
+    const first = await add("traced", "", "1", { "idempotency-key": "traced", traceparent });
+    for (const headers of [{}, { traceparent: traceparent.replace("0af", "1af") }])
+      expect(await add("traced", "", "1", { "idempotency-key": "traced", ...headers })).to.deep.equal(first);
+  });
+
   it("rejects bad input with its cause, and adds nothing", async () => {
     const queries = {
       "replace=true": "replace",
