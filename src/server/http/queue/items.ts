@@ -11,6 +11,7 @@ import { badRequest } from "../../parse/fields.ts";
 import { checkedJsonText } from "../../parse/json-text.ts";
 import { decodePath } from "../../parse/percent.ts";
 import { addParameters, itemDepthMax, QueueItems } from "../../recipes/queue-items.ts";
+import { parseTrace } from "../../recipes/trace-headers.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
@@ -18,7 +19,6 @@ import { sendRejection } from "../writes/response.ts";
 import { transactionOf } from "../writes/transaction-body.ts";
 import { dateOf } from "../writes/transactions.ts";
 import { parseWriteOptions, writeOptionsOf, writeParameters } from "../writes/write-options.ts";
-import { parseTrace } from "./trace.ts";
 
 const postParameters: readonly string[] = [...addParameters, ...writeParameters];
 const getParameters: readonly string[] = ["id", ...levelParameters];

@@ -4,7 +4,7 @@
  */
 
 import type { IncomingHttpHeaders } from "node:http";
-import { type TraceFields, traceFieldsOf } from "../../../client/tasks/tracer.ts";
+import { type TraceFields, traceFieldsOf } from "../../client/tasks/tracer.ts";
 
 /** No id is all zeros, and `ff` is no version. A version after `00` may append fields. */
 const parentPattern = /^(?!ff)([\da-f]{2})-((?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2})(-.*)?$/;

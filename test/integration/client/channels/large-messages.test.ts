@@ -5,8 +5,8 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { BalsaClient, startCluster } from "../../../src/index.ts";
-import { failureOf, untilTrue } from "../../support/until.ts";
+import { BalsaClient, startCluster } from "../../../../src/index.ts";
+import { failureOf, untilTrue } from "../../../support/until.ts";
 
 describe("large messages on real nodes", function () {
   this.timeout(180_000);

@@ -7,9 +7,9 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { BalsaClient } from "../../../src/client/index.ts";
-import { type Cluster, startCluster } from "../../../src/index.ts";
-import { failureOf, untilTrue } from "../../support/until.ts";
+import { BalsaClient } from "../../../../src/client/index.ts";
+import { type Cluster, startCluster } from "../../../../src/index.ts";
+import { failureOf, untilTrue } from "../../../support/until.ts";
 
 const relayed = { durable: false };
 
