@@ -8,10 +8,11 @@
  * folder's package.json makes this one file CommonJS; `command/` is ES modules again.
  */
 
+const ownVariables = process.env["UV_THREADPOOL_SIZE"] === undefined ? ["UV_THREADPOOL_SIZE"] : [];
 process.env["UV_THREADPOOL_SIZE"] ??= "16";
 
 interface Program {
-  run(args: readonly string[]): Promise<void>;
+  run(args: readonly string[], ownVariables: readonly string[]): Promise<void>;
 }
 
-void (require("../../threads/main.cjs") as Program).run(process.argv.slice(2));
+void (require("../../threads/main.cjs") as Program).run(process.argv.slice(2), ownVariables);

@@ -36,6 +36,7 @@ import { addFolderCommands } from "./folder/folder-program.ts";
 import { exitIfOutputStalls } from "./io/full-pipes.ts";
 import { reportOutputErrors, writeOut } from "./io/stdout.ts";
 import { addQueueCommands } from "./queue/queue-program.ts";
+import { addSettingsCommands } from "./settings/settings-program.ts";
 
 const shells = ["bash", "zsh", "fish"] as const;
 
@@ -68,12 +69,15 @@ Examples:
   source <(balsa completion zsh)      (in ~/.zshrc, after compinit)
   balsa completion fish > ~/.config/fish/completions/balsa.fish`;
 
-/** Runs one command and sets `process.exitCode`. Some commands exit the process themselves. */
-export async function run(argv: readonly string[]): Promise<void> {
+/**
+ * Runs one command and sets `process.exitCode`. Some commands exit the process themselves. `ownVariables` are those that
+ * the binary has set.
+ */
+export async function run(argv: readonly string[], ownVariables: readonly string[] = []): Promise<void> {
   reportOutputErrors();
   keepSecretsOffStderr();
   try {
-    const run: Run = { code: 0 };
+    const run: Run = { code: 0, ownVariables };
     const program = makeProgram(run);
     const { args, command } = arrange(program, argv);
     run.command = command;
@@ -169,6 +173,7 @@ export function makeProgram(run: Run): Command {
   addCacheCommands(program, run);
   addQueueCommands(program, run);
   addRunCommands(program, run);
+  addSettingsCommands(program, run);
   addBackupCommands(program, run);
   addMemberCommands(program, run);
   addTokenCommands(program, run);

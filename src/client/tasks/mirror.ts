@@ -25,6 +25,8 @@ export interface MirrorListener {
   /** Called after each listing and each revision with changes, with the keys whose value differs from before. */
   readonly onUpdate?: ((keys: readonly string[]) => void) | undefined;
   readonly onConnection?: (isConnected: boolean) => void;
+  /** Called for a key that is not UTF-8, and so counts as absent. Default: a warning. */
+  readonly onBinaryKey?: (key: Uint8Array) => void;
   /** The mirror has no watch, or a later listing has failed. It keeps trying. */
   readonly onError: (cause: unknown) => void;
 }
@@ -105,7 +107,7 @@ export class Mirror {
       cluster ??= requests.link.clusterOf(response);
       const page = expectJson(response);
       for (const item of arrayIn(page, "items").map(itemOf)) {
-        const key = keyTextOf(item.key);
+        const key = keyTextOf(item.key, this.#listener);
         if (key !== undefined) items.set(key, item);
       }
       const { cursor } = page;
@@ -121,7 +123,7 @@ export class Mirror {
     this.#unsubscribe = this.#watch.subscribe(this.#target, revision, {
       onRevision: (next, changes) => {
         // A poll may have been faster.
-        if (next > this.revision) this.#apply(next, updatesOf(changes));
+        if (next > this.revision) this.#apply(next, updatesOf(changes, this.#listener));
       },
       onConnection: (isConnected) => this.#setConnected(isConnected),
       onShortage: this.#listener.onError,
@@ -178,9 +180,9 @@ export class Mirror {
 
 type Update = readonly [key: string, item: Item | undefined];
 
-function updatesOf(changes: readonly Change[]): Update[] {
+function updatesOf(changes: readonly Change[], listener: MirrorListener): Update[] {
   return changes.flatMap((change): Update[] => {
-    const key = keyTextOf(change.key);
+    const key = keyTextOf(change.key, listener);
     return key === undefined ? [] : [[key, change.kind === "put" ? change.item : undefined]];
   });
 }
@@ -190,10 +192,14 @@ function rangePairsOf(target: Target): string[] {
   return [queryPair("start", target.key), queryPair("end", `${target.key}\0`)];
 }
 
-function keyTextOf(key: Uint8Array): string | undefined {
+function keyTextOf(key: Uint8Array, { onBinaryKey = warnOfBinaryKey }: MirrorListener): string | undefined {
   const text = utf8Of(key);
-  if (text === undefined) warnOnce(`the key ${formatValue(key)} is not UTF-8, and counts as absent`);
+  if (text === undefined) onBinaryKey(key);
   return text;
+}
+
+function warnOfBinaryKey(key: Uint8Array): void {
+  warnOnce(`the key ${formatValue(key)} is not UTF-8, and counts as absent`);
 }
 
 function isSameValue(one: Item | undefined, other: Item | undefined): boolean {

@@ -29,9 +29,9 @@ export const stopRequested: AbortSignal = stopRequest.signal;
  * Call this last. Node.js aborts if it exits after its terminal was closed, so this raises SIGHUP again without a
  * handler, which ends the process. Windows cannot raise that signal.
  */
-export function endIfHungUp(): void {
+export function endIfHungUp(isHungUp: boolean = hungUp): void {
   if (process.platform === "win32") return;
-  if (!hungUp || ![process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY)) return;
+  if (!isHungUp || ![process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY)) return;
   process.removeAllListeners("SIGHUP");
   process.kill(process.pid, "SIGHUP");
 }

@@ -91,21 +91,21 @@ export function explainBrokenLink(cause: unknown): string | undefined {
  * Returns the outermost directory that it created; undefined if all existed. Creates them one by one, because Node's
  * recursive `mkdir` loops forever where none can be created (below /proc).
  */
-async function makeMissing(path: string): Promise<string | undefined> {
+export async function makeMissing(path: string, mode: number = privateDirectoryMode): Promise<string | undefined> {
   try {
-    return (await makeOneDirectory(path)) ? path : undefined;
+    return (await makeOneDirectory(path, mode)) ? path : undefined;
   } catch (cause) {
     if (errorCode(cause) !== "ENOENT" || dirname(path) === path) throw cause;
   }
-  const first = await makeMissing(dirname(path));
-  const isMade = await makeOneDirectory(path);
+  const first = await makeMissing(dirname(path), mode);
+  const isMade = await makeOneDirectory(path, mode);
   return first ?? (isMade ? path : undefined);
 }
 
 /** Creates one directory. Returns false if it already exists: another process may have just created it. */
-async function makeOneDirectory(path: string): Promise<boolean> {
+async function makeOneDirectory(path: string, mode: number): Promise<boolean> {
   try {
-    await mkdir(path, privateDirectoryMode);
+    await mkdir(path, mode);
     return true;
   } catch (cause) {
     const found = await stat(path).catch(() => undefined);

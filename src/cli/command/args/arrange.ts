@@ -11,7 +11,7 @@ import { UsageError } from "./resolve.ts";
 
 export interface Arranged {
   readonly args: readonly string[];
-  /** The command to run that `lock` and `watch` are given after `--`; empty when there is none. */
+  /** The command to run that `lock`, `watch`, `exec` and `follow` are given after `--`; empty when there is none. */
   readonly command: readonly string[];
 }
 
@@ -33,7 +33,8 @@ export function arrange(program: Command, argv: readonly string[]): Arranged {
     );
     return { args, command: [] };
   }
-  if (operands.length > 1) {
+  const isVariadic = leaf.registeredArguments.some(({ variadic }) => variadic);
+  if (operands.length > 1 && !isVariadic) {
     const [name = "", ...command] = operands;
     throw new UsageError(`the command to run goes after --: balsa ${names[0]} ${name} -- ${command.join(" ")}`);
   }
@@ -62,7 +63,7 @@ export function warnOfHiddenValues(program: Command, warn: (line: string) => voi
 }
 
 /** The commands that run another one, which follows `--`. */
-const runsCommand: ReadonlySet<string> = new Set(["lock", "watch"]);
+const runsCommand: ReadonlySet<string> = new Set(["lock", "watch", "exec", "follow"]);
 
 function requireNoExtraArguments(leaf: Command, values: readonly string[]): void {
   if (leaf.registeredArguments.some(({ variadic }) => variadic)) return;

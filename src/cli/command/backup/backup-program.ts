@@ -91,10 +91,11 @@ The format is detected from the content:
 
 Lines of JSON may have any total size. The other formats are limited to 64 MiB, and are validated before anything is stored.
 Existing keys get the new value. Keys that had a lease are left out, because nothing would renew it.
+A folder, which ends in /, is put before each key. The file - is stdin.
 
 Examples:
   balsa import config.jsonl
-  balsa import .env
+  balsa import .env secrets/shop/
   etcdctl get "" --prefix -w json | balsa import
   balsa export --endpoints http://old:8091 | balsa import --endpoints http://new:8091`;
 
@@ -143,13 +144,13 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
 
   addExport(program, exit);
   const importing = program
-    .command("import [file]")
+    .command("import [file] [folder]")
     .description("store keys from JSON, etcd, Consul or .env; by default from stdin");
   addSettings(importing.addOption(outputOption()), clientSettings)
     .addHelpText("after", importHelp)
-    .action(async (file: string | undefined) => {
+    .action(async (file: string | undefined, folder: string | undefined) => {
       const { runImport } = await import("../import/copy-command.ts");
-      exit.code = await runImport(file, importing.opts());
+      exit.code = await runImport(file, folder, importing.opts());
     });
 }
 

@@ -36,7 +36,7 @@ function completedCommands(command: Command, path: string): readonly CompletedCo
     options: [...command.options.flatMap(completedOption), help],
     commands: path === "" ? [...named, { name: "help", description: "explain a command" }] : [...named, ...values],
     takesPath: command.registeredArguments.some(isPathArgument),
-    runs: command.usage().includes("[-- command…]"),
+    runs: command.usage().includes("-- command…"),
   };
   return [
     own,

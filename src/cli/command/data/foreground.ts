@@ -72,7 +72,7 @@ export class Foreground {
   }
 }
 
-// The child process of `balsa lock` and `balsa watch`. It is started without a shell, and terminated with its
+// The child process of `balsa lock`, `watch`, `exec` and `follow`. It is started without a shell, and terminated with its
 // descendants. On Windows, npm and the commands of packages are batch files, which only cmd.exe runs. cross-spawn quotes
 // their arguments, so that they stay text.
 
@@ -80,14 +80,21 @@ export class Foreground {
 const notExecutableCode = 126;
 const notFoundCode = 127;
 
+const startFailures: Readonly<Record<string, string>> = {
+  ENOENT: "there is no such command",
+  E2BIG: "its variables and arguments together are larger than the system allows",
+};
+
 const exitPollMs = 20;
 
-/** A terminal sends these to its whole foreground group, for Ctrl-C and Ctrl-\. */
-const terminalSignals: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT"];
+/** A terminal sends these to its whole foreground group, for Ctrl-C, Ctrl-\ and a new size. */
+const terminalSignals: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT", "SIGWINCH"];
 
 interface ChildOptions {
-  /** Added to this process's environment. */
-  readonly env: Readonly<Record<string, string>>;
+  /** Added to this process's environment. `undefined` removes a variable. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Keeps the child in this process's group also outside a terminal, so that it alone gets each signal. */
+  readonly sharesGroup?: boolean;
   /** The child's input. Default: this process's stdin. */
   readonly stdin?: Uint8Array;
 }
@@ -102,15 +109,17 @@ export class ChildCommand {
   readonly exited: Promise<number>;
   /** Undefined if the command was rejected before its start. */
   #child: ChildProcess | undefined;
-  readonly #hasGroup: boolean =
-    process.platform !== "win32" && ![process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
+  readonly #isOnTerminal: boolean =
+    process.platform === "win32" || [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
+  readonly #hasGroup: boolean;
   #running = true;
 
   constructor([program = "", ...args]: readonly string[], options: ChildOptions) {
+    this.#hasGroup = !this.#isOnTerminal && options.sharesGroup !== true;
     this.exited = this.#run(program, args, options)
       .catch((cause: unknown) => {
         const isMissing = codeOf(cause) === "ENOENT";
-        const reason = isMissing ? "there is no such command" : messageOf(cause);
+        const reason = startFailures[String(codeOf(cause))] ?? messageOf(cause);
         process.stderr.write(`balsa: ${JSON.stringify(program)} cannot be run: ${reason}\n`);
         return isMissing ? notFoundCode : notExecutableCode;
       })
@@ -139,9 +148,9 @@ export class ChildCommand {
     });
   }
 
-  /** Forwards a signal that this process received. A terminal's has already reached a child without its own group. */
+  /** Forwards a signal that this process received. A terminal's has already reached the child. */
   forward(signal: NodeJS.Signals): void {
-    if (this.#running && (this.#hasGroup || !terminalSignals.includes(signal))) this.#send(signal);
+    if (this.#running && !(this.#isOnTerminal && terminalSignals.includes(signal))) this.#send(signal);
   }
 
   /** Sends SIGTERM, then SIGKILL to processes that remain after `graceMs`. Resolves once the child has exited. */
@@ -177,6 +186,6 @@ function killTree(pid: number): boolean {
   return spawnSync(taskkill, ["/pid", String(pid), "/t", "/f"], { stdio: "ignore" }).status === 0;
 }
 
-function exitCodeOf(signal: NodeJS.Signals): number {
+export function exitCodeOf(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal];
 }

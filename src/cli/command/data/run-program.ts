@@ -13,6 +13,8 @@ export interface Run {
   code: number;
   /** The child command after `--`, split into words. */
   command?: readonly string[];
+  /** The names of the variables that the binary has set for itself. */
+  readonly ownVariables?: readonly string[];
 }
 
 const lockHelp = `
@@ -31,12 +33,13 @@ const watchHelp = `
 With a command, balsa watch runs it for each change, one after the other, without a shell. The command gets the value on
 stdin: nothing for a delete, and with -o json the whole change as a line of JSON. Its environment has BALSA_WATCH_KIND (put
 or delete), BALSA_WATCH_KEY, BALSA_WATCH_KEY_BASE64 (for keys that are not text), BALSA_WATCH_REVISION and BALSA_WATCH_ID.
---since with that id continues after this change.
+--since with that id continues after this change. To reload a program, use balsa follow, which runs its command once for many
+changes, and misses none while it is down.
 
 Examples:
   balsa watch config/ --prefix
   balsa watch config/port --since 42 -o json     (one line per change)
-  balsa watch config/ --prefix -- ./reload.sh`;
+  balsa watch config/ --prefix -- ./log-change.sh`;
 
 export function addRunCommands(program: Command, run: Run): void {
   const lock = program.command("lock <name>").description("run a command under a lock");

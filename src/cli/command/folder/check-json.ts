@@ -1,6 +1,6 @@
 /**
  * @module
- * Finds the values of a plan that look like broken JSON. Messages never quote a value, which may be a secret.
+ * Finds the values of a plan that look like broken JSON or a merge conflict. Messages never quote a value, which may be a secret.
  */
 
 import type { Flags } from "../args/resolve.ts";
@@ -9,12 +9,16 @@ import { keyName, quoteKey } from "../import/key-loader.ts";
 import { FolderError, notify } from "./folder-error.ts";
 import type { Plan } from "./plan.ts";
 
-/** Prints a notice for each such value. With `--check-json`, throws a FolderError if one of them has to be JSON. */
+/** Prints a notice for each such value. With `--check-json`, throws a FolderError for a conflict, or if one has to be JSON. */
 export function checkJson({ changes }: Plan, flags: Flags): void {
   const isStrict = flags["checkJson"] === true;
-  let rejected = 0;
+  let [rejected, conflicts] = [0, 0];
   for (const { key, before, after } of changes) {
     if (after === undefined) continue;
+    if (conflictsIn(after) > conflictsIn(before)) {
+      conflicts += 1;
+      notify(`the new value of ${quoteKey(key)} has the markers of a merge conflict`);
+    }
     const fault = jsonFaultOf(after);
     if (fault === undefined) continue;
     const replacesJson = before !== undefined && beginsLikeJson(before) && jsonFaultOf(before) === undefined;
@@ -26,8 +30,18 @@ export function checkJson({ changes }: Plan, flags: Flags): void {
         `the new value of ${quoteKey(key)} ${replacesJson ? "replaces JSON, but " : ""}is not valid JSON: ${fault}`,
       );
   }
-  if (rejected === 0) return;
+  if (!isStrict || rejected + conflicts === 0) return;
+  const [count, problem] = rejected > 0 ? [rejected, "to be JSON"] : [conflicts, "a merge conflict"];
   throw new FolderError(
-    `--check-json rejects the plan: ${rejected === 1 ? "1 value has" : `${rejected} values have`} to be JSON`,
+    `--check-json rejects the plan: ${count === 1 ? "1 value has" : `${count} values have`} ${problem}`,
   );
+}
+
+/** Counts the sequences of git's three markers. A line of `=` alone also underlines a heading. */
+function conflictsIn(value: Uint8Array = new Uint8Array()): number {
+  const text = keyName(value).replace(/^\xef\xbb\xbf/, "");
+  let found = 0;
+  for (const [marker] of text.matchAll(/^(?:<{7,}|={7,}|>{7,})(?= |$)/gm))
+    if (marker[0] === "<=>"[found % 3]) found += 1;
+  return Math.floor(found / 3);
 }

@@ -5,7 +5,7 @@
 
 import { isUtf8 } from "node:buffer";
 import { quoteKey } from "../import/key-loader.ts";
-import { FolderError } from "./folder-error.ts";
+import { rejectKeys } from "./folder-error.ts";
 import type { Entry } from "./skip.ts";
 
 const lineFeed = Buffer.from("\n");
@@ -62,18 +62,21 @@ export function filesOf(
   platform: NodeJS.Platform = process.platform,
 ): FileContent[] {
   const tree = new Tree();
-  return entries.map(({ key, value }) => {
+  const problems: string[] = [];
+  let advice = `. ${rawAdvice}`;
+  const files = entries.map(({ key, value }) => {
     const nameBytes = key.subarray(folder.length);
     const name = Buffer.from(nameBytes).toString();
     const bytes = isRaw ? value : Buffer.concat([value, lineFeed]);
-    const problem =
-      problemOfName(nameBytes) ??
-      problemOfPath(name, platform) ??
-      tree.add(name) ??
-      (isRaw ? undefined : problemOfText(value, bytes));
-    if (problem !== undefined) throw new FolderError(`the key ${quoteKey(key)} cannot be a file: ${problem}`);
+    let problem = problemOfName(nameBytes) ?? problemOfPath(name, platform) ?? tree.add(name);
+    const textProblem = isRaw || problem !== undefined ? undefined : problemOfText(value, bytes);
+    // Only the first such key gets the advice.
+    if (textProblem !== undefined) [problem, advice] = [textProblem + advice, ""];
+    if (problem !== undefined) problems.push(`the key ${quoteKey(key)} cannot be a file: ${problem}`);
     return { name, bytes };
   });
+  rejectKeys(problems);
+  return files;
 }
 
 function problemOfPath(name: string, platform: NodeJS.Platform): string | undefined {
@@ -90,7 +93,7 @@ function problemOfPath(name: string, platform: NodeJS.Platform): string | undefi
 function problemOfText(value: Uint8Array, file: Uint8Array): string | undefined {
   if (valueOfText(file)?.equals(value) === true) return undefined;
   const reason = isUtf8(value) ? "has a byte order mark, or a carriage return at a line's end" : "is not UTF-8";
-  return `its value ${reason}, so apply would not read it back the same. ${rawAdvice}`;
+  return `its value ${reason}, so apply would not read it back the same`;
 }
 
 interface TreeNode {

@@ -12,6 +12,24 @@ import { escapeLine } from "../io/terminal.ts";
 /** Input that a command rejects, with exit code 1. The message never has a value, which may be a secret. */
 export class FolderError extends Error {
   override readonly name = "FolderError";
+  /** The message, and any further problems. */
+  readonly lines: readonly string[];
+
+  constructor(message: string, further: readonly string[] = []) {
+    super(message);
+    this.lines = [message, ...further];
+  }
+}
+
+const namedKeysMax = 20;
+
+/** Throws a FolderError unless the list is empty. It names the first keys, and counts the rest. */
+export function rejectKeys(problems: readonly string[]): void {
+  const [first, ...further] = problems.slice(0, namedKeysMax);
+  const rest = problems.length - namedKeysMax;
+  if (rest > 0)
+    further.push(`${rest} more ${rest === 1 ? "key" : "keys"} cannot be ${rest === 1 ? "a file" : "files"} either`);
+  if (first !== undefined) throw new FolderError(first, further);
 }
 
 /** Throws a UsageError. An unset variable in a script must not select every key, nor `app` those of `apple/`. */
@@ -30,7 +48,8 @@ export function notify(line: string): void {
 /** Prints an expected failure, and returns its exit code. Throws any other. */
 export function reportFailure(cause: unknown, signal: AbortSignal): number {
   if (signal.aborted) notify("interrupted");
-  else if (cause instanceof FolderError || (isError(cause) && "syscall" in cause)) notify(cause.message);
+  else if (cause instanceof FolderError) for (const line of cause.lines) notify(line);
+  else if (isError(cause) && "syscall" in cause) notify(cause.message);
   else if (!(cause instanceof StdoutFailure)) throw cause;
   return 1;
 }

@@ -11,7 +11,8 @@ const planHelp = `It prints a plan, and asks. Up to 128 changes that fit one req
 their keys has changed (else exit 1). It skips names with a lease or an expiry, balsa/, and the ticks under cron/.`;
 
 const jsonHelp = `A notice names each value that is not JSON but replaces a JSON object or array, or is new and begins like one.
---check-json rejects the first case, and a changed *.json that is not JSON (exit 1, also with --dry-run).`;
+--check-json rejects the first case, and a changed *.json that is not JSON (exit 1, also with --dry-run).
+A value that gains the markers of a merge conflict gets a notice too, and --check-json rejects it.`;
 
 const historyHelp = `
 Prints each change that the cluster still has, also across deletions: usually those of the last hour, or of the last
@@ -68,7 +69,8 @@ Examples:
 const valuesOption = (): Option =>
   new Option("--values", "print the values too (default on a terminal, unless CI is set or --yes is given)");
 const deleteOption = (): Option => new Option("--delete", "also delete the keys that the source lacks");
-const checkJsonOption = (): Option => new Option("--check-json", "write nothing if a change breaks a JSON value");
+const checkJsonOption = (): Option =>
+  new Option("--check-json", "write nothing if a change breaks JSON, or has a merge conflict");
 
 function planOptions(): Option[] {
   return [

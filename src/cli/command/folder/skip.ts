@@ -3,6 +3,7 @@
  * The names that the commands for folders neither write nor delete.
  */
 
+import { isUtf8 } from "node:buffer";
 import type { Item } from "../../../client/api/item.ts";
 import { isReserved } from "../backup/comparison.ts";
 import { keyName, quoteKey } from "../import/key-loader.ts";
@@ -14,7 +15,7 @@ export type Entry = Pick<Item, "key" | "value"> & Partial<Item>;
 
 export interface Skip {
   readonly key: Uint8Array;
-  readonly reason: "reserved" | "lease" | "expiry" | "dot" | "folder";
+  readonly reason: "reserved" | "lease" | "expiry" | "dot" | "folder" | "binary";
 }
 
 const reasons: Readonly<Record<Skip["reason"], string>> = {
@@ -23,6 +24,7 @@ const reasons: Readonly<Record<Skip["reason"], string>> = {
   expiry: "it has or had an expiry",
   dot: "a part of its name begins with a dot",
   folder: "it is empty and ends in /, so it only marks a folder",
+  binary: "its name is not UTF-8",
 };
 
 export function skipText({ key, reason }: Skip): string {
@@ -45,4 +47,10 @@ export function folderSkipOf(entry: Entry | undefined): Skip | undefined {
 /** For the commands with files. The folder's own name may have such a part. */
 export function dotSkipOf(key: Uint8Array, folder: Uint8Array): Skip | undefined {
   return /(^|\/)\./.test(keyName(key.subarray(folder.length))) ? { key, reason: "dot" } : undefined;
+}
+
+/** For `exec` and `follow`, which only read, and so also take keys with a lease or an expiry. */
+export function settingSkipOf(entry: Entry, folder: Uint8Array): Skip | undefined {
+  const { key } = entry;
+  return isUtf8(key) ? (dotSkipOf(key, folder) ?? folderSkipOf(entry)) : { key, reason: "binary" };
 }

@@ -1,20 +1,28 @@
 /**
  * @module
- * Writes files into an empty or new directory, for their owner only.
+ * Writes files into an empty or new directory.
  */
 
 import { mkdir, open, readdir, rmdir, unlink } from "node:fs/promises";
 import { resolve, sep } from "node:path";
 import { codeOf } from "../../../base/errors/caught.ts";
+import { makeMissing } from "../../../storage/disk/files.ts";
 import type { FileContent } from "./file-format.ts";
-import { FolderError, notify } from "./folder-error.ts";
+import { FolderError, notify, rejectKeys } from "./folder-error.ts";
 
 /** Node.js lifts the limit of Windows. */
 const pathBytesMax = process.platform === "win32" ? 32_000 : process.platform === "linux" ? 4_095 : 1_023;
 
 export interface WriteOptions {
   readonly signal: AbortSignal;
-  readonly onFile: (count: number) => void;
+  readonly onFile?: (count: number) => void;
+  /** The mode of the files, before the umask. Default: for their owner only. */
+  readonly mode?: number;
+}
+
+/** A directory gets `x` with each `r`. */
+export function directoryModeOf(fileMode: number): number {
+  return fileMode | ((fileMode & 0o444) >> 2);
 }
 
 /** Throws a FolderError, or the system's error. */
@@ -32,13 +40,14 @@ export async function requireEmpty(directory: string): Promise<void> {
 export async function writeDirectory(
   directory: string,
   files: readonly FileContent[],
-  { signal, onFile }: WriteOptions,
+  { signal, onFile, mode = 0o600 }: WriteOptions,
 ): Promise<void> {
   const pathOf = (name: string): string => `${directory}${sep}${name}`;
-  const tooLong = files.find(({ name }) => Buffer.byteLength(resolve(pathOf(name))) > pathBytesMax);
-  if (tooLong !== undefined)
-    throw new FolderError(`the path of ${JSON.stringify(tooLong.name)} would be longer than ${pathBytesMax} bytes`);
-  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const tooLong = files.filter(({ name }) => Buffer.byteLength(resolve(pathOf(name))) > pathBytesMax);
+  rejectKeys(
+    tooLong.map(({ name }) => `the path of ${JSON.stringify(name)} would be longer than ${pathBytesMax} bytes`),
+  );
+  await makeMissing(resolve(directory), directoryModeOf(mode));
   await requireEmpty(directory);
   /** The function that removes each name that was created. */
   const created = new Map<string, (path: string) => Promise<void>>();
@@ -48,17 +57,17 @@ export async function writeDirectory(
       for (const { index } of name.matchAll(/\//g)) {
         const parent = name.slice(0, index);
         if (created.has(parent)) continue;
-        await mkdir(pathOf(parent), { mode: 0o700 });
+        await mkdir(pathOf(parent), { mode: directoryModeOf(mode) });
         created.set(parent, rmdir);
       }
-      const file = await open(pathOf(name), "wx", 0o600);
+      const file = await open(pathOf(name), "wx", mode);
       created.set(name, unlink);
       try {
         await file.writeFile(bytes);
       } finally {
         await file.close();
       }
-      onFile(at + 1);
+      onFile?.(at + 1);
     }
   } catch (cause) {
     let isEmpty = true;

@@ -1,0 +1,74 @@
+/**
+ * @module
+ * Turns the keys of a folder into variables, without I/O. No message has a value, which may be a secret.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { FolderError } from "../folder/folder-error.ts";
+import type { Entry } from "../folder/skip.ts";
+import { quoteKey } from "../import/key-loader.ts";
+
+export const namePattern: RegExp = /^[A-Z_][A-Z0-9_]*$/;
+
+/** These decide which code a program runs, or which cluster `balsa` in it uses. No such list is complete. */
+const protectedNames: ReadonlySet<string> = new Set([
+  ...["PATH", "PATHEXT", "COMSPEC", "HOME", "SHELL", "BASH_ENV", "LD_PRELOAD", "LD_AUDIT", "LD_LIBRARY_PATH"],
+  ...["NODE_OPTIONS", "NODE_PATH", "PYTHONPATH", "PYTHONHOME", "PERL5OPT", "PERL5LIB", "RUBYOPT", "RUBYLIB"],
+  ...["CLASSPATH", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"],
+]);
+const protectedPrefix = /^(?:DYLD|BALSA)_/;
+
+/** Linux takes at most 128 KiB for one variable. */
+const variableBytesMax = 128_000;
+
+export interface VariableRules {
+  readonly folder: Uint8Array;
+  /** The protected names that keys may set. */
+  readonly allowed: readonly string[];
+  readonly onSkip: (notice: string) => void;
+}
+
+/** The entries' keys are UTF-8. Throws a FolderError that names each rejected key. */
+export function variablesOf(
+  entries: readonly Entry[],
+  { folder, allowed, onSkip }: VariableRules,
+): Map<string, string> {
+  const variables = new Map<string, string>();
+  const keys = new Map<string, Uint8Array>();
+  const problems: string[] = [];
+  for (const { key, value } of entries) {
+    const name = nameOf(key.subarray(folder.length));
+    const reason = reasonToSkip(name, allowed);
+    if (reason !== undefined) {
+      onSkip(`skipped ${quoteKey(key)}: ${reason}`);
+      continue;
+    }
+    const other = keys.get(name);
+    const problem = other === undefined ? problemOfValue(name, value) : `${quoteKey(other)} gives that name too`;
+    if (problem !== undefined) problems.push(`the key ${quoteKey(key)} cannot be the variable ${name}: ${problem}`);
+    keys.set(name, key);
+    variables.set(name, Buffer.from(value).toString());
+  }
+  const [first, ...further] = problems;
+  if (first !== undefined) throw new FolderError(first, further);
+  return variables;
+}
+
+/** Only ASCII letters change, since `toUpperCase` would turn `ſ` into `S`. */
+function nameOf(path: Uint8Array): string {
+  const text = Buffer.from(path).toString();
+  return text.replace(/[a-z]+/g, (letters) => letters.toUpperCase()).replace(/[/.-]/g, "_");
+}
+
+function reasonToSkip(name: string, allowed: readonly string[]): string | undefined {
+  if (!namePattern.test(name))
+    return "a variable's name takes ASCII letters, digits, _, /, - and ., and does not begin with a digit";
+  const isProtected = protectedNames.has(name) || protectedPrefix.test(name);
+  return isProtected && !allowed.includes(name) ? `${name} is protected; --allow ${name} sets it` : undefined;
+}
+
+function problemOfValue(name: string, value: Uint8Array): string | undefined {
+  if (name.length + value.length > variableBytesMax) return "its name and value have more than 128 000 bytes";
+  if (value.includes(0)) return "its value has a NUL";
+  return isUtf8(value) ? undefined : "its value is not UTF-8";
+}
