@@ -16,10 +16,9 @@ import { type Cluster, startCluster } from "../../../../src/index.ts";
 import { expectToPrint, shellBlocksOf } from "../../../support/docs/shell-blocks.ts";
 import { skip, skipOnWindows } from "../../../support/host/platform.ts";
 import { until, untilTrue } from "../../../support/until.ts";
-import { exampleOf, type Fault, PythonLock, page, ResponseProxy, root } from "./support.ts";
+import { exampleOf, type Fault, needPython, PythonLock, page, ResponseProxy, root } from "./support.ts";
 
 const hasCurl = spawnSync("curl", ["--version"]).status === 0;
-const hasPython = spawnSync("python3", ["-c", "import sys; assert sys.version_info >= (3, 8)"]).status === 0;
 /** In seconds. No lease of this length ends during a test. */
 const ttl = 1_000;
 const listing = /^GET \/keys/;
@@ -28,11 +27,6 @@ const renewal = /keepalive$/;
 function needCurl(test: Context): void {
   skipOnWindows(test, "POSIX shell");
   if (!hasCurl) skip(test, "curl is not on the PATH");
-}
-
-function needPython(test: Context): void {
-  skipOnWindows(test, "POSIX shell or signals");
-  if (!hasPython) skip(test, "python3 (3.8 or later) is not on the PATH");
 }
 
 function fenceOf(line: string): number {

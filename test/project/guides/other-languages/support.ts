@@ -3,18 +3,27 @@
  * The examples of the guide to other languages, a process that runs its lock, and a proxy between it and a node.
  */
 
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import type { Context } from "mocha";
 import { Child } from "../../../../scripts/stage/child.ts";
+import { skip, skipOnWindows } from "../../../support/host/platform.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 
 export const root: URL = new URL("../../../../../", import.meta.url);
 export const page = "docs/guides/other-languages.md";
 const driver = fileURLToPath(new URL("test/project/guides/other-languages/lock_driver.py", root));
+const hasPython = spawnSync("python3", ["-c", "import sys; assert sys.version_info >= (3, 8)"]).status === 0;
+
+export function needPython(test: Context): void {
+  skipOnWindows(test, "POSIX shell or signals");
+  if (!hasPython) skip(test, "python3 (3.8 or later) is not on the PATH");
+}
 
 /** The page's first block in this language that contains `text`. */
 export function exampleOf(language: string, text: string): string {
