@@ -1,0 +1,64 @@
+/**
+ * @module
+ * Checks what the guides say about `Retry-After`, outbox tables and large entries of keyv.
+ */
+
+import { fileURLToPath } from "node:url";
+import { keyvStore } from "balsa/keyv";
+import { memoryCluster } from "balsa/testing";
+import { expect } from "chai";
+import { Keyv } from "keyv";
+import { Keyv as Keyv6 } from "keyv-6";
+import { describe, it } from "mocha";
+import { Child } from "../../../scripts/stage/child.ts";
+import { warningsDuring } from "../../support/warnings.ts";
+
+describe("the guide to queues", () => {
+  it("follows Retry-After, with the caveats that it lists", async () => {
+    // The example asserts its own results.
+    const program = fileURLToPath(new URL("../examples/guides/retry-after.js", import.meta.url));
+    expect(await new Child(process.execPath, [program]).finish()).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+  }).timeout(60_000);
+
+  it("runs an outbox's row again only if it is added after its item is done", async () => {
+    await using cluster = await memoryCluster();
+    const mails = cluster.client.queue<string>("mails");
+    const row = { id: 7, value: "welcome" };
+    const relay = async (): Promise<void> => {
+      await mails.add(row.value, { id: String(row.id) });
+      await cluster.advance("1s");
+    };
+    await relay();
+    await relay();
+    const runs: string[] = [];
+    mails.work((value) => runs.push(value), { keep: "1h" });
+    await cluster.advance("1s");
+    expect(runs).to.deep.equal(["welcome"]);
+    await relay();
+    expect(runs).to.deep.equal(["welcome", "welcome"]);
+  });
+});
+
+describe("the guide to keyv", () => {
+  /** JSON of about this length, in which every sixth character is a quote. */
+  function jsonOf(bytes: number): string {
+    const row = { symbol: "MSFT", currency: "USD", price: 415.25 };
+    return JSON.stringify(Array.from({ length: bytes / (JSON.stringify(row).length + 1) }, () => row));
+  }
+
+  for (const version of [5, 6]) {
+    it(`keeps the old value if about 700 kB of JSON exceed the limit: keyv ${version}`, async () => {
+      await using cluster = await memoryCluster();
+      const store = keyvStore(cluster.client);
+      const cache = version === 5 ? new Keyv({ store }) : (new Keyv6({ store }) as unknown as Keyv);
+      cache.on("error", () => undefined);
+      const old = jsonOf(600_000);
+      expect(await cache.set("prices", old)).to.equal(true);
+      const warnings = await warningsDuring(async () => {
+        expect(await cache.set("prices", jsonOf(700_000))).to.equal(false);
+      });
+      expect(warnings.join()).to.include("TOO_LARGE");
+      expect((await cache.get("prices")) === old, "the old value").to.equal(true);
+    });
+  }
+});
