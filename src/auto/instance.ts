@@ -17,7 +17,7 @@ import { etcdListenOf, localUrl } from "../cluster/options/addresses.ts";
 import { type NodeOptions } from "../cluster/options/options.ts";
 import type { RunningNode } from "../cluster/running-node.ts";
 import { type NodeEnvironment } from "../cluster/start-node-in.ts";
-import type { DirectoryWatch } from "../storage/directory/directory-watch.ts";
+import { type DirectoryWatch, missingDirectoryError } from "../storage/directory/directory-watch.ts";
 import { removeDurably } from "../storage/disk/files.ts";
 import { clusterVersionMax } from "../storage/format/cluster-version.ts";
 import { Backups, requireNoRestore } from "./backups/backups.ts";
@@ -290,6 +290,7 @@ export class Instance {
       plan: backups,
       secret: options.secret,
       directory,
+      directoryWatch: this.#config.directoryWatch,
       node: () => this.#node?.running ?? null,
       shippingNode: () => this.#shippingNode,
       log: this.#log,
@@ -374,6 +375,8 @@ export class Instance {
   async #run(task: Task): Promise<FinishedTask> {
     const { directory, directoryWatch, options } = this.#config;
     directoryWatch.requireSame();
+    const createsDirectory = task.kind === "startNode" || task.kind === "prepareFounding";
+    if (createsDirectory && directoryWatch.isMissing) throw missingDirectoryError(directory.root);
     const node = this.#node;
     switch (task.kind) {
       case "loadNode":
@@ -388,12 +391,15 @@ export class Instance {
       case "replaceCluster": {
         const later = task.backup === null ? undefined : this.#backups?.downloaded(task.backup);
         const conversion = { later, automatic: task.automatic };
-        return { ...task, rejection: await convertDirectory(directory.root, task.isRetry, conversion) };
+        return {
+          ...task,
+          rejection: await convertDirectory(directory.root, task.isRetry, conversion, directoryWatch.replaced),
+        };
       }
       case "leave":
         return { ...task, outcome: await withKeepAlive(this.#interimBackup(), () => this.#leave(task.departing)) };
       case "resumeRecovery":
-        await resumeConversion(directory.root, this.#log);
+        await resumeConversion(directory.root, this.#log, directoryWatch.replaced);
         break;
       case "writeRecord":
         await directory.writeRecord(task.record);

@@ -9,7 +9,7 @@ import { Agent } from "node:https";
 import { onAbort } from "../base/async/abort.ts";
 import { withCleanup } from "../base/async/cleanup.ts";
 import { type ClockTimer, systemClock } from "../base/async/clock.ts";
-import { sleep, timerMsMax } from "../base/async/timer.ts";
+import { sleep } from "../base/async/timer.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { codeOf, messageOf } from "../base/errors/caught.ts";
 import { type Logger, loggerOf } from "../base/logger.ts";
@@ -21,7 +21,7 @@ import { leaveMsMax } from "../cluster/options/defaults.ts";
 import type { NodeOptions } from "../cluster/options/options.ts";
 import { loadLevel } from "../cluster/package-files.ts";
 import type { NodeEnvironment } from "../cluster/start-node-in.ts";
-import { DirectoryWatch } from "../storage/directory/directory-watch.ts";
+import { DirectoryWatch, missingDirectoryError } from "../storage/directory/directory-watch.ts";
 import { chooseAddresses, type InstanceAddresses } from "./addresses.ts";
 import { type FinalBackup, saveFinalBackup } from "./backups/final-backup.ts";
 import { uncheckedMarkers } from "./backups/starting.ts";
@@ -100,9 +100,8 @@ export class InstanceRunner {
   readonly ready: Promise<Owner>;
   /** Aborts with a StartError once another directory has taken the path. This process then only waits for `stop`. */
   readonly replaced: AbortSignal;
-  readonly #replacement = new AbortController();
-  /** Checks the directory while this process has its lock. */
-  #directoryWatch = new DirectoryWatch(undefined);
+  /** Also in a process without the lock, which would otherwise take the other directory over. */
+  readonly #directoryWatch: DirectoryWatch;
   readonly #config: RunnerConfig;
   readonly #log: Logger;
   readonly #nodeObstacle = obstacleToNode();
@@ -134,7 +133,9 @@ export class InstanceRunner {
     this.#config = config;
     this.#log = loggerOf(config.options.log);
     this.#host = host;
-    this.replaced = this.#replacement.signal;
+    this.#directoryWatch = DirectoryWatch.open(config.directory.root);
+    this.replaced = this.#directoryWatch.replaced;
+    onAbort(this.replaced, () => this.#interruption.abort());
     this.#stopState = newStop({ graceMs: config.graceMs, stopAtMs: null, restore: config.backups?.restore === true });
     this.siblings = new Siblings(config.directory.root);
     this.ready = new Promise((resolve) => {
@@ -194,13 +195,14 @@ export class InstanceRunner {
 
   /** Runs until `stop`, and then saves the final backup. Until `markReady`, a failure ends it. */
   async run(): Promise<void> {
+    this.#directoryWatch.start();
     this.notify({ kind: "tick" });
     try {
       await this.#runUntilStopped();
     } finally {
       this.#tickTimer?.cancel();
       const saved = this.#stop.signal.aborted ? this.#step({ kind: "idle" }) : Promise.resolve();
-      await withCleanup(saved, () => this.#unlock());
+      await withCleanup(saved, () => this.#unlock()).finally(() => this.#directoryWatch.close());
     }
   }
 
@@ -367,7 +369,7 @@ export class InstanceRunner {
     const { given } = this.#config;
     let conflicts = 0;
     while (!signal.aborted) {
-      if (this.replaced.aborted) return await this.#stayStopped();
+      if (this.#directoryWatch.isReplaced()) return await this.#stayStopped();
       try {
         await (isSuspended(this.#stopState) ? this.#staySuspended() : this.#runOrFollow());
       } catch (cause) {
@@ -386,25 +388,16 @@ export class InstanceRunner {
   /** The client stays open, and can use the other members. */
   async #stayStopped(): Promise<void> {
     if (!this.#isReady) this.replaced.throwIfAborted();
-    const { signal } = this.#stop;
-    while (!signal.aborted) await sleep(timerMsMax, signal, { background: isTestRunner() });
-  }
-
-  #watchDirectory(): void {
-    this.#directoryWatch = DirectoryWatch.open(this.#config.directory.root).start();
-    const { replaced } = this.#directoryWatch;
-    onAbort(replaced, () => {
-      this.#replacement.abort(replaced.reason);
-      this.#interruption.abort();
-    });
+    // A suspension holds the failures of the client's calls until the next `idle`.
+    while (!this.#stop.signal.aborted) await this.#staySuspended();
   }
 
   async #runOrFollow(): Promise<void> {
+    if (this.#directoryWatch.isMissing) throw missingDirectoryError(this.#config.directory.root);
     if (!this.#hasLock && (this.#isOwner || !this.siblings.hasNewerOffer)) {
       this.#release = await this.#config.directory.tryLock(this.#abandonment.attempt.signal);
       this.#hasLock = this.#release !== null;
       this.#isOwner = this.#hasLock;
-      if (this.#hasLock) this.#watchDirectory();
     }
     await (this.#hasLock ? this.#runInstance() : this.#followOwner());
   }
@@ -415,7 +408,6 @@ export class InstanceRunner {
     if (release === null) return;
     this.#release = null;
     this.#hasLock = false;
-    this.#directoryWatch.close();
     await release();
   }
 
@@ -467,7 +459,7 @@ export class InstanceRunner {
     // Peers and clients may call this instance by any listed name.
     const names = peers.kind === "dns" ? [peers.host] : list.addresses.filter((address) => /^[^[]*[a-z]/.test(address));
     const allowedHosts = [...this.#config.options.allowedHosts, ...names];
-    const options = { ...this.#config.options, ...addresses, id: record.id, allowedHosts };
+    const options = { ...this.#config.options, ...addresses, data: directory.root, id: record.id, allowedHosts };
     const credentials = await NodeCredentials.read(options, { admitsAnyNode: true });
     this.#instance = new Instance({
       cluster: { ...cluster, httpAddr: addresses.advertiseHttp, raftAddr: addresses.advertiseRaft },

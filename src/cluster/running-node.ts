@@ -200,7 +200,7 @@ export class RunningNode implements BalsaNode {
       await Promise.race([this.#threads.started(), this.closed]);
       await cut;
       await this.#publishAddresses();
-      if (!this.#isTemporary) await this.#localAccess.publish(this.data, this.httpUrl);
+      if (!this.#isTemporary) await this.#localAccess.publish(this.#directory.path, this.httpUrl);
     } catch (cause) {
       // A failed actor stops the node itself. A failure on this thread, as on a full disk, does not.
       if (cause instanceof StartError) this.#fail(cause);
@@ -364,9 +364,10 @@ export class RunningNode implements BalsaNode {
       await this.#threads.terminate();
       // Another directory's files cause all kinds of errors, and none of them may lead to a repair.
       if (this.#directoryWatch.isReplaced()) cause = this.#directoryWatch.replaced.reason;
-      if (isLoss(cause) && !this.#isTemporary) await updateHealingRecord(this.data, { loss: cause.failure.message });
+      const { path } = this.#directory;
+      if (isLoss(cause) && !this.#isTemporary) await updateHealingRecord(path, { loss: cause.failure.message });
       if (isDivergence(cause) && !this.#isTemporary)
-        await updateHealingRecord(this.data, { divergence: cause.failure.message });
+        await updateHealingRecord(path, { divergence: cause.failure.message });
       await this.#release();
       if (cause instanceof LostBootstrapNodeError && !this.#isTemporary) {
         const { clusterId, begin } = cause;

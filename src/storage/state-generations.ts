@@ -326,7 +326,7 @@ function requireAppliedFrom(log: LogExtent, applied: EntryId): void {
 }
 
 function isSoleVoter({ voters, votersOutgoing }: Configuration, { nodeId }: NodeIdentity): boolean {
-  return [...voters, ...votersOutgoing].every((id) => id === nodeId);
+  return voters.includes(nodeId) && [...voters, ...votersOutgoing].every((id) => id === nodeId);
 }
 
 function idOf({ lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): EntryId {

@@ -314,7 +314,7 @@ export class StoreDisk {
   #lacksDescriptors(): boolean {
     const isShort = !hasFreeDescriptors();
     if (isShort && !this.#wasShortOfDescriptors)
-      this.#dependencies.log("warn", "this process has no free file descriptors, so work on snapshots waits");
+      this.#dependencies.log("warn", "this process has too few free file descriptors, so work on snapshots waits");
     this.#wasShortOfDescriptors = isShort;
     return isShort;
   }

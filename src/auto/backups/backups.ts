@@ -15,6 +15,7 @@ import type { LaterBackup } from "../../cluster/offline/later-backup.ts";
 import type { RunningNode } from "../../cluster/running-node.ts";
 import type { VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { BackupFormatError } from "../../storage/backup/source.ts";
+import type { DirectoryWatch } from "../../storage/directory/directory-watch.ts";
 import { isAccessible, makeDirectoryDurably, openModeWarning, removeDurably } from "../../storage/disk/files.ts";
 import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
 import { downloadsMax, foldAndUpload, headerOf, shipChanges } from "../changes/transfer.ts";
@@ -39,6 +40,8 @@ export interface BackupsDependencies {
   readonly plan: CheckedBackups;
   readonly secret: ClusterSecret | undefined;
   readonly directory: InstanceDirectory;
+  /** Ends a restore once another directory has taken the path. */
+  readonly directoryWatch?: DirectoryWatch;
   readonly node: () => RunningNode | null;
   /** Like `node`, but also while it stops. */
   readonly shippingNode: () => RunningNode | null;
@@ -101,14 +104,15 @@ export class Backups {
 
   /** Writes the node's files if the founding starts from a backup, and returns whether it does. After a crash, it starts again. */
   async prepare(founding: Founding, nodeId: string): Promise<boolean> {
-    const { directory, secret, log } = this.#dependencies;
+    const { directory, directoryWatch, secret, log } = this.#dependencies;
     const restore = founding.lineage?.restore;
     if (restore === undefined || restore.backup === null) return false;
     log.info(`waiting: this instance is restoring ${restore.backup}`);
     const file = this.#pathOf(restore.backup);
     if (!(await isAccessible(file))) await this.#downloadTo(file, restore.backup, this.#stop.signal);
     const task = { root: directory.root, file, founding, nodeId, startMs: restore.startMs, secret };
-    const restored = await directory.createNode(() => restoreNode(task));
+    directoryWatch?.requireSame();
+    const restored = await directory.createNode(() => restoreNode(task, directoryWatch?.replaced));
     const { level, message } = restoredLine(restore, restored);
     log[level](message);
     for (const warning of restoreWarnings(restore.backup, restored)) log.warn(warning);

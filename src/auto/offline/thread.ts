@@ -72,13 +72,13 @@ export function readLogEnd(root: string): Promise<LogPosition> {
 }
 
 /** Does what `balsa recover --data` does. Also finishes an interrupted recovery. */
-export async function replaceCluster(root: string, conversion?: Conversion): Promise<void> {
-  await runOnThread({ kind: "replace", root, ...conversion });
+export async function replaceCluster(root: string, conversion?: Conversion, signal?: AbortSignal): Promise<void> {
+  await runOnThread({ kind: "replace", root, ...conversion }, signal);
 }
 
 /** As `writeRestoredNode`. */
-export function restoreNode(task: RestoreTask): Promise<Restored> {
-  return runOnThread({ kind: "restore", ...task });
+export function restoreNode(task: RestoreTask, signal?: AbortSignal): Promise<Restored> {
+  return runOnThread({ kind: "restore", ...task }, signal);
 }
 
 /** As `writeFinalFile`. */

@@ -7,7 +7,9 @@
 import { isError } from "../errors/caught.ts";
 
 /** The loader reads the files of a module's imports at the same time. */
-const descriptorsMin = 16;
+const importDescriptors = 16;
+/** A merge, a sync or a snapshot opens its files and their directory. */
+const workDescriptors = 4;
 
 /** Returns a function that calls `load` until that has succeeded. It rejects while descriptors are short. */
 export function lazyImport<Module>(load: () => Promise<Module>): () => Promise<Module> {
@@ -19,13 +21,13 @@ export function lazyImport<Module>(load: () => Promise<Module>): () => Promise<M
   };
 }
 
-/** Throws `EMFILE` or `ENFILE` if this process cannot open enough files to load a module. */
-export function requireDescriptors(): void {
+/** Throws `EMFILE` or `ENFILE` if this process cannot open enough files to load a module, or `count` files. */
+export function requireDescriptors(count: number = importDescriptors): void {
   const { closeSync, openSync } = process.getBuiltinModule("node:fs");
   const { devNull } = process.getBuiltinModule("node:os");
   const opened: number[] = [];
   try {
-    while (opened.length < descriptorsMin) opened.push(openSync(devNull, "r"));
+    while (opened.length < count) opened.push(openSync(devNull, "r"));
   } catch (cause) {
     // A sandbox may forbid the device.
     if (lacksDescriptors(cause)) throw cause;
@@ -37,7 +39,7 @@ export function requireDescriptors(): void {
 /** For work that can wait, and that a lack of descriptors in its middle could not survive. */
 export function hasFreeDescriptors(): boolean {
   try {
-    requireDescriptors();
+    requireDescriptors(workDescriptors);
     return true;
   } catch {
     return false;

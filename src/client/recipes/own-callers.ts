@@ -202,8 +202,15 @@ export class OwnCallers {
     front.passer = passer;
     if (passer === undefined) return;
     const waitedMs = this.#clock.monotonic() - Math.max(front.sinceMs, passer.leasedAtMs ?? 0);
-    const remainingMs = Math.max(1, stalledMs - waitedMs);
-    front.timer = setResponseTimer(this.#clock, remainingMs, () => this.#pass(front.caller, passer));
+    this.#passAfter(Math.max(1, stalledMs - waitedMs), front, passer);
+  }
+
+  #passAfter(ms: number, front: Front, passer: OwnCaller): void {
+    front.timer = setResponseTimer(this.#clock, ms, () => {
+      // The first caller's request may still wait in the client, and passing it would lengthen that queue.
+      if (this.#crowd.permitted.size > callsMax) this.#passAfter(stalledMs, front, passer);
+      else this.#pass(front.caller, passer);
+    });
   }
 
   /** Lets the passers go ahead of the first caller, and of all others that are still ahead of `passer`. */
@@ -237,7 +244,7 @@ export class OwnCallers {
 /**
  * Grants the permits at the front of a line, for at most `capacity` keys. A caller joins only after those ahead have their
  * leases, so the requests leave in order. An impatient one does not wait for that: the order must not cost it a free slot.
- * Returns the first caller that has a lease, and may not join yet, unless the client is overloaded.
+ * Returns the first caller that has a lease, and may not join yet.
  */
 function admit(line: Iterable<OwnCaller>, capacity: number, crowd: ClientCrowd): OwnCaller | undefined {
   const share = Math.max(1, Math.floor(joiningMax / crowd.joiningLocks.size));
@@ -255,8 +262,7 @@ function admit(line: Iterable<OwnCaller>, capacity: number, crowd: ClientCrowd):
     else if (hasLease && !caller.mayJoin.isGranted) waiting ??= caller;
     position += 1;
   }
-  // Beyond this, the first caller's request may still wait in the client, and passing it would lengthen that queue.
-  return crowd.permitted.size > callsMax ? undefined : waiting;
+  return waiting;
 }
 
 function permitLease(caller: OwnCaller, { permitted }: ClientCrowd): void {

@@ -64,6 +64,12 @@ export class DirectoryWatch {
     if (this.isReplaced()) this.replaced.throwIfAborted();
   }
 
+  /** Whether nothing is at the path. It may return, so the caller must not create another directory there. */
+  get isMissing(): boolean {
+    const path = this.#held?.path;
+    return path !== undefined && attempt(() => statSync(path, { throwIfNoEntry: false }) === undefined) === true;
+  }
+
   /** Checks each second until `close`. */
   start(): this {
     void this.#keepChecking();
@@ -111,5 +117,11 @@ function replacedError(path: string): StartError {
     `the data directory ${path} was replaced while it was in use, as by a mount or by mv. The node has stopped for good, ` +
       "and leaves the files at that path alone. Its own writes are in the hidden directory, unless that was deleted. " +
       "Put the right directory there, and restart the process",
+  );
+}
+
+export function missingDirectoryError(path: string): StartError {
+  return new StartError(
+    `the data directory ${path} is missing: bring it back, or restart the process to start without it`,
   );
 }

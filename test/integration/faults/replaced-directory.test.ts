@@ -14,10 +14,12 @@ import { whyNoSmallDisk } from "../../../scripts/prove/limits/small-disk.ts";
 import { Child } from "../../../scripts/stage/child.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { Instances } from "../../support/cluster/instances.ts";
+import { endOf, programOf, startProcess } from "../../support/cluster/program.ts";
 import { skip, skipOnWindows } from "../../support/host/platform.ts";
 import { failureOf, untilTrue } from "../../support/until.ts";
 
 const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
+const library = new URL("../../../src/bundle/balsa.js", import.meta.url).href;
 const replaced = /was replaced while it was in use.*writes are in the hidden directory/;
 
 /** The path, time and checksum of everything in a directory. */
@@ -110,6 +112,56 @@ describe("a data directory that is replaced under its node", function () {
     await instance?.close();
     expect(contentsOf(data)).to.deep.equal(contents);
     expect(await other?.client.members.list()).to.have.length(3);
+  });
+
+  it("is not taken over by another process of the instance", async () => {
+    await (await instances.start(0, { ...lone(), data: volume })).close();
+    await instances.start(0, lone());
+    const sibling = await instances.start(0, lone());
+    const contents = swap();
+    await untilTrue("both have stopped", () => errors().length === 2);
+    expect([sibling.role, contentsOf(data)]).to.deep.equal(["client", contents]);
+  });
+
+  it("is not created again while it is missing, and is used again when it returns", async () => {
+    const instance = await instances.start(0, lone());
+    await instance.client.put("key", "kept");
+    renameSync(data, volume);
+    // The check of space lists the snapshots after a write.
+    await instance.client.put("other", "").catch(() => undefined);
+    await untilTrue("a restart has failed", () => errors().some((line) => line.includes("is missing")), 30_000);
+    expect(existsSync(data)).to.equal(false);
+    renameSync(volume, data);
+    expect(await instance.client.getText("key", { timeoutMs: 60_000 })).to.equal("kept");
+  });
+
+  it("does not hold the client's failures after a stop signal", async () => {
+    const options = {
+      name: "shop",
+      ...lone(),
+      data,
+      grace: "1s",
+      backups: { directory: `${data}.backups`, restore: true },
+    };
+    const child = startProcess(
+      programOf(`
+      const { auto } = await import(${JSON.stringify(library)});
+      const balsa = await auto(${JSON.stringify(options)});
+      process.on("SIGTERM", async () => {
+        // Each call takes a tenth of the grace period.
+        for (let calls = 0; calls < 20; calls++) await balsa.client.get("key", { timeoutMs: 100 }).catch(() => undefined);
+        await balsa.close();
+        console.log("closed");
+      });
+      console.log("ready");`),
+    );
+    await untilTrue("it is ready", () => child.output("stdout").includes("ready"), 45_000);
+    mkdirSync(volume);
+    swap();
+    child.process.kill("SIGTERM");
+    expect((await endOf(child)).output)
+      .to.match(replaced)
+      .and.include("closed");
   });
 
   it("rejects the start of an instance that still waits for its peers", async () => {

@@ -6,6 +6,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { findRecord, flipInPlace } from "../../../scripts/torture/running-damages.ts";
 import { type BalsaNode, type Cluster, startCluster } from "../../../src/index.ts";
+import { configurationKey } from "../../../src/kv/rows/keys.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { flipped, harmSnapshot, harmState, hidden, snapshotsIn } from "../../support/kv/state-damage.ts";
 import { failureOf, until } from "../../support/until.ts";
@@ -188,6 +189,17 @@ describe("damage to the state of a running node", function () {
     ]);
     // `a`, `z` and `filler`.
     expect(String(restored.stdout)).to.contain("keys=3");
+  });
+
+  it("lets a member resync whose state has lost its configuration too", async () => {
+    const logged = await start(3);
+    const node = logged.cluster.node("n3");
+    await compactLog(logged);
+    await writeUntilSnapshot(logged, node);
+    await node.close();
+    await harmState(node.data, "key", hidden, [configurationKey]);
+    for (const path of await snapshotsIn(node.data)) await rm(path);
+    expect(await (await restart(logged, "n3")).client.getText("key")).to.equal(value);
   });
 
   it("is reported by balsa doctor, and does not fail the backup of the stopped node", async () => {

@@ -27,13 +27,19 @@ export async function harmRow(storage: StateStorage, key: string, harm: Harm): P
   await storage.write([{ key: rowKey, value: harm(row) }]);
 }
 
-/** The node may be stopped, or run in this process. */
-export async function harmState(data: string, key: string, harm: Harm): Promise<void> {
+/** The node may be stopped, or run in this process. `lostRows` are hidden too. */
+export async function harmState(
+  data: string,
+  key: string,
+  harm: Harm,
+  lostRows: readonly Uint8Array[] = [],
+): Promise<void> {
   const directory = join(data, "state");
   const generation = (await readCurrentGeneration(directory)) ?? 0;
   const storage = await LevelStateStorage.open(await realpath(generationPath(directory, generation)));
   try {
     await harmRow(storage, key, harm);
+    for (const row of lostRows) await storage.write([{ key: row, value: null }]);
   } finally {
     await storage.close();
   }

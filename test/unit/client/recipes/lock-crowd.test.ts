@@ -206,6 +206,25 @@ describe("a burst of callers at one lock", () => {
     }
   }
 
+  it("passes a silent request once a crowd at other locks has gone", async () => {
+    silence("/lease");
+    const order: unknown[] = [];
+    run(order, ["silent", "passer"], { timeoutMs: 3_000 });
+    const send = own.request.bind(own);
+    await world.clock.settle();
+    own.request = async (request) => {
+      await new Promise<void>((resolve) => world.clock.setTimer(700, resolve));
+      return await send(request);
+    };
+    for (const at of upTo(140)) own.client.lock(`other/${at}`, { ttl: "1m" }).catch(() => undefined);
+    await world.clock.advance(1_000);
+    own.request = send;
+    await world.clock.advance(999);
+    expect(order).to.deep.equal([]);
+    await world.clock.advance(1);
+    expect(order).to.deep.equal(["passer"]);
+  });
+
   it("counts that second from the passer's own lease, also after another passer has left", async () => {
     silence("/txn");
     const order: unknown[] = [];
