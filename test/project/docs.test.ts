@@ -25,6 +25,7 @@ const aboutMore =
 const foreignFlags = [
   "--help",
   "--data-binary",
+  "--init",
   "--cacert",
   "--entrypoints",
   "--providers",

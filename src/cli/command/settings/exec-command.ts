@@ -35,10 +35,10 @@ export async function runExec(names: readonly string[], run: Run, flags: Flags):
   if (!allowed.every((name) => namePattern.test(name)))
     throw new UsageError("--allow takes one variable's name in upper case, such as PATH, and may be repeated");
 
-  let child: ChildCommand | undefined;
+  const started: { child?: ChildCommand } = {};
   for (const signal of stopSignals)
-    process.on(signal, () => (child === undefined ? process.exit(exitCodeOf(signal)) : child.forward(signal)));
-  for (const signal of otherSignals) process.on(signal, () => child?.forward(signal));
+    process.on(signal, () => (started.child ? started.child.forward(signal) : process.exit(exitCodeOf(signal))));
+  for (const signal of otherSignals) process.on(signal, () => started.child?.forward(signal));
 
   const variables = await readVariables(folders, allowed, flags).catch(reportNoStart);
   if (variables === undefined) return notStartedCode;
@@ -48,8 +48,8 @@ export async function runExec(names: readonly string[], run: Run, flags: Flags):
       notify(`a key replaces the inherited value of ${name}`);
   }
   const env = Object.fromEntries([...withheld.map((name) => [name, undefined] as const), ...variables]);
-  child = new ChildCommand(command, { env, sharesGroup: true });
-  const code = await child.exited;
+  started.child = new ChildCommand(command, { env, sharesGroup: true });
+  const code = await started.child.exited;
   // A SIGHUP alone may have been a request to reload.
   endIfHungUp([process.stdin, process.stdout, process.stderr].some(({ isTTY, fd }) => isTTY && !isatty(fd)));
   return code;

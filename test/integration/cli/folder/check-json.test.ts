@@ -10,9 +10,17 @@ import { FolderStage } from "../../../support/cluster/folder-stage.ts";
 type Outcome = "quiet" | "notice" | "rejected";
 type Case = readonly [name: string, before: string | undefined, after: string, plain: Outcome, checked: Outcome];
 
+const conflict = "<<<<<<< HEAD\nsecret: 1\n||||||| base\n=======\nsecret: 2\n>>>>>>> branch";
+
 const cases: readonly Case[] = [
   ["comma", '{"a":1}', '{"secret":1,}', "notice", "rejected"],
   ["conflict", " [1]", "<<<<<<< HEAD\nsecret", "notice", "rejected"],
+  ["app.yaml", "a: 1", conflict, "notice", "rejected"],
+  ["new.txt", undefined, `a\n${conflict}\nb`, "notice", "rejected"],
+  ["second.md", conflict, `${conflict}\n${conflict}`, "notice", "rejected"],
+  ["known.md", conflict, `${conflict}\nb`, "quiet", "quiet"],
+  ["indented.md", "a", conflict.replace(/^/gm, " "), "quiet", "quiet"],
+  ["heading.md", "a", ">>>>>>> secret\n=======\n<<<<<<< a", "quiet", "quiet"],
   ["emptied", "{}", "", "notice", "rejected"],
   ["new.ini", undefined, "[secret]", "notice", "notice"],
   ["new.json", undefined, "{secret", "notice", "rejected"],
@@ -58,6 +66,12 @@ describe("broken JSON in a plan", function () {
     const directory = stage.directoryWith({ "a.json": text, "b.JSON": Buffer.from(text, "utf16le") });
     const { code, err } = await stage.run(["apply", directory, "b/", "--delete", "--check-json", "--yes"]);
     expect([code, err.includes("JSON")], err).to.eql([0, false]);
+  });
+
+  it("--check-json rejects a conflict in a raw file of Windows", async () => {
+    const directory = stage.directoryWith({ a: `\ufeff${conflict.replaceAll("\n", "\r\n")}` });
+    const { code, err } = await stage.run(["apply", directory, "b/", "--raw", "--check-json", "--yes"]);
+    expect([code, err.includes("1 value has a merge conflict"), await stage.state()], err).to.eql([1, true, {}]);
   });
 
   it("move and revert give no notice", async () => {

@@ -114,11 +114,14 @@ describe("balsa exec", function () {
         version: 1,
         lease: null,
       };
-      respondJson(response, 200, { revision: 7, items: [item] });
+      if (path.includes("limit=1")) return respondJson(response, 200, { revision: 7, items: [] });
+      response.writeHead(200, { "content-type": "application/x-ndjson; end=true", "balsa-revision": "7" });
+      response.end(`${JSON.stringify(item)}\n{"end":true}\n`);
     });
     try {
       const env = { BALSA_ENDPOINTS: fake.endpoint };
-      expect((await exec(["a/", "b/"], env)).code).to.equal(0);
+      const read = await exec(["a/", "b/"], env);
+      expect(read.code, read.stderr).to.equal(0);
       expect(paths.slice(-2).map((path) => /prefix=(\w).*revision=7/.exec(path)?.[1])).to.deep.equal(["a", "b"]);
       expect(await exec(["down/", "--timeout-ms", "300"], env)).to.include({ code: 125, env: null });
       for (const signal of forwarded.slice(0, 4)) {
