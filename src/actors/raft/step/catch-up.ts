@@ -24,6 +24,7 @@ import type { NodeId } from "../../../raft/types.ts";
 import { type ReadersReport, readersReportClusterVersion } from "../../transport/wire/readers-report.ts";
 import type { HistorySample, RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
+import { requestSnapshot } from "./snapshot-files.ts";
 
 /** A member that installs a snapshot needs space for the file, and for a second state. */
 const spareBytesPerCost = 2;
@@ -104,8 +105,7 @@ export function prepareCatchUp(state: RaftActorState, core: RaftState, effects: 
     effects.toStore.push({ kind: "shortenHistory", keptRevision, keptBytes });
   }
   if (state.snapshotInFlight || !isSnapshotAwaited(core)) return;
-  state.snapshotInFlight = true;
-  effects.toStore.push({ kind: "takeSnapshot" });
+  requestSnapshot(state, effects);
 }
 
 /**

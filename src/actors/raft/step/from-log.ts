@@ -10,6 +10,7 @@ import { decodeEntries } from "../../../storage/format/entries.ts";
 import type { LogToRaft } from "../../protocol/raft-log.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { type RaftActorState, startedCore } from "../state.ts";
+import { requestSnapshot } from "./snapshot-files.ts";
 import { logBytesWithin } from "./spare-space.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
@@ -74,6 +75,5 @@ export function takeSnapshotWhenDue(state: RaftActorState, effects: RaftActorEff
   const bound = Math.max(Math.min(snapshotLogBytes, fittingBytes), snapshotBytes / 2);
   if (logBytes <= bound || logBytes - logBytesLeast <= bound / 2) return;
   if (usesLogAllowance && logBytes <= state.logAllowanceBytes) return;
-  state.snapshotInFlight = true;
-  effects.toStore.push({ kind: "takeSnapshot" });
+  requestSnapshot(state, effects);
 }

@@ -15,7 +15,7 @@ import { ownProposalId, type RaftActorState, startedCore } from "../state.ts";
 import { onHistoryShortened } from "./catch-up.ts";
 import { onOwnStateHash } from "./comparison.ts";
 import { takeSnapshotWhenDue } from "./from-log.ts";
-import { endShrinkAttempt } from "./snapshot-files.ts";
+import { endShrinkAttempt, requestSnapshot } from "./snapshot-files.ts";
 import { onOwnFreeSpace } from "./space.ts";
 import { isLogTooLarge, onOwnSpare } from "./spare-space.ts";
 import { bootWhenOpened } from "./start-core.ts";
@@ -112,8 +112,7 @@ function onSnapshotTaken(
 function onSnapshotUnusable(state: RaftActorState, index: LogIndex, effects: RaftActorEffects): void {
   const isNewest = index === startedCore(state).snapshot.lastIncludedIndex;
   if (!isNewest || state.snapshotInFlight || state.space.own === "none") return;
-  state.snapshotInFlight = true;
-  effects.toStore.push({ kind: "takeSnapshot", replace: true });
+  requestSnapshot(state, effects, { replace: true });
 }
 
 function onSnapshotInstalled(

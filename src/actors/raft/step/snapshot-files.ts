@@ -1,7 +1,7 @@
 /**
  * @module
- * Frees the disk space of snapshots: replaces those of a state that has shrunk, and removes those that the log no
- * longer continues (docs/architecture/storage.md, "After a large deletion").
+ * Requests snapshot files, and frees their disk space: replaces those of a state that has shrunk, and removes those
+ * that the log no longer continues (docs/architecture/storage.md, "After a large deletion").
  */
 
 import type { RaftState } from "../../../raft/state.ts";
@@ -14,6 +14,19 @@ import type { RaftActorState } from "../state.ts";
  * only after the log's growth has caused a large one.
  */
 const shrunkMsMin = 20_000;
+
+/**
+ * Call it only while no snapshot is in flight. A snapshot has one of four causes:
+ *
+ * - the log has outgrown its bound (`takeSnapshotWhenDue`);
+ * - a member waits for a newer one (`prepareCatchUp`);
+ * - the state has shrunk (`takeSnapshotWhenShrunk`);
+ * - the newest one is unusable (`onSnapshotUnusable`), which needs `replace`.
+ */
+export function requestSnapshot(state: RaftActorState, effects: RaftActorEffects, options?: { replace: true }): void {
+  state.snapshotInFlight = true;
+  effects.toStore.push({ kind: "takeSnapshot", ...options });
+}
 
 /**
  * Called once per tick. The wait doubles with each snapshot that leaves the files oversized, because the state's size
@@ -39,8 +52,7 @@ export function takeSnapshotWhenShrunk(
   if (state.snapshotInFlight || state.transfers.size > 0 || state.catchUp.isTrimDeferred) return;
   if (core.installing !== null || core.log.appliedIndex <= core.snapshot.lastIncludedIndex) return;
   shrink.isInFlight = true;
-  state.snapshotInFlight = true;
-  effects.toStore.push({ kind: "takeSnapshot" });
+  requestSnapshot(state, effects);
 }
 
 /** Whether a snapshot file is worth replacing by one of this cost. */

@@ -45,45 +45,91 @@ export function stepRaftActor(
   inputs: readonly RaftActorInput[],
   sample: StepSample,
 ): RaftActorEffects {
-  const { nowMs, wallMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes, history } = sample;
   const effects = noEffects();
-  onAppliedIndex(state, appliedIndex, sample.keyChanges);
-  if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
-  state.applySteps = applySteps;
-  if (state.core !== null) onLeaseCount(state.core, leases);
-  onLogAllowance(state, logAllowanceDuringCopy(state, logAllowanceBytes), effects);
-  let ticked = false;
+  applySample(state, sample, effects);
+  const seen = processInputs(state, inputs, sample, effects);
+  if (state.core !== null) finishStep(state, state.core, seen, sample, effects);
+  if (seen.hasTick || effects.toIngress.length > 0) sendAccepted(state, effects);
+  return effects;
+}
+
+/** What was among the inputs of a step. */
+interface Seen {
+  readonly hasTick: boolean;
+  readonly hasHeartbeat: boolean;
+  readonly isDeferralOver: boolean;
+}
+
+/** Takes in the time, and the progress that the store has published. */
+function applySample(state: RaftActorState, sample: StepSample, effects: RaftActorEffects): void {
+  const { core } = state;
+  onAppliedIndex(state, sample.appliedIndex, sample.keyChanges);
+  if (core !== null) {
+    if (sample.applySteps !== state.applySteps) step(core, { kind: "applying" });
+    onLeaseCount(core, sample.leases);
+  }
+  state.applySteps = sample.applySteps;
+  onLogAllowance(state, logAllowanceDuringCopy(state, sample.logAllowanceBytes), effects);
+  if (core !== null && state.config.options.voteHoldMs > 0) step(core, { kind: "clock", nowMs: sample.nowMs });
+}
+
+/** An input may start the core. */
+function processInputs(
+  state: RaftActorState,
+  inputs: readonly RaftActorInput[],
+  sample: StepSample,
+  effects: RaftActorEffects,
+): Seen {
+  let hasTick = false;
   let isDeferralOver = false;
-  if (state.core !== null && state.config.options.voteHoldMs > 0) step(state.core, { kind: "clock", nowMs });
   for (const input of inputs) {
-    if (input.kind === "tick") ticked = true;
+    if (input.kind === "tick") hasTick = true;
     else if (input.kind === "deferralOver") isDeferralOver = true;
     else if (input.kind !== "fromIngress") onInput(state, input, effects, sample);
   }
   for (const input of inputs) if (input.kind === "fromIngress") onIngress(state, input.message, effects, sample);
+  const { nowMs, leases } = sample;
   const hasHeartbeat = inputs.some(isHeartbeat);
-  if (ticked) onTick(state, effects, { nowMs, leases, hasHeartbeat });
+  if (hasTick) onTick(state, effects, { nowMs, leases, hasHeartbeat });
   else if (hasHeartbeat) confirmFreshness(state, nowMs, hasHeartbeat);
-  if (state.core !== null) {
-    if (hasHeartbeat) reportToLeader(state, state.core, effects);
-    if (hasHeartbeat) reportClock(state, state.core, effects, { nowMs, wallMs });
-    if (ticked) tickWallClock(state, state.core, effects, { nowMs, wallMs });
-    if (ticked && history !== undefined) tickHistory(state, state.core, history, effects);
-    onSnapshotCost(state, sample.snapshotCost ?? 0, sample.changesPerEntry ?? 0);
-    if (stateAwaited) sendAwaitNotice(state, state.core, effects, nowMs);
-    // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
-    const options = { deferrable: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
-    applyEffects(state, collect(state.core, options), effects);
-    prepareCatchUp(state, state.core, effects);
-    if (ticked) takeSnapshotWhenShrunk(state, state.core, sample, effects);
-    if (ticked) removeOldSnapshots(state, effects);
-    effects.startsDeferral = !state.isDeferring && hasDeferred(state.core);
-    state.isDeferring = effects.startsDeferral || (state.isDeferring && !isDeferralOver);
-    publishStatus(state, state.core, effects);
-    confirmConfiguration(state, state.core, effects);
+  return { hasTick, hasHeartbeat, isDeferralOver };
+}
+
+/** Does the periodic work, collects the core's effects, and publishes what has changed. */
+function finishStep(
+  state: RaftActorState,
+  core: RaftState,
+  { hasTick, hasHeartbeat, isDeferralOver }: Seen,
+  sample: StepSample,
+  effects: RaftActorEffects,
+): void {
+  const { nowMs, wallMs, stateAwaited, history } = sample;
+  if (hasHeartbeat) {
+    reportToLeader(state, core, effects);
+    reportClock(state, core, effects, { nowMs, wallMs });
   }
-  if (ticked || effects.toIngress.length > 0) sendAccepted(state, effects);
-  return effects;
+  if (hasTick) {
+    tickWallClock(state, core, effects, { nowMs, wallMs });
+    if (history !== undefined) tickHistory(state, core, history, effects);
+  }
+  onSnapshotCost(state, sample.snapshotCost ?? 0, sample.changesPerEntry ?? 0);
+  if (stateAwaited) sendAwaitNotice(state, core, effects, nowMs);
+
+  // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
+  const options = hasTick
+    ? { deferrable: false, thrifty: false }
+    : { deferrable: !stateAwaited, thrifty: !isDeferralOver };
+  applyEffects(state, collect(core, options), effects);
+  prepareCatchUp(state, core, effects);
+  if (hasTick) {
+    takeSnapshotWhenShrunk(state, core, sample, effects);
+    removeOldSnapshots(state, effects);
+  }
+  effects.startsDeferral = !state.isDeferring && hasDeferred(core);
+  state.isDeferring = effects.startsDeferral || (state.isDeferring && !isDeferralOver);
+
+  publishStatus(state, core, effects);
+  confirmConfiguration(state, core, effects);
 }
 
 /**
