@@ -18,7 +18,7 @@ import {
 
 export class FetchTransport implements Transport {
   readonly protocols = ["http:", "https:"] as const;
-  readonly hasFewConnections: boolean = !("Deno" in globalThis || "Bun" in globalThis);
+  readonly hasFewConnections: boolean = isBrowser();
   /** Endpoints that know `Balsa-Cluster-Id`. A node of an older release would fail a browser's preflight for it. */
   readonly #endpointsWithId = new Set<string>();
   readonly #alwaysSendsId: boolean;
@@ -60,6 +60,12 @@ export class FetchTransport implements Transport {
   close(): void {
     return undefined;
   }
+}
+
+function isBrowser(): boolean {
+  // A bundler may give a page a `process`, but without a version of Node.js.
+  const { process } = globalThis as { process?: { versions?: { node?: string } } };
+  return process?.versions?.node === undefined && !("Deno" in globalThis || "Bun" in globalThis);
 }
 
 /** Some platforms have no cache, and reject the option. */

@@ -18,8 +18,7 @@ const program = fileURLToPath(new URL("../../support/client/interrupted-calls.js
 const seed = process.env["INTERRUPT_SEED"] ?? String(testSeed);
 const rounds = process.env["INTERRUPT_ROUNDS"] ?? "64";
 /** The program's proxies do hold streams back. Whether the client notices that before it is closed depends on timing. */
-const heldStreamWarnings =
-  /^\(node:\d+\) BalsaWarning: .*(?:may be buffering its stream|may hold all six connections).*\n(?:\(Use .*\n)?/gm;
+const heldStreamWarnings = /^\(node:\d+\) BalsaWarning: .*may be buffering its stream.*\n(?:\(Use .*\n)?/gm;
 
 describe("an app whose calls are aborted, timed out, reset and closed at random points", function () {
   this.timeout(180_000);

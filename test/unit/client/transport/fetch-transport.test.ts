@@ -54,27 +54,51 @@ describe("the transport over fetch", () => {
     if (path === "/watch?key=a") response.writeHead(200, { "balsa-revision": "9" }).write("id: 9\n\n");
   };
 
-  it("mentions open streams in a timeout only while a host has six, from any client", async () => {
-    const { node, client } = await start(serveWatches);
-    const elsewhere = await start(serveWatches);
-    const second = new BalsaClient({ endpoints: [node.endpoint] });
+  /** A client that takes its platform for a browser. */
+  function inBrowser({ endpoint }: FakeNode, timeoutMs = 1_000): BalsaClient {
+    const real = process;
+    Object.assign(globalThis, { process: { env: {}, versions: {} } });
+    try {
+      const client = new BalsaClient({ endpoints: [endpoint], timeoutMs });
+      open.push(client);
+      return client;
+    } finally {
+      Object.assign(globalThis, { process: real });
+    }
+  }
+
+  it("mentions open streams in a browser's timeout only while a host has six, from any client", async () => {
+    const { node } = await start(serveWatches);
+    const [client, second] = [inBrowser(node), inBrowser(node)];
+    const elsewhere = inBrowser((await start(serveWatches)).node);
     const overNode = new NodeClient({ endpoints: [node.endpoint] });
-    open.push(second, overNode);
+    open.push(overNode);
     const timeoutOf = async (one: BalsaClient) => String(await failureOf(one.get("a", { timeoutMs: 50 })));
     for (let at = 0; at < 5; at++) await client.watch({ key: "a" }).started;
     await overNode.watch({ key: "a" }).started;
     expect(await timeoutOf(client)).not.to.contain("watch");
     await second.watch({ key: "a" }).started;
     expect(await timeoutOf(client)).to.match(/no response within \d+ ms; watches .* six connections/);
-    for (const other of [elsewhere.client, overNode]) expect(await timeoutOf(other)).not.to.contain("watch");
+    for (const other of [elsewhere, overNode]) expect(await timeoutOf(other)).not.to.contain("watch");
     second.close();
     expect(await timeoutOf(client)).not.to.contain("watch");
   });
 
-  it("warns of a seventh watch that gets no response", async () => {
+  it("holds seven streams on Node.js, and blames them for no missing response", async () => {
     const { node, client } = await start(serveWatches);
-    for (let at = 0; at < 6; at++) await client.watch({ key: "a" }).started;
     await using impatient = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 50 });
+    const warnings = await warningsDuring(async () => {
+      for (let at = 0; at < 7; at++) await client.watch({ key: "a" }).started;
+      await failureOf(impatient.watch({ key: "b" }, { patienceMs: 1 }).next());
+    });
+    expect(warnings.join()).not.to.contain("six connections");
+    expect(String(await failureOf(impatient.get("a")))).to.match(/no response within \d+ ms(?!; watches)/);
+  });
+
+  it("warns a browser of a seventh watch that gets no response", async () => {
+    const { node } = await start(serveWatches);
+    const [client, impatient] = [inBrowser(node), inBrowser(node, 50)];
+    for (let at = 0; at < 6; at++) await client.watch({ key: "a" }).started;
     const warnings = await warningsDuring(() => failureOf(impatient.watch({ key: "b" }, { patienceMs: 1 }).next()));
     expect(warnings).to.have.length(1);
     expect(warnings[0]).to.match(/got no response; watches .* six connections/);
