@@ -1,7 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { Checker } from "./checker.ts";
 import { autoBugs, find } from "./planted.ts";
 import { type RunOptions, type RunResult, simulate } from "./simulation.ts";
+
+/** In the last one, the leader is cut off from the node when its disk is lost. */
+const lostMajoritySeeds = [201_335_307, 201_335_580, 611_577_261];
 
 function runSeeds(count: number, options: RunOptions): RunResult[] {
   return Array.from({ length: count }, (_, index) => {
@@ -35,8 +39,20 @@ describe("simulated instances of auto", function () {
   });
 
   it("wait, and found no second cluster, if a disk is lost just as the leader removes another voter", () => {
-    // In the last seed, the leader is cut off from the node when its disk is lost.
-    for (const seed of [201_335_307, 201_335_580, 611_577_261]) expect(simulate(seed).recoveryMs).to.equal(null);
+    for (const seed of lostMajoritySeeds) expect(simulate(seed).recoveryMs).to.equal(null);
+  });
+
+  it("fail after such a loss if the surviving disks lack a write", () => {
+    const { requireSurvival } = Checker.prototype;
+    Checker.prototype.requireSurvival = function (survivors) {
+      for (const { disk } of survivors) Object.assign(disk, { entries: [], applied: [] });
+      requireSurvival.call(this, survivors);
+    };
+    try {
+      for (const seed of lostMajoritySeeds) expect(() => simulate(seed)).to.throw("no surviving disk has write");
+    } finally {
+      Checker.prototype.requireSurvival = requireSurvival;
+    }
   });
 
   it("found a cluster of three within 0.7 s of simulated time after the list is stable", () => {

@@ -4,7 +4,7 @@
  */
 
 import type { InstanceRecord, NodeIdentity, Vote } from "../../../src/auto/decide/types.ts";
-import type { CoreNode } from "../../support/core-node.ts";
+import { type CoreNode, textOf } from "../../support/core-node.ts";
 
 export type Invariant =
   | "one cluster"
@@ -77,6 +77,14 @@ export class Checker {
     const commands = new Set(node.commands);
     const lost = this.acknowledged.find((write) => !commands.has(write));
     if (lost !== undefined) this.fail("no write lost", `${node.id} lacks ${lost}`);
+  }
+
+  /** Without a majority, no node need have every write. But each must remain in some log or state, for a recovery. */
+  requireSurvival(survivors: readonly CoreNode[]): void {
+    const entries = survivors.flatMap(({ disk }) => [...disk.applied, ...disk.entries]);
+    const stored = new Set(entries.flatMap((entry) => (entry.kind === "command" ? [textOf(entry.command)] : [])));
+    const lost = this.acknowledged.find((write) => !stored.has(write));
+    if (lost !== undefined) this.fail("no write lost", `no surviving disk has ${lost}`);
   }
 
   /** A replacement removes a voter before it promotes the next, so there may be one fewer than `expect`. */

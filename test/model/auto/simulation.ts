@@ -132,7 +132,11 @@ class Run {
     const hasWritten = (): boolean => this.#options.foundingOnly === true || world.checker.acknowledged.length > writes;
     do {
       if (world.nowMs - startMs > recoveryMsMax) {
-        if (world.nodes.hasLostMajority) return null;
+        if (world.nodes.hasLostMajority) {
+          const survivors = world.nodes.all.map(({ core }) => core);
+          world.checker.requireSurvival(survivors);
+          return null;
+        }
         const states = this.#hosts.map(({ index, action }) => `host ${index}: ${JSON.stringify(action)}`);
         world.checker.fail("forms when faults stop", states.join("\n"));
         break;
