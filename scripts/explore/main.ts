@@ -21,7 +21,7 @@ const usage = `usage: .ci/explore [--plan] [PART...]
        .ci/explore [--plan] --since COMMIT
 
   suites    both test suites with a fresh seed
-  simulate  the simulators and the fuzzer with fresh seeds
+  simulate  the simulators, their planted bugs and the fuzzer with fresh seeds
   torture   damaged disks, on three and on five nodes; most damages need root
   prove     the experiments on nodes, including the upgrade from each release
   apps      the experiments on apps and their deployment

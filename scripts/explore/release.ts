@@ -5,7 +5,7 @@
 
 import { Report } from "./report.ts";
 import { type Result, type Runner, stopSeconds } from "./runner.ts";
-import { changedLines, scopes } from "./scopes.ts";
+import { changedLines, essentials, scopes } from "./scopes.ts";
 import { autoSimulations, fuzz, type Step, script, simulations, tests, tortures } from "./steps.ts";
 
 /** A step that is still running is stopped at this time, so that the search ends within 120 minutes. */
@@ -19,6 +19,11 @@ const overrunSecondsMax = 10 * 60;
 export interface TimedStep extends Step {
   /** Its usual duration on two slow cores. */
   readonly seconds: number;
+  /**
+   * Whether a busy machine or the registry can fail it, so that a repeat alone decides. Never so for a step that
+   * searches for rare faults: a repeat would miss the fault.
+   */
+  readonly isRepeated?: boolean;
 }
 
 export interface ReleaseSearch {
@@ -43,9 +48,9 @@ function secondsOf(steps: readonly TimedStep[]): number {
 /** Together no longer than the soak. The first two leave it a core during its first minutes, which are a heavy load. */
 function besideSoak({ seed, tools }: ReleaseSearch): readonly TimedStep[] {
   return [
-    ...timed(180, tools),
-    ...timed(574, script("install-check")),
-    ...timed(300, tests(seed, "--seeded")),
+    { ...tools, seconds: 180, isRepeated: true },
+    { ...script("install-check"), seconds: 574, isRepeated: true },
+    { ...tests(seed, "--seeded"), seconds: 300, isRepeated: true },
     ...timed(190, ...simulations(seed, 3)),
     ...timed(100, ...autoSimulations(seed, "--minutes", 1.5)),
     ...timed(350, ...tortures(seed, 4)),
@@ -77,7 +82,7 @@ export async function searchForRelease(search: ReleaseSearch, runner: Runner<Tim
   const at = position % groups.length;
   const due = groups[at] ?? [];
   const required = [
-    ...timed(90, script("prove", "linearizable")),
+    ...Object.entries(essentials).flatMap(([name, seconds]) => timed(seconds, script("prove", name))),
     ...timed(211, script("prove", `upgrade:${lastRelease}`)),
     ...timed(280, fuzz(seed, 4)),
   ];
@@ -111,14 +116,15 @@ class Schedule {
     this.#runner = runner;
   }
 
-  /** Runs the lanes at once, and then repeats each failure alone, if it can end by `repeatsEnd`. */
+  /** Runs the lanes at once, and then repeats alone each failure that `isRepeated`, if it can end by `repeatsEnd`. */
   async runSideBySide(lanes: readonly (readonly TimedStep[])[], repeatsEnd: number): Promise<void> {
     const failures: TimedStep[] = [];
     const runLane = async (lane: readonly TimedStep[]): Promise<void> => {
       for (const step of lane) {
         const result = await this.#run(step, plannedEnd);
         if (result === undefined) this.#failUnstarted(step);
-        else if (result.outcome !== "passed") failures.push(step);
+        else if (result.outcome !== "passed" && step.isRepeated === true) failures.push(step);
+        else this.report.add(step, result);
       }
     };
     // After an interruption, too, every lane has to end before the search does.

@@ -16,20 +16,25 @@ function scope(name: string, seconds: number, ...folders: readonly string[]): Sc
   return { name, seconds, folders };
 }
 
-/** All experiments but `soak`, `linearizable` and `upgrade`, which every release runs. */
+/** The experiments on consensus, which every release runs in this order, with their durations. */
+export const essentials: Readonly<Record<string, number>> = {
+  linearizable: 90,
+  failover: 100,
+  heal: 135,
+  membership: 60,
+  partitions: 150,
+  stalls: 110,
+  "exactly-once": 75,
+};
+
+/** All others but `soak` and `upgrade`, which every release runs too. */
 export const scopes: readonly Scope[] = [
   scope("quickstart", 20, "src/cli", "src/cluster/launch"),
-  scope("failover", 100, "src/raft", "src/actors/raft", "src/actors/ingress"),
   scope("isolation", 50, "src/actors/runtime", "src/actors/ingress", "src/actors/transport", "workers"),
   scope("restart", 40, "src/storage", "src/actors/log", "src/actors/store"),
-  scope("heal", 135, "src/cluster/heal", "src/storage", "src/raft/rollback"),
-  scope("membership", 60, "src/raft/members", "src/cluster/join", "src/storage/snapshot"),
-  scope("partitions", 150, "src/raft", "src/actors/raft", "src/actors/transport"),
-  scope("stalls", 110, "src/raft", "src/actors/raft", "src/actors/log", "src/actors/store"),
   scope("overload", 110, "src/server/http", "src/server/listener", "src/server/parse", "src/actors/ingress"),
   scope("watch", 75, "src/server/service", "src/server/http", "src/actors/store"),
   scope("watchers", 60, "src/server/service", "src/actors/store"),
-  scope("exactly-once", 75, "src/kv", "src/actors/ingress"),
   scope("network", 600, "src/actors/transport", "src/client/transport", "src/client/call", "src/base/dns"),
   scope("leases", 80, "src/kv", "src/actors/store"),
   scope("ranges", 150, "src/kv/ranges", "src/storage/state"),
@@ -51,12 +56,15 @@ export const scopes: readonly Scope[] = [
   scope("windows", 200, "src/storage/disk", "src/storage/directory", "src/auto/restart", "src/cli"),
 ];
 
-/** Sums the output of `git diff --numstat -z --no-renames` over the folders. A binary file counts as one line. */
+/**
+ * Sums the output of `git diff --numstat -z --no-renames` over the folders. Markdown does not count, and a binary file
+ * counts as one line.
+ */
 export function changedLines(numstat: string, folders: readonly string[]): number {
   let lines = 0;
   for (const entry of numstat.split("\0")) {
-    const [added, deleted, path] = entry.split("\t");
-    if (folders.some((folder) => path?.startsWith(`${folder}/`)))
+    const [added, deleted, path = ""] = entry.split("\t");
+    if (!path.endsWith(".md") && folders.some((folder) => path.startsWith(`${folder}/`)))
       lines += added === "-" ? 1 : Number(added) + Number(deleted);
   }
   return lines;

@@ -65,9 +65,10 @@ const appExperiments = "auto catch-up kills large-backups apps lines limits smal
 
 /** The complete search. `tools` stands in each part that needs it. */
 export function partsOf(seed: number, minutes: number, tools: Step): ReadonlyMap<string, readonly Step[]> {
+  const planted = script("sim", "--planted", "--first", firstSimulated(seed));
   return new Map([
     ["suites", [tools, tests(seed), tests(seed, "--slow")]],
-    ["simulate", [...simulations(seed, minutes), ...autoSimulations(seed), fuzz(seed, minutes)]],
+    ["simulate", [...simulations(seed, minutes), planted, ...autoSimulations(seed), fuzz(seed, minutes)]],
     ["torture", tortures(seed, minutes)],
     ["prove", [tools, script("prove", "--except", "soak", ...appExperiments)]],
     ["apps", [tools, script("prove", ...appExperiments)]],

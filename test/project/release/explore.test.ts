@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type Deviation, DryRunner } from "../../../scripts/explore/dry-runner.ts";
 import { type ReleaseSearch, searchForRelease, type TimedStep } from "../../../scripts/explore/release.ts";
-import { changedLines, scopes } from "../../../scripts/explore/scopes.ts";
+import { changedLines, essentials, scopes } from "../../../scripts/explore/scopes.ts";
 import { installTools, partsOf } from "../../../scripts/explore/steps.ts";
 import { choose, experiments } from "../../../scripts/prove/main.ts";
 import { positionOf, releases } from "../../../scripts/release/releases.ts";
@@ -27,7 +27,7 @@ async function search(options: Partial<ReleaseSearch>, deviationOf?: (step: Time
 
 describe("the scopes of the experiments", () => {
   it("cover each experiment that not every release runs", () => {
-    const covered = [...scopes.map(({ name }) => name), "soak", "linearizable", "upgrade"];
+    const covered = [...scopes.map(({ name }) => name), ...Object.keys(essentials), "soak", "upgrade"];
     expect(covered).to.have.members(experiments.map(({ name }) => name));
   });
 
@@ -43,6 +43,10 @@ describe("the scopes of the experiments", () => {
     const numstat = ["3\t4\tsrc/kv/rows/a.ts", "-\t-\tsrc/kv/b.png", "50\t0\tsrc/kv-other/c.ts", ""].join("\0");
     expect(changedLines(numstat, ["src/kv", "src/kv/rows"])).to.equal(8);
   });
+
+  it("count no Markdown", () => {
+    expect(changedLines(`900\t0\tsrc/auto/DESIGN.md\0${change(30, "src/auto")}`, ["src/auto"])).to.equal(30);
+  });
 });
 
 describe("the search before a release", () => {
@@ -54,11 +58,24 @@ describe("the search before a release", () => {
     expect(beside.at(-1)?.end).to.be.at.most(soak?.end ?? 0);
     const scripts = new Set(beside.map(({ name }) => /npm run (\S+)/.exec(name)?.[1] ?? name));
     expect([...scripts]).to.deep.equal([tools.name, "install-check", "test", "sim", "sim:auto", "torture"]);
-    expect(names[second + 1]).to.equal(prove("upgrade:0.11.0"));
-    expect(names[second + 2]).to.match(/^npm run fuzz /);
+    expect(names[second + 7]).to.equal(prove("upgrade:0.11.0"));
+    expect(names[second + 8]).to.match(/^npm run fuzz /);
     for (let at = second; at < runs.length; at++)
       expect(runs[at]?.start, names[at]).to.equal(Math.max(...runs.slice(0, at).map(({ end }) => end)));
     expect(report.failed).to.deep.equal([]);
+  });
+
+  it("runs the experiments on consensus in every version, whatever has changed, also on slow cores", async () => {
+    const wanted = ["linearizable", "failover", "heal", "membership", "partitions", "stalls", "exactly-once"].map(
+      prove,
+    );
+    for (const numstat of ["", everywhere, change(900, "src/auto")]) {
+      for (let position = 0; position < 10; position++) {
+        const { names } = await search({ position, numstat }, ({ seconds }) => ({ seconds: seconds * 1.1 }));
+        const from = names.indexOf(prove("linearizable"));
+        expect(names.slice(from, from + wanted.length)).to.deep.equal(wanted);
+      }
+    }
   });
 
   it("builds in no step", async () => {
@@ -74,7 +91,7 @@ describe("the search before a release", () => {
   it("prefers the experiments with the most changed lines", async () => {
     const numstat = change(1, "src/server/cache") + change(900, "src/etcd") + change(20, "scripts/deploy");
     const { names } = await search({ numstat });
-    const from = names.indexOf(prove("linearizable")) + 3;
+    const from = names.findIndex((name) => name.startsWith("npm run fuzz")) + 1;
     expect(names.slice(from, from + 4)).to.deep.equal(["etcd", "deploy", "cache", "quickstart"].map(prove));
   });
 
@@ -113,7 +130,7 @@ describe("the search before a release", () => {
     expect(lines).to.include(`skipped: ${prove("soak")}: no root`);
   });
 
-  it("repeats a failure of the first stage alone, and counts it only if it fails again", async () => {
+  it("repeats a failed installation or test suite alone, and counts it only if it fails again", async () => {
     const flaky = "npm run install-check";
     const broken = "TEST_SEED=7 npm run test -- --seeded";
     const failures = [flaky, broken, broken];
@@ -127,10 +144,22 @@ describe("the search before a release", () => {
     expect(lines.at(-1)).to.match(/^1 failed with TEST_SEED=7, in 1\d\d minutes$/);
   });
 
-  it("counts a failure that it has no time to repeat, and one of the second stage", async () => {
-    const failing = [prove("soak"), prove("quickstart")];
-    const { report } = await search({}, ({ name }) => (failing.includes(name) ? { outcome: "failed" } : {}));
-    expect(report.failed).to.deep.equal([`${prove("soak")} (no time to repeat it alone)`, prove("quickstart")]);
+  it("counts a failure of torture, a simulator or an experiment, even if it would not repeat", async () => {
+    const searches = (await search({})).names.filter((name) => /^npm run (torture|sim|prove|fuzz)/.test(name));
+    expect(searches.filter((name) => /torture|sim/.test(name))).to.have.length(8);
+    for (const failing of searches) {
+      const once = new Set([failing]);
+      const { report } = await search({}, ({ name }) => (once.delete(name) ? { outcome: "failed" } : {}));
+      expect(report.failed).to.deep.equal([failing]);
+    }
+  });
+
+  it("counts a failure that it has no time to repeat", async () => {
+    const failing = "npm run install-check";
+    const { report } = await search({}, ({ name, seconds }) =>
+      name === failing ? { outcome: "failed" } : { seconds: seconds + 590 },
+    );
+    expect(report.failed).to.include(`${failing} (no time to repeat it alone)`);
   });
 
   it("stops a step that hangs, and goes on", async () => {
@@ -147,6 +176,11 @@ describe("the search before a release", () => {
 });
 
 describe("the complete search", () => {
+  it("checks that the simulator finds its planted bugs", () => {
+    const commands = partsOf(7, 10, tools).get("simulate") ?? [];
+    expect(commands.map(({ name }) => name)).to.include("npm run sim -- --planted --first 7200");
+  });
+
   it("runs each experiment once", () => {
     const steps = [...partsOf(7, 10, tools).values()].flat().filter(({ name }) => name.startsWith(prove("")));
     const chosen = steps.flatMap(({ command }) => choose(command, command.includes("--except")));
