@@ -3,6 +3,7 @@
  * Runs a workload on several stores in alternating slices, so that changes in the machine's speed affect all of them.
  */
 
+import { setTimeout } from "node:timers/promises";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { processorMsOf, settle } from "./settle.ts";
 import type { Load, Workload } from "./workloads.ts";
@@ -42,7 +43,7 @@ export interface Subject<Target> {
 /** A workload that has started on one store. */
 export interface Run {
   readonly store: Subject<unknown>;
-  readonly workload: Pick<Workload, "name" | "callers">;
+  readonly workload: Pick<Workload, "name" | "callers" | "everyMs">;
   readonly load: Load;
 }
 
@@ -102,6 +103,9 @@ export async function measureSlice({ store, workload, load }: Run, length: Lengt
       await load.step();
       now = performance.now();
       latenciesMs.push(now - before);
+      if (workload.everyMs === undefined) continue;
+      await setTimeout(Math.max(0, before + workload.everyMs - now));
+      now = performance.now();
     } while (!isOver(now));
   };
   let watchdog: NodeJS.Timeout | undefined;

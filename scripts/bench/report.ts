@@ -10,7 +10,7 @@ import type { NodeUsage, Sustained } from "./sustained.ts";
 import type { Workload } from "./workloads.ts";
 
 export interface Measured {
-  readonly workload: Pick<Workload, "title" | "callers">;
+  readonly workload: Pick<Workload, "title" | "callers" | "everyMs">;
   /** For each store, one slice per round. */
   readonly slices: readonly (readonly Slice[])[];
 }
@@ -22,12 +22,12 @@ interface Column {
 
 /** A table of rates and a table of costs, with one column per store. The last store is the baseline of the ratios. */
 export function renderWorkloads(names: readonly string[], measured: readonly Measured[]): string {
-  const perStore = (title: string, format: (slices: readonly Slice[]) => string): readonly Column[] =>
-    names.map((name, at) => ({ title: `${name} ${title}`, cell: ({ slices }) => format(slices[at] ?? []) }));
+  const perStore = (title: string, format: (slices: readonly Slice[], row: Measured) => string): readonly Column[] =>
+    names.map((name, at) => ({ title: `${name} ${title}`, cell: (row) => format(row.slices[at] ?? [], row) }));
   const ratios = names.slice(0, -1).map(
     (name, at): Column => ({
       title: `${names.length > 2 ? `${name} ` : ""}× ${names.at(-1)}`,
-      cell: ({ slices }) => ratioOf(slices[at] ?? [], slices.at(-1) ?? []),
+      cell: (row) => ratioOf(speedsOf(row, row.slices[at] ?? []), speedsOf(row, row.slices.at(-1) ?? [])),
     }),
   );
   const table = (columns: readonly Column[]): string =>
@@ -39,7 +39,10 @@ export function renderWorkloads(names: readonly string[], measured: readonly Mea
         ...columns.map(({ cell }) => cell(row)),
       ]),
     ]);
-  const rates = perStore("per s", (slices) => count(median(slices.map((slice) => rateOf([slice])))));
+  const rates = perStore("per s", (slices, row) => {
+    const speed = median(speedsOf(row, slices));
+    return row.workload.everyMs === undefined ? count(speed) : `${(1 / speed).toFixed(1)} ms`;
+  });
   const costs = [
     ...perStore("p99", p99Of),
     ...perStore("CPU", (slices) => microsecondsOf(slices, "nodesMs")),
@@ -92,9 +95,14 @@ export function rateOf(slices: readonly Slice[]): number {
   return operationsOf(slices) / slices.reduce((sum, slice) => sum + slice.seconds, 0);
 }
 
+/** Each round's rate. A paced workload has a fixed rate, so the inverse of its median time counts instead. */
+function speedsOf({ workload }: Measured, slices: readonly Slice[]): number[] {
+  return slices.map((slice) => (workload.everyMs === undefined ? rateOf([slice]) : 1 / median(slice.latenciesMs)));
+}
+
 /** The median and the range of the rounds' ratios. */
-function ratioOf(ours: readonly Slice[], theirs: readonly Slice[]): string {
-  const ratios = ours.map((slice, round) => rateOf([slice]) / rateOf(theirs.slice(round, round + 1)));
+function ratioOf(ours: readonly number[], theirs: readonly number[]): string {
+  const ratios = ours.map((speed, round) => speed / (theirs[round] ?? Number.NaN));
   return `${median(ratios).toFixed(2)} (${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)})`;
 }
 

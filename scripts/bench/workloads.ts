@@ -1,6 +1,6 @@
 /**
  * @module
- * The workloads: what a number of callers repeat, each without a pause.
+ * The workloads: what a number of callers repeat.
  */
 
 import { randomBytes } from "node:crypto";
@@ -21,6 +21,8 @@ export interface Workload<Target = Client> {
   /** For the report. */
   readonly title: string;
   readonly callers: number;
+  /** Each caller starts an operation this often, and the report compares times. Default: without a pause. */
+  readonly everyMs?: number;
   /** Operations before the first slice, if the workload runs code that the general warm-up does not. */
   readonly warmUp?: number;
   start(client: Target): Promise<Load>;
@@ -41,6 +43,7 @@ export const workloads: readonly Workload[] = [
   mixed,
   smallPuts,
   lonePuts,
+  { ...lonePuts, name: "put-paced", title: "put, 20 a second: median time", everyMs: 50 },
   { name: "lock", title: "acquire and release one lock", callers: 4, warmUp: 200, start: locks },
   {
     name: "watch",

@@ -105,6 +105,14 @@ describe("the benchmark of stores", () => {
     expect(text).to.include("| put | 64 | 2.0 | 50 | 50 | 500 | 500 | 500 | 100 | 100 | 100 |");
   });
 
+  it("pauses a paced workload between its operations, and compares its median times", async () => {
+    const workload = { ...smallPuts, callers: 1, everyMs: 50 };
+    const [[paced] = []] = await measureWorkload([fakeStore("a")], workload, { rounds: 1, seconds: 0.1 }, 1);
+    expect(paced?.latenciesMs).to.have.length.within(1, 3);
+    const slices = [[{ ...slice(20), latenciesMs: [4, 5, 90] }], [slice(20)]];
+    expect(renderWorkloads(["a", "etcd"], [{ workload, slices }])).to.include("| put | 1 | 5.0 ms | 2.0 ms | 0.40 (");
+  });
+
   it("reports a single store without ratios", () => {
     expect(renderWorkloads(["a"], [{ workload: smallPuts, slices: [[slice(10)]] }])).to.equal(
       "| workload | callers | a per s |\n|---|---|---|\n| put | 64 | 10 |\n\n" +
