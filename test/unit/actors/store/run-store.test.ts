@@ -2,10 +2,12 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { MessageChannel } from "node:worker_threads";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { SmallDisk, whyNoSmallDisk } from "../../../../scripts/prove/limits/small-disk.ts";
+import { findRecord, flipInPlace } from "../../../../scripts/torture/running-damages.ts";
 import type { StoreConfig } from "../../../../src/actors/protocol/config.ts";
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
 import type { IngressToStore, StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
@@ -15,11 +17,14 @@ import { createCounterMemory, SharedCounters } from "../../../../src/actors/runt
 import { startStore } from "../../../../src/actors/store/run-store.ts";
 import type { LogExtent } from "../../../../src/raft/log/log-extent.ts";
 import type { SnapshotMetadata } from "../../../../src/raft/types.ts";
+import { backupChunks } from "../../../../src/storage/backup/chunks.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
 import { withoutDescriptors } from "../../../support/host/descriptors.ts";
 import { skip } from "../../../support/host/platform.ts";
-import { untilTrue } from "../../../support/until.ts";
+import { harmSnapshot, harmState, hidden } from "../../../support/kv/state-damage.ts";
+import { failureOf, untilTrue } from "../../../support/until.ts";
 import { cleansUp, cleanUp, TestLevelHandles, temporaryDirectory } from "../../storage/state/support.ts";
 import { applyMessage, bytes, command, configuration, configurationAt, origin, put } from "./support.ts";
 
@@ -437,6 +442,66 @@ describe("the store on its thread", () => {
     }
     expect(node.counters.get("compactedRevision")).to.be.above(1000);
     expect(node.failures).to.deep.equal([]);
+  });
+});
+
+describe("damage to the state of a running store", () => {
+  const fakeClock = fakeClocks();
+  cleansUp();
+
+  /** Backs up the state at `path` as ingress does. Returns the error, if there is one. */
+  async function backupFailureOf({ counters }: Harness, path: string): Promise<unknown> {
+    const state = await LevelStateView.open(path, counters);
+    const view = state.readView();
+    const checksSum = counters.get("recordDamage") === 0;
+    const failure = await failureOf(buffer(backupChunks(view, { clusterId: "c", withTokens: false, checksSum })));
+    await view.close();
+    await state.close();
+    return failure;
+  }
+
+  it("fails its node after five minutes, although nothing reads the damaged table", async () => {
+    const directory = await temporaryDirectory();
+    const first = await start(directory);
+    first.raft.edge.send([applyMessage([put(1, "key", "the damaged value")])]);
+    await first.raft.next("applied");
+    await first.stop();
+    const clock = fakeClock();
+    // A start turns LevelDB's journal into a table.
+    const { failures } = await start(directory);
+    const record = findRecord(directory, "key", "the damaged value") ?? expect.fail("no table has the record");
+    flipInPlace(record, 0);
+    clock.tick(5 * 60_000);
+    await untilTrue("the store finds the damage", () => failures.length > 0);
+    expect(String(failures[0])).to.contain("the state is damaged").and.contain(record.path);
+  });
+
+  it("fails a backup again once a sound snapshot has replaced a state with tolerated damage", async () => {
+    const { leader: former, file } = await startWithSnapshot();
+    await former.stop();
+    const directory = join(file, "..", "..");
+    await harmState(directory, "key 3", hidden);
+    await harmSnapshot(file, "key 3", hidden);
+    const follower = await start(directory);
+    const damaged = await follower.ingress.next("generationReady");
+
+    const { leader } = await startWithSnapshot();
+    leader.raft.edge.send([puts(600, 602)]);
+    await leader.raft.next("applied", ({ index }) => index === 601);
+    leader.raft.edge.send([{ kind: "takeSnapshot" }]);
+    const snapshot = (await leader.raft.next("snapshotTaken")).snapshot ?? expect.fail("no snapshot was made");
+    await transfer(leader, follower, snapshot);
+    follower.raft.edge.send([{ kind: "installSnapshot", snapshot }]);
+    const sound = await follower.ingress.next("generationReady");
+    expect(await backupFailureOf(follower, damaged.path), "while the old state is read").to.equal(undefined);
+    follower.ingress.edge.send([{ kind: "generationEntered", generation: sound.generation }]);
+    await follower.raft.next("snapshotInstalled");
+    await untilTrue("the old state is removed", () => !existsSync(damaged.path));
+
+    expect(await backupFailureOf(follower, sound.path), "before new damage").to.equal(undefined);
+    await harmState(directory, "key 3", hidden);
+    expect(String(await backupFailureOf(follower, sound.path)), "the backup's error").to.contain("do not add up");
+    expect(follower.failures).to.deep.equal([]);
   });
 });
 
