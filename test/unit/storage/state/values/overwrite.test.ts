@@ -4,8 +4,10 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { flipInPlace } from "../../../../../scripts/torture/running-damages.ts";
 import { DamageError } from "../../../../../src/base/errors/balsa-error.ts";
-import type { MachineEntry } from "../../../../../src/kv/machine/machine.ts";
+import { machineLimits } from "../../../../../src/kv/limits.ts";
+import { applyBatch, type MachineEntry } from "../../../../../src/kv/machine/machine.ts";
 import { afterRevision, currentKey } from "../../../../../src/kv/rows/keys.ts";
+import { ReadAhead } from "../../../../../src/kv/rows/read-ahead.ts";
 import { backupChunks } from "../../../../../src/storage/backup/chunks.ts";
 import { LevelStateView } from "../../../../../src/storage/state/level-state-view.ts";
 import { RowReadView } from "../../../../../src/storage/state/read/row-read-view.ts";
@@ -13,15 +15,15 @@ import { fitsRedo, redoBytesMax } from "../../../../../src/storage/state/redo-fi
 import { valueFilePath } from "../../../../../src/storage/state/values/value-files.ts";
 import { flipped } from "../../../../support/kv/state-damage.ts";
 import { failureOf } from "../../../../support/until.ts";
-import { command } from "../../../kv/support.ts";
+import { command, options, runToCompletion } from "../../../kv/support.ts";
 import { bytes, cleansUp, cleanUp, put } from "../support.ts";
 import { drain, fileBytes, ValueState } from "./support.ts";
 
 const whole = (letter: string): string => letter.repeat(fileBytes);
 
-function putWith(options: object): MachineEntry {
+function putWith(fields: object): MachineEntry {
   const operation = { key: bytes("a"), value: bytes(whole("n")), leaseId: 0, condition: { kind: "none" } } as const;
-  return command({ kind: "put", ...operation, ...options });
+  return command({ kind: "put", ...operation, ...fields });
 }
 
 /** File 1 holds the value of `a`, with a flipped bit. */
@@ -30,6 +32,21 @@ async function damaged(): Promise<ValueState> {
   await state.apply(put("a", whole("a")));
   flipInPlace({ path: valueFilePath(state.path, 1), offset: 100 }, 0);
   return state;
+}
+
+/** The kinds of results on a member that applies these batches. A lease holds one and a half large values. */
+async function resultsOf(batches: readonly (readonly MachineEntry[])[]): Promise<string[]> {
+  const state = await ValueState.open();
+  const limited = { ...options({ ...machineLimits, leaseBytesMax: 1.5 * fileBytes }), trim: null };
+  const kinds: string[] = [];
+  for (const entries of batches) {
+    const steps = applyBatch(state.meta, state.storage, entries, { ...limited, readAhead: new ReadAhead() });
+    const { rows, meta, results } = runToCompletion(steps);
+    await state.storage.write(rows);
+    state.meta = meta;
+    kinds.push(...results.map(({ result }) => result.kind));
+  }
+  return kinds;
 }
 
 describe("an overwrite of a large value", () => {
@@ -53,6 +70,18 @@ describe("an overwrite of a large value", () => {
       flipInPlace({ path: valueFilePath(state.path, 1), offset: 100 }, 0);
       await state.expectSameRows();
     });
+
+  it("has the same result near a lease's limit, however a member batches the entries", async () => {
+    const entries = [
+      command({ kind: "leaseGrant", ttlMs: 1000, leaseId: 7 }),
+      putWith({ leaseId: 7 }),
+      putWith({ leaseId: 7 }),
+      putWith({ leaseId: 7, value: new Uint8Array(2 * fileBytes) }),
+    ];
+    const together = await resultsOf([entries]);
+    expect(together.slice(1)).to.deep.equal(["put", "put", "leaseFull"]);
+    expect(await resultsOf(entries.map((entry) => [entry])), "one entry per batch").to.deep.equal(together);
+  });
 
   it("never returns a damaged old value to a watch, a read of its revision, or a snapshot", async () => {
     const state = await damaged();
