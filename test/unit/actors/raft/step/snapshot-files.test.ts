@@ -33,9 +33,15 @@ class Follower {
       const request = { kind: "appendEntriesRequest", from: "n2", to: "n1", term: 1, prevLogTerm: 1 } as const;
       await raft.receive({ ...request, prevLogIndex: index - 1, entries, leaderCommit: index });
       raft.appliedIndex = index;
-      for (let ms = 0; ms < 1_000; ms += raft.state.config.options.tickMs) await raft.step({ kind: "tick" });
+      await this.idle(1);
       if (raft.state.snapshotInFlight) await this.#makeSnapshot();
     }
+  }
+
+  /** Lets time pass without an entry, and without a response from the store. */
+  async idle(seconds: number): Promise<void> {
+    const { raft } = this;
+    for (let ms = 0; ms < seconds * 1_000; ms += raft.state.config.options.tickMs) await raft.step({ kind: "tick" });
   }
 
   async #makeSnapshot(): Promise<void> {
@@ -46,6 +52,10 @@ class Follower {
     raft.largestSnapshotBytes = bytes ?? raft.largestSnapshotBytes;
     await raft.step({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot, bytes: bytes ?? 0 } });
   }
+}
+
+function requestsOf(raft: SteppedRaft): number {
+  return raft.toStore.filter(({ kind }) => kind === "takeSnapshot").length;
 }
 
 function removalsOf(raft: SteppedRaft): number[] {
@@ -126,6 +136,29 @@ describe("a snapshot of a state that has shrunk", () => {
     await node.raft.step({ kind: "snapshotSent", to: "n3", transfer: 1, delivered: true });
     await node.run(1, 20);
     expect(node.snapshots).to.equal(1);
+  });
+
+  it("waits for the installation of a leader's snapshot", async () => {
+    const node = await Follower.start();
+    const { raft } = node;
+    await node.run(19, 20);
+    const snapshot = snapshotAt(100);
+    await raft.receive({ kind: "installSnapshotRequest", from: "n2", to: "n1", term: 1, snapshot });
+    await node.idle(5);
+    expect(requestsOf(raft), "snapshots requested during the installation").to.equal(0);
+    raft.appliedIndex = 100;
+    await raft.step({ kind: "fromStore", message: { kind: "snapshotInstalled", snapshot } });
+    await node.run(1, 20);
+    expect(requestsOf(raft)).to.equal(1);
+  });
+
+  it("waits for an entry after the last snapshot", async () => {
+    const node = await Follower.start();
+    node.raft.snapshotCost = 20 * mebibyte;
+    await node.idle(30);
+    expect(requestsOf(node.raft), "snapshots requested without a new entry").to.equal(0);
+    await node.run(1, 20);
+    expect(requestsOf(node.raft)).to.equal(1);
   });
 });
 
