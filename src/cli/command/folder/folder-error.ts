@@ -4,6 +4,7 @@
  */
 
 import { isError } from "../../../base/errors/caught.ts";
+import { explainBrokenLink } from "../../../storage/disk/files.ts";
 import { UsageError } from "../args/resolve.ts";
 import { printNotice } from "../io/open-client.ts";
 import { StdoutFailure } from "../io/stdout.ts";
@@ -49,7 +50,7 @@ export function notify(line: string): void {
 export function reportFailure(cause: unknown, signal: AbortSignal): number {
   if (signal.aborted) notify("interrupted");
   else if (cause instanceof FolderError) for (const line of cause.lines) notify(line);
-  else if (isError(cause) && "syscall" in cause) notify(cause.message);
+  else if (isError(cause) && "syscall" in cause) notify(explainBrokenLink(cause) ?? cause.message);
   else if (!(cause instanceof StdoutFailure)) throw cause;
   return 1;
 }

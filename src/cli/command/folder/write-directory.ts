@@ -47,7 +47,7 @@ export async function writeDirectory(
   rejectKeys(
     tooLong.map(({ name }) => `the path of ${JSON.stringify(name)} would be longer than ${pathBytesMax} bytes`),
   );
-  await makeMissing(resolve(directory), directoryModeOf(mode));
+  await makeMissing(directory, directoryModeOf(mode));
   await requireEmpty(directory);
   /** The function that removes each name that was created. */
   const created = new Map<string, (path: string) => Promise<void>>();

@@ -3,12 +3,13 @@
  * `balsa import` into a folder, and the keys that `export --dir` rejects.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { FolderStage, numbered } from "../../../support/cluster/folder-stage.ts";
 import { runCli } from "../../../support/cluster/run-cli.ts";
+import { skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
 
 describe("a folder's import and export", function () {
   this.timeout(60_000);
@@ -33,6 +34,18 @@ describe("a folder's import and export", function () {
     for (const folder of ["shop", ""])
       expect((await stage.run(["import", join(directory, "env"), folder])).code).to.equal(2);
     expect(await stage.state()).to.deep.equal(expected);
+  });
+
+  it("exports to the directory that the system finds behind a link, and explains a broken link", async function () {
+    skipOnWindows(this, symbolicLinks);
+    await stage.put({ "c/a": "1" });
+    const root = stage.directoryWith({ "far/away/file": "" });
+    symlinkSync("far/away", join(root, "link"));
+    symlinkSync("gone", join(root, "broken"));
+    const { code, err } = await stage.run(["export", "c/", "--dir", `${root}/link/../out`]);
+    expect(code, err).to.equal(0);
+    expect([readdirSync(join(root, "far/out")), existsSync(join(root, "out"))]).to.deep.equal([["a"], false]);
+    expect((await stage.run(["export", "c/", "--dir", join(root, "broken")])).err).to.include("gone, which is missing");
   });
 
   it("names 20 keys that cannot be files, counts the rest, and gives its advice once", async () => {
