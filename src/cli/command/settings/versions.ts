@@ -13,7 +13,7 @@
 import { randomBytes } from "node:crypto";
 import { constants } from "node:fs";
 import { access, lstat, readdir, readlink, rm, symlink } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { dirname, isAbsolute } from "node:path";
 import { codeOf } from "../../../base/errors/caught.ts";
 import { DirectoryWatch } from "../../../storage/directory/directory-watch.ts";
 import {
@@ -45,7 +45,8 @@ export class Versions {
 
   /** `mode` is that of the files. */
   constructor(directory: string, mode: number) {
-    this.#root = resolve(directory);
+    // Neither `resolve` nor `join` suits these paths: they drop "link/.." without following the link.
+    this.#root = isAbsolute(directory) ? directory : `${process.cwd()}/${directory}`;
     this.#mode = mode;
   }
 
@@ -93,7 +94,7 @@ export class Versions {
     // After the rollback in `open`, a marker remains only if no version is good.
     const marker = this.#path(markerName);
     if (await isAccessible(marker)) await syncDirectory(this.#root);
-    else await writeFileDurably(marker, Buffer.from(current ?? ""));
+    else await withoutUmask(() => writeFileDurably(marker, Buffer.from(current ?? "")));
     await this.#link(version);
   }
 
@@ -104,6 +105,8 @@ export class Versions {
 
   /** Links the last good version, unless it is linked already, or there is none. Returns whether the link has moved. */
   async rollBack(): Promise<boolean> {
+    // A directory that has replaced the locked one may be in the middle of another process's delivery.
+    if (this.#claim === undefined || this.#claim.watch.isReplaced()) return false;
     const current = await this.#current();
     const good = (await readTextIfPresent(this.#path(markerName))) ?? "";
     if (!versionPattern.test(good) || !(await isAccessible(this.#path(good)))) return false;
@@ -132,7 +135,7 @@ export class Versions {
   }
 
   #path(name: string): string {
-    return join(this.#root, name);
+    return `${this.#root}/${name}`;
   }
 }
 
@@ -154,7 +157,7 @@ async function syncFiles(root: string, files: readonly FileContent[], signal: Ab
   const syncNext = async (): Promise<void> => {
     for (const name of unsynced) {
       signal.throwIfAborted();
-      await withFile(join(root, name), "r", (file) => file.sync());
+      await withFile(`${root}/${name}`, "r", (file) => file.sync());
     }
   };
   for (const outcome of await Promise.allSettled(Array.from({ length: syncsInFlightMax }, syncNext)))

@@ -1,3 +1,4 @@
+import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -9,12 +10,20 @@ import { cleansUp, cleanUp, temporaryDirectory } from "../../storage/state/suppo
 describe("a version of balsa follow", () => {
   cleansUp();
 
-  it("is synced, and so is the name of the last good one, before the link moves", async function () {
-    skipOnWindows(this, symbolicLinks);
-    const root = join(await temporaryDirectory(), "settings");
+  async function opened(root: string): Promise<Versions> {
     const versions = new Versions(root, 0o600);
     cleanUp(async () => versions.close());
     await versions.open();
+    return versions;
+  }
+
+  const publish = (versions: Versions, text: string) =>
+    versions.publish([{ name: "a", bytes: Buffer.from(text) }], 1, new AbortController().signal);
+
+  it("is synced, and so is the name of the last good one, before the link moves", async function () {
+    skipOnWindows(this, symbolicLinks);
+    const root = join(await temporaryDirectory(), "settings");
+    const versions = await opened(root);
     const files = [{ name: "db/host", bytes: Buffer.from("a") }];
     const recorded = await fileCallsOf(root, () => versions.publish(files, 7, new AbortController().signal));
     const calls = recorded
@@ -26,5 +35,39 @@ describe("a version of balsa follow", () => {
       "rename .balsa-link current",
       "sync .",
     ]);
+  });
+
+  it("is not rolled back by a follow that has lost the directory", async function () {
+    skipOnWindows(this, symbolicLinks);
+    const root = join(await temporaryDirectory(), "settings");
+    const former = await opened(root);
+    rmSync(root, { recursive: true });
+    const owner = await opened(root);
+    await publish(owner, "old");
+    await owner.confirm();
+    await publish(owner, "new");
+    expect(await former.rollBack()).to.equal(false);
+    expect(await publish(former, "other").catch(String)).to.include("another balsa follow");
+    expect(await former.rollBack()).to.equal(false);
+    expect(readFileSync(join(root, "current/a"), "utf8")).to.equal("new");
+  });
+
+  it("has a readable name of the last good one, whatever the umask", async function () {
+    skipOnWindows(this, symbolicLinks);
+    const root = await temporaryDirectory();
+    const versions = await opened(root);
+    const umask = process.umask(0o777);
+    await publish(versions, "1").finally(() => process.umask(umask));
+    expect(statSync(join(root, ".balsa-unconfirmed")).mode & 0o777).to.equal(0o600);
+  });
+
+  it("is in the directory that the system finds behind a link", async function () {
+    skipOnWindows(this, symbolicLinks);
+    const parent = await temporaryDirectory();
+    mkdirSync(join(parent, "far/away"), { recursive: true });
+    symlinkSync("far/away", join(parent, "link"));
+    const root = `${parent}/link/../settings`;
+    await publish(await opened(root), "1");
+    expect(readFileSync(`${root}/current/a`, "utf8")).to.equal("1");
   });
 });
