@@ -91,7 +91,7 @@ export async function run(argv: readonly string[], ownVariables: readonly string
       resolvePathArguments(action);
     });
     await program.parseAsync([...args], { from: "user" });
-    endIfHungUp();
+    endIfHungUp(run.isHungUp);
     process.exitCode = run.code;
   } catch (cause) {
     process.exitCode = reportFailure(cause);

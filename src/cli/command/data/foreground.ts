@@ -7,6 +7,7 @@
 import { type ChildProcess, spawnSync } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
+import { isatty } from "node:tty";
 import spawn from "cross-spawn";
 import { onAbort } from "../../../base/async/abort.ts";
 import { sleep } from "../../../base/async/timer.ts";
@@ -184,6 +185,11 @@ export class ChildCommand {
 function killTree(pid: number): boolean {
   const taskkill = join(process.env["SystemRoot"] ?? "C:\\Windows", "System32", "taskkill.exe");
   return spawnSync(taskkill, ["/pid", String(pid), "/t", "/f"], { stdio: "ignore" }).status === 0;
+}
+
+/** A SIGHUP alone does not prove this: it may come from `kill`. */
+export function isTerminalClosed(): boolean {
+  return [process.stdin, process.stdout, process.stderr].some(({ isTTY, fd }) => isTTY && !isatty(fd));
 }
 
 export function exitCodeOf(signal: NodeJS.Signals): number {

@@ -13,6 +13,8 @@ export interface Run {
   code: number;
   /** The child command after `--`, split into words. */
   command?: readonly string[];
+  /** Set by a command that keeps its exit code after a SIGHUP, unless its terminal is gone. */
+  isHungUp?: boolean;
   /** The names of the variables that the binary has set for itself. */
   readonly ownVariables?: readonly string[];
 }

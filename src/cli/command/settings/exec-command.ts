@@ -3,22 +3,23 @@
  * `balsa exec`: reads folders, disconnects, and runs a command with their keys as variables.
  */
 
-import { isatty } from "node:tty";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { despiteCompaction } from "../../../client/recipes/queue/orphans.ts";
 import { endIfHungUp } from "../../../cluster/launch/stop-signal.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { secretVariable, tokenVariable } from "../args/variables.ts";
-import { ChildCommand, exitCodeOf } from "../data/foreground.ts";
+import { ChildCommand, exitCodeOf, isTerminalClosed } from "../data/foreground.ts";
 import type { Run } from "../data/run-program.ts";
-import { FolderError, folderOf, notify } from "../folder/folder-error.ts";
+import { folderOf, notify } from "../folder/folder-error.ts";
 import { checkSize } from "../folder/plan.ts";
-import { type Connection, currentPosition, keysAt, type Position } from "../folder/read-keys.ts";
+import { currentPosition, type Position } from "../folder/read-keys.ts";
 import { type Entry, settingSkipOf, skipText } from "../folder/skip.ts";
-import { listFlag, openClient, printError } from "../io/open-client.ts";
+import { adviceOn } from "../io/advice.ts";
+import { listFlag, openClient, printError, printNotice } from "../io/open-client.ts";
 import { withProgressText } from "../io/progress.ts";
-import { namePattern, variablesOf } from "./variables.ts";
+import { type FolderEntries, namePattern, variablesOf } from "./variables.ts";
 
 /** As for `env` and `timeout`: the failure is not the command's. */
 const notStartedCode = 125;
@@ -37,11 +38,15 @@ export async function runExec(names: readonly string[], run: Run, flags: Flags):
 
   const started: { child?: ChildCommand } = {};
   for (const signal of stopSignals)
-    process.on(signal, () => (started.child ? started.child.forward(signal) : process.exit(exitCodeOf(signal))));
+    process.on(signal, () => (started.child ? started.child.forward(signal) : exitBeforeStart(signal)));
   for (const signal of otherSignals) process.on(signal, () => started.child?.forward(signal));
 
-  const variables = await readVariables(folders, allowed, flags).catch(reportNoStart);
-  if (variables === undefined) return notStartedCode;
+  const contents = await readFolders(folders, flags);
+  const variables = contents && variablesOf(contents, { allowed, notify });
+  if (variables === undefined) {
+    notify("the command was not started");
+    return notStartedCode;
+  }
   const withheld = [...[tokenVariable, secretVariable].filter((name) => !allowed.includes(name)), ...ownVariables];
   for (const [name, value] of variables) {
     if (!withheld.includes(name) && (process.env[name] ?? value) !== value)
@@ -50,60 +55,60 @@ export async function runExec(names: readonly string[], run: Run, flags: Flags):
   const env = Object.fromEntries([...withheld.map((name) => [name, undefined] as const), ...variables]);
   started.child = new ChildCommand(command, { env, sharesGroup: true });
   const code = await started.child.exited;
-  // A SIGHUP alone may have been a request to reload.
-  endIfHungUp([process.stdin, process.stdout, process.stderr].some(({ isTTY, fd }) => isTTY && !isatty(fd)));
+  run.isHungUp = isTerminalClosed();
   return code;
 }
 
-async function readVariables(
-  folders: readonly Buffer[],
-  allowed: readonly string[],
-  flags: Flags,
-): Promise<Map<string, string>> {
+function exitBeforeStart(signal: NodeJS.Signals): never {
+  endIfHungUp(isTerminalClosed());
+  process.exit(exitCodeOf(signal));
+}
+
+/** Prints the cause of a failure, and then returns undefined. Throws a UsageError. */
+async function readFolders(folders: readonly Buffer[], flags: Flags): Promise<FolderEntries[] | undefined> {
   const client = await openClient(flags, Number.POSITIVE_INFINITY);
   const connection = { client, signal: new AbortController().signal };
-  const readAll = async (): Promise<Entry[][]> => {
-    const contents: Entry[][] = [];
+  const readAll = async (): Promise<FolderEntries[]> => {
+    const contents: FolderEntries[] = [];
     let position: Position | undefined;
     for (const folder of folders) {
       position ??= await currentPosition(connection, folder);
-      contents.push(await readFolder(connection, position, folder));
+      contents.push({ folder, entries: await readFolder(client, position, folder) });
     }
     return contents;
   };
-  const contents = await withProgressText("reading the folders", () => despiteCompaction(readAll)).finally(() =>
-    client.close(),
-  );
-  return new Map(
-    folders.flatMap((folder, at) => {
-      const variables = variablesOf(contents[at] ?? [], { folder, allowed, onSkip: notify });
-      // A mistyped folder, or an empty cluster, must not start a program with its defaults.
-      if (variables.size === 0)
-        throw new FolderError(`${JSON.stringify(String(folder))} is empty: it has no keys, or only skipped ones`);
-      return [...variables];
-    }),
-  );
+  try {
+    return await withProgressText("reading the folders", () => despiteCompaction(readAll));
+  } catch (cause) {
+    if (cause instanceof BalsaError) {
+      printError(cause, false);
+      printNotice(adviceOn(cause, client.endpoints, flags));
+    } else notify(messageOf(cause));
+    return undefined;
+  } finally {
+    client.close();
+  }
 }
 
-async function readFolder(connection: Connection, position: Position, folder: Buffer): Promise<Entry[]> {
+/** Reads pages, because `--timeout-ms` limits each, while a stream may stall for much longer. */
+async function readFolder(client: BalsaClient, { cluster, revision }: Position, folder: Buffer): Promise<Entry[]> {
   const entries: Entry[] = [];
   let bytes = 0;
-  for await (const item of keysAt(connection, position, folder)) {
-    const skip = settingSkipOf(item, folder);
-    if (skip !== undefined) {
-      notify(skipText(skip));
-      continue;
+  let cursor: string | undefined;
+  do {
+    const page = await client.listPage({ prefix: folder }, cursor === undefined ? { revision } : { cursor });
+    for (const item of page.items) {
+      const skip = settingSkipOf(item, folder);
+      if (skip !== undefined) {
+        notify(skipText(skip));
+        continue;
+      }
+      entries.push(item);
+      bytes += item.key.length + item.value.length;
     }
-    entries.push(item);
-    bytes += item.key.length + item.value.length;
     checkSize(JSON.stringify(String(folder)), entries.length, bytes);
-  }
+    cursor = page.cursor;
+  } while (cursor !== undefined);
+  cluster.replaced.throwIfAborted();
   return entries;
-}
-
-function reportNoStart(cause: unknown): undefined {
-  if (cause instanceof UsageError) throw cause;
-  if (cause instanceof BalsaError) printError(cause, false);
-  else for (const line of cause instanceof FolderError ? cause.lines : [messageOf(cause)]) notify(line);
-  notify("the command was not started");
 }

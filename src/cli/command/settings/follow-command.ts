@@ -4,8 +4,10 @@
  */
 
 import { messageOf } from "../../../base/errors/caught.ts";
+import { explainBrokenLink } from "../../../storage/disk/files.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { Foreground } from "../data/foreground.ts";
+import { Foreground, isTerminalClosed } from "../data/foreground.ts";
+import type { Run } from "../data/run-program.ts";
 import { filesOf } from "../folder/file-format.ts";
 import { FolderError, folderOf, notify } from "../folder/folder-error.ts";
 import { checkSize } from "../folder/plan.ts";
@@ -26,18 +28,19 @@ interface Target {
 }
 
 /** Returns 0 after a stop signal. Throws a UsageError. */
-export async function runFollow(name: string, command: readonly string[], flags: Flags): Promise<number> {
+export async function runFollow(name: string, run: Run, flags: Flags): Promise<number> {
+  const { command = [] } = run;
   const folder = folderOf(name);
   const versions = versionsOf(flags);
   if (versions === undefined && command.length === 0)
     throw new UsageError("follow needs --dir, a command after --, or both");
   const foreground = new Foreground();
   const signal = foreground.interrupted;
-  return await withLongRunningClient(flags, async (client) => {
+  const code = await withLongRunningClient(flags, async (client) => {
     try {
       await versions?.open();
     } catch (cause) {
-      notify(`--dir is unusable: ${messageOf(cause)}`);
+      notify(`--dir is unusable: ${explainBrokenLink(cause) ?? messageOf(cause)}`);
       return 1;
     }
     const target = { folder, versions, command, flags, foreground };
@@ -50,6 +53,8 @@ export async function runFollow(name: string, command: readonly string[], flags:
     await deliveries.run(signal);
     return 0;
   }).finally(() => versions?.close());
+  run.isHungUp = isTerminalClosed();
+  return code;
 }
 
 function versionsOf(flags: Flags): Versions | undefined {

@@ -57,6 +57,6 @@ export function addSettingsCommands(program: Command, run: Run): void {
     .addHelpText("after", followHelp)
     .action(async (folder: string) => {
       const { runFollow } = await import("./follow-command.ts");
-      run.code = await runFollow(folder, run.command ?? [], follow.opts());
+      run.code = await runFollow(folder, run, follow.opts());
     });
 }

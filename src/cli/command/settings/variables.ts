@@ -1,10 +1,9 @@
 /**
  * @module
- * Turns the keys of a folder into variables, without I/O. No message has a value, which may be a secret.
+ * Turns the keys of folders into variables, without I/O. No message has a value, which may be a secret.
  */
 
 import { isUtf8 } from "node:buffer";
-import { FolderError } from "../folder/folder-error.ts";
 import type { Entry } from "../folder/skip.ts";
 import { quoteKey } from "../import/key-loader.ts";
 
@@ -21,37 +20,47 @@ const protectedPrefix = /^(?:DYLD|BALSA)_/;
 /** Linux takes at most 128 KiB for one variable. */
 const variableBytesMax = 128_000;
 
-export interface VariableRules {
-  readonly folder: Uint8Array;
-  /** The protected names that keys may set. */
-  readonly allowed: readonly string[];
-  readonly onSkip: (notice: string) => void;
+export interface FolderEntries {
+  readonly folder: Buffer;
+  /** Their keys are UTF-8. */
+  readonly entries: readonly Entry[];
 }
 
-/** The entries' keys are UTF-8. Throws a FolderError that names each rejected key. */
+export interface VariableRules {
+  /** The protected names that keys may set. */
+  readonly allowed: readonly string[];
+  /** Called for each skipped or rejected key, and for each empty folder. */
+  readonly notify: (line: string) => void;
+}
+
+/** A later folder wins. Undefined if a key is rejected, or a folder is empty. */
 export function variablesOf(
-  entries: readonly Entry[],
-  { folder, allowed, onSkip }: VariableRules,
-): Map<string, string> {
+  contents: readonly FolderEntries[],
+  { allowed, notify }: VariableRules,
+): Map<string, string> | undefined {
   const variables = new Map<string, string>();
-  const keys = new Map<string, Uint8Array>();
   const problems: string[] = [];
-  for (const { key, value } of entries) {
-    const name = nameOf(key.subarray(folder.length));
-    const reason = reasonToSkip(name, allowed);
-    if (reason !== undefined) {
-      onSkip(`skipped ${quoteKey(key)}: ${reason}`);
-      continue;
+  for (const { folder, entries } of contents) {
+    const keys = new Map<string, Uint8Array>();
+    for (const { key, value } of entries) {
+      const name = nameOf(key.subarray(folder.length));
+      const reason = reasonToSkip(name, allowed);
+      if (reason !== undefined) {
+        notify(`skipped ${quoteKey(key)}: ${reason}`);
+        continue;
+      }
+      const other = keys.get(name);
+      const problem = other === undefined ? problemOfValue(name, value) : `${quoteKey(other)} gives that name too`;
+      if (problem !== undefined) problems.push(`the key ${quoteKey(key)} cannot be the variable ${name}: ${problem}`);
+      keys.set(name, key);
+      variables.set(name, Buffer.from(value).toString());
     }
-    const other = keys.get(name);
-    const problem = other === undefined ? problemOfValue(name, value) : `${quoteKey(other)} gives that name too`;
-    if (problem !== undefined) problems.push(`the key ${quoteKey(key)} cannot be the variable ${name}: ${problem}`);
-    keys.set(name, key);
-    variables.set(name, Buffer.from(value).toString());
+    // A mistyped folder, or an empty cluster, must not start a program with its defaults.
+    if (keys.size === 0)
+      problems.push(`${JSON.stringify(String(folder))} is empty: it has no keys, or only skipped ones`);
   }
-  const [first, ...further] = problems;
-  if (first !== undefined) throw new FolderError(first, further);
-  return variables;
+  for (const problem of problems) notify(problem);
+  return problems.length === 0 ? variables : undefined;
 }
 
 /** Only ASCII letters change, since `toUpperCase` would turn `ſ` into `S`. */

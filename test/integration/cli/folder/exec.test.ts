@@ -3,15 +3,15 @@
  * `balsa exec` with real commands: their variables, exit codes and signals.
  */
 
-import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
 import { FolderStage, numbered } from "../../../support/cluster/folder-stage.ts";
-import { skip, skipOnWindows } from "../../../support/host/platform.ts";
+import { skipOnWindows } from "../../../support/host/platform.ts";
 import { untilTrue } from "../../../support/until.ts";
-import { binary, Running, starter } from "./running.ts";
+import { onTerminal, starter } from "./running.ts";
 
 const node = [process.execPath, "-e"];
 const printsEnv = [...node, "console.log(JSON.stringify(process.env))"];
@@ -97,6 +97,7 @@ describe("balsa exec", function () {
       expect([code, env], folder).to.deep.equal([125, null]);
       expect(stderr).to.match(cause);
     }
+    expect((await exec(["twins/", "missing/", "bad/"])).stderr).to.match(/"twins\/a\/b".*"missing\/".*"bad\/nul"/s);
   });
 
   it("reads all folders at one revision, retries until its timeout, and ends on a signal before the start", async function () {
@@ -114,9 +115,9 @@ describe("balsa exec", function () {
         version: 1,
         lease: null,
       };
-      if (path.includes("limit=1")) return respondJson(response, 200, { revision: 7, items: [] });
-      response.writeHead(200, { "content-type": "application/x-ndjson; end=true", "balsa-revision": "7" });
-      response.end(`${JSON.stringify(item)}\n{"end":true}\n`);
+      if (!path.includes("stalled") || path.includes("values=false"))
+        return respondJson(response, 200, { revision: 7, items: [item] });
+      response.writeHead(200, { "balsa-revision": "7" }).flushHeaders();
     });
     try {
       const env = { BALSA_ENDPOINTS: fake.endpoint };
@@ -124,6 +125,8 @@ describe("balsa exec", function () {
       expect(read.code, read.stderr).to.equal(0);
       expect(paths.slice(-2).map((path) => /prefix=(\w).*revision=7/.exec(path)?.[1])).to.deep.equal(["a", "b"]);
       expect(await exec(["down/", "--timeout-ms", "300"], env)).to.include({ code: 125, env: null });
+      const stalled = await exec(["stalled/", "--timeout-ms", "2000"], env);
+      expect([stalled.code, stalled.stderr.includes("TIMEOUT")], stalled.stderr).to.deep.equal([125, true]);
       for (const signal of forwarded.slice(0, 4)) {
         paths.length = 0;
         const waiting = start(["exec", "silent/", "--timeout-ms", "60000", "--", ...printsEnv], env);
@@ -183,18 +186,9 @@ describe("balsa exec", function () {
   });
 
   it("does not pass on what a terminal sends to both, and keeps the command's code after a SIGHUP", async function () {
-    if (process.platform !== "linux" || spawnSync("script", ["--version"]).status !== 0)
-      skip(this, "it needs the program script of util-linux");
     await stage.put({ "c/a": "1" });
-    const env = {
-      PATH: process.env["PATH"],
-      BALSA_ENDPOINTS: stage.node.httpUrl,
-      NODE: process.execPath,
-      BINARY: binary,
-      CODE: printsSignals,
-    };
     const line = 'exec "$NODE" "$BINARY" exec c/ -- "$NODE" -e "$CODE"';
-    const terminal = new Running("script", ["-qec", line, "/dev/null"], { env, timeoutMs: 60_000 });
+    const terminal = onTerminal(this, line, { BALSA_ENDPOINTS: stage.node.httpUrl, CODE: printsSignals });
     await terminal.prints("runs under");
     const pid = Number(/runs under (\d+)\./.exec(terminal.out)?.[1]);
     for (const signal of ["SIGINT", "SIGQUIT", "SIGWINCH"]) process.kill(pid, signal);
@@ -205,5 +199,21 @@ describe("balsa exec", function () {
     expect(terminal.count("got SIG")).to.equal(2);
     terminal.process.stdin.write("end\n");
     expect((await terminal.exited).code).to.equal(7);
+  });
+
+  it("ends with 129, and does not abort, if its terminal is closed before the start", async function () {
+    const fake = await startFakeNode(() => undefined);
+    try {
+      const file = stage.newPath();
+      // The shell outlives the terminal, passes the signal on, and records the exit code.
+      const line = `trap 'kill -HUP $!' HUP; "$NODE" "$BINARY" exec c/ -- true & wait; wait $!; echo $? > "$FILE"`;
+      const terminal = onTerminal(this, line, { BALSA_ENDPOINTS: fake.endpoint, BALSA_TIMEOUT_MS: 60_000, FILE: file });
+      await terminal.prints("reading the folders");
+      await terminal.stop("SIGKILL");
+      await untilTrue("it has ended", () => existsSync(file) && readFileSync(file).length > 0, 30_000);
+      expect(readFileSync(file, "utf8")).to.equal("129\n");
+    } finally {
+      await fake.close();
+    }
   });
 });

@@ -42,7 +42,7 @@ describe("balsa follow, while its cluster fails", function () {
     const followed = await start(["follow", "other/", "--", "true"], access).exited;
     const executed = await start(["exec", "other/", "--", "true"], access).exited;
     expect([followed.code, executed.code]).to.deep.equal([1, 125]);
-    for (const { stderr } of [followed, executed]) expect(stderr).to.include("FORBIDDEN");
+    for (const { stderr } of [followed, executed]) expect(stderr).to.match(/FORBIDDEN.*balsa token whoami/s);
   });
 
   it("ends with the newest keys after a leader's kill, a compaction, and a restart of all nodes", async () => {

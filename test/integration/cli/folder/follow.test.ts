@@ -19,7 +19,7 @@ import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import { FolderStage, numbered } from "../../../support/cluster/folder-stage.ts";
 import { skip, skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
-import { filesIn, starter } from "./running.ts";
+import { filesIn, onTerminal, starter } from "./running.ts";
 
 describe("balsa follow", function () {
   this.timeout(180_000);
@@ -146,17 +146,27 @@ describe("balsa follow", function () {
     }
   });
 
+  it("exits 0 after a SIGHUP on a terminal that is still open", async function () {
+    await stage.put({ "c/a": "1" });
+    const line = `exec "$NODE" "$BINARY" follow c/ -- sh -c 'kill -HUP $PPID'`;
+    const terminal = onTerminal(this, line, { BALSA_ENDPOINTS: stage.node.httpUrl });
+    expect((await terminal.exited).code, terminal.out).to.equal(0);
+  });
+
   it("exits 1 for a directory that it cannot use, and changes nothing there", async () => {
     await stage.put({ "c/a": "1" });
     await follow([]).prints("delivered");
     const [file, linked] = [stage.newPath(), stage.directoryWith({ "v1/a": "" })];
     writeFileSync(file, "");
     symlinkSync("v1", join(linked, "current"));
+    const broken = stage.newPath();
+    symlinkSync("gone", broken);
     const causes = [
       [directory, "another balsa follow"],
       [linked, "belongs to another program"],
       [stage.directoryWith({ "current/a": "" }), "belongs to another program"],
       [file, "EEXIST"],
+      [broken, "gone, which is missing"],
       ...(process.platform === "linux" ? [["/proc/balsa/settings", "ENOENT"]] : []),
     ];
     for (const [path = "", cause = ""] of causes) {

@@ -3,11 +3,13 @@
  * Commands that keep running while a test changes keys, and the files that `follow --dir` keeps.
  */
 
+import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach } from "mocha";
 import { Child } from "../../../../scripts/stage/child.ts";
+import { skip } from "../../../support/host/platform.ts";
 import { untilTrue } from "../../../support/until.ts";
 
 export const binary: string = fileURLToPath(new URL("../../../../src/cli/main.js", import.meta.url));
@@ -50,6 +52,14 @@ export function starter(endpoints: () => string): (args: readonly string[], env?
     started.push(child);
     return child;
   };
+}
+
+/** Runs a line of the shell on a pseudo-terminal. It has the variables `NODE` and `BINARY`. */
+export function onTerminal(test: Mocha.Context, line: string, env: object): Running {
+  if (process.platform !== "linux" || spawnSync("script", ["--version"]).status !== 0)
+    skip(test, "it needs the program script of util-linux");
+  const variables = { PATH: process.env["PATH"], NODE: process.execPath, BINARY: binary, ...env };
+  return new Running("script", ["-qec", line, "/dev/null"], { env: variables, timeoutMs: 60_000 });
 }
 
 export function filesIn(directory: string): Record<string, string> {
