@@ -12,6 +12,7 @@ import { drainShared } from "../../support/async-context.ts";
 import { byteLengthOf } from "../../support/bytes.ts";
 import { withoutCall } from "../../support/call-error.ts";
 import { RelaySender } from "./relay-sender.ts";
+import { ValueLimit } from "./value-limit.ts";
 
 /**
  * The default limit of a value, less the array's brackets. It also limits relayed messages, because all channels share the
@@ -41,6 +42,7 @@ export class Publisher {
   readonly #client: KeyClient;
   readonly #link: ClusterLink;
   readonly #relay: RelaySender;
+  readonly #valueLimit: ValueLimit;
   /** The unsent messages of each key that is being written. */
   readonly #queues = new Map<string, Message[]>();
   readonly #pendingBytes = { small: 0, large: 0 };
@@ -51,6 +53,7 @@ export class Publisher {
     this.#client = client;
     this.#link = link;
     this.#relay = new RelaySender(link);
+    this.#valueLimit = new ValueLimit(link);
   }
 
   /** `text` is JSON. Resolves when it is committed, or else when a node has relayed it. */
@@ -111,7 +114,10 @@ export class Publisher {
     try {
       const values = `[${batch.map(({ text }) => text).join(",")}]`;
       const isRelayed = batch[0]?.isDurable === false && (await this.#relay.trySend(key, values));
-      if (!isRelayed) await this.#put(key, values);
+      // A large message is alone in its batch, and the array adds two bytes.
+      const bytes = batch[0]?.bytes ?? 0;
+      const timeoutMs = bytes > smallBytesMax ? await this.#valueLimit.check(bytes + 2) : undefined;
+      if (!isRelayed) await this.#put(key, values, timeoutMs);
       for (const message of batch) message.resolve();
     } catch (cause) {
       if (isTooLarge(cause) && batch.length > 1) {
@@ -125,9 +131,9 @@ export class Publisher {
     }
   }
 
-  async #put(key: string, values: string): Promise<void> {
+  async #put(key: string, values: string, timeoutMs: number | undefined): Promise<void> {
     const expires = new Date(this.#link.clock.now() + keyLifeMs);
-    const { modRevision } = await this.#client.put(key, values, { expires });
+    const { modRevision } = await this.#client.put(key, values, { expires, timeoutMs });
     this.#relay.onDurable(key, modRevision);
   }
 
