@@ -63,6 +63,8 @@ const failures: (FailedAttempt | undefined)[] = [{} as Parameters<NonNullable<Wo
 mails.work(() => {}, { onError: (_, failed) => failures.push(failed) });
 mails.work(() => {}, { onError: (_, failed) => failed?.attempt.toFixed() });
 options[0]?.onError?.(new Error(), { id: "a", attempt: 1, dead: false });
+const attributesOf = (failed: FailedAttempt): Record<string, string | number | boolean | undefined> => ({ ...failed });
+const withValue = (failed: FailedAttempt): { value: string } => ({ value: "mine", ...failed });
 const jobs: { queue<T>(name: string): ManagedQueue<T> } = client;
 const open: (name: string) => ManagedQueue<string> = client.queue.bind(client);
 const paused = ["a"].map(client.queue, client).map((queue) => queue.pause());

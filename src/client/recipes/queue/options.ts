@@ -62,7 +62,8 @@ export interface FailedAttempt {
   /** Whether the item gets no further attempt. */
   readonly dead: boolean;
   /** The item's value; undefined if it cannot be read. It is not enumerable, so logging this object omits it. */
-  readonly value?: unknown;
+  // biome-ignore lint/suspicious/noExplicitAny: a program may spread this object into a type that admits no `unknown`.
+  readonly value?: any; // oxlint-disable-line typescript/no-explicit-any
 }
 
 /** A subset of a worker's options. `work` takes `RatedWorkOptions`. */
