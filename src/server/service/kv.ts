@@ -38,7 +38,7 @@ import { type NeededRevision, reconnectMs, slowReaderMs } from "./watch/needed-r
 /** Maximum concurrent streams. Each holds a read view, which pins disk space, until it ends. */
 const streamsMax = 16;
 /** Maximum concurrent reads of `view`. The poll of a running item scans its queue, so polls have slots of their own. */
-const viewsMax = 4;
+const viewsMax = 8;
 /** How much is read and serialized without yielding. It blocks the thread for half a millisecond on an idle machine. */
 const pageStep = { rowsMax: 128, bytesMax: 128 * 1024 };
 const streamStep = { rowsMax: 128, bytesMax: 64 * 1024 };

@@ -16,9 +16,9 @@ describe("service: read views", () => {
         send("read");
       });
     const polls = Array.from({ length: 20 }, () => node.run(poll));
-    await untilTrue("the first views are open", () => reading >= 4);
+    await untilTrue("the first views are open", () => reading >= 8);
     expect(await node.run(list(rangeOptions("")))).to.deep.equal({ value: { keys: [], more: false } });
-    expect(reading).to.equal(4);
+    expect(reading).to.equal(8);
     release();
     expect(await Promise.all(polls)).to.deep.equal(Array(20).fill({ value: "read" }));
   });
