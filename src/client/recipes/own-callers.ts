@@ -208,7 +208,7 @@ export class OwnCallers {
   #passAfter(ms: number, front: Front, passer: OwnCaller): void {
     front.timer = setResponseTimer(this.#clock, ms, () => {
       // The first caller's request may still wait in the client, and passing it would lengthen that queue.
-      if (this.#crowd.permitted.size > callsMax) this.#passAfter(stalledMs, front, passer);
+      if (overflowsCalls(this.#crowd)) this.#passAfter(stalledMs, front, passer);
       else this.#pass(front.caller, passer);
     });
   }
@@ -263,6 +263,14 @@ function admit(line: Iterable<OwnCaller>, capacity: number, crowd: ClientCrowd):
     position += 1;
   }
   return waiting;
+}
+
+/** Whether the callers' requests exceed the client's calls in flight. A caller that waits with its lease has no request. */
+function overflowsCalls({ permitted }: ClientCrowd): boolean {
+  let requests = 0;
+  for (const { leasedAtMs, mayJoin } of permitted)
+    if ((leasedAtMs === undefined || mayJoin.isGranted) && ++requests > callsMax) return true;
+  return false;
 }
 
 function permitLease(caller: OwnCaller, { permitted }: ClientCrowd): void {

@@ -225,6 +225,18 @@ describe("a burst of callers at one lock", () => {
     expect(order).to.deep.equal(["passer"]);
   });
 
+  it("passes a silent request at each of many locks, whose other callers only wait", async () => {
+    const locks = 20;
+    silence("/txn", locks);
+    let admitted = 0;
+    for (const at of upTo(10 * locks))
+      own.client.lock(`tenant/${at % locks}`, { timeoutMs: 3_000 }, () => (admitted += 1)).catch(() => undefined);
+    await world.clock.advance(999);
+    expect(admitted).to.equal(0);
+    await world.clock.advance(1);
+    expect(admitted).to.equal(9 * locks);
+  });
+
   it("counts that second from the passer's own lease, also after another passer has left", async () => {
     silence("/txn");
     const order: unknown[] = [];
