@@ -43,7 +43,7 @@ describe("simulated instances of auto", function () {
   });
 
   it("fail after such a loss if the surviving disks lack a write", () => {
-    const { requireSurvival } = Checker.prototype;
+    const requireSurvival = Reflect.get(Checker.prototype, "requireSurvival");
     Checker.prototype.requireSurvival = function (survivors) {
       for (const { disk } of survivors) Object.assign(disk, { entries: [], applied: [] });
       requireSurvival.call(this, survivors);
