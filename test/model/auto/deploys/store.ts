@@ -83,8 +83,8 @@ export class Store {
   readonly arrivedChanges: StoredBackup[] = [];
   /** The latest backup that each sender has started to upload. */
   readonly #uploads = new Map<Sender, Contents>();
-  /** The names of the backups that fail their verification. */
-  readonly damaged: Set<string> = new Set();
+  /** The files that fail their verification. A later upload with the same name is intact. */
+  readonly damaged: Set<StoredBackup> = new Set();
   /** How far all wall clocks have jumped ahead. It lets hours pass in a short run. */
   skippedMs = 0;
   readonly #episodes: Episode[] = [];
@@ -164,9 +164,10 @@ export class Store {
       backup = this.files.get(name) ?? null;
       return null;
     };
-    this.#send(sender, false, apply, (failure) =>
-      reply(failure ?? (this.damaged.has(name) ? damagedText : (backup ?? "there is no such file"))),
-    );
+    this.#send(sender, false, apply, (failure) => {
+      if (backup === null) reply(failure ?? "there is no such file");
+      else reply(failure ?? (this.damaged.has(backup) ? damagedText : backup));
+    });
   }
 
   write(sender: Sender, name: string, contents: Contents | null, reply: Reply): void {

@@ -102,7 +102,7 @@ export class ContinuousChecker {
   /** A restore ends before a damaged change file. After a damaged backup, the files that it had replaced are gone. */
   #intactUntilMs({ id }: Cluster): number {
     const store = this.#store;
-    const isDamaged = ({ name, clusterId }: StoredBackup): boolean => clusterId === id && store.damaged.has(name);
+    const isDamaged = (file: StoredBackup): boolean => file.clusterId === id && store.damaged.has(file);
     if (store.arrived.some((backup) => isDamaged(backup) && backup.finalOf === null)) return -Infinity;
     const changed = store.arrivedChanges.filter(isDamaged).flatMap((file) => file.changed ?? []);
     return Math.min(...changed.map((write) => (this.#ledger.writes.get(write)?.atMs ?? Infinity) - 1));

@@ -54,6 +54,19 @@ describe("simulated fleets on one destination", function () {
     expect([violation, counts.removals > 0, counts.lost > 0]).to.eql([null, true, true]);
   });
 
+  it("fold the change files again if the operator moves their damaged result away", () => {
+    const lines: string[] = [];
+    const plan = { continuous: true, stories: ["killAll", "damage"] } as const;
+    expect(simulateFleets(44, { plan, log: (line) => lines.push(line) }).violation).to.equal(null);
+    expect(lines.join("\n")).to.match(/the operator moves (\S+) away.*saved the result as \1/s);
+  });
+
+  it("serve again if a late upload has the name of a damaged backup that was moved away", () => {
+    const lines: string[] = [];
+    expect(simulateFleets(264_662_406, { log: (line) => lines.push(line) }).violation).to.equal(null);
+    expect(lines.join("\n")).to.match(/the operator moves (\S+) away.*the store has \1/s);
+  });
+
   it("serve again if the store hangs for the whole grace period, and the kill is late", () => {
     const lines: string[] = [];
     const { violation, plan } = simulateFleets(945_393_870, { continuous: true, log: (line) => lines.push(line) });

@@ -209,7 +209,7 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     const { production, random, store } = stage;
     yield* stage.stop(production);
     const backups = store.backups.filter(({ isAlone }) => !isAlone);
-    for (const { name } of backups.slice(-1 - random.below(4))) if (random.below(4) > 0) store.damaged.add(name);
+    for (const backup of backups.slice(-1 - random.below(4))) if (random.below(4) > 0) store.damaged.add(backup);
     production.start();
   },
 
@@ -270,7 +270,7 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     const { production, random, store } = stage;
     yield* stage.stop(production, { ending: "kill" });
     const file = store.changes.filter(({ isAlone }) => !isAlone).at(-1 - random.below(5));
-    if (file !== undefined) store.damaged.add(file.name);
+    if (file !== undefined) store.damaged.add(file);
     production.start();
   },
 

@@ -98,7 +98,7 @@ export const scenarios: Readonly<Record<ScenarioName, (deploy: LateDeploy) => Wo
   *damagedBackup(deploy) {
     const { random, store } = deploy.stage;
     yield* deploy.loseRace();
-    for (const { name, finalOf } of store.backups) if (finalOf !== null && random.below(4) > 0) store.damaged.add(name);
+    for (const backup of store.backups) if (backup.finalOf !== null && random.below(4) > 0) store.damaged.add(backup);
     yield* deploy.requireLeaderOrError();
     store.damaged.clear();
     yield* deploy.requireHealing();
