@@ -3,9 +3,13 @@
  * The checks of a late deploy, beyond those of every run with fleets. No fault of the store excuses a violation.
  */
 
+import { outageMsMin } from "../../../../src/auto/decide/late-deploy.ts";
 import { markersAmong } from "../../../../src/auto/history/history.ts";
 import { type Cluster, hasWarned } from "../fleets/ledger.ts";
 import type { Stage } from "../fleets/stage.ts";
+
+/** A resumed instance needs this long to miss its leader, and its peers to poll it. */
+const noticeMs = 5_000;
 
 export class LateChecker {
   /** The ids of the replacements that instances have attempted, and how each would be created. */
@@ -16,6 +20,8 @@ export class LateChecker {
   #checkedWrites = 0;
   /** The first logged wait that calls for an operator. */
   #advice: string | undefined;
+  /** When the instance at each address was last paused. */
+  readonly #pausedAtMs = new Map<string, number>();
 
   constructor(stage: Stage) {
     this.#stage = stage;
@@ -27,8 +33,9 @@ export class LateChecker {
 
   /** Call it after every tick. */
   tick(): void {
-    for (const { disk, instance } of this.#stage.production.running) {
-      if (/balsa recover|--dead|is held up/.test(instance?.lastWait ?? "")) this.#advice ??= instance?.lastWait;
+    for (const { address, disk, instance } of this.#stage.production.running) {
+      if (instance?.isPaused) this.#pausedAtMs.set(address, this.#stage.nowMs);
+      if (this.#callsForOperator(instance?.lastWait ?? "")) this.#advice ??= instance?.lastWait;
       const { claim, stage } = disk.record ?? {};
       if (claim === undefined) continue;
       if (!this.claims.has(claim.clusterId))
@@ -48,6 +55,14 @@ export class LateChecker {
     if (replacements.length > 0 && this.#advice !== undefined) ledger.fail("the log is accurate", this.#advice);
     const lines = production.world.warnings.filter((text) => /replacement cluster|replaced|given up|alarm/.test(text));
     if (lines.length !== replacements.length) ledger.fail("the log is accurate", `it warns: ${lines.join(" | ")}`);
+  }
+
+  /** The outage of a paused instance begins when it resumes. For a wait that names it, the manual advises waiting. */
+  #callsForOperator(wait: string): boolean {
+    if (/balsa recover|--dead/.test(wait)) return true;
+    if (!wait.includes("is held up")) return false;
+    const [, address = ""] = /is held up: (\S+) has not been without a leader/.exec(wait) ?? [];
+    return this.#stage.nowMs - (this.#pausedAtMs.get(address) ?? -Infinity) > outageMsMin + noticeMs;
   }
 
   /** `.started` outranks the running cluster, and stays if its writer is lost. The first check prevents that. */

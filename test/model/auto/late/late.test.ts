@@ -37,6 +37,12 @@ describe("simulated late deploys", function () {
     expect(simulateLateDeploy(120_165_875, { continuous: false }).violation).to.equal(null);
   });
 
+  it("recover without an operator if a paused newcomer misses the leader 30 s after the others", () => {
+    const lines: string[] = [];
+    expect(simulateLateDeploy(264_662_280, { log: (line) => lines.push(line) }).violation).to.equal(null);
+    expect(lines.join()).to.match(/is held up: \S+ has not been without a leader/);
+  });
+
   for (const bug of lateBugs) {
     it(`show the planted bug: ${bug.name}`, async () => {
       expect(await findLateBug(bug, bug.seed, 1_000)).to.not.equal(null);
