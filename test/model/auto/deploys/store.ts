@@ -83,7 +83,7 @@ export class Store {
   readonly arrivedChanges: StoredBackup[] = [];
   /** The latest backup that each sender has started to upload. */
   readonly #uploads = new Map<Sender, Contents>();
-  /** The files that fail their verification. A later upload with the same name is intact. */
+  /** The files that fail their verification. Once such a file is gone, a new upload with its name is intact. */
   readonly damaged: Set<StoredBackup> = new Set();
   /** How far all wall clocks have jumped ahead. It lets hours pass in a short run. */
   skippedMs = 0;

@@ -57,7 +57,9 @@ describe("simulated fleets on one destination", function () {
   it("fold the change files again if the operator moves their damaged result away", () => {
     const lines: string[] = [];
     const plan = { continuous: true, stories: ["killAll", "damage"] } as const;
-    expect(simulateFleets(44, { plan, log: (line) => lines.push(line) }).violation).to.equal(null);
+    const { violation, counts } = simulateFleets(44, { plan, log: (line) => lines.push(line) });
+    expect(violation).to.equal(null);
+    expect(counts.lost, "the writes of the second before the kill").to.be.at.most(2);
     expect(lines.join("\n")).to.match(/the operator moves (\S+) away.*saved the result as \1/s);
   });
 
