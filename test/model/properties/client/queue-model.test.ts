@@ -27,6 +27,21 @@ describe("a work queue under random steps", () => {
     }).timeout(300_000);
   }
 
+  it("may fill a slot that a crash frees before the crashed item, which has no backoff, waits again", async () => {
+    stage.isOldCluster = false;
+    const limits = { concurrency: 1, globalConcurrency: 1, rate: undefined };
+    const rules = { attempts: 3, backoffMs: 500, keepMs: 0, keepDeadMs: Infinity, isOldCluster: false, ...limits };
+    const own = { attempts: undefined, backoff: { ms: 0, form: "duration" } } as const;
+    await using world = await MemoryWorld.create();
+    await new Comparison(world, rules).run([
+      { kind: "add", id: "urgent", priority: 100, delayMs: 0, mode: "id", own },
+      { kind: "add", id: "plain", priority: 0, delayMs: 0, mode: "id", own },
+      { kind: "work" },
+      { kind: "work" },
+      { kind: "crash", choice: 0 },
+    ]);
+  });
+
   it("behaves as its reference on three nodes, while their leader changes", async () => {
     await using processes = new Stage();
     const nodes = await processes.cluster(3);

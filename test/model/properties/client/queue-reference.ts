@@ -58,7 +58,7 @@ interface Item {
   wasPostponed?: boolean;
   /** Whether it waits after that attempt, and so has no raised priority. */
   isPostponed?: boolean;
-  /** Whether a stopping worker returns it in this step, so that others may not have seen it yet. */
+  /** Whether it returns from a stopped or crashed worker in this step, so that others may not have seen it yet. */
   isReturning?: boolean;
   /** Whether it was a change. A busy worker notices a change late, so other items may overtake it. */
   isChange?: boolean;
@@ -160,7 +160,7 @@ export class ReferenceQueue {
     const delayMs = form === "number" || form === "fixed" ? ms : ms * 2 ** (item.attempts - 1);
     if (cause === "permanent" || item.attempts === this.#attemptsMaxOf(item))
       Object.assign(item, { state: "dead", time: this.now + this.#rules.keepDeadMs });
-    else Object.assign(item, this.#waiting(delayMs), { isSuspect: cause === "crash" });
+    else Object.assign(item, this.#waiting(delayMs), { isSuspect: cause === "crash", isReturning: cause === "crash" });
   }
 
   /** The run has met a full disk. Its worker pauses until a probe finds space. */
