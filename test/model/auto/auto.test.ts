@@ -55,6 +55,10 @@ describe("simulated instances of auto", function () {
     }
   });
 
+  it("keep the disk of a voter whose abandoned founding another may still promise", () => {
+    expect(simulate(662_531_110).recoveryMs).to.be.a("number");
+  });
+
   it("found a cluster of three within 0.7 s of simulated time after the list is stable", () => {
     for (const { recoveryMs } of runSeeds(10, { calmHosts: 3, foundingOnly: true })) {
       expect(recoveryMs).to.be.within(2_000, 2_700);

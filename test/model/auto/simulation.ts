@@ -5,7 +5,7 @@
 
 import { Random } from "../../../scripts/stage/random.ts";
 import * as realLogic from "../../../src/auto/decide/decide.ts";
-import type { Expect, Poll } from "../../../src/auto/decide/types.ts";
+import type { Expect, Founding, Participant, Poll } from "../../../src/auto/decide/types.ts";
 import { Checker, type Invariant } from "./checker.ts";
 import { Host, type Logic, noResponse, type World } from "./host.ts";
 import { isMajority, Nodes } from "./nodes.ts";
@@ -249,11 +249,25 @@ class Run {
     const foundings = this.#hosts.flatMap(({ record: { stage } }) =>
       stage.kind === "empty" ? [] : (stage.founding ?? []),
     );
-    const survives = foundings.every(({ voters }) => {
+    const survives = [...foundings, ...this.#openOffers()].every(({ voters }) => {
       const left = voters.filter((voter) => others.some(({ id, round }) => id === voter.id && round === voter.round));
       return isMajority(left.length, voters);
     });
     return survives && this.#world.nodes.survivesLossOf(victim.node);
+  }
+
+  /** The foundings that a host may still promise, because a stale status shows them. */
+  #openOffers(): Founding[] {
+    const statuses = this.#hosts.flatMap(({ shown, polls }) => [
+      ...shown.slice(-stalenessMax),
+      ...[...polls.values()].flatMap((poll) => ("status" in poll ? poll.status : [])),
+    ]);
+    const empty = this.#hosts.map(({ record }) => record).filter(({ stage }) => stage.kind === "empty");
+    const mayPromise = ({ id, round }: Participant): boolean =>
+      empty.some((record) => record.id === id && record.round === round);
+    return statuses
+      .flatMap(({ stage }) => (stage.kind === "promised" ? stage.founding : []))
+      .filter(({ voters, clients }) => [...voters, ...clients].some(mayPromise));
   }
 
   #someHosts(): Host[] {
