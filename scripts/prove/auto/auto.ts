@@ -151,7 +151,10 @@ class Scenario {
   async upgrade(outside: OutsideClient): Promise<void> {
     this.#deployment.logStep("replacing the release by this build");
     const stops: Promise<number>[] = [];
-    for (const old of [...this.#deployment.instances]) await this.#replace(old, "surge", stops);
+    for (const old of [...this.#deployment.instances]) {
+      await outside.knowsAnotherThan(old);
+      await this.#replace(old, "surge", stops);
+    }
     await Promise.all(stops);
     let version = 0;
     await eventually(settleMsMax, async () => {
@@ -217,8 +220,10 @@ class Scenario {
     for (let round = 0; round < rounds; round++) {
       const strategy = strategies[round % strategies.length] ?? "surge";
       this.#deployment.logStep(`round ${round + 1} of ${rounds}: ${strategy}`);
-      for (const old of [...this.#deployment.instances])
+      for (const old of [...this.#deployment.instances]) {
+        await outside.knowsAnotherThan(old);
         readyMs.set(strategy, [...(readyMs.get(strategy) ?? []), await this.#replace(old, strategy, stops)]);
+      }
     }
     for (const [strategy, times] of readyMs) {
       const what = `a replacement is ready, longest of ${times.length}: ${strategy}`;

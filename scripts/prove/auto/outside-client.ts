@@ -9,7 +9,7 @@ import { BalsaClient, type Lock, textOf } from "../../../src/client/index.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
 import { eventually } from "../../stage/stage.ts";
 import { type Check, noneOf, same } from "../experiment.ts";
-import type { Deployment } from "./deployment.ts";
+import type { Deployment, Instance } from "./deployment.ts";
 import { lostAmong, runWriter, writtenPrefix } from "./writer.ts";
 
 const writers = 4;
@@ -50,6 +50,16 @@ export class OutsideClient {
         onAcknowledged: (acknowledgement) => this.#deployment.acknowledged.push(acknowledgement),
       }),
     );
+  }
+
+  /**
+   * Resolves once the client lists a running instance besides `leaving`. A fast machine can replace all instances
+   * between two refreshes of that list, and this client has no name to fall back on.
+   */
+  async knowsAnotherThan(leaving: Instance): Promise<void> {
+    const isListed = ({ http }: Instance): boolean => this.client.endpoints.some(({ host }) => host === http);
+    const knows = (): boolean => this.#deployment.instances.some((other) => other !== leaving && isListed(other));
+    if (!(await eventually(giveUpMs, knows))) throw new Error("the outside client does not follow the members");
   }
 
   /** From now on it knows the current instances, as if its endpoint were the name of a service. */
