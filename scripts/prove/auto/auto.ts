@@ -151,10 +151,7 @@ class Scenario {
   async upgrade(outside: OutsideClient): Promise<void> {
     this.#deployment.logStep("replacing the release by this build");
     const stops: Promise<number>[] = [];
-    for (const old of [...this.#deployment.instances]) {
-      await outside.knowsAnotherThan(old);
-      await this.#replace(old, "surge", stops);
-    }
+    for (const old of [...this.#deployment.instances]) await this.#replace(outside, old, "surge", stops);
     await Promise.all(stops);
     let version = 0;
     await eventually(settleMsMax, async () => {
@@ -220,10 +217,8 @@ class Scenario {
     for (let round = 0; round < rounds; round++) {
       const strategy = strategies[round % strategies.length] ?? "surge";
       this.#deployment.logStep(`round ${round + 1} of ${rounds}: ${strategy}`);
-      for (const old of [...this.#deployment.instances]) {
-        await outside.knowsAnotherThan(old);
-        readyMs.set(strategy, [...(readyMs.get(strategy) ?? []), await this.#replace(old, strategy, stops)]);
-      }
+      for (const old of [...this.#deployment.instances])
+        readyMs.set(strategy, [...(readyMs.get(strategy) ?? []), await this.#replace(outside, old, strategy, stops)]);
     }
     for (const [strategy, times] of readyMs) {
       const what = `a replacement is ready, longest of ${times.length}: ${strategy}`;
@@ -237,8 +232,9 @@ class Scenario {
   }
 
   /** Resolves with the time that the new instance took to be ready. As in Kubernetes, the old one may still be closing. */
-  async #replace(old: Instance, strategy: Strategy, stops: Promise<number>[]): Promise<number> {
+  async #replace(outside: OutsideClient, old: Instance, strategy: Strategy, stops: Promise<number>[]): Promise<number> {
     const deployment = this.#deployment;
+    await outside.knowsAnotherThan(old);
     if (strategy === "kill -9") await deployment.kill(old);
     if (strategy === "evict" || strategy === "stop first") stops.push(deployment.stop(old));
     if (strategy === "stop first") await Promise.all(stops);
