@@ -187,7 +187,13 @@ describe("the lines of a queue", () => {
 
   it("do not filter a listing whose options have the fields of a job", () => {
     const options = { times: true, fence: undefined, orderingKey: "a" };
-    expect(listSettingsOf(["dead", options])).to.include({ reverse: false, times: true, orderingKey: undefined });
+    expect(listSettingsOf(["dead", options])).to.deep.equal({
+      reverse: false,
+      times: true,
+      stacks: false,
+      startTimes: false,
+      orderingKey: undefined,
+    });
   });
 
   it("reject a wrong key, and the options that would change the order", async () => {
