@@ -44,6 +44,16 @@ export function quoteNumbers(json: string): string {
   return parts.join("") + json.slice(copied);
 }
 
+/**
+ * Whether valid JSON has an integer that comes out with other digits once JavaScript has parsed it, as most do above
+ * 2⁵³. Nothing that `JSON.stringify` writes has one.
+ */
+export function hasInexactInteger(json: string): boolean {
+  if (!/\d{16}/.test(json)) return false;
+  for (const { mark } of tokensIn(json)) if (/^-?\d{16,}$/.test(mark) && String(Number(mark)) !== mark) return true;
+  return false;
+}
+
 /** Whether objects and arrays are nested more than `depthMax` deep. The UTF-8 need not be valid JSON. */
 export function nestsDeeperThan(depthMax: number, json: Uint8Array): boolean {
   let depth = 0;
