@@ -44,7 +44,7 @@ export function checkModuleOptions(options: BalsaModuleOptions): void {
   if (!("client" in given)) return;
   if (!(client instanceof BalsaClient))
     throw badRequest(`BalsaModule: client is ${formatValue(client)}, and has to be a BalsaClient`);
-  checkOptions("BalsaModule with a client", options, { known: ["client", "cron"], critical: ["cron"] });
+  checkOptions("BalsaModule with a client", options, { known: ["client", "cron"] });
 }
 
 function checkCron(cron: unknown): void {
@@ -53,7 +53,7 @@ function checkCron(cron: unknown): void {
       `BalsaModule: cron is ${formatValue(cron)}, and has to be true, false or { except: [names] }, { prefix } or both`,
     );
   const names = ["except", "prefix"];
-  checkOptions("BalsaModule: cron", cron, { known: names, critical: names });
+  checkOptions("BalsaModule: cron", cron, { known: names });
   const { except = [], prefix } = cron;
   if (!Array.isArray(except) || except.some((name) => typeof name !== "string"))
     throw badRequest(`BalsaModule: cron.except is ${formatValue(except)}, and has to be a list of names`);

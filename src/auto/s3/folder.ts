@@ -33,8 +33,7 @@ export function folderOf(client: unknown, options: S3BackupOptions | undefined):
   try {
     if (typeof client !== "object" || client === null || !("send" in client))
       throw badRequest("the first argument has to be an S3Client of @aws-sdk/client-s3");
-    // A misspelled prefix would hide the existing backups.
-    checkOptions("the store", options, { known: ["bucket", "prefix"], critical: ["bucket", "prefix"], rejected });
+    checkOptions("the store", options, { known: ["bucket", "prefix"], rejected });
     return { bucket: checkBucket(options?.bucket), prefix: normalizePrefix(options?.prefix ?? "") };
   } catch (cause) {
     throw withCallName(cause, "s3Backups");
