@@ -21,8 +21,9 @@ export interface BackupStore {
 }
 
 /**
- * The backups of a cluster of `auto`. Give either `directory` or `store`. A call without `peers` takes the fields
- * that it leaves out from the variables of `balsa serve`, such as `BALSA_BACKUP_DIR`.
+ * The backups of a cluster of `auto`. Give either `directory` or `store`. A call takes the fields that it leaves out
+ * from the variables of `balsa serve`, such as `BALSA_BACKUP_DIR`. For an instance that runs alone, `restore`,
+ * `continuous` and `tokens` default to false.
  */
 export interface AutoBackups {
   /** A directory, which is created if missing, or `s3://bucket/prefix`, which needs `@aws-sdk/client-s3`. */
@@ -37,11 +38,12 @@ export interface AutoBackups {
    * to a recent state. 0 keeps none. Default: 1 GiB.
    */
   readonly recentBytes?: number | undefined;
-  /** Whether periodic backups include the cluster's tokens: names, permissions and hashes. Default: false. */
+  /** Whether periodic backups include the cluster's tokens: names, permissions and hashes. Default: `continuous`. */
   readonly tokens?: boolean | undefined;
   /**
    * Whether a new cluster starts from the most advanced backup. A voter that stops while it is still a member then
-   * saves a final backup. Default: false.
+   * saves a final backup. Default: on, but only for the backups of a cluster that ran with `restore` and with this
+   * instance's secret. `true` restores any cluster of this name.
    */
   readonly restore?: boolean | undefined;
   /**
@@ -51,7 +53,7 @@ export interface AutoBackups {
   readonly required?: boolean | undefined;
   /**
    * With `restore`: whether the leader also uploads the changes of each second. A kill of all instances then loses about
-   * a second of writes, instead of a minute. Set it on every instance. Default: false.
+   * a second of writes, instead of a minute. Give all instances the same value. Default: `restore`.
    */
   readonly continuous?: boolean | undefined;
 }

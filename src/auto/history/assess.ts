@@ -8,11 +8,12 @@ import { changesSuffix, foldNameOf } from "../changes/names.ts";
 import { lateSuffix, type NamedBackup, resumedSuffix, tagOf } from "../decide/backup-name.ts";
 import { originOf } from "../decide/restore.ts";
 import type { BackupView, Lineage } from "../decide/types.ts";
-import { alternativesOf, lackedBackups, latestChoice, openConflicts } from "./descent.ts";
+import { alternativesOf, isOfLine, lackedBackups, latestChoice, openConflicts } from "./descent.ts";
 import {
   type ClusterHistory,
   compareRanks,
   type History,
+  hasRunWithRestore,
   highestRank,
   isDismissed,
   latestPeriodic,
@@ -30,6 +31,7 @@ export interface Assessor {
   readonly series: string;
   readonly isAlone: boolean;
   readonly restore: boolean;
+  readonly isRestoreImplied?: boolean;
   readonly keep: number;
   readonly everyMs: number;
   /** The cluster that the instance is founding. Its own origin marker does not count as a change. */
@@ -62,6 +64,8 @@ export interface Assessment {
 export interface FoundingAssessment extends Pick<BackupView, "names" | "resumed"> {
   /** The cluster that has made these backups. */
   readonly parent: ClusterHistory | undefined;
+  /** Whether only an explicit `restore` may start from them, because that cluster ran without `restore`. */
+  readonly needsExplicitRestore: boolean;
   /** Whether they are files of release 0.4 from the series of instances with peers. */
   readonly isBorrowed: boolean;
   /** The most advanced backup of an instance that ran alone, if it is newer than these. */
@@ -76,6 +80,8 @@ export interface MemberAssessment {
   readonly cluster: ClusterHistory;
   /** The latest other cluster that may have acknowledged writes after this one. */
   readonly successor: ClusterHistory | undefined;
+  /** The successor that keeps a stopped node from starting. Unless `restore` is explicit, only one of its own line does. */
+  readonly blockingSuccessor: ClusterHistory | undefined;
   /** A later cluster of release 0.4 that has left only a marker. */
   readonly suspectedSuccessor: ClusterHistory | undefined;
   /** The origin markers of later foundings that have neither started nor withdrawn. */
@@ -122,6 +128,7 @@ function assessFounding(own: History, listing: Listing, { isAlone, foundingId }:
     names: shown.names,
     resumed: isBorrowed && names.length > 0 ? shown.names : shown.resumed,
     parent,
+    needsExplicitRestore: parent !== undefined && !hasRunWithRestore(source, parent),
     isBorrowed: isBorrowed && parent !== undefined,
     newerAlone: alone !== undefined && alone.timeMs > (parent?.backups[0]?.timeMs ?? 0) ? alone : undefined,
     highestRank: Math.max(highestRank(history), highestRank(source)),
@@ -175,7 +182,8 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
   const history = missing.length === 0 ? listed : withMarkers(listed, [...listed.markers, ...missing]);
   const cluster = history.clusters.get(member.clusterId) ?? unlistedCluster(member);
   const later = [...history.clusters.values()].filter((other) => compareRanks(other, cluster) > 0);
-  const successor = later.find((other) => other.hasRun && !isOnlyMarked(other));
+  const successors = later.filter((other) => other.hasRun && !isOnlyMarked(other));
+  const [successor] = successors;
   const contested = new Set(openConflicts(history).flatMap(({ earlier, later: other }) => [earlier, other]));
   const laterById = new Map(later.map((other) => [other.clusterId, other]));
   const isEarlier = ({ clusterId }: NamedBackup): boolean => !laterById.has(clusterId);
@@ -195,6 +203,9 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
   return {
     cluster,
     successor,
+    blockingSuccessor: assessor.isRestoreImplied
+      ? successors.find((other) => isOfLine(history, other, member))
+      : successor,
     suspectedSuccessor: later.find(isOnlyMarked),
     foundings: history.markers
       .filter(({ clusterId }) => laterById.get(clusterId)?.hasRun === false)

@@ -4,7 +4,7 @@
  */
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";
-import { comparePositions, type LogPosition } from "../decide/types.ts";
+import { comparePositions, type Lineage, type LogPosition } from "../decide/types.ts";
 import { ancestry, type ClusterHistory, compareRanks, type History, isDismissed } from "./history.ts";
 
 /**
@@ -59,6 +59,21 @@ function followsRollback(backup: NamedBackup, { backups }: ClusterHistory, { nam
   if (final === null || names.has(name + resumedSuffix)) return false;
   const isOwn = (other: NamedBackup): boolean => other.final?.node === final.node || final.voters.length === 1;
   return backups.some((other) => isOwn(other) && other.timeMs < timeMs && comparePositions(other, backup) > 0);
+}
+
+/**
+ * Whether `other` descends from the member's cluster, or from the same empty cluster. The origin markers between the two
+ * may have been pruned, but each backup's name has its line. Line 0 stands for an unknown one.
+ */
+export function isOfLine(
+  history: History,
+  other: ClusterHistory,
+  member: { readonly clusterId: string; readonly lineage: Lineage | undefined },
+): boolean {
+  const line = member.lineage?.line ?? 0;
+  return ancestry(history, other).some(
+    ({ clusterId, backups: [best] }) => clusterId === member.clusterId || (line !== 0 && best?.line === line),
+  );
 }
 
 /** What is known about a cluster's log as of some time. */
