@@ -11,10 +11,10 @@ import { setRunningJobsOf, startDrain } from "../auto/hand-over/drain.ts";
 import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { messageOf } from "../base/errors/caught.ts";
+import { nearest } from "../base/errors/nearest.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { isObject } from "../client/call/response.ts";
 import { formatValue } from "../client/support/call-error.ts";
-import { warn } from "../client/support/warn.ts";
 import { JobClaims } from "./job-claims.ts";
 import type { CronSettings } from "./options.ts";
 import { type CronJob, interceptTicks, jobMembers, observeRuns } from "./ticks.ts";
@@ -53,8 +53,11 @@ export class ClusterCron {
   readonly #client: BalsaClient;
   readonly #prefix: string;
   readonly #except: readonly string[];
-  /** The names in `except` that no job has had yet. */
-  readonly #unknown: Set<string>;
+  /** The names of the jobs, until the app has started. */
+  #names: Set<string> | undefined = new Set();
+  readonly #registries: SchedulerRegistry[] = [];
+  /** The registries whose explorer has shown Balsa no method yet. It visits those of all providers, even its own. */
+  readonly #unexplored = new Set<SchedulerRegistry>();
   /** The `@Cron` methods whose jobs the scheduler has yet to add, by name. */
   readonly #methods = new Map<string, { readonly code: string; readonly needsStart: boolean }>();
   /** A job may be deleted, and added again under another name. */
@@ -70,7 +73,6 @@ export class ClusterCron {
     this.#client = client;
     this.#prefix = prefix;
     this.#except = except;
-    this.#unknown = new Set(except);
     setRunningJobsOf(client, () => [...this.#runs.values()].map((name) => `@Cron(${formatValue(name)})`));
   }
 
@@ -89,15 +91,37 @@ export class ClusterCron {
       if (owners.has(module))
         throw new StartError("BalsaModule is imported twice. Import it once, or pass cron: false to all but one");
       owners.set(module, this);
-      this.#prepareMethods(explorer as ScheduleExplorer);
+      this.#prepareMethods(explorer as ScheduleExplorer, registry as SchedulerRegistry);
       this.#adoptJobs(registry as SchedulerRegistry);
     }
   }
 
-  warnOfUnknownExceptions(): void {
-    for (const name of this.#unknown)
-      warn(`BalsaModule: cron.except has ${formatValue(name)}, but no job has that name when the app starts`);
-    this.#unknown.clear();
+  /** Call it at the end of the app's start. If a job would run too often or too seldom, it stops all jobs, and throws. */
+  verify(modules: ModulesContainer): void {
+    this.attach(modules);
+    const problem = this.#problem();
+    this.#names = undefined;
+    if (problem === undefined) return;
+    for (const registry of this.#registries) for (const job of registry.getCronJobs().values()) void job.stop();
+    throw new StartError(problem);
+  }
+
+  #problem(): string | undefined {
+    if ([...this.#unexplored].some((registry) => registry.getCronJobs().size > 0))
+      return (
+        "BalsaModule cannot run jobs once per cluster, because the scheduler has started before it. " +
+        "Upgrade Balsa, use an earlier NestJS, or pass cron: false"
+      );
+    if (this.#names === undefined || this.#registries.length === 0) return undefined;
+    const names = [...this.#names];
+    const unknown = this.#except.find((name) => !names.includes(name));
+    if (unknown === undefined) return undefined;
+    const suggestion = nearest(unknown, names);
+    const hint =
+      suggestion === undefined
+        ? "Remove the name, or add the job to SchedulerRegistry during the start"
+        : `Did you mean ${formatValue(suggestion)}?`;
+    return `BalsaModule: cron.except has ${formatValue(unknown)}, but no job has that name when the app starts. ${hint}`;
   }
 
   /** Claims no more ticks, and waits a limited time for the runs. Later calls do nothing. */
@@ -120,7 +144,8 @@ export class ClusterCron {
    * Gives the scheduler a copy of each `@Cron` method, with other options. A job without a name would get a random one,
    * which no other process shares. A job that starts in its constructor could run a tick before it is adopted.
    */
-  #prepareMethods(explorer: ScheduleExplorer): void {
+  #prepareMethods(explorer: ScheduleExplorer, registry: SchedulerRegistry): void {
+    this.#unexplored.add(registry);
     const lookUp = explorer.lookupSchedulers.bind(explorer);
     const counts = new Map<string, number>();
     const nameOf = (path: string): string => {
@@ -129,12 +154,13 @@ export class ClusterCron {
       return count === 1 ? path : `${path}#${count}`;
     };
     explorer.lookupSchedulers = (instance, key) => {
+      this.#unexplored.delete(registry);
       const method = instance[key];
       const entries = typeof method === "function" ? metadataOf(method) : [];
       const options = entries.map(([, value]) => value).find(isCronOptions);
       if (options === undefined) return lookUp(instance, key);
       const name = options.name ? options.name : nameOf(`${instance.constructor.name}.${key}`);
-      this.#unknown.delete(name);
+      this.#names?.add(name);
       const needsStart = !options.disabled && !options.initialDelay;
       this.#methods.set(name, { code: String(method), needsStart });
       const changed = { ...options, name, ...(needsStart ? { disabled: true } : {}) };
@@ -145,6 +171,7 @@ export class ClusterCron {
   }
 
   #adoptJobs(registry: SchedulerRegistry): void {
+    this.#registries.push(registry);
     for (const [name, job] of registry.getCronJobs()) this.#adopt(name, job);
     const add = registry.addCronJob.bind(registry);
     registry.addCronJob = (name, job) => {
@@ -157,7 +184,7 @@ export class ClusterCron {
   }
 
   #adopt(name: string, job: CronJob, methodCode?: string): void {
-    this.#unknown.delete(name);
+    this.#names?.add(name);
     if (this.#except.includes(name)) return;
     requireMembers("CronJob", job, jobMembers);
     const earlier = this.#claims.get(job);

@@ -6,13 +6,14 @@
 import type { FactoryProvider, ModuleMetadata } from "@nestjs/common";
 import { checkPrefix } from "../adapters/prefix.ts";
 import type { AutoSetup } from "../auto/options.ts";
+import { nearest } from "../base/errors/nearest.ts";
 import { BalsaClient } from "../client/balsa-client.ts";
 import { isObject } from "../client/call/response.ts";
 import { checkOptions } from "../client/check/options.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 
 export interface CronSettings {
-  /** The names of the jobs that run in every process, without `prefix`. */
+  /** The names of the jobs that run in every process, without `prefix`. Each job must exist once the app has started. */
   readonly except?: readonly string[] | undefined;
   /** Goes before each job's name, below `cron/`, and so separates apps that share a cluster: 1 to 1024 bytes. */
   readonly prefix?: string | undefined;
@@ -41,19 +42,22 @@ export function checkModuleOptions(options: BalsaModuleOptions): void {
     throw badRequest(`BalsaModule: the options are ${formatValue(given)}, and have to be those of auto, or { client }`);
   const { cron = true, client } = given;
   if (typeof cron !== "boolean") checkCron(cron);
+  const known = ["client", "cron"];
+  // `auto` rejects the other unknown names, but cannot suggest these.
+  const similar = Object.entries(given).filter(([name]) => nearest(name, known) !== undefined);
+  checkOptions("BalsaModule", Object.fromEntries(similar), { known });
   if (!("client" in given)) return;
   if (!(client instanceof BalsaClient))
     throw badRequest(`BalsaModule: client is ${formatValue(client)}, and has to be a BalsaClient`);
-  checkOptions("BalsaModule with a client", options, { known: ["client", "cron"] });
+  checkOptions("BalsaModule with a client", options, { known });
 }
 
 function checkCron(cron: unknown): void {
-  if (!isObject(cron) || !("except" in cron || "prefix" in cron))
+  if (!isObject(cron))
     throw badRequest(
       `BalsaModule: cron is ${formatValue(cron)}, and has to be true, false or { except: [names] }, { prefix } or both`,
     );
-  const names = ["except", "prefix"];
-  checkOptions("BalsaModule: cron", cron, { known: names });
+  checkOptions("BalsaModule: cron", cron, { known: ["except", "prefix"] });
   const { except = [], prefix } = cron;
   if (!Array.isArray(except) || except.some((name) => typeof name !== "string"))
     throw badRequest(`BalsaModule: cron.except is ${formatValue(except)}, and has to be a list of names`);
@@ -64,4 +68,8 @@ export function checkAsyncOptions(options: BalsaModuleAsyncOptions): void {
   if (!isObject(options) || typeof options.useFactory !== "function")
     throw badRequest("BalsaModule.forRootAsync needs useFactory, a function that returns the options");
   checkOptions("BalsaModule.forRootAsync", options, { known: ["imports", "inject", "useFactory"] });
+  for (const name of ["imports", "inject"] as const) {
+    if (options[name] !== undefined && !Array.isArray(options[name]))
+      throw badRequest(`BalsaModule.forRootAsync: ${name} is ${formatValue(options[name])}, and has to be a list`);
+  }
 }

@@ -22,6 +22,7 @@ export interface CronJob {
   readonly isActive: boolean;
   readonly waitForCompletion: boolean;
   start(): void;
+  stop(): unknown;
   fireOnTick(): unknown;
   nextDate(): { toMillis(): number };
   /** When the timer last fired. A call of `fireOnTick` by the app does not change it. */
@@ -33,6 +34,7 @@ export const jobMembers: readonly (keyof CronJob)[] = [
   "isActive",
   "waitForCompletion",
   "start",
+  "stop",
   "fireOnTick",
   "nextDate",
   "lastDate",

@@ -5,7 +5,7 @@
 
 import { mock } from "node:test";
 import { setImmediate as nextIteration } from "node:timers/promises";
-import type { ModuleMetadata, Type } from "@nestjs/common";
+import type { ModuleMetadata, Provider, Type } from "@nestjs/common";
 import { Cron, type CronOptions, ScheduleExplorer, ScheduleModule, SchedulerRegistry } from "@nestjs/schedule";
 import { Test, type TestingModule } from "@nestjs/testing";
 import { type Clock, install } from "@sinonjs/fake-timers";
@@ -56,7 +56,7 @@ async function boot(metadata: ModuleMetadata): Promise<TestingModule> {
   return await app.init();
 }
 
-function instance(providers: Type[], cron?: BalsaModuleOptions["cron"]): Promise<TestingModule> {
+function instance(providers: Provider[], cron?: BalsaModuleOptions["cron"]): Promise<TestingModule> {
   const imports = [BalsaModule.forRoot({ client: cluster.connect(), cron }), ScheduleModule.forRoot()];
   // Every second instance has the other order.
   return boot({ imports: apps.length % 2 === 0 ? imports : imports.toReversed(), providers });
@@ -497,10 +497,35 @@ describe("BalsaModule", () => {
     expect(String(failure)).to.include("imported twice");
   });
 
-  it("warns of a name in cron.except that no job has", async () => {
-    const warnings = await warningsDuring(() => instance([jobs(everySecond, { name: "a" })], { except: ["a", "b"] }));
-    expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.include('cron.except has "b"');
+  it("fails at the start, and runs no job, if no job has a name in cron.except", async () => {
+    const failure = await failureOf(instance([jobs(everySecond, { name: "flush" })], { except: ["flush", "flash"] }));
+    apps = [];
+    expect(String(failure)).to.include('cron.except has "flash"').and.include('Did you mean "flush"?');
+    await pass(2);
+    expect(runs).to.deep.equal([]);
+  });
+
+  it("takes the name of a job that a hook adds in cron.except, and any name without a scheduler", async () => {
+    const cron = { except: ["added"] };
+    const useFactory = (registry: SchedulerRegistry): object => ({
+      onApplicationBootstrap: () => registry.addCronJob("added", new CronJob(everySecond, record, null, true)),
+    });
+    const providers = [{ provide: "adder", inject: [SchedulerRegistry], useFactory }];
+    for (const _ of [1, 2]) await instance(providers, cron);
+    await boot({ imports: [BalsaModule.forRoot({ client: cluster.client, cron })] });
+    await pass(1);
+    expect(runs).to.deep.equal([1, 1]);
+  });
+
+  it("fails at the start, and runs no job, if the scheduler has found the methods first", async () => {
+    const imports = [BalsaModule.forRoot({ client: cluster.client }), ScheduleModule.forRoot()];
+    const app = await Test.createTestingModule({ imports, providers: [jobs()] }).compile();
+    const explorer = app.get(ScheduleExplorer);
+    explorer.onModuleInit();
+    explorer.onModuleInit = () => undefined;
+    expect(String(await failureOf(app.init()))).to.include("the scheduler has started before it");
+    await pass(2);
+    expect(runs).to.deep.equal([]);
   });
 
   it("names the member that a version of cron lacks", async () => {
@@ -543,11 +568,18 @@ describe("BalsaModule", () => {
       [{ client: cluster.client, cron: { prefix: 1 } }, "cron.prefix is 1"],
       [{ client: cluster.client, cron: { except: [], prefx: "a" } }, "did you mean prefix?"],
       [{ client: cluster.client, corn: false }, "did you mean cron?"],
+      [{ name: "shop", corn: false }, "did you mean cron?"],
+      [{ client: cluster.client, cron: { prefx: "a" } }, "did you mean prefix?"],
+      [{ client: cluster.client, name: "shop" }, "with a client does not take name"],
     ] as const;
     for (const [options, message] of cases) {
       const imports = [BalsaModule.forRoot(options as unknown as BalsaModuleOptions)];
       expect(String(await failureOf(boot({ imports })))).to.include(message);
     }
     expect(() => BalsaModule.forRootAsync({} as never)).to.throw("needs useFactory");
+    const useFactory = (): BalsaModuleOptions => ({ client: cluster.client });
+    expect(() => BalsaModule.forRootAsync({ useFactory, injects: [] } as never)).to.throw("did you mean inject?");
+    expect(() => BalsaModule.forRootAsync({ useFactory, inject: "a" } as never)).to.throw("has to be a list");
+    expect(() => Reflect.apply(BalsaModule.forRoot, BalsaModule, [useFactory(), { cron: false }])).to.throw("too many");
   });
 });

@@ -1,0 +1,90 @@
+/**
+ * @module
+ * The order of `BalsaModule`'s hooks in each supported NestJS, from the oldest release to the newest. It rests on
+ * internals, which minor releases change. Skipped if the registry is unreachable.
+ */
+
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { run } from "../../../scripts/stage/child.ts";
+import { installPacked } from "./install-packed.ts";
+
+const versions = [
+  { nest: "10.0.0", schedule: "6.0.0", metadata: "0.1" },
+  { nest: "11", schedule: "6", metadata: "0.2" },
+  { nest: "12", schedule: "12", metadata: "0.2" },
+];
+
+/** The app closes while a job runs. Global modules surround Balsa's, and the scheduler's comes first. */
+const program = `import "reflect-metadata";
+import { setImmediate } from "node:timers/promises";
+import { Module } from "@nestjs/common";
+import { NestFactory } from "@nestjs/core";
+import { Cron, ScheduleModule } from "@nestjs/schedule";
+import { BalsaClient } from "balsa";
+import { BalsaModule } from "balsa/nestjs";
+
+const events = [];
+let onRun;
+const running = new Promise((resolve) => (onRun = resolve));
+let onClosing;
+const closing = new Promise((resolve) => (onClosing = resolve));
+
+class Tasks {
+  async run() {
+    if (onRun === undefined) return;
+    onRun();
+    onRun = undefined;
+    await closing;
+    await setImmediate();
+    events.push((await client.get("cron/Tasks.run")) === undefined ? "unclaimed run" : "claimed run");
+  }
+}
+Cron("* * * * * *")(Tasks.prototype, "run", Object.getOwnPropertyDescriptor(Tasks.prototype, "run"));
+
+const write = () => client.put("a", "1").then(() => "open", () => "closed");
+function globalModule(name) {
+  const useValue = {
+    onModuleDestroy: () => void events.push("destroyed"),
+    onApplicationShutdown: async () => void events.push(await write()),
+  };
+  return { module: class {}, global: true, providers: [{ provide: name, useValue }] };
+}
+
+class App {}
+const balsa = BalsaModule.forRoot({ name: "shop", temporary: true, log() {} });
+Module({ imports: [ScheduleModule.forRoot(), globalModule("a"), balsa, globalModule("b")], providers: [Tasks] })(App);
+const app = await NestFactory.createApplicationContext(App, { logger: ["error", "warn"] });
+const client = app.get(BalsaClient);
+await running;
+onClosing();
+await app.close();
+events.push(await write());
+console.log(events.join());
+process.exit();
+`;
+
+describe("BalsaModule", function () {
+  this.timeout(300_000);
+  let cwd: string;
+
+  beforeEach(async () => {
+    cwd = await mkdtemp(join(tmpdir(), "balsa-nestjs-"));
+  });
+
+  afterEach(() => rm(cwd, { recursive: true, force: true }));
+
+  for (const { nest, schedule, metadata } of versions) {
+    it(`claims ticks, awaits a run before the providers close, and closes last, in NestJS ${nest}`, async function () {
+      await writeFile(join(cwd, "package.json"), '{"type":"module"}');
+      await writeFile(join(cwd, "main.js"), program);
+      const packages = [`@nestjs/common@${nest}`, `@nestjs/core@${nest}`, `@nestjs/schedule@${schedule}`];
+      await installPacked(this, cwd, [...packages, `reflect-metadata@${metadata}`]);
+      const { stdout } = await run(process.execPath, ["main.js"], { cwd });
+      expect(stdout).to.equal("claimed run,destroyed,destroyed,open,open,closed\n");
+    });
+  }
+});
