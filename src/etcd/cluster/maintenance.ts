@@ -13,8 +13,11 @@ import { sendPaced } from "../flow-control.ts";
 import type { Handlers, StreamCall } from "../methods.ts";
 import { enums } from "../schema/table.ts";
 
-/** The version of etcd whose API is served. Clients choose features by it, and some accept only digits. */
-const version = { etcdserver: "3.5.21", etcdcluster: "3.5.0" } as const;
+/**
+ * The version of etcd whose API is served. Clients choose features by it, and some accept only digits. Keep it current:
+ * kubeadm has a minimum, and the Go client can reject all but its own minor version and the one before.
+ */
+const version = { etcdserver: "3.6.8", etcdcluster: "3.6.0" } as const;
 
 const alarmNames = { "storage-full": "NOSPACE", "state-mismatch": "CORRUPT" } as const;
 

@@ -48,7 +48,7 @@ describe("etcd's API: the cluster", () => {
     }
     expect(new Set(statuses.map(({ header, leader }) => `${header.cluster_id} ${leader}`)).size).to.equal(1);
     for (const { version, dbSize, raftIndex, raftTerm, header } of statuses) {
-      expect(version).to.equal("3.5.21");
+      expect(version).to.equal("3.6.8");
       for (const count of [dbSize, raftIndex, raftTerm, header.raft_term, header.revision])
         expect(Number(count)).to.be.above(0);
     }
@@ -68,7 +68,7 @@ describe("etcd's API: the cluster", () => {
       received += chunk.toString("latin1");
     });
     socket.write(opening, "hex");
-    await untilTrue("the response to Status", () => received.includes("3.5.21")).finally(() => socket.destroy());
+    await untilTrue("the response to Status", () => received.includes("3.6.8")).finally(() => socket.destroy());
   });
 
   it("moves leadership only at the leader, and only to a voter", async () => {
@@ -93,7 +93,7 @@ describe("etcd's API: the cluster", () => {
 
   it("serves /version and /health, has no alarms, and accepts Defragment", async () => {
     const url = etcdUrlOf(cluster.node("n2"));
-    expect(await (await fetch(`${url}/version`)).json()).to.deep.equal({ etcdserver: "3.5.21", etcdcluster: "3.5.0" });
+    expect(await (await fetch(`${url}/version`)).json()).to.deep.equal({ etcdserver: "3.6.8", etcdcluster: "3.6.0" });
     expect(await (await fetch(`${url}/health`)).json()).to.deep.equal({ health: "true", reason: "" });
     expect((await second.maintenance.alarm({})).alarms).to.deep.equal([]);
     expect((await second.maintenance.defragment()).header.member_id).not.to.equal("0");
