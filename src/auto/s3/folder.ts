@@ -78,6 +78,9 @@ function normalizePrefix(prefix: unknown): string {
     throw badRequest(
       `prefix is ${formatValue(prefix)}, and may have no control character, and no segment that is empty, "." or ".."`,
     );
+  // SeaweedFS stores such a key with a slash instead, and then lists nothing below the prefix.
+  if (path.includes("\\"))
+    throw badRequest(`prefix is ${formatValue(prefix)}, and may have no backslash. Separate its folders with "/"`);
   return `${path}/`;
 }
 

@@ -420,12 +420,15 @@ describe("s3Backups", () => {
       [client, { Bucket: "b" }, "did you mean bucket?"],
       [client, { bucket: "b", prefx: "p" }, "did you mean prefix?"],
       [client, { bucket: "b", folder: "p" }, "use prefix"],
+      [client, { bucket: "b", region: "eu-west-1" }, "does not take region"],
+      [client, { bucket: "b", prefix: "apps\\shop" }, "no backslash"],
       [client, { bucket: "b", prefix: 1 }, "has to be a string"],
       [client, { bucket: "b", prefix: "é".repeat(385) }, "at most 768 bytes"],
       ...["a//b", "./a", "a/..", "a\n"].map((prefix) => [client, { bucket: "b", prefix }, "no segment"] as const),
     ];
     for (const [first, options, text] of cases)
       expect(() => s3Backups(first as never, options as never)).to.throw(text);
+    expect(() => Reflect.apply(s3Backups, undefined, [client, { bucket: "b" }, "shop"])).to.throw("one too many");
     for (const name of ["", "..", "a/b"])
       expect(await failureOf(store.delete(name, signal))).to.include({ code: "BAD_REQUEST" });
     expect(received).to.deep.equal([]);
