@@ -1,8 +1,10 @@
 /**
  * @module
- * Wraps a store, so that a call which makes no progress is logged, and later fails. The store may ignore its signal.
+ * Wraps a store, so that its faults are noticed. A call which makes no progress is logged, and later fails. The store
+ * may ignore its signal. A listing that hides a file is reported.
  */
 
+import { extname } from "node:path";
 import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { startBackgroundTimer, type Timer } from "../../base/async/timer.ts";
 import { locationOf } from "./destination.ts";
@@ -14,7 +16,7 @@ const stallMsMax = 2 * 60_000;
 /** A store may take all chunks first, and upload them afterwards. */
 const uploadStallMsMax = 15 * 60_000;
 
-export interface StallOptions {
+export interface WatchOptions {
   readonly warn: (message: string) => void;
   /** Whether a stalled call fails, so that its caller tries again. */
   readonly hasTimeLimits: boolean;
@@ -22,17 +24,19 @@ export interface StallOptions {
   readonly stallMs?: number;
   /** The limit for the upload of a backup. Default: 15 minutes. */
   readonly uploadStallMs?: number;
+  /** Receives, after a complete listing, whether that has hidden a file which was written through this wrapper. */
+  readonly onListed?: (hidesFile: boolean) => void;
 }
 
 export function watchedStore(
   store: BackupStore,
-  { warn, hasTimeLimits, stallMs = stallMsMax, uploadStallMs = uploadStallMsMax }: StallOptions,
+  { warn, hasTimeLimits, stallMs = stallMsMax, uploadStallMs = uploadStallMsMax, onListed }: WatchOptions,
 ): BackupStore {
   const watch = (action: string, signal: AbortSignal, limitMs = stallMs): WatchedCall =>
     new WatchedCall(signal, hasTimeLimits ? limitMs : null, () =>
       warn(`still waiting for ${locationOf(store)} to ${action}, after ${quietMs / 1_000} s without progress`),
     );
-  return {
+  const watched: BackupStore = {
     location: store.location,
     async *list(signal) {
       yield* watch("list the backups", signal).iterate((own) => store.list(own));
@@ -46,6 +50,73 @@ export function watchedStore(
     },
     delete: (name, signal) => watch(`delete ${name}`, signal).run((own) => store.delete(name, own)),
   };
+  return onListed === undefined ? watched : withCheckedListings(watched, warn, onListed);
+}
+
+/**
+ * Looks in each listing for the last file of each kind that was written before it. Another instance may have deleted
+ * that file, so it counts as hidden only if it can still be read. The listing does not wait for that read.
+ */
+function withCheckedListings(
+  store: BackupStore,
+  warn: WatchOptions["warn"],
+  onListed: (hidesFile: boolean) => void,
+): BackupStore {
+  /** By extension, because kinds sort apart, and a store may hide only a range of names. */
+  const lastWritten = new Map<string, string>();
+  let isChecking = false;
+  let wasHidden = false;
+  const forget = (name: string): void => {
+    if (lastWritten.get(extname(name)) === name) lastWritten.delete(extname(name));
+  };
+  const check = async (missing: Iterable<string>, signal: AbortSignal): Promise<void> => {
+    let hidden: string | undefined;
+    for (const name of missing) {
+      if (hidden !== undefined) break;
+      if (await canRead(store, name, signal)) hidden = name;
+      else forget(name);
+    }
+    if (signal.aborted) return;
+    onListed(hidden !== undefined);
+    const isNew = hidden !== undefined && !wasHidden;
+    wasHidden = hidden !== undefined;
+    if (isNew) warn(`${locationOf(store)} holds ${hidden}, but does not list it. A restore can miss such files`);
+  };
+  return {
+    ...store,
+    async *list(signal) {
+      const missing = new Set(lastWritten.values());
+      for await (const name of store.list(signal)) {
+        missing.delete(name);
+        yield name;
+      }
+      if (isChecking) return;
+      isChecking = true;
+      // The program's `log` may throw.
+      void check(missing, signal)
+        .catch(() => undefined)
+        .then(() => {
+          isChecking = false;
+        });
+    },
+    async write(name, chunks, signal) {
+      await store.write(name, chunks, signal);
+      lastWritten.set(extname(name), name);
+    },
+    delete(name, signal) {
+      forget(name);
+      return store.delete(name, signal);
+    },
+  };
+}
+
+async function canRead(store: BackupStore, name: string, signal: AbortSignal): Promise<boolean> {
+  try {
+    for await (const _ of store.read(name, signal)) break;
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** One call of a store. Each name or chunk that passes restarts its timers. */

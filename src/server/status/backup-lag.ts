@@ -1,7 +1,8 @@
 /**
  * @module
  * The age of the oldest change that continuous backup has not saved. Ingress measures it, because the main thread,
- * which uploads, may be blocked. Only a leader has a lag: a follower does not know what is saved.
+ * which uploads, may be blocked. Only a leader has a lag: a follower does not know what is saved. Any node raises the
+ * same alarm if the destination's listings hide its files, because a restore would not find the changes either.
  */
 
 import type { Alarm } from "../../actors/protocol/status.ts";
@@ -19,6 +20,10 @@ interface Sample {
 const sampleMs = 1_000;
 const alarmMs = 10_000;
 const samplesMax = 3_600;
+
+const unlistedDetail =
+  "the backup destination does not list a file that it holds, so a new cluster may start empty or from an old backup. " +
+  "Keep the disks, and use a service that lists each file once it is written. SeaweedFS needs version 4.39 or later";
 
 export class BackupLag {
   readonly #counters: Pick<SharedCounters, "get">;
@@ -41,6 +46,7 @@ export class BackupLag {
   }
 
   get alarms(): readonly Alarm[] {
+    if (this.#counters.get("backupUnlisted") === 1) return [{ kind: "backup-lag", nodes: [], detail: unlistedDetail }];
     const lagMs = this.#lagMs() ?? 0;
     if (lagMs <= alarmMs) return [];
     const detail =

@@ -95,3 +95,83 @@ describe("a store that hangs and ignores its signal", () => {
     expect([warnings, clock.countTimers()]).to.eql([[], 0]);
   });
 });
+
+describe("the listings of a store", () => {
+  let files: Set<string>;
+  let hidden: Set<string>;
+  let reads: string[];
+  let reports: boolean[];
+  let warnings: string[];
+  let beforeRead: () => Promise<void>;
+  let store: BackupStore;
+
+  beforeEach(() => {
+    [files, hidden, reads, reports, warnings] = [new Set(), new Set(), [], [], []];
+    beforeRead = async () => undefined;
+    const memory: BackupStore = {
+      location: "memory",
+      async *list() {
+        yield* [...files].filter((name) => !hidden.has(name));
+      },
+      async *read(name) {
+        reads.push(name);
+        await beforeRead();
+        if (!files.has(name)) throw new Error("no such file");
+        if (name.endsWith(".balsa")) yield Buffer.of(1);
+      },
+      write: async (name) => void files.add(name),
+      delete: async (name) => void files.delete(name),
+    };
+    const warn = (message: string): number => warnings.push(message);
+    store = watchedStore(memory, { warn, hasTimeLimits: true, onListed: (hides) => reports.push(hides) });
+  });
+
+  async function list(): Promise<string[]> {
+    const names = await Readable.from(store.list(signal)).toArray();
+    await setImmediate();
+    return names;
+  }
+
+  for (const name of ["a.balsa", "a.alive"]) {
+    it(`are reported while they hide ${name}, although a later file of another kind is listed`, async () => {
+      for (const each of [name, "b.changes"]) await writeMarker(store, each, signal);
+      await list();
+      hidden.add(name);
+      expect([await list(), await list()]).to.eql([["b.changes"], ["b.changes"]]);
+      hidden.clear();
+      await list();
+      expect(reports).to.eql([false, true, true, false]);
+      expect(warnings).to.eql([`memory holds ${name}, but does not list it. A restore can miss such files`]);
+    });
+  }
+
+  it("may lack deleted files, which cost one read if another instance has deleted them", async () => {
+    for (const name of ["own.alive", "other.changes"]) await writeMarker(store, name, signal);
+    await store.delete("own.alive", signal);
+    files.delete("other.changes");
+    await list();
+    await list();
+    expect([reports, warnings, reads]).to.eql([[false, false], [], ["other.changes"]]);
+  });
+
+  it("may lack a file that was written after their start", async () => {
+    files.add("a.balsa");
+    for await (const _ of store.list(signal)) await writeMarker(store, "b.balsa", signal);
+    await setImmediate();
+    expect([reports, reads]).to.eql([[false], []]);
+  });
+
+  it("do not wait for the read of a missing file, and start no second one", async () => {
+    let release = (): void => undefined;
+    beforeRead = () =>
+      new Promise((resolve) => {
+        release = resolve;
+      });
+    await writeMarker(store, "a.balsa", signal);
+    hidden.add("a.balsa");
+    expect([await list(), await list(), reads, reports]).to.eql([[], [], ["a.balsa"], []]);
+    release();
+    await setImmediate();
+    expect(reports).to.eql([true]);
+  });
+});

@@ -56,6 +56,17 @@ describe("the backup lag", () => {
     expect([seconds(), logged]).to.deep.equal([0, ["warn", "info"]]);
   });
 
+  it("is an alarm while the destination hides a file, also on a follower and without the option", () => {
+    counters.set("backupContinuous", 0);
+    isLeader = false;
+    counters.set("backupUnlisted", 1);
+    clock.tick(2_000);
+    expect([kinds(), logged]).to.deep.equal([["backup-lag"], ["warn"]]);
+    expect(lag.alarms[0]?.detail).to.include("does not list a file");
+    counters.set("backupUnlisted", 0);
+    expect(kinds()).to.deep.equal([]);
+  });
+
   it("counts a change of the metadata", () => {
     counters.set("metadataIndex", 7);
     clock.tick(12_000);
