@@ -32,6 +32,8 @@ export interface SpaceWatchContext {
 
 export interface SpaceWatchHandlers {
   sizeOf(): Promise<StateSize>;
+  /** Called at the start of each check. */
+  onCheck?(): void;
   /** Called on each change. The initial value is `ample`. */
   onFreeSpace(freeSpace: FreeSpace): void;
   /** Called on each check that finds too little space. */
@@ -136,6 +138,7 @@ export class SpaceWatch {
 
   async #check(): Promise<void> {
     if (this.#handlers === null) return;
+    this.#handlers.onCheck?.();
     // The state and the snapshots also shrink without a write. That matters if space is short, or a snapshot is large.
     if (this.#freeSpace !== "ample" || (this.#size?.largestSnapshotBytes ?? 0) >= freedBytesMin) this.#size = null;
     this.#size ??= await this.#handlers.sizeOf();

@@ -1,0 +1,41 @@
+import { chmod, mkdir, mkdtemp, rm, stat, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { FileModes } from "../../../../src/storage/state/file-modes.ts";
+import { skipOnWindows } from "../../../support/host/platform.ts";
+
+describe("the modes of LevelDB's files", () => {
+  let parent = "";
+
+  beforeEach(async () => {
+    parent = await mkdtemp(join(tmpdir(), "balsa-modes-"));
+  });
+
+  afterEach(() => rm(parent, { recursive: true }));
+
+  async function modeAfter(modes: FileModes, file: string): Promise<number> {
+    await writeFile(file, "");
+    await chmod(file, 0o644);
+    await modes.restrict();
+    return (await stat(file)).mode & 0o777;
+  }
+
+  it("become private for each new journal, manifest and table", async function () {
+    skipOnWindows(this, "file modes");
+    const modes = new FileModes(parent);
+    for (const name of ["000003.log", "MANIFEST-000002", "000005.ldb", "000006.log", "LOG"])
+      expect(await modeAfter(modes, join(parent, name)), name).to.equal(0o600);
+    expect(await modeAfter(modes, join(parent, "other"))).to.equal(0o644);
+  });
+
+  it("are set after a listing has failed", async function () {
+    skipOnWindows(this, "file modes");
+    const directory = join(parent, "late");
+    const modes = new FileModes(directory);
+    await modes.restrict();
+    await mkdir(directory);
+    expect(await modeAfter(modes, join(directory, "000003.log"))).to.equal(0o600);
+  });
+});
