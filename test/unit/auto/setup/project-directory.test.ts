@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -6,7 +6,6 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { completeSetup } from "../../../../src/auto/setup/complete.ts";
 import { listProjectDirectories } from "../../../../src/auto/setup/project-directory.ts";
 import type { Variables } from "../../../../src/cluster/options/variables.ts";
-import { warningsDuring } from "../../../support/warnings.ts";
 
 describe("the directory of an instance that runs alone", () => {
   const test = { NODE_ENV: "test" };
@@ -37,14 +36,9 @@ describe("the directory of an instance that runs alone", () => {
     expect(await use({ ...test, BALSA_DATA: join(cwd, "own") })).to.equal(join(cwd, "own"));
   });
 
-  it("stays shared with a warning if 0.4 left it, until the user follows the warning", async () => {
+  it("is not shared with tests, whichever release created it", async () => {
     const old = join(cwd, ".balsa", "shop");
     await mkdir(join(old, "auto"), { recursive: true });
-    expect(await use({})).to.equal(old);
-    const warnings = await warningsDuring(async () => void expect(await use(test)).to.equal(old));
-    expect(String(warnings)).to.include(`create the empty file ${join(old, "development")}`);
-    expect(await listProjectDirectories(cwd, test)).to.eql([old]);
-    await writeFile(join(old, "development"), "");
-    expect([await use({}), await use(test)]).to.eql([old, join(cwd, ".balsa", ".test", "shop")]);
+    expect([await use(test), await use({})]).to.eql([join(cwd, ".balsa", ".test", "shop"), old]);
   });
 });
