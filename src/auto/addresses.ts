@@ -8,6 +8,7 @@ import { type Address, formatAddress, isLoopback, isUnspecified, parseAddress } 
 import { StartError } from "../base/errors/balsa-error.ts";
 import type { NodeOptions, StartOptions } from "../cluster/options/options.ts";
 import { type AddressWait, addressWaitMs } from "./setup/address-wait.ts";
+import { canonicalAddress } from "./setup/canonical-address.ts";
 import { machine, type Network } from "./setup/machine.ts";
 
 export type InstanceAddresses = Required<Pick<NodeOptions, "http" | "raft" | "advertiseHttp" | "advertiseRaft">>;
@@ -47,10 +48,12 @@ interface ListenFailure {
 
 const waitLimit = `${addressWaitMs / 1_000} s`;
 
-/** The addresses among these options. */
+/** The addresses among these options, in canonical form. */
 export function givenAddresses({ http, raft, advertiseHttp, advertiseRaft }: StartOptions): Partial<InstanceAddresses> {
   return Object.fromEntries(
-    Object.entries({ http, raft, advertiseHttp, advertiseRaft }).filter(([, text]) => text !== undefined),
+    Object.entries({ http, raft, advertiseHttp, advertiseRaft }).flatMap(([option, text]) =>
+      text === undefined ? [] : [[option, canonicalAddress(text)]],
+    ),
   );
 }
 
@@ -63,7 +66,7 @@ export async function chooseAddresses(
   const http = parseAddress(given.http ?? "");
   const stated = parseAddress(given.advertiseHttp ?? "") ?? (http === null || isUnspecified(http.host) ? null : http);
   const { candidates, waitsFor }: Search =
-    stated === null ? await findInList(request, network) : { candidates: [statedCandidate(stated)] };
+    stated === null ? await findInList(request, network) : await findStated(stated, request, network);
   const isPrevious = (candidate: Candidate): number => Number(formatAddress(candidate) === previous);
   const failures: ListenFailure[] = [];
   for (const candidate of candidates.toSorted((one, other) => isPrevious(other) - isPrevious(one))) {
@@ -85,10 +88,25 @@ export async function chooseAddresses(
   throw new StartError(`${reason}: add this instance to peers, or name its address there with advertiseHttp`);
 }
 
-/** An advertised address may be that of a proxy or a NAT, so the instance listens on all of its own. */
-function statedCandidate(address: Address): Candidate {
-  const wildcard = isIP(address.host) === 6 ? "::" : "0.0.0.0";
-  return { ...address, listenHost: isLoopback(address.host) ? address.host : wildcard };
+/**
+ * An advertised address may be that of a proxy or a NAT, so the instance listens on all of its own, in the family of
+ * that address. The peers show the family of a name that cannot be resolved.
+ */
+async function findStated(address: Address, request: AddressRequest, network: Network): Promise<Search> {
+  const { given, peers, isTakeOver = false, wait } = request;
+  const at = (listenHost: string): Search => ({ candidates: [{ ...address, listenHost }] });
+  if (given.http !== undefined || isLoopback(address.host)) return at(address.host);
+  const own = await network.resolve(address.host);
+  const resolvePeer = (peer: string) => network.resolve(parseAddress(peer)?.host ?? peer);
+  const ips = own.length > 0 ? own : (await Promise.all(peers.map(resolvePeer))).flat();
+  if (ips.length === 0 && !isTakeOver && wait?.mayWaitFor("ownAddress") === true)
+    return {
+      candidates: [],
+      waitsFor: `${address.host} cannot be resolved. After ${waitLimit}, the instance uses IPv4`,
+    };
+  const ipv6 = ips.filter((ip) => isIP(ip) === 6);
+  // Behind a proxy with both families, the machine itself may lack IPv6.
+  return at(ipv6.some((ip) => ipv6.length === ips.length || network.isLocal(ip)) ? "::" : "0.0.0.0");
 }
 
 async function findInList(request: AddressRequest, network: Network): Promise<Search> {

@@ -10,6 +10,7 @@ import { untraced } from "../client/support/async-context.ts";
 import { describeValue } from "../cluster/options/expectation.ts";
 import { resolvePeers } from "./dns.ts";
 import { type ListState, newList, recordRead } from "./loop/list.ts";
+import { canonicalAddress } from "./setup/canonical-address.ts";
 
 /** Without a port, only SRV records are read. */
 export interface DnsSource {
@@ -51,7 +52,7 @@ function normalizeList(list: unknown): readonly string[] {
 /** Also accepts a URL, as `peers` of `startNode` does. The options decide about TLS, not its scheme. */
 function normalizeAddress(entry: unknown): string {
   const text = typeof entry === "string" ? entry.toLowerCase().replace(/^https?:\/\/([^/]+)\/?$/, "$1") : "";
-  const address = parseDialledAddress(text);
+  const address = parseDialledAddress(canonicalAddress(text));
   if (address !== null) return formatAddress(address);
   throw new StartError(`peers has ${describeValue(entry)}, which is not host:port, as "10.0.0.1:8091"`);
 }

@@ -38,8 +38,7 @@ const memberChangeMsMax = 60_000;
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   checkArguments(arguments, 1, "await startCluster(options)");
-  checkClusterOptions(options);
-  const { nodes: count = 3, log, signal, ...shared } = options;
+  const { nodes: count = 3, log, signal, ...shared } = checkClusterOptions(options);
   if (!(Number.isInteger(count) && count >= 1 && count <= 9)) {
     throw new RangeError(`a cluster has 1 to 9 nodes, not ${describeValue(count)}`);
   }

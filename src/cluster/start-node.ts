@@ -22,8 +22,7 @@ import { singleNodeEnvironment, startNodeIn } from "./start-node-in.ts";
  */
 export async function startNode(options: StartOptions = {}): Promise<BalsaNode> {
   checkArguments(arguments, 1, "await startNode(options)");
-  checkNodeOptions(options);
-  const node = await startNodeIn(singleNodeEnvironment, options);
+  const node = await startNodeIn(singleNodeEnvironment, checkNodeOptions(options));
   if (options.signal !== undefined) node.closeOn(options.signal);
   return node;
 }

@@ -12,6 +12,7 @@ import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import { checkOptions, namesOf } from "../client/check/options.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { defaults, nodeLimits } from "../cluster/options/defaults.ts";
+import { withNumbers } from "../cluster/options/expectation.ts";
 import { memoryAddress } from "./config.ts";
 import { ManualClock } from "./manual-clock.ts";
 import { MemoryNode } from "./memory-node.ts";
@@ -93,8 +94,8 @@ const connectOptions = namesOf<ConnectOptions>({
 export async function memoryCluster(options: MemoryClusterOptions = {}): Promise<MemoryCluster> {
   checkArguments(arguments, 1, "memoryCluster({ now })");
   if (types.isDate(options)) throw badRequest("memoryCluster takes its time as { now }");
-  checkOptions("memoryCluster", options, { known: clusterOptions, critical: ["now"] });
-  const { now = new Date(), valueBytesMax = defaults.valueBytesMax } = options;
+  checkOptions("memoryCluster", options, { known: clusterOptions });
+  const { now = new Date(), valueBytesMax = defaults.valueBytesMax } = withNumbers(options, ["valueBytesMax"]);
   if (!types.isDate(now) || !(now.getTime() >= 0 && now.getTime() <= nowMsMax))
     throw badRequest(`now is ${formatValue(now)}, and has to be a Date in the years 1970 to 9999`);
   const { valueBytesMaxMax } = nodeLimits;
@@ -128,10 +129,9 @@ class RunningCluster implements MemoryCluster {
   connect(options: ConnectOptions = {}): BalsaClient {
     checkArguments(arguments, 1, "connect(options)");
     this.#assertOpen();
-    checkOptions("connect", options, { known: connectOptions, critical: connectOptions });
-    const known = Object.entries(options).filter(([name]) => connectOptions.includes(name));
+    checkOptions("connect", options, { known: connectOptions });
     const transport = new MemoryTransport(this.#node, this.#clock);
-    const client = new BalsaClient({ ...Object.fromEntries(known), endpoints: [`http://${memoryAddress}`] }, transport);
+    const client = new BalsaClient({ ...options, endpoints: [`http://${memoryAddress}`] }, transport);
     this.#transports.set(client, transport);
     return client;
   }

@@ -5,7 +5,6 @@
  */
 
 import { type LogLine, loggerOf } from "../../base/logger.ts";
-import { omitUnknownOptions } from "../../cluster/options/check-options.ts";
 import { leaveMsMax } from "../../cluster/options/defaults.ts";
 import type { CacheOptions, NodeOptions } from "../../cluster/options/options.ts";
 import { failureLine } from "../backups/final-backup.ts";
@@ -48,7 +47,7 @@ export function startTakeOver(config: RunnerConfig, runner: InstanceRunner, writ
 
 function planOf(config: RunnerConfig, abandoned: AbandonedStart): TakeOverPlan {
   const { cluster, peers, isAlone = false, backups, given, startedAtMs } = config;
-  const { log: _log, signal: _signal, caches = {}, ...options } = omitUnknownOptions(config.options);
+  const { log: _log, signal: _signal, caches = {}, ...options } = config.options;
   const limitsOf = ({ load: _load, ...limits }: Partial<CacheOptions>): Omit<CacheOptions, "load"> => limits;
   return {
     ...abandoned,

@@ -10,6 +10,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
 import { isObject } from "../../client/call/response.ts";
+import { classOf, isPlain } from "../../client/support/call-error.ts";
 import { type ClusterOptions, perNodeOptions } from "./cluster-options.ts";
 import { nodeLimits } from "./defaults.ts";
 import {
@@ -20,6 +21,7 @@ import {
   anInteger,
   aSignal,
   aUrl,
+  checkValues,
   describeValue,
   type Expectation,
   fieldsOf,
@@ -28,11 +30,13 @@ import {
   rejectOption,
   stringsLike,
   urls,
+  withNumbers,
 } from "./expectation.ts";
-import { checkNames, suggestOption, warnOnce } from "./option-names.ts";
-import { backupEveryMsMin, type StartOptions } from "./options.ts";
-import { isCaches } from "./program-caches.ts";
+import { checkNames, suggestOption } from "./option-names.ts";
+import { type BackupPlan, type Begin, backupEveryMsMin, type StartOptions } from "./options.ts";
+import { checkCaches } from "./program-caches.ts";
 import { tokenModes } from "./token-mode.ts";
+import { isProduction } from "./variables.ts";
 
 type Expectations<Options> = Readonly<Record<keyof Required<Options>, Expectation>>;
 
@@ -68,11 +72,14 @@ const nodeExpectations: Expectations<StartOptions> = {
   allowedHosts: stringsLike("balsa.example"),
   corsOrigins: stringsLike("https://app.example"),
   ui: aBoolean,
-  nodeToken: oneOf("what balsa token create prints", (value) => /^[\x21-\x7e]+$/.test(String(value))),
+  nodeToken: oneOf(
+    "what balsa token create prints",
+    (value) => typeof value === "string" && /^[\x21-\x7e]+$/.test(value),
+  ),
   tokens: oneOf('"off", "accepted" or "required"', (value) => tokenModes.some((mode) => mode === value)),
   auditPrefixes: stringsLike("config/"),
   cacheOrigins: folderUrls,
-  caches: oneOf("{ thumbnails: (key) => valueOf(key) }, or { thumbnails: { load, ttlMs: 60_000 } }", isCaches),
+  caches: oneOf("{ thumbnails: (key) => valueOf(key) }, or { thumbnails: { load, ttlMs: 60_000 } }", isPlain),
   valueBytesMax: aNumber(0, valueBytesMaxMax),
   tickMs: anInteger(tickMsMin, tickMsMax),
   electionTimeoutTicks: anInteger(electionTimeoutTicksMin, electionTimeoutTicksMax),
@@ -81,9 +88,27 @@ const nodeExpectations: Expectations<StartOptions> = {
   historyBytesMax: aNumber(0, Number.POSITIVE_INFINITY),
   snapshotLogBytes: aNumber(0, Number.POSITIVE_INFINITY),
   slowRequestMs: aNumber(0, Number.POSITIVE_INFINITY),
-  backups: oneOf('{ directory: "./backups", everyMs: 86_400_000, keep: 7 }', isBackupPlan),
+  backups: oneOf('{ directory: "./backups", everyMs: 86_400_000, keep: 7 }', isObject),
   log: aFunction,
   signal: aSignal,
+};
+
+export const nodeOptionNames: readonly string[] = Object.keys(nodeExpectations);
+
+const numberOptions = [
+  "valueBytesMax",
+  "tickMs",
+  "electionTimeoutTicks",
+  "historyBytesMax",
+  "snapshotLogBytes",
+  "slowRequestMs",
+] as const;
+
+const backupExpectations: Expectations<BackupPlan> = {
+  directory: oneOf('the path of a directory, as "./backups"', (value) => typeof value === "string" && value !== ""),
+  everyMs: aNumber(backupEveryMsMin, Number.POSITIVE_INFINITY),
+  keep: oneOf("a whole number from 1", (value) => Number.isInteger(value) && Number(value) >= 1),
+  tokens: aBoolean,
 };
 
 /** Only `join` has fields besides `kind`. */
@@ -101,55 +126,59 @@ const tlsExpectations: Readonly<Record<string, Expectation>> = {
   mode: oneOf(tlsModes.map((mode) => `"${mode}"`).join(" or "), (value) => tlsModes.some((mode) => mode === value)),
 };
 
-/** Throws a StartError. Undefined options count as omitted. `names` are the options that `caller` adds. */
-export function checkNodeOptions(options: StartOptions, caller = "startNode", names: readonly string[] = []): void {
-  requireObject(caller, options, '{ data: "./data" }');
-  checkNames(caller, options, [...new Set([...Object.keys(nodeExpectations), ...names])]);
+/** Returns the options with each number that was given as text converted. Throws a StartError. */
+export function checkNodeOptions(options: StartOptions): StartOptions {
+  requireObject("startNode", options, '{ data: "./data" }');
+  checkNames("startNode", options, nodeOptionNames);
+  const checked = checkNodeValues(options);
+  checkData(options);
+  return checked;
+}
+
+/** Like `checkNodeOptions`, for options whose names are checked. */
+export function checkNodeValues<Options extends Omit<StartOptions, "log">>(given: Options): Options {
+  const options = withNumbers(given, numberOptions);
   checkValues("", options, nodeExpectations);
-  if (fieldsOf(options.begin)["kind"] === "join") {
-    if (fieldsOf(options.begin)["url"] === undefined) rejectOption("begin.url", undefined, aUrl(undefined) ?? "");
-    checkValues("begin.", options.begin ?? {}, joinExpectations);
-  }
+  if (options.begin !== undefined) checkBegin(options.begin);
+  if (options.caches !== undefined) checkCaches(options.caches);
   checkTls("tls", options.tls, ["cert", "key"]);
   checkTls("peerTls", options.peerTls, ["cert", "key", "ca"]);
   checkSecret(options);
   checkEtcdClientCa(options);
-  checkData(options);
+  if (options.backups === undefined) return options;
+  const backups = withNumbers(options.backups, ["everyMs", "keep"]);
+  checkFields("backups", backups, backupExpectations, ["directory", "everyMs", "keep"]);
+  return { ...options, backups };
 }
 
-/** Unknown options only cause a warning, and may hold anything. */
-export function omitUnknownOptions<Options extends StartOptions>(options: Options): Options {
-  const known = Object.entries(options).filter(([name]) => Object.hasOwn(nodeExpectations, name));
-  return Object.fromEntries(known) as Options;
-}
-
-/** Throws a StartError. Checks that span several node options run when each node starts. */
-export function checkClusterOptions(options: ClusterOptions): void {
+/** Like `checkNodeOptions`. Checks that span several node options run when each node starts. */
+export function checkClusterOptions(options: ClusterOptions): ClusterOptions {
   requireObject("startCluster", options, "{ nodes: 3 }");
-  const names = [...Object.keys(nodeExpectations), "nodes"];
-  const directory = Object.keys(options).find((name) => suggestOption(name, names) === "data");
-  if (directory !== undefined && fieldsOf(options)[directory] !== undefined) {
+  const given = Object.keys(options).filter((name) => fieldsOf(options)[name] !== undefined);
+  const directory = given.find((name) => suggestOption(name, [...nodeOptionNames, "nodes"]) === "data");
+  if (directory !== undefined) {
     throw new StartError(
       `startCluster does not take ${directory}: its nodes are in a temporary directory that is removed when the cluster ` +
         "closes. Start nodes that keep their data with startNode, each on a directory of its own",
     );
   }
-  if (fieldsOf(options)["peerTls"] !== undefined) {
+  if (given.includes("peerTls")) {
     throw new StartError(
       "startCluster does not take peerTls: each node needs a certificate of its own. Its nodes reach each other on " +
         "loopback; start nodes of several machines with startNode",
     );
   }
-  for (const name of perNodeOptions) {
-    if (fieldsOf(options)[name] !== undefined)
-      warnOnce(`startCluster does not take ${name}: it chooses one for each node`);
-  }
-  checkNames("startCluster", options, names);
-  const { nodes: _, ...shared } = options;
-  checkValues("", shared, nodeExpectations);
-  checkTls("tls", options.tls, ["cert", "key"]);
-  checkSecret(options);
-  checkEtcdClientCa(options);
+  const perNode = perNodeOptions.find((name) => given.includes(name));
+  if (perNode !== undefined)
+    throw new StartError(`startCluster does not take ${perNode}: it chooses one for each node`);
+  const rejected: readonly string[] = [...perNodeOptions, "data", "peerTls"];
+  checkNames("startCluster", options, ["nodes", ...nodeOptionNames.filter((name) => !rejected.includes(name))]);
+  return checkNodeValues(withNumbers(options, ["nodes"]));
+}
+
+function checkBegin(begin: Begin): void {
+  if (begin.kind === "join") checkFields("begin", begin, joinExpectations, ["url"]);
+  else checkNames(`begin with kind "${begin.kind}"`, begin, ["kind"]);
 }
 
 function checkSecret(options: Pick<StartOptions, "secret" | "tls" | "peerTls" | "tokens" | "nodeToken">): void {
@@ -175,41 +204,34 @@ function checkEtcdClientCa({ etcdClientCa, etcd = false, tls, secret }: Omit<Sta
     throw new StartError("etcdClientCa needs TLS for clients: tls, or secret");
 }
 
-/** Rejects unknown names: an ignored option such as `requestCert` would give a false sense of security. */
-function checkTls(option: string, tls: object | undefined, requiredNames: readonly string[]): void {
-  if (tls === undefined) return;
-  const known = Object.keys(tlsExpectations);
-  const unknown = Object.keys(tls).find((name) => !known.includes(name) && fieldsOf(tls)[name] !== undefined);
-  if (unknown !== undefined) throw new StartError(`${option} does not take ${unknown}: it takes ${known.join(", ")}`);
-  checkValues(`${option}.`, tls, tlsExpectations);
-  const missing =
-    fieldsOf(tls)["mode"] === "off" ? undefined : requiredNames.find((name) => fieldsOf(tls)[name] === undefined);
-  if (missing !== undefined) rejectOption(`${option}.${missing}`, undefined, pemSource(undefined) ?? "");
+function checkTls(option: string, tls: object | undefined, required: readonly string[]): void {
+  if (tls !== undefined) checkFields(option, tls, tlsExpectations, fieldsOf(tls)["mode"] === "off" ? [] : required);
 }
 
-/** Reports an explicit `data: undefined`. An unset environment variable would otherwise lose a store silently. */
+function checkFields(
+  option: string,
+  fields: object,
+  expectations: Readonly<Record<string, Expectation>>,
+  required: readonly string[],
+): void {
+  checkNames(option, fields, Object.keys(expectations));
+  checkValues(`${option}.`, fields, expectations);
+  const missing = required.find((name) => fieldsOf(fields)[name] === undefined);
+  if (missing !== undefined) rejectOption(`${option}.${missing}`, undefined, expectations[missing]?.(undefined) ?? "");
+}
+
+/** Rejects an explicit `data: undefined` where the store is meant to last. An unset variable would otherwise lose it. */
 function checkData(options: StartOptions): void {
   if (options.data !== undefined || !Object.hasOwn(options, "data")) return;
+  if (options.begin === undefined && !isProduction(process.env)) return;
   const temporary = "without a directory, the store is in a temporary one that is removed when the node closes";
-  if (options.begin !== undefined) rejectOption("data", undefined, `the path of a directory: ${temporary}`);
-  warnOnce(`data is undefined: ${temporary}`);
+  rejectOption("data", undefined, `the path of a directory: ${temporary}`);
 }
 
+/** Also rejects a promise and a map, which would count as no options. */
 export function requireObject(caller: string, options: unknown, example: string): void {
-  if (isObject(options)) return;
-  throw new StartError(`${caller} takes its options as an object, as ${example}, not ${describeValue(options)}`);
-}
-
-function checkValues(prefix: string, options: object, expectations: Readonly<Record<string, Expectation>>): void {
-  for (const [name, value] of Object.entries(options)) {
-    const expected = value === undefined ? null : expectations[name]?.(value);
-    if (typeof expected === "string") rejectOption(`${prefix}${name}`, value, expected);
-  }
-}
-
-function isBackupPlan(value: unknown): boolean {
-  const { directory, everyMs, keep, tokens } = fieldsOf(value);
-  if (tokens !== undefined && typeof tokens !== "boolean") return false;
-  const isDirectory = typeof directory === "string" && directory !== "";
-  return isDirectory && Number(everyMs) >= backupEveryMsMin && Number.isInteger(keep) && Number(keep) >= 1;
+  const kind = classOf(options);
+  if (kind === "Object" || kind === "Module") return;
+  const given = isObject(options) ? `a ${kind}` : describeValue(options);
+  throw new StartError(`${caller} takes its options as an object, as ${example}, not ${given}`);
 }

@@ -7,7 +7,7 @@ import { type LogLine } from "../../base/logger.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import type { BalsaNode, NodeOptions } from "./options.ts";
 
-/** The options that `startCluster` chooses for each node. It warns if one is given. */
+/** The options that `startCluster` chooses for each node. It rejects them. */
 export const perNodeOptions = [
   "id",
   "http",

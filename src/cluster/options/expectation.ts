@@ -65,6 +65,17 @@ export function anInteger(min: number, max: number): Expectation {
   return oneOf(`a whole number from ${min} to ${max}`, isValid);
 }
 
+/** The number that a text such as `"250"` stands for. Any other value is returned as it is. */
+export function numberOfText<Value>(value: Value): Value | number {
+  return typeof value === "string" && /^\s*\d+(?:\.\d+)?\s*$/.test(value) ? Number(value) : value;
+}
+
+/** A copy in which `numberOfText` has converted these fields. */
+export function withNumbers<Options extends object>(options: Options, names: readonly (keyof Options)[]): Options {
+  const texts = names.filter((name) => typeof options[name] === "string");
+  return { ...options, ...Object.fromEntries(texts.map((name) => [name, numberOfText(options[name])])) };
+}
+
 export function isStringList(value: unknown): value is readonly string[] {
   return isListOf(value, (item) => typeof item === "string");
 }
@@ -79,6 +90,18 @@ function isUrl(value: unknown): boolean {
 
 export function rejectOption(name: string, value: unknown, expected: string): never {
   throw new StartError(`${name} is ${describeValue(value)}, and has to be ${expected}`);
+}
+
+/** Throws a StartError that names the first invalid field, after `prefix`. Undefined fields count as omitted. */
+export function checkValues(
+  prefix: string,
+  options: object,
+  expectations: Readonly<Record<string, Expectation>>,
+): void {
+  for (const [name, value] of Object.entries(options)) {
+    const expected = value === undefined ? null : expectations[name]?.(value);
+    if (typeof expected === "string") rejectOption(`${prefix}${name}`, value, expected);
+  }
 }
 
 /** Empty for a value that is no object. */

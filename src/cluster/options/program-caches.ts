@@ -6,37 +6,45 @@
 import type { ProgramCache } from "../../actors/protocol/config.ts";
 import type { LoadResult, LoadValue } from "../../actors/protocol/main-ingress.ts";
 import { isGroupName } from "../../base/cache/group-rules.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { loggerOf } from "../../base/logger.ts";
+import { isPlain } from "../../client/support/call-error.ts";
+import { aFunction, aNumber, anInteger, checkValues, describeValue, rejectOption, withNumbers } from "./expectation.ts";
+import { checkNames } from "./option-names.ts";
 import type { CacheOptions, LoadCached, NodeOptions, ProgramCaches } from "./options.ts";
 
-const timeoutMsMax = 60_000;
+const cacheExpectations = {
+  load: aFunction,
+  bytesMax: anInteger(1, Number.MAX_SAFE_INTEGER),
+  ttlMs: aNumber(1, Number.MAX_SAFE_INTEGER),
+  staleWhileRevalidateMs: aNumber(0, Number.MAX_SAFE_INTEGER),
+  timeoutMs: aNumber(1, 60_000),
+} satisfies Record<keyof CacheOptions, unknown>;
 
-/** Whether the `caches` option is valid. */
-export function isCaches(value: unknown): value is ProgramCaches {
-  if (typeof value !== "object" || value === null) return false;
-  return Object.entries(value).every(([name, cache]) => isGroupName(name) && isCache(cache));
+/** Throws a StartError that names the group and its field. */
+export function checkCaches(caches: ProgramCaches): void {
+  for (const [name, cache] of Object.entries(caches)) {
+    if (!isGroupName(name))
+      throw new StartError(`caches has ${describeValue(name)}, which is no name of a cache group`);
+    if (typeof cache === "function") continue;
+    const option = `caches.${name}`;
+    if (!isPlain(cache)) rejectOption(option, cache, "a function, or { load, ttlMs: 60_000 }");
+    checkNames(option, cache, Object.keys(cacheExpectations));
+    if (typeof cache.load !== "function") rejectOption(`${option}.load`, cache.load, "a function");
+    checkValues(`${option}.`, limitsOf(cache), cacheExpectations);
+  }
 }
 
-function isCache(value: unknown): boolean {
-  if (typeof value === "function") return true;
-  if (typeof value !== "object" || value === null || !("load" in value)) return false;
-  const { load, ...bounds } = value;
-  const minimums = { bytesMax: 1, ttlMs: 1, staleWhileRevalidateMs: 0, timeoutMs: 1 };
-  const isBound = ([name, bound]: [string, unknown]): boolean => {
-    if (bound === undefined) return true;
-    const min = Object.entries(minimums).find(([each]) => each === name)?.[1];
-    const max = name === "timeoutMs" ? timeoutMsMax : Number.MAX_SAFE_INTEGER;
-    const isInRange = typeof bound === "number" && min !== undefined && bound >= min && bound <= max;
-    return isInRange && (name !== "bytesMax" || Number.isInteger(bound));
-  };
-  return typeof load === "function" && Object.entries(bounds).every(isBound);
+/** The copy is not for calling `load`, which may be a method. */
+function limitsOf(cache: CacheOptions): Omit<CacheOptions, "load"> {
+  return withNumbers(cache, ["bytesMax", "ttlMs", "staleWhileRevalidateMs", "timeoutMs"]);
 }
 
 export function programCachesOf(caches: ProgramCaches): readonly ProgramCache[] {
   return Object.entries(caches).map(([name, cache]) => {
-    const options: Partial<CacheOptions> = typeof cache === "function" ? {} : cache;
-    const { bytesMax = 64 * 1024 * 1024, ttlMs, staleWhileRevalidateMs: staleMs = 0, timeoutMs = 5_000 } = options;
+    const limits = typeof cache === "function" ? {} : limitsOf(cache);
+    const { bytesMax = 64 * 1024 * 1024, ttlMs, staleWhileRevalidateMs: staleMs = 0, timeoutMs = 5_000 } = limits;
     return { name, bytesMax, ...(ttlMs === undefined ? {} : { ttlMs }), staleMs, timeoutMs };
   });
 }

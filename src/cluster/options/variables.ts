@@ -31,6 +31,10 @@ export function switchIn(env: Variables, variable: string): boolean | undefined 
   return parsedIn(env, variable, parseBoolean, "true or false");
 }
 
+export function isProduction(env: Variables): boolean {
+  return variableValue(env["NODE_ENV"], "string")?.toLowerCase() === "production";
+}
+
 export function rejectVariable(variable: string, text: string, expected: string): never {
   throw new StartError(`${variable} is ${quoted(text, 200)}, and has to be ${expected}`);
 }

@@ -4,12 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { checkClusterOptions, checkNodeOptions } from "../../../src/cluster/options/check-options.ts";
 import type { ClusterOptions } from "../../../src/cluster/options/cluster-options.ts";
 import type { StartOptions } from "../../../src/cluster/options/options.ts";
+import { programCachesOf } from "../../../src/cluster/options/program-caches.ts";
 import { startCluster, startNode } from "../../../src/index.ts";
 import { openDataDirectory } from "../../../src/storage/directory/data-directory.ts";
 import { failureOf } from "../../support/until.ts";
-import { warningsDuring } from "../../support/warnings.ts";
 
 /** Options as plain JavaScript passes them, without type checks. */
 type Loose = Readonly<Record<string, unknown>>;
@@ -36,8 +37,10 @@ describe("the options of startNode", () => {
     return (failure as Error).message;
   }
 
-  it("are rejected when misspelt, where data would be lost or exposed", async () => {
+  it("are rejected when misspelt, with the right name", async () => {
     const meant: readonly (readonly [Loose, string])[] = [
+      [{ tickMS: 50 }, "tickMs"],
+      [{ data: "./d", dataDir: "./e" }, "data"],
       [{ dta: "./d" }, "data"],
       [{ dataDir: "./d" }, "data"],
       [{ path: "./d" }, "data"],
@@ -58,12 +61,14 @@ describe("the options of startNode", () => {
   it("accept cache limits as whole numbers of bytes, and durations as numbers", async () => {
     for (const bounds of [
       { bytesMax: 1.5 },
-      { bytesMax: "100" },
+      { bytesMax: "100MB" },
       { bytesMax: true },
       { ttlMs: "30s" },
       { timeoutMs: null },
     ])
-      expect(await errorOf({ caches: { thumbnails: { load: () => "", ...bounds } } })).to.contain("caches is");
+      expect(await errorOf({ caches: { thumbnails: { load: () => "", ...bounds } } })).to.contain(
+        `caches.thumbnails.${Object.keys(bounds)[0]} is`,
+      );
   });
 
   it("are rejected when they request a protection that does not exist", async () => {
@@ -92,9 +97,11 @@ describe("the options of startNode", () => {
       peerTls: "node.pem",
       leaseReads: 1,
       historyBytesMax: -1,
-      snapshotLogBytes: "1",
+      snapshotLogBytes: "",
       slowRequestMs: null,
-      backups: { directory: "./backups", everyMs: 1_000, keep: 0 },
+      backups: "./backups",
+      caches: new Map(),
+      nodeToken: null,
       log: console,
       signal: new AbortController(),
     };
@@ -117,7 +124,7 @@ describe("the options of startNode", () => {
     const wrong: readonly (readonly [Loose, string])[] = [
       [{ tls: { cert: "node.pem" } }, "tls.key is undefined, and has to be the path of a PEM file"],
       [{ tls: { ...files, mode: "on" } }, 'tls.mode is "on", and has to be "off" or "both" or "required"'],
-      [{ tls: { ...files, requestCert: true } }, "tls does not take requestCert: it takes cert, key, ca, mode"],
+      [{ tls: { ...files, requestCert: true } }, "tls does not take requestCert. It takes cert, key, ca, mode"],
       [{ tls: { ...files, ca: 7 } }, "tls.ca is 7, and has to be the path"],
       [{ peerTls: files }, "peerTls.ca is undefined, and has to be the path"],
       [{ tls: files }, "node.pem: there is no such file"],
@@ -125,8 +132,26 @@ describe("the options of startNode", () => {
     for (const [options, words] of wrong) expect(await errorOf(options)).to.contain(words);
   });
 
+  it("are rejected when unknown, also inside of other options", async () => {
+    const backups = { directory: "./backups", everyMs: 1_000, keep: 1 };
+    const url = "http://127.0.0.1:1";
+    const wrong: readonly (readonly [Loose, string])[] = [
+      [{ colour: "blue" }, "startNode does not take colour. It takes id, http, "],
+      [{ begin: { kind: "join", url, lerner: true } }, "begin does not take lerner. Did you mean learner?"],
+      [{ begin: { kind: "bootstrap", url } }, 'begin with kind "bootstrap" does not take url'],
+      [{ backups: { ...backups, restore: true } }, "backups does not take restore"],
+      [{ backups: { ...backups, token: true } }, "Did you mean tokens?"],
+      [{ backups: { ...backups, keep: 0 } }, "backups.keep is 0"],
+      [{ backups: { ...backups, everyMs: undefined } }, "backups.everyMs is undefined"],
+      [{ caches: { a: { load: () => "", ttlMS: 1 } } }, "caches.a does not take ttlMS. Did you mean ttlMs?"],
+      [{ caches: { a: { ttlMs: 1 } } }, "caches.a.load is undefined"],
+      [{ caches: { "": () => "" } }, 'caches has ""'],
+    ];
+    for (const [options, words] of wrong) expect(await errorOf(options)).to.contain(words);
+  });
+
   it("are an object", async () => {
-    for (const options of ["./data", null, ["./data"]]) {
+    for (const options of ["./data", null, ["./data"], Promise.resolve({}), new Map()]) {
       expect(await errorOf(options)).to.contain('startNode takes its options as an object, as { data: "./data" }');
     }
   });
@@ -134,6 +159,17 @@ describe("the options of startNode", () => {
   it("are rejected when data is undefined alongside begin, as with an unset variable", async () => {
     const failure = await errorOf({ data: process.env["NOT_SET"], begin: { kind: "bootstrap" } });
     expect(failure).to.contain("data is undefined, and has to be the path of a directory");
+  });
+
+  it("are rejected when data is undefined in production", async () => {
+    const { NODE_ENV: before } = process.env;
+    process.env["NODE_ENV"] = "production";
+    try {
+      expect(await errorOf({ data: undefined })).to.contain("data is undefined");
+    } finally {
+      if (before === undefined) delete process.env["NODE_ENV"];
+      else process.env["NODE_ENV"] = before;
+    }
   });
 
   it("are named as a program writes them in later errors", async () => {
@@ -144,17 +180,17 @@ describe("the options of startNode", () => {
     for (const failure of [outside, empty]) expect(String(failure)).to.not.contain("--");
   });
 
-  it("are warned of once when unknown and harmless, and the node starts", async () => {
-    const warnings = await warningsDuring(async () => {
-      for (let times = 0; times < 2; times++) {
-        const options: StartOptions & Loose = { tickMS: 50, colour: "blue", http: undefined as unknown as string };
-        await using node = await startNode(options);
-        expect(node.httpUrl).to.match(/^http:/);
-      }
-    });
-    expect(warnings).to.have.length(2);
-    expect(warnings[0]).to.equal("BalsaWarning: startNode does not take tickMS. Did you mean tickMs?");
-    expect(warnings[1]).to.match(/^BalsaWarning: startNode does not take colour\. It takes id, http, /);
+  it("count as absent when undefined, and take numbers as text", async () => {
+    const absent = { colour: undefined, http: undefined, data: undefined };
+    const backups = { directory: join(directory, "backups"), everyMs: "3600000", keep: "2" };
+    const options: Loose = { ...absent, tickMs: "50", valueBytesMax: "3", backups };
+    await using node = await startNode(options);
+    await node.ready();
+    await node.client.put("a", "123");
+    expect(await failureOf(node.client.put("a", "1234"))).to.include({ code: "VALUE_TOO_LARGE" });
+    expect(checkNodeOptions(options).backups).to.include({ everyMs: 3_600_000, keep: 2 });
+    const { caches = {} } = checkNodeOptions({ caches: { a: { load: () => "", ttlMs: "5" as never } } });
+    expect(programCachesOf(caches)[0]).to.include({ ttlMs: 5 });
   });
 
   it("may leave out whether a node that joins is a learner, also for its next start", async () => {
@@ -185,6 +221,8 @@ describe("the options of startCluster", () => {
     const rejected: readonly (readonly [unknown, string])[] = [
       [3, "startCluster takes its options as an object, as { nodes: 3 }, not 3"],
       [{ dir: "./d" }, "startCluster does not take dir"],
+      [{ http: "127.0.0.1:0" }, "does not take http: it chooses one for each node"],
+      [{ node: 5 }, "Did you mean nodes?"],
       [{ allowedHost: ["a"] }, "Did you mean allowedHosts?"],
       [{ insecure: "no" }, 'insecure is "no", and has to be true or false'],
       [{ log: "info" }, 'log is "info", and has to be a function'],
@@ -194,8 +232,13 @@ describe("the options of startCluster", () => {
       expect(failure).to.include({ name: "StartError" });
       expect(String(failure)).to.contain(words);
     }
-    expect(String(await failureOf(startCluster({ nodes: "3" } as unknown as ClusterOptions)))).to.equal(
-      'RangeError: a cluster has 1 to 9 nodes, not "3"',
+    expect(String(await failureOf(startCluster({ nodes: "many" } as unknown as ClusterOptions)))).to.equal(
+      'RangeError: a cluster has 1 to 9 nodes, not "many"',
     );
+  });
+
+  it("take numbers as text", () => {
+    const options: Loose = { nodes: "3", tickMs: "20" };
+    expect(checkClusterOptions(options)).to.eql({ nodes: 3, tickMs: 20 });
   });
 });

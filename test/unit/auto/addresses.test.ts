@@ -105,6 +105,34 @@ describe("the wait for an instance's addresses", () => {
     fromDns = { ...fixed, isFixed: false };
   });
 
+  describe("with an advertised name", () => {
+    const given = { advertiseHttp: "own:81" };
+    const resolving = (own: readonly string[]): Partial<Network> => ({
+      resolve: async (host) => (host === "own" ? own : await network.resolve(host)),
+    });
+
+    for (const [own, peers, http] of [
+      [["fd00::9"], "own:81", "[::]:81"],
+      [["10.0.0.2", "fd00::2"], "own:81", "[::]:81"],
+      [["10.0.0.9", "fd00::9"], "own:81", "0.0.0.0:81"],
+      [["10.0.0.2"], "own:81 [fd00::1]:81", "0.0.0.0:81"],
+      [[], "own:81 [fd00::1]:81", "[::]:81"],
+    ] as const) {
+      it(`listen on ${http} if it resolves to [${own.join()}] among ${peers}`, async () => {
+        expect((await choose(peers, { given }, resolving(own))).split(" ")[0]).to.equal(http);
+      });
+    }
+
+    it("wait for a limited time while nothing resolves", async () => {
+      let nowMs = 0;
+      const request = { given, wait: new AddressWait(() => nowMs) };
+      expect(await choose("own:81", request)).to.match(/^own cannot be resolved/);
+      expect(await choose("own:81", { ...request, isTakeOver: true })).to.match(/^0\.0\.0\.0:81 /);
+      nowMs = 30_000;
+      expect(await choose("own:81", request)).to.match(/^0\.0\.0\.0:81 /);
+    });
+  });
+
   describe("while no listed address is local", () => {
     const publicRoute: Partial<Network> = { sourceFor: async () => "192.0.2.2" };
     const waits = /no listed peer accepts a connection. After 30 s, the instance uses 192.0.2.2.*advertiseHttp/;

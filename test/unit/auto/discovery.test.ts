@@ -23,6 +23,12 @@ describe("a list of peers", () => {
     expect([list.addresses, stableMsOf(list.state)]).to.eql([["[::1]:2", "a:1", "b:1"], Number.POSITIVE_INFINITY]);
   });
 
+  it("has one spelling for each IPv6 address, also from a function", async () => {
+    const peers = ["[fd00:0:0:0:0:0:0:1]:1", "[FD00::01]:1", "[::ffff:a00:1]:1", "[fe80:0::1%eth0]:1"];
+    for (const source of [peers, () => peers])
+      expect((await read(source)).addresses).to.eql(["[::ffff:10.0.0.1]:1", "[fd00::1]:1", "[fe80::1%eth0]:1"]);
+  });
+
   it("is stable only between reads with one result, and outlasts a failed read", async () => {
     const clock = useFakeClock();
     let result = (): string[] => ["a:1"];

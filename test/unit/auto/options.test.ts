@@ -20,6 +20,18 @@ describe("the options of auto", () => {
     });
   });
 
+  it("take numbers as text, and skip unknown options that are undefined", () => {
+    const { cluster, node } = check({ expect: "1", standbys: "0", tickMs: "20", colour: undefined });
+    expect({ ...cluster, ...node }).to.include({ expect: 1, standbys: 0, tickMs: 20 });
+  });
+
+  it("have IPv6 addresses in canonical form", () => {
+    const long = "[0:0:0:0:0:0:0:1]:8091";
+    const checked = check({ peers: [long], expect: 1, http: long, advertiseHttp: "[FD00:0::01]:1" });
+    expect(checked.peers).to.eql({ kind: "list", addresses: ["[::1]:8091"] });
+    expect(checked.node).to.eql({ http: "[::1]:8091", advertiseHttp: "[fd00::1]:1" });
+  });
+
   it("allow addresses outside loopback with a secret, certificates, or insecure", () => {
     const files = { cert: "node.crt", key: "node.key", ca: "ca.crt" };
     for (const options of [{ secret }, { insecure: true }, { tls: files, peerTls: files, tokens: "required" }])
@@ -34,7 +46,10 @@ describe("the options of auto", () => {
     [{ name: "" }, "name is"],
     [{ name: undefined }, "name is undefined"],
     [{ expect: 2 }, "1, 3 or 5"],
-    [{ expect: "3" }, "1, 3 or 5"],
+    [{ expect: "three" }, "1, 3 or 5"],
+    [{ standbys: "" }, "standbys is"],
+    [{ dropAftr: "1m" }, "Did you mean dropAfter?"],
+    [{ colour: "blue" }, "auto does not take colour. It takes name, peers"],
     [{ expect: 5 }, "peers lists 3 of the 5"],
     [{ peers: [peers[0], peers[0], peers[1]] }, "peers lists 2 of the 3"],
     [{ peers: undefined }, "peers is undefined"],
@@ -100,7 +115,9 @@ describe("the flags of --auto", () => {
   it("take --backup-continuous, which needs --backup-restore", () => {
     const flags = { backupDir: "b", backupContinuous: true };
     expect(optionsOf({ ...flags, backupRestore: true }).backups).to.include({ continuous: true });
-    expect(() => optionsOf(flags)).to.throw("--backup-continuous needs --backup-restore");
+    expect(() => optionsOf({ ...flags, backupRestore: "false" })).to.throw(
+      "--backup-continuous needs --backup-restore",
+    );
   });
 
   it("exclude those of a node with fixed members", () => {

@@ -67,9 +67,49 @@ describe("auto without peers", () => {
     expect(await errorOf(variables, { auditPrefixes: "config/" })).to.include("auditPrefixes");
   });
 
-  it("reads no variable if the call has peers", async () => {
-    const env = new Proxy({}, { get: (_, name) => expect.fail(`read ${String(name)}`) });
-    expect((await complete(env, { peers: ["127.0.0.1:8091"], expect: 1 })).node).to.eql({});
+  it("reads BALSA_NO_FOUND and BALSA_TOKENS, with and without the option peers", async () => {
+    const env = { BALSA_PEER: "127.0.0.1:8091", BALSA_NO_FOUND: "true", BALSA_TOKENS: "accepted" };
+    expect(knownVariables).to.include.members(Object.keys(env));
+    for (const options of [{ expect: 1 }, { expect: 1, peers: ["127.0.0.1:8091"] }]) {
+      const { cluster, node } = await complete(env, options);
+      expect([cluster.found, node.tokens]).to.eql([false, "accepted"]);
+      const own = await complete(env, { ...options, found: true, tokens: "off" });
+      expect([own.cluster.found, own.node.tokens]).to.eql([true, "off"]);
+      expect((await complete({ ...env, BALSA_NO_FOUND: "false" }, options)).cluster.found).to.equal(true);
+      expect(await errorOf({ ...env, BALSA_NO_FOUND: "yes" }, options)).to.match(/^BALSA_NO_FOUND /);
+      expect(await errorOf({ ...env, BALSA_TOKENS: "on" }, options)).to.match(/^BALSA_TOKENS /);
+      expect(await errorOf({ ...env, BALSA_TOKENS: "required" }, options)).to.include("needs a secret");
+      expect(await errorOf({ ...env, BALSA_SECRET: secret }, options)).to.match(/^BALSA_TOKENS .*secret/);
+    }
+  });
+
+  describe("with the option peers", () => {
+    const options = { peers: () => [] };
+
+    it("takes the data, secret, grace and backups from the variables, but no addresses and no expect", async () => {
+      const env = { ...variables, BALSA_PEER: "wrong", BALSA_GRACE_PERIOD: "10s", BALSA_BACKUP_DIR: cwd };
+      const { node, cluster, peers, graceMs, backups } = await complete(env, options);
+      expect(node).to.eql({ data: "/data/node", secret: [secret] });
+      expect([cluster.expect, peers.kind, graceMs, backups?.destination]).to.eql([3, "function", 10_000, cwd]);
+      expect(await errorOf({ BALSA_DATA: "" }, options)).to.include("BALSA_DATA is empty");
+    });
+
+    it("keeps the security that the call has chosen", async () => {
+      const files = { cert: "node.crt", key: "node.key", ca: "ca.crt" };
+      for (const chosen of [{ insecure: true }, { tls: files }, { peerTls: files }, { secret: newSecret() }])
+        expect((await complete({ BALSA_SECRET: secret }, { ...options, ...chosen })).node).to.eql(chosen);
+      expect((await complete(variables, { ...options, insecure: false })).node.secret).to.eql([secret]);
+    });
+  });
+
+  it("takes no temporary directory in production, unless a destination restores", async () => {
+    const env = { NODE_ENV: "production", BALSA_PEER: "dns:shop:8091" };
+    const saving = { ...env, BALSA_BACKUP_DIR: cwd };
+    for (const options of [{}, { data: undefined }, { peers: () => [] }]) {
+      expect(await errorOf(env, options)).to.include("Set BALSA_DATA");
+      expect(await errorOf({ ...saving, BALSA_BACKUP_RESTORE: "false" }, options)).to.include("Set BALSA_DATA");
+      expect((await complete(saving, options)).node.data).to.equal(undefined);
+    }
   });
 
   describe("with temporary", () => {
@@ -116,12 +156,25 @@ describe("auto without peers", () => {
     it("reads each field that the call leaves out", async () => {
       expect(knownVariables).to.include.members(Object.keys(backupVariables));
       const env = { ...variables, ...backupVariables };
-      expect((await complete(env)).backups).to.eql({ ...read, restore: true });
+      expect((await complete(env)).backups).to.eql({ ...read, restore: true, continuous: true });
       const { backups } = await complete(
         { ...env, BALSA_BACKUP_KEEP: "wrong" },
         { backups: { keep: 9, restore: false } },
       );
       expect(backups).to.eql({ ...read, keep: 9, restore: false });
+    });
+
+    it("has restore, continuous and tokens by default only with peers, and false turns each off", async () => {
+      const switchesOf = async (env: Variables): Promise<unknown[]> => {
+        const { backups } = await complete({ BALSA_BACKUP_DIR: cwd, ...env });
+        return [backups?.restore, backups?.continuous ?? false, backups?.tokens];
+      };
+      expect(await switchesOf(variables)).to.eql([true, true, true]);
+      expect(await switchesOf({ ...variables, BALSA_BACKUP_TOKENS: "false" })).to.eql([true, true, false]);
+      expect(await switchesOf({ ...variables, BALSA_BACKUP_CONTINUOUS: "false" })).to.eql([true, false, false]);
+      expect(await switchesOf({ ...variables, BALSA_BACKUP_RESTORE: "0" })).to.eql([false, false, false]);
+      expect(await switchesOf({})).to.eql([false, false, false]);
+      expect(await switchesOf({ BALSA_BACKUP_RESTORE: "true" })).to.eql([true, false, false]);
     });
 
     it("prefers the call's store, and does not count the default as an interval", async () => {
@@ -132,7 +185,7 @@ describe("auto without peers", () => {
 
     it("saves none without a destination if it runs alone", async () => {
       expect(await errorOf({}, { backups: { restore: "yes" } })).to.include("backups.restore is");
-      expect(await errorOf({}, { backups: { dir: "b" } })).to.include("needs either a directory or a store");
+      expect(await errorOf({}, { backups: { dir: "b" } })).to.include("backups does not take dir");
       const { backups, isAlone, skipsBackups } = await complete({}, { backups: { restore: true, recentBytes: 0 } });
       expect([backups, isAlone, skipsBackups]).to.eql([undefined, true, true]);
       expect((await complete({})).skipsBackups).to.equal(false);
@@ -214,12 +267,17 @@ describe("auto without peers", () => {
       ["K_SERVICE", "shop"],
       ["FLY_APP_NAME", "shop"],
       ["DYNO", "web.1"],
+      ["RENDER", "true"],
+      ["BALSA_PEERS", "a:8091,b:8091"],
       ["BALSA_EXPECT", "3", "expect is 3"],
       ["BALSA_HTTP", "0.0.0.0:8091", "outside loopback"],
     ] as const)
       expect(await errorOf({ [name]: value }))
         .to.include(sign)
         .and.include("BALSA_PEER");
+    expect(await errorOf({ BALSA_PEER: "", BALSA_SECRET: secret })).to.include("BALSA_PEER is empty");
+    expect(await errorOf({}, { expect: "3" })).to.include("expect is 3");
+    expect(await errorOf({ NODE_ENV: "production" }, { peer: "dns:shop:8091" })).to.include("Did you mean peers?");
     expect(await errorOf({}, { expect: 5 })).to.include("expect is 5");
     expect(await errorOf({ NODE_ENV: "production" }, { expect: 1 })).to.include("lists itself");
   });

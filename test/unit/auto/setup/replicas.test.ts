@@ -20,6 +20,7 @@ describe("the advice for an instance without peers", () => {
     ["AWS_EXECUTION_ENV", "AWS_ECS_FARGATE", "multivalue routing"],
     ["FLY_APP_NAME", "shop", "on a volume"],
     ["K_SERVICE", "shop", "connect to it with balsa/client"],
+    ["RENDER", "true", "RENDER_DISCOVERY_SERVICE"],
     ["DYNO", "web.1", "connect to it with balsa/client"],
   ] as const) {
     it(`fits the platform that sets ${variable}, whatever else forbids running alone`, () => {
