@@ -60,7 +60,7 @@ export class ExpiryChecker {
       return () => undefined;
     const { declines, startRevision } = seen;
     const known = Math.max(process.view?.revision() ?? 0, startRevision);
-    const overdueBefore = Math.min(process.machine.wallMs(), trueWallMs(this.#world) - rightClockMsMax) - 2_000;
+    const overdueBefore = Math.min(process.machine.wallMs(), trueWallMs(this.#world) - rightClockMsMax);
     return (key, revision) => {
       const record = model.at(key, revision);
       if (record?.expiresAt === undefined || record.modRevision > known) return;
