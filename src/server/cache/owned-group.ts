@@ -15,7 +15,7 @@ export interface OwnedGroupOptions extends Omit<CacheBounds, "missingMs"> {
   readonly index: number;
   /** The timeout of a load from the source. */
   readonly timeoutMs: number;
-  /** Whether the source decides which values may be reused. */
+  /** Whether the source decides how long each value is fresh. */
   readonly followCacheControl?: boolean;
 }
 
@@ -101,8 +101,7 @@ export class OwnedGroup implements Group {
   async #loadFromOwner(owner: CacheMember, { key, authorization }: CacheRead): Promise<Loaded<Content> | undefined> {
     const { name: group, index: groupIndex, timeoutMs, followCacheControl = false } = this.#options;
     // The owner may wait for a load whose result it cannot share, and then load again.
-    const waitMs = followCacheControl ? 2 * timeoutMs : timeoutMs;
-    const owned = await this.#peers.load(owner, { group, groupIndex, key, authorization }, waitMs);
+    const owned = await this.#peers.load(owner, { group, groupIndex, key, authorization }, 2 * timeoutMs);
     if (owned === undefined) {
       this.#counters.peerErrors++;
       return undefined;
@@ -110,7 +109,9 @@ export class OwnedGroup implements Group {
     this.#counters.peerLoads++;
     const { value, freshMs, metadata } = owned;
     const keepMs = this.#hot.isHot(key, performance.now()) ? Math.min(hotKeyTtlMs, freshMs) : 0;
-    return { ...loadedOf(value, metadata), keepMs, isSingleUse: followCacheControl && freshMs === 0 };
+    // The response for a missing key does not state whether it is private.
+    const isSingleUse = freshMs === 0 && (followCacheControl || value === null || metadata?.isPrivate === true);
+    return { ...loadedOf(value, metadata), keepMs, isSingleUse };
   }
 
   #loadLocally(key: string): Promise<Loaded<Content>> {

@@ -100,8 +100,29 @@ describe("http: the responses of a cache group's origin", () => {
     }
   });
 
-  it("lose Cache-Control and Content-Type by default", async () => {
-    serve({}, { "cache-control": "no-store", "content-type": "text/html" });
+  for (const [status, directive] of [
+    [200, "no-store"],
+    [200, "max-age=60, Private"],
+    [404, "private"],
+  ] as const)
+    it(`are never shared, even by concurrent requests: ${status} with ${directive}`, async () => {
+      serve({ ttl: "1h" }, { "cache-control": directive }, undefined, status);
+      const { handler } = origin;
+      const held = origin.hold();
+      const replies = [owner, owner, other, other].map((node) => node.get(path));
+      await untilTrue("the first load", () => held.length === 1);
+      const waiting = async (node: CacheNode): Promise<number> => (await node.counts("g")).deduplicatedLoads;
+      while ((await waiting(owner)) + (await waiting(other)) < 3) expect(held).to.have.length(1);
+      origin.handler = handler;
+      held[0]?.writeHead(status, { "cache-control": directive }).end("first");
+      for (const { headers } of await Promise.all(replies))
+        expect(headers["cache-control"]).to.equal(status === 200 ? "no-store" : "no-cache");
+      await texts(owner, other, other);
+      expect(origin.requestedPaths).to.have.length(7);
+    });
+
+  it("lose the rest of Cache-Control, and Content-Type, by default", async () => {
+    serve({}, { "cache-control": "no-cache, max-age=0, x-private", "content-type": "text/html" });
     expect(await texts(owner, owner, other)).to.equal("1 1 1");
     const { headers } = await other.get(path);
     expect(headers).to.include({ "content-type": "application/octet-stream", "cache-control": "no-cache" });
