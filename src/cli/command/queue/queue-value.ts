@@ -4,6 +4,7 @@
  */
 
 import { parseJsonText } from "../../../base/json/parse.ts";
+import { hasInexactInteger } from "../../../base/json/scan.ts";
 import { decodeJsonText } from "../../../base/json/text.ts";
 import { isStdin } from "../args/file-name.ts";
 import { UsageError } from "../args/resolve.ts";
@@ -25,7 +26,7 @@ export async function readValue(argument: string | undefined, progress: Progress
 }
 
 function isKept(number: string): boolean {
-  return /^\d+$/.test(number) ? Number.isSafeInteger(Number(number)) : Number.isFinite(Number(number));
+  return Number.isFinite(Number(number)) && !hasInexactInteger(number);
 }
 
 async function textOfStdin(progress: Progress): Promise<string> {

@@ -46,6 +46,15 @@ describe("http: adding an item to a queue", () => {
     expect(await client.queue("jobs").count("waiting")).to.equal(2);
   });
 
+  it("rejects an integer whose digits a worker would change", async () => {
+    const bodies = ['{"id":1234567890123456789}', "[-9007199254740993]", '"1234567890123456789"', String(2 ** 60)];
+    const headers = { authorization: "Bearer secret-a" };
+    const statuses: number[] = [];
+    for (const body of bodies)
+      statuses.push((await sendRequest(node.port, "POST", "/queue/jobs/items", { headers, body })).status);
+    expect([statuses, await client.queue("jobs").count("waiting")]).to.deep.equal([[400, 400, 200, 200], 2]);
+  });
+
   it("dates the item that it moves to the front of a line, which then overtakes no due item", async () => {
     const front = await add("?orderingKey=k", "front");
     await add("?orderingKey=k", "second");
