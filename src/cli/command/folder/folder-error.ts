@@ -24,12 +24,11 @@ export class FolderError extends Error {
 
 const namedKeysMax = 20;
 
-/** Throws a FolderError unless the list is empty. It names the first keys, and counts the rest. */
-export function rejectKeys(problems: readonly string[]): void {
+/** Throws a FolderError unless the list is empty. It names the first keys, and counts the rest, which cannot be `one` or `many`. */
+export function rejectKeys(problems: readonly string[], one = "a file", many = "files"): void {
   const [first, ...further] = problems.slice(0, namedKeysMax);
   const rest = problems.length - namedKeysMax;
-  if (rest > 0)
-    further.push(`${rest} more ${rest === 1 ? "key" : "keys"} cannot be ${rest === 1 ? "a file" : "files"} either`);
+  if (rest > 0) further.push(`${rest} more ${rest === 1 ? "key" : "keys"} cannot be ${rest === 1 ? one : many} either`);
   if (first !== undefined) throw new FolderError(first, further);
 }
 

@@ -8,11 +8,11 @@ import { addSettings, levelOption, limitOf, outputOption, revisionOf, yesOption 
 import { clientSettings } from "../args/settings.ts";
 
 const planHelp = `It prints a plan, and asks. Up to 128 changes that fit one request are written in one revision, and only if none of
-their keys has changed (else exit 1). It skips names with a lease or an expiry, balsa/, and the ticks under cron/.`;
+their keys has changed (else exit 1). It skips balsa/, the ticks under cron/, and names with a lease or an expiry. It
+rejects a plan that would give a key with a lease or an expiry another value (exit 1).`;
 
-const jsonHelp = `A notice names each value that is not JSON but replaces a JSON object or array, or is new and begins like one.
---check-json rejects the first case, and a changed *.json that is not JSON (exit 1, also with --dry-run).
-A value that gains the markers of a merge conflict gets a notice too, and --check-json rejects it.`;
+const jsonHelp = `It rejects a value that gains the markers of a merge conflict, and one that is not JSON but replaces a JSON object or
+array, or is for a *.json (exit 1, also with --dry-run).`;
 
 const historyHelp = `
 Prints each change that the cluster still has, also across deletions: usually those of the last hour, or of the last
@@ -32,7 +32,7 @@ Examples:
   balsa revert config/ --prefix --to 1042 --dry-run`;
 
 const diffHelp = `
-Like balsa copy --delete --dry-run. Folders end in /. Exits 0 if they are equal, and 3 if they differ.
+Like balsa copy --delete --dry-run, but rejects no value. Folders end in /. Exits 0 if they are equal, and 3 if they differ.
 
 Examples:
   balsa diff staging/ production/
@@ -63,14 +63,16 @@ ${planHelp}
 ${jsonHelp}
 
 Examples:
-  balsa apply ./config config/ --delete --check-json --dry-run
-  balsa apply ./config config/ --delete --check-json --yes`;
+  balsa apply ./config config/ --delete --dry-run
+  balsa apply ./config config/ --delete --yes`;
 
 const valuesOption = (): Option =>
   new Option("--values", "print the values too (default on a terminal, unless CI is set or --yes is given)");
 const deleteOption = (): Option => new Option("--delete", "also delete the keys that the source lacks");
-const checkJsonOption = (): Option =>
-  new Option("--check-json", "write nothing if a change breaks JSON, or has a merge conflict");
+const checkJsonOptions = (): Option[] => [
+  new Option("--check-json", "write nothing if a change breaks JSON, or has a merge conflict (default)"),
+  new Option("--no-check-json", "write such a change too"),
+];
 
 function planOptions(): Option[] {
   return [
@@ -109,7 +111,7 @@ export function addFolderCommands(program: Command, exit: { code: number }): voi
 
   const copies = [
     ["diff", "print what would make the second folder equal to the first", [valuesOption()], diffHelp],
-    ["copy", "give a folder the keys of another", [deleteOption(), checkJsonOption(), ...planOptions()], copyHelp],
+    ["copy", "give a folder the keys of another", [deleteOption(), ...checkJsonOptions(), ...planOptions()], copyHelp],
     ["move", "give a folder the keys of another, and delete the originals", planOptions(), moveHelp],
   ] as const;
   for (const [name, description, options, help] of copies) {
@@ -122,7 +124,7 @@ export function addFolderCommands(program: Command, exit: { code: number }): voi
 
   const applyOptions = [
     deleteOption(),
-    checkJsonOption(),
+    ...checkJsonOptions(),
     new Option("--raw", "store each file's bytes unchanged, also its final line feed"),
     ...planOptions(),
   ];

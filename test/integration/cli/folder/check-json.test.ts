@@ -1,6 +1,6 @@
 /**
  * @module
- * The notices about broken JSON, and `--check-json`, on a real node.
+ * The check for broken JSON and merge conflicts, on a real node.
  */
 
 import { expect } from "chai";
@@ -38,11 +38,11 @@ describe("broken JSON in a plan", function () {
 
   for (const command of ["apply", "copy"])
     for (const [name, before, after, plain, checked] of cases)
-      it(`${command} of ${name}: ${plain}, and with --check-json ${checked}`, async () => {
+      it(`${command} of ${name}: ${checked}, and with --no-check-json ${plain}`, async () => {
         const from = command === "apply" ? stage.directoryWith({ [name]: after, other: "2" }) : "a/";
         for (const [flags, outcome] of [
-          [[], plain],
-          [["--check-json"], checked],
+          [["--no-check-json"], plain],
+          [[], checked],
         ] as const) {
           await stage.client.deleteRange({ prefix: "" });
           const old = { "b/other": "1", ...(before !== undefined && { [`b/${name}`]: before }) };
@@ -72,6 +72,12 @@ describe("broken JSON in a plan", function () {
     const directory = stage.directoryWith({ a: `\ufeff${conflict.replaceAll("\n", "\r\n")}` });
     const { code, err } = await stage.run(["apply", directory, "b/", "--raw", "--check-json", "--yes"]);
     expect([code, err.includes("1 value has a merge conflict"), await stage.state()], err).to.eql([1, true, {}]);
+  });
+
+  it("diff reports a broken value as a difference", async () => {
+    await stage.put({ "a/key": "{", "b/key": "{}" });
+    const { code, err } = await stage.run(["diff", "a/", "b/"]);
+    expect([code, err.includes("is not valid JSON")], err).to.eql([3, true]);
   });
 
   it("move and revert give no notice", async () => {

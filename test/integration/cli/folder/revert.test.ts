@@ -82,14 +82,17 @@ function testRevert(): void {
     ]);
   });
 
-  it("skips a key that has or had a lease or an expiry", async () => {
+  it("changes no key that has or had a lease or an expiry", async () => {
     await stage.client.put("c/had", "1", { expires: "1h" });
     const revision = await stage.put({ "c/has": "1" });
     await stage.put({ "c/had": "2" });
     await stage.client.put("c/has", "2", { ttl: "1h" });
     expect([await revert("c/had"), await revert("c/has"), await revert("c/had", "--to", revision)]).to.eql([1, 1, 1]);
-    expect(await revert("c/", "--prefix", "--to", revision)).to.equal(0);
+    expect(await revert("c/", "--prefix", "--to", revision)).to.equal(1);
     expect(await stage.state()).to.eql({ "c/had": "2", "c/has": "2" });
+    await stage.client.delete("c/has");
+    expect(await revert("c/", "--prefix", "--to", revision)).to.equal(0);
+    expect(await stage.state()).to.eql({ "c/had": "2", "c/has": "1" });
   });
 
   it("leaves a key that has changed since the plan", async () => {
