@@ -3,7 +3,7 @@
  * `balsa import` at the limits for keys and values.
  */
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -14,7 +14,7 @@ import { serveSettings } from "../../../src/cli/command/args/settings.ts";
 import { nodeOptionsOf } from "../../../src/cli/command/serve/serve-options.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
-import type { CliResult } from "../../support/cluster/run-cli.ts";
+import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 describe("an import into a node with etcd's port", () => {
   let directory: string;
@@ -55,20 +55,36 @@ describe("an import into a node with etcd's port", () => {
   it("names the key of a larger value, and the setting", async () => {
     const { code, stderr } = await importInto(node, { larger: "v".repeat(etcdValueBytes + 1) });
     expect(code).to.equal(1);
-    expect(stderr).to.match(/key "larger": .* has 1572858 bytes, .*--value-bytes-max/);
+    expect(stderr).to.match(/"larger" is too large: it has 1572858 bytes, .*--value-bytes-max/);
   });
 
-  it("names a key that is too long, and stores those before it", async () => {
+  it("names a key that is too long, and stores nothing", async () => {
     const { code, stderr } = await importInto(node, { before: "1", ["k".repeat(5_000)]: "2", after: "3" });
     expect(code).not.to.equal(0);
-    expect(stderr).to.match(/key "k{200}…": .*4096/);
-    expect([await node.client.getText("before"), await node.client.getText("after")]).to.eql(["1", undefined]);
+    expect(stderr).to.match(/key "k{200}…" .*4096/);
+    expect([await node.client.getText("before"), await node.client.getText("after")]).to.eql([undefined, undefined]);
+  });
+
+  it("takes a file from a token that only writes", async () => {
+    await using guarded = await startNode({ tokens: "accepted" });
+    await guarded.ready();
+    const { token } = await guarded.client.tokens.create("writer", { write: ["a"] });
+    const file = join(directory, "one.jsonl");
+    writeFileSync(file, '{"key":"a","value":"1"}');
+    const env = { BALSA_TOKEN: token };
+    const { code, stderr } = await callCli(["import", file, "--endpoints", guarded.httpUrl], { env });
+    expect([code, await guarded.client.getText("a")], stderr).to.eql([0, "1"]);
   });
 
   it("keeps a limit that was set, and finds the key within a transaction", async () => {
     await using strict = await startNode({ etcd: true, valueBytesMax: 10 });
     await strict.ready();
-    const { code, stderr } = await importInto(strict, { a: "1", b: "v".repeat(11), c: "3" });
+    const values = { a: "1", b: "v".repeat(11), c: "3" };
+    const fromFile = await importInto(strict, values);
+    expect([fromFile.code, await strict.client.getText("a")]).to.eql([1, undefined]);
+    expect(fromFile.stderr).to.match(/"b" is too large: it has 11 bytes, .*--value-bytes-max/);
+    const stdin = readFileSync(join(directory, "keys.jsonl"));
+    const { code, stderr } = await runCli(["import", "--endpoints", strict.httpUrl], { stdin });
     expect(code).to.equal(1);
     expect(stderr).to.match(/key "b": .* has 11 bytes, .*--value-bytes-max/);
   });

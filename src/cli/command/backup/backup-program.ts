@@ -89,7 +89,8 @@ The format is detected from the content:
   - the output of etcdctl get -w json, or of consul kv export
   - a .env file
 
-Lines of JSON may have any total size. The other formats are limited to 64 MiB, and are validated before anything is stored.
+Lines of JSON may have any total size, and the other formats 64 MiB. The input is validated before anything is stored,
+except lines of JSON from a pipe.
 Existing keys get the new value. Keys that had a lease are left out, because nothing would renew it.
 A folder, which ends in /, is put before each key. The file - is stdin.
 

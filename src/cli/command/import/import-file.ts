@@ -1,0 +1,59 @@
+/**
+ * @module
+ * Opens the input of `balsa import`. A regular file is validated first, so that a rejected one changes nothing.
+ */
+
+import { createReadStream, fstatSync, statSync } from "node:fs";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { keyBytesMax } from "../../../client/api/listing.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { acceptsValue, tooLargeText } from "../folder/node-limits.ts";
+import { readImport } from "./import-input.ts";
+import { ImportError } from "./import-line.ts";
+import { type LoadedKey, quoteKey } from "./key-loader.ts";
+
+type Chunks = AsyncIterable<Uint8Array>;
+
+export interface ImportTarget {
+  readonly client: BalsaClient;
+  /** What is put before each key. */
+  readonly prefix: Uint8Array;
+}
+
+/** Without a path, the input is stdin. Throws an ImportError, or the system's error. */
+export async function openImport(path: string | undefined, target: ImportTarget): Promise<Chunks> {
+  const stats = path === undefined ? fstatSync(0) : statSync(path);
+  if (!stats.isFile()) return path === undefined ? process.stdin : createReadStream(path);
+  const open = (position: { start?: number }) =>
+    createReadStream(path ?? "", { ...position, ...(path === undefined && { fd: 0, autoClose: false }) });
+  const first = open({});
+  await validate(first, target);
+  // A script may have read a part of stdin already.
+  return open({ start: Math.max(0, stats.size - first.bytesRead) });
+}
+
+async function validate(chunks: Chunks, { client, prefix }: ImportTarget): Promise<void> {
+  const position = { line: 0 };
+  let largest: LoadedKey | undefined;
+  try {
+    for await (const item of readImport(chunks, position, () => undefined)) {
+      if (item.hadLease) continue;
+      if (prefix.length + item.key.length > keyBytesMax)
+        throw new ImportError(
+          `the key ${quoteKey(Buffer.concat([prefix, item.key]))} is longer than ${keyBytesMax} bytes`,
+        );
+      if (item.value.length > (largest?.value.length ?? 0)) largest = item;
+    }
+  } catch (cause) {
+    if (!(cause instanceof ImportError) || position.line === 0) throw cause;
+    throw new ImportError(`line ${position.line}: ${cause.message}`);
+  }
+  if (largest === undefined) return;
+  const key = Buffer.concat([prefix, largest.key]);
+  const isAccepted = await acceptsValue({ client }, key, largest.value).catch((cause: unknown) => {
+    // A token that only writes cannot learn the limit in advance.
+    if (cause instanceof BalsaError && cause.code === "FORBIDDEN") return true;
+    throw cause;
+  });
+  if (!isAccepted) throw new ImportError(tooLargeText({ key, after: largest.value }));
+}
