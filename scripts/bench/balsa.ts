@@ -86,7 +86,7 @@ async function startSecured(stage: Stage): Promise<Started> {
   await cluster.startAll("required", "accepted");
   await cluster.createToken("root", ["--admin"]);
   // Not the admin's token, so that each key is checked against its permissions.
-  await cluster.createToken("bench", ["--read", "", "--write", "", "--observe"]);
+  await cluster.createToken("bench", ["--read", "", "--write", "", "--observe", "--yes"]);
   const credentials = { tls: { ca: cluster.ca }, token: cluster.tokens.get("bench") ?? "" };
   return { nodes: cluster.nodes, scheme: "https", credentials };
 }

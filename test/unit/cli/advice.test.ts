@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
-import { adviceOn, adviceOnPattern, adviceOnValue } from "../../../src/cli/command/io/advice.ts";
+import { adviceOn, adviceOnPattern } from "../../../src/cli/command/io/advice.ts";
 
 const flags = { endpoints: ["given"] };
 const rejected = new BalsaError("UNREACHABLE", "connect ECONNREFUSED");
@@ -37,12 +37,9 @@ describe("the advice after an error", () => {
     expect(adviceOn(new BalsaError("FORBIDDEN", "this node may not ask"), secure, origin)).to.equal(undefined);
   });
 
-  it("explains that patterns, stdin and files are not expanded here", () => {
+  it("explains that patterns are not expanded here", () => {
     expect(adviceOnPattern("user:*")).to.match(/^"user:\*" is taken as a key, .*; "user:" is the prefix$/);
     expect(adviceOnPattern("a*b")).to.equal(undefined);
-    expect(adviceOnValue("-")).to.match(/leave it out to read the value from stdin/);
-    expect(adviceOnValue("@package.json")).to.match(/balsa put <key> < package\.json$/);
-    expect(adviceOnValue("@nobody")).to.equal(undefined);
   });
 
   it("adds nothing for other errors", () => {

@@ -7,6 +7,7 @@ import { quoted } from "../../../base/errors/secret.ts";
 import type { Identity, TokenInfo, TokenRights } from "../../../client/api/tokens.ts";
 import { readLocalEndpoint } from "../../../cluster/host/local-access.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
+import { confirmEveryKey } from "../io/confirm.ts";
 import { listFlag, listingOutputOf, outputOf, printNotice, textFlag, withClient } from "../io/open-client.ts";
 import { type OutputFormat, printDone, printJson, printRows } from "../io/print.ts";
 import { writeOut } from "../io/stdout.ts";
@@ -17,6 +18,8 @@ export type TokenCommandName = "create" | "list" | "revoke" | "whoami";
 /** Returns the exit code. Throws a UsageError for invalid usage. */
 export async function runTokenCommand(name: TokenCommandName, token: string, flags: Flags): Promise<number> {
   const permissions = name === "create" ? permissionsOf(flags) : {};
+  const isUnlimited = flags["admin"] !== true && [...listFlag(flags, "read"), ...listFlag(flags, "write")].includes("");
+  if (isUnlimited && !(await confirmEveryKey("the empty prefix gives the token every key", flags))) return 1;
   const data = textFlag(flags, "data");
   return await withClient(
     flags,

@@ -4,7 +4,7 @@
  */
 
 import { type Command, Option } from "commander";
-import { addSettings, listOption, outputOption } from "../args/option.ts";
+import { addSettings, listOption, outputOption, yesOption } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
 import type { TokenCommandName } from "./token-command.ts";
 
@@ -51,6 +51,7 @@ export function addTokenCommands(program: Command, exit: { code: number }): void
     new Option("--observe", "it may see status, metrics and members"),
     new Option("--admin", "it may do everything"),
     new Option("--ttl <time>", "how long it is valid, as 90d; without it, until it is revoked"),
+    yesOption("do not ask; a script needs it for an empty prefix"),
   ]);
   add("list", "list tokens and their permissions", "");
   add("revoke <name>", "revoke a token", revokeHelp);

@@ -130,6 +130,9 @@ async function restore(path: string, flags: Flags): Promise<number> {
     if (flags["withTokens"] !== undefined)
       throw new UsageError("--with-tokens cannot be used with --into: tokens belong to a cluster");
     if (flags["replace"] === true) return await replaceFrom(path, replaceRequestOf(into, flags));
+    // An unset variable in a script must not select every key.
+    if (prefix === "" && flags["overwrite"] === true)
+      throw new UsageError("--prefix is empty: leave it out to overwrite the keys under their own names");
     return await withRereadableBackup(path, (input) =>
       restoreInto(input, { ...flags, endpoints: [into] }, prefix ?? ""),
     );

@@ -47,7 +47,7 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
   },
   put: {
     usage: "put <key> [value]",
-    description: "store a value; without one, read raw bytes from stdin",
+    description: "store a value; without one, or with -, read raw bytes from stdin",
     options: [
       new Option("--ttl <time>", "delete the key after this time, such as 30s, 5m or 7d").argParser(durationOf),
       new Option("--lease <id>", "delete the key when this lease ends").conflicts("ttl"),
@@ -60,6 +60,8 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
       new Option("--require-json", "reject a value that is not valid JSON"),
     ],
     details: `
+Empty stdin is wrong usage, and so is @file if that file exists. The argument "" stores an empty value.
+
 With --require-json, it stores nothing and exits 1 unless the value is valid JSON, in UTF-8 without a byte order mark.
 Without that flag, a value that begins with { or [ and is not JSON is stored with a notice on stderr.`,
     example:
@@ -84,7 +86,7 @@ Without that flag, a value that begins with { or [ and is not JSON is stored wit
       new Option("--no-atomic", "with --prefix: delete any number of keys, in pages"),
       ifPresent,
       ifRevision,
-      yesOption(),
+      yesOption("do not ask; a script needs it for the empty prefix"),
     ],
     example: "balsa del config/port\nbalsa del config/ --prefix",
   },
@@ -117,7 +119,7 @@ then counts matches, and --count and --delimiter are rejected.`,
   txn: {
     usage: "txn [json]",
     description: "execute a transaction, as JSON; without one, or with -, read it from stdin",
-    options: [yesOption()],
+    options: [yesOption("do not ask; a script needs it to delete the whole store")],
     example: `balsa txn ${shellWord('{"if":[{"key":"a","target":"version","op":"=","operand":0}],"then":[{"put":{"key":"a","value":"1"}}]}')}`,
   },
   compact: {

@@ -1,12 +1,11 @@
 /**
  * @module
- * Hints for likely mistakes with endpoints, keys and values.
+ * Hints for likely mistakes with endpoints and keys.
  */
 
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { shellWord } from "../../../base/errors/shell-word.ts";
 import type { Flags } from "../args/resolve.ts";
 
 /** Returns a hint to print after the error, or undefined. */
@@ -68,12 +67,4 @@ export function adviceOnPattern(key: string): string | undefined {
 export function adviceOnKey(key: string): string | undefined {
   if (!key.endsWith("/")) return adviceOnPattern(key);
   return `${JSON.stringify(key)} is taken as one key, not as a folder; --prefix means all keys that start with it`;
-}
-
-/** A hint for `-` and `@file`, which mean stdin and a file in Consul. Undefined for other values. */
-export function adviceOnValue(value: string): string | undefined {
-  if (value === "-") return 'the value is "-" itself; leave it out to read the value from stdin';
-  const file = value.slice(1);
-  if (!value.startsWith("@") || !existsSync(file)) return undefined;
-  return `the value is ${JSON.stringify(value)} itself; to put what the file holds: balsa put <key> < ${shellWord(file)}`;
 }
