@@ -19,7 +19,7 @@ import { WatchPosition } from "./watch-position.ts";
 /** What every connection of a feed requests. With a body, the method is POST. */
 export type FeedTarget = Pick<WatchRequest, "path" | "body">;
 
-/** With `maxAgeMs`, the request path has to ask for keep-alives at least that often. */
+/** The request path has to ask for keep-alives within `maxAgeMsOf` these options, as `watchPath` does. */
 export interface FeedOptions extends Omit<WatchOptions, "previous" | "background"> {
   /** The client call that error messages name. */
   readonly about?: { readonly call: string; readonly given: unknown };
@@ -29,6 +29,7 @@ export interface FeedOptions extends Omit<WatchOptions, "previous" | "background
 
 /** A node sends something at least every 15 s. */
 const silenceMsMax = 40_000;
+const maxAgeMsDefault = 10_000;
 const pauseMsMax = 2_000;
 /** The buffer's limits. The last change may exceed them. */
 const bufferedChangesMax = 1_000;
@@ -41,6 +42,15 @@ const renewalMs = 20_000;
 interface Consumer {
   resolve(change: Change | undefined): void;
   reject(cause: unknown): void;
+}
+
+/**
+ * The age of a node's state from which a watch leaves that node. A watch with `patienceMs` has no default: it would
+ * fail whenever the cluster lacks a quorum for that long.
+ */
+export function maxAgeMsOf({ maxAgeMs, patienceMs }: Pick<WatchOptions, "maxAgeMs" | "patienceMs">): number {
+  const mayGiveUp = (patienceMs ?? Number.POSITIVE_INFINITY) !== Number.POSITIVE_INFINITY;
+  return Math.ceil(maxAgeMs ?? (mayGiveUp ? Number.POSITIVE_INFINITY : maxAgeMsDefault));
 }
 
 /** Does not keep the process alive; a consumer that needs this calls `holdProcess`. */
@@ -142,9 +152,9 @@ export class ChangeFeed {
   }
 
   #run(): Promise<void> {
-    const { maxAgeMs, patienceMs, onConnection, onShortage } = this.#options;
+    const { patienceMs, onConnection, onShortage } = this.#options;
     const reader: EventReader = {
-      silenceMs: Math.min(silenceMsMax, maxAgeMs ?? silenceMsMax),
+      silenceMs: Math.min(silenceMsMax, maxAgeMsOf(this.#options)),
       pauseMsMax,
       patienceMs,
       request: () => this.#request(),

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { EventSource } from "eventsource";
 import { after, before, describe, it } from "mocha";
 import type { Cluster } from "../../../src/index.ts";
-import { startCluster } from "../../../src/index.ts";
+import { BalsaClient, startCluster } from "../../../src/index.ts";
 import { RawConnection } from "../../support/server/client.ts";
 import { untilTrue } from "../../support/until.ts";
 
@@ -136,5 +136,28 @@ describe("watches of three nodes", function () {
     const rest = [...again.received.matchAll(/^id: (\d+)\nevent: put/gm)].map(([, id]) => Number(id));
     again.socket.destroy();
     expect([...given, ...rest]).to.deep.equal(Array.from({ length: 40 }, (_, at) => last - 39 + at));
+  });
+});
+
+describe("a client's watch in a partition", function () {
+  this.timeout(120_000);
+
+  it("leaves a node that is cut off by default, and loses nothing without a quorum", async () => {
+    await using cluster = await startCluster({ nodes: 3 });
+    const leader = await cluster.leader();
+    const followers = cluster.nodes.filter(({ id }) => id !== leader.id);
+    await using client = new BalsaClient({ endpoints: [...followers, leader].map(({ httpUrl }) => httpUrl) });
+    let isOpen = false;
+    await using changes = client.watch({ key: "a" }, { onConnection: (open) => (isOpen = open) });
+    await changes.started;
+    await cluster.partition(followers.slice(0, 1).map(({ id }) => id));
+    const first = await leader.client.put("a", "1", { timeoutMs: 30_000 });
+    expect((await changes.next()).value).to.include({ revision: first.revision });
+
+    await leader.crash();
+    await untilTrue("no node serves the watch", () => !isOpen, 60_000);
+    await cluster.heal();
+    const second = await client.put("a", "2", { timeoutMs: 30_000 });
+    expect((await changes.next()).value).to.include({ revision: second.revision });
   });
 });

@@ -85,9 +85,22 @@ describe("the client's watch", () => {
     expect(first).not.to.have.property("previous");
     expect(second).to.deep.include({ kind: "delete", revision: 7 });
     expect(Buffer.from(second?.previous?.value ?? "").toString()).to.equal("old");
-    expect(nodes[0]?.requests[0]?.path).to.equal("/watch?prefix=p%2F&prev=true");
+    expect(nodes[0]?.requests[0]?.path).to.equal("/watch?prefix=p%2F&prev=true&max-age=10000ms");
     expect(resumedFrom(nodes)).to.deep.equal(["5"]);
   });
+
+  for (const [options, query] of [
+    [{ patienceMs: 5_000 }, ""],
+    [{ patienceMs: Number.POSITIVE_INFINITY }, "&max-age=10000ms"],
+    [{ patienceMs: 5_000, maxAgeMs: 4_000 }, "&max-age=4000ms"],
+    [{ maxAgeMs: Number.POSITIVE_INFINITY }, ""],
+  ] as const) {
+    it(`requests ${query || "no max-age"} with ${Object.entries(options).join(" and ")}`, async () => {
+      const { nodes, changes } = await watching([streams((response) => response.write(put("6", "p/a")))], options);
+      await take(changes, 1);
+      expect(nodes[0]?.requests[0]?.path).to.equal(`/watch?prefix=p%2F${query}`);
+    });
+  }
 
   it("resumes in the middle of a command, and yields nothing twice", async () => {
     const { nodes, changes } = await watching([

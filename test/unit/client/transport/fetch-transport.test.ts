@@ -51,7 +51,7 @@ describe("the transport over fetch", () => {
 
   /** Serves the watches of the key `a`, and responds to nothing else. */
   const serveWatches: Respond = ({ path }, response) => {
-    if (path === "/watch?key=a") response.writeHead(200, { "balsa-revision": "9" }).write("id: 9\n\n");
+    if (path.startsWith("/watch?key=a&")) response.writeHead(200, { "balsa-revision": "9" }).write("id: 9\n\n");
   };
 
   /** A client that takes its platform for a browser. */

@@ -59,7 +59,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
         await using watch = client.watch({ key: "a" });
         await watch.started;
       }
-      const paths = ["/eu/staging/key/a", "/eu/staging/status", "/eu/staging/watch?key=a"];
+      const paths = ["/eu/staging/key/a", "/eu/staging/status", "/eu/staging/watch?key=a&max-age=10000ms"];
       expect([...new Set(pathsAt(proxy))]).to.deep.equal(paths);
       for (const { headers } of proxy.requests) expect(headers.authorization).to.equal("Bearer secret");
     });
