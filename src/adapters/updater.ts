@@ -91,6 +91,6 @@ export class Updater<Value> {
   }
 }
 
-function isConflict(cause: unknown): boolean {
+export function isConflict(cause: unknown): boolean {
   return cause instanceof BalsaError && cause.code === "PRECONDITION_FAILED";
 }

@@ -118,6 +118,37 @@ describe("sessionStore", () => {
     expect(await visit(one)).to.equal("nobody");
   });
 
+  for (const isNew of [false, true]) {
+    for (const logsOut of [true, false]) {
+      const title = `${logsOut ? "does not revive" : "saves"} a ${isNew ? "new" : "loaded"} session after a slow request`;
+      it(title, async () => {
+        const options = { secret: "s", resave: false, saveUninitialized: false, genid: () => "a" };
+        const app = express()
+          .use(session({ ...options, store: sessionStore(cluster.connect()) }))
+          .get("/login", (request, response) => response.json(Object.assign(request.session, { user: "ann" }).user))
+          .get("/upload", async (request, response) => {
+            if (isNew) await promisify(request.session.save.bind(request.session))();
+            if (logsOut) await store.destroy("a");
+            response.json(Object.assign(request.session, { user: "bob" }).user);
+          });
+        const url = await apps.serve(app);
+        if (isNew) await (await fetch(`${url}/upload`)).text();
+        else await (await logIn(url))(`${url}/upload`);
+        expect(await store.userOf("a")).to.equal(logsOut ? undefined : "bob");
+      });
+    }
+  }
+
+  it("saves a result of get only while its session exists, or under another id", async () => {
+    const own = sessionStore(cluster.client);
+    const { set, destroy, userOf } = promised(own);
+    await set("a", dataOf("ann"));
+    const loaded = (await promisify(own.get.bind(own))("a")) as Data;
+    await destroy("a");
+    await Promise.all([set("a", loaded), set("b", loaded)]);
+    expect([await userOf("a"), await userOf("b")]).to.deep.equal([undefined, "ann"]);
+  });
+
   it("makes one read for a request, also where the session was not written", async () => {
     const client = cluster.connect();
     const [visit, url] = [await logIn(await serve()), await serve(client)];
