@@ -137,6 +137,26 @@ describe("keyvStore", () => {
     for (const [at, other] of others.entries()) expect(await other.get("c")).to.equal(at);
   });
 
+  it("rejects a second namespace on one store, which clear could not tell from the first", async () => {
+    const store = keyvStore(cluster.client);
+    const [pages, alike] = [keyvOf({ store, namespace: "pages" }), keyvOf({ store, namespace: "pages" })];
+    const codes = keyvOf({ namespace: "codes" });
+    expect(() => keyvOf({ store, namespace: "codes" })).to.throw("Call keyvStore(client) for each Keyv");
+    expect(() => Object.assign(alike, { namespace: "codes" })).to.throw('serves the namespace "pages"');
+    await Promise.all([pages.set("home", "<p>"), codes.set("ann", "4711")]);
+    await pages.clear();
+    expect(await keysOf(cluster.client)).to.deep.equal(["keyv/codes/codes:ann"]);
+  });
+
+  it("lets the only Keyv of a store change its namespace", async () => {
+    const keyv = keyvOf();
+    await keyv.set("a", 1);
+    keyv.namespace = "pages";
+    await keyv.set("a", 2);
+    await keyv.clear();
+    expect(await keysOf(cluster.client)).to.deep.equal(["keyv/keyv/keyv:a"]);
+  });
+
   it("leaves the client open when it disconnects", async () => {
     await keyvOf().disconnect();
     expect(await keyvOf().set("a", 1)).to.equal(true);
