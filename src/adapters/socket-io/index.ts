@@ -27,7 +27,7 @@ export interface AdapterOptions extends PrefixOptions, ChannelOptions {}
  * io.adapter(createAdapter(client, { durable: false }));
  */
 export function createAdapter(client: BalsaClient, options?: AdapterOptions): (namespace: Namespace) => Adapter {
-  const prefix = prefixOf(client, options, { adapter: "createAdapter", prefix: "socket.io/", critical: ["durable"] });
+  const prefix = prefixOf(client, options, { adapter: "createAdapter", prefix: "socket.io/", others: ["durable"] });
   // The package does not export its version. This method came with 2.5.0.
   if (!("restoreSession" in Adapter.prototype))
     throw badRequest("createAdapter needs socket.io-adapter 2.5 or later, which comes with Socket.IO 4.6 or later");
@@ -70,11 +70,12 @@ class BalsaAdapter extends Adapter {
   readonly #namespace: ServerNamespace;
   readonly #shared: Shared;
   readonly #group: Group;
-  readonly #wantsRecovery: boolean;
 
   constructor(namespace: ServerNamespace, shared: Shared) {
     super(namespace);
     const { name, server } = namespace;
+    if (server.opts?.connectionStateRecovery)
+      throw badRequest(`${label} cannot recover the state of a connection, so remove connectionStateRecovery`);
     const mainAdapter = name === "/" ? undefined : server.sockets?.adapter;
     const isRelated = mainAdapter instanceof BalsaAdapter && mainAdapter.#shared === shared;
     const main = isRelated ? mainAdapter.#group : undefined;
@@ -83,9 +84,6 @@ class BalsaAdapter extends Adapter {
     const hasCustomParser = server.opts?.parser !== undefined;
     const onRequest = (request: Request): void => this.#onRequest(request);
     this.#group = new Group({ ...shared, name, main, hasCustomParser, onRequest });
-    this.#wantsRecovery = Boolean(server.opts?.connectionStateRecovery);
-    if (this.#wantsRecovery && name === "/")
-      warn(`${label} recovers no connection state. Remove connectionStateRecovery, which makes each emit a write.`);
   }
 
   override close(): Promise<void> {
@@ -97,9 +95,7 @@ class BalsaAdapter extends Adapter {
   }
 
   override broadcast(packet: unknown, opts: BroadcastOptions): void {
-    // A server of 0.4 appends an offset for recovery to an event that lacks the flag.
-    const flags = this.#wantsRecovery ? { volatile: false, ...opts.flags } : (opts.flags ?? {});
-    if (isShared(opts)) this.#group.post({ type: types.broadcast, data: { packet, opts: plain({ ...opts, flags }) } });
+    if (isShared(opts)) this.#group.post({ type: types.broadcast, data: { packet, opts: plain(opts) } });
     super.broadcast(packet, opts);
   }
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Responds to `fetchSockets` in parts. Each part waits for the commit of the last, so broadcasts pass in between.
+ * Responds to `fetchSockets` in parts. Each part waits until the last is relayed, so broadcasts pass in between.
  */
 
 import { messageOf } from "../../base/errors/caught.ts";
