@@ -39,8 +39,8 @@ const syncMsMin = 10;
 
 /**
  * Returns a store for one limiter of express-rate-limit. It counts in fixed windows that are aligned to the clock, and
- * exactly unless `syncEvery` is given. Limiters with the same prefix and `windowMs` share their counts. The default
- * prefix is `rate-limits/`.
+ * exactly unless `syncEvery` is given. Below the default prefix `rate-limits/`, a client's limiters count separately if
+ * their `limit` or `windowMs` differs. Limiters that are given the same prefix and `windowMs` share their counts.
  *
  * @example
  * app.use("/login", rateLimit({ windowMs: 60_000, limit: 5, store: rateLimitStore(client, { prefix: "logins/" }) }));
@@ -53,7 +53,8 @@ export function rateLimitStore(client: StoreClient, options?: RateLimitOptions):
     others: ["syncEvery", "timeoutMs"],
   });
   const timeoutMs = checkTimeout(options?.timeoutMs);
-  if (options?.syncEvery === undefined) return new BalsaRateLimitStore(client, prefix, { timeoutMs });
+  const windows = { prefix, separatesLimits: options?.prefix === undefined };
+  if (options?.syncEvery === undefined) return new BalsaRateLimitStore(client, windows, { timeoutMs });
   const intervalMs = durationMsOf("rateLimitStore: syncEvery", options.syncEvery, syncMsMin);
-  return new BalsaSyncedRateLimitStore(client, prefix, { intervalMs, timeoutMs });
+  return new BalsaSyncedRateLimitStore(client, windows, { intervalMs, timeoutMs });
 }

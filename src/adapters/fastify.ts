@@ -11,7 +11,8 @@ import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
-import { labelOf, Registration } from "./rate-limit/registration.ts";
+import { labelOf, registerLimit } from "./rate-limit/limit-label.ts";
+import { Registration } from "./rate-limit/registration.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
 import { VariableWindowStore } from "./rate-limit/variable-store.ts";
 import { WindowFunction } from "./rate-limit/window-function.ts";
@@ -89,7 +90,7 @@ export function rateLimitStore(
   const aligned = new LRUCache<number, BalsaRateLimitStore>({
     max: windowLengthsMax,
     memoMethod(windowMs) {
-      const store = new BalsaRateLimitStore(client, prefix, { timeoutMs });
+      const store = new BalsaRateLimitStore(client, { prefix, separatesLimits: false }, { timeoutMs });
       store.init({ windowMs });
       return store;
     },
@@ -128,7 +129,9 @@ class Limiter implements RateLimitStore {
     const id = JSON.stringify([registration.prefix, isShared ? "" : registration.limit, name]);
     this.#window =
       typeof timeWindow === "function" ? new WindowFunction(stores.client, id, timeWindow) : checkWindow(timeWindow);
-    this.#scope = isShared ? () => name : registration.claim(name, settings);
+    this.#scope = isShared
+      ? sharedScopeOf(stores.client, registration.prefix, name, settings)
+      : registration.claim(name, settings);
   }
 
   incr(key: string, callback: CountCallback, timeWindow: number): void {
@@ -181,6 +184,14 @@ function nameOf({ groupId, routeInfo, max, timeWindow }: Settings): { name: stri
     return { name: `${String(routeInfo.method)}:${routeInfo.url.replaceAll(" ", "%20")}`, isShared: false };
   const name = typeof max === "number" ? `limiter:${max}` : "limiter";
   return { name: typeof timeWindow === "function" ? `${name}:${labelOf(timeWindow)}` : name, isShared: true };
+}
+
+/** The name of a limiter lacks its `max` if that is a function. The scope has it, once the client has several. */
+function sharedScopeOf(client: StoreClient, prefix: string, name: string, settings: Settings): () => string {
+  const { groupId, max, timeWindow } = settings;
+  if (groupId || typeof max === "number") return () => name;
+  const label = registerLimit(client, [prefix, name, labelOf(timeWindow)], `${labelOf(max)}:`);
+  return () => label() + name;
 }
 
 function requireSupported(settings: Settings): void {

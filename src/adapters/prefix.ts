@@ -17,8 +17,8 @@ export interface AdapterOptions {
 const prefixBytesMax = 1024;
 
 /**
- * Returns the prefix of the options, or the default. `others` names the adapter's further options, and `critical` those
- * whose misspelling is an error. Throws `BAD_REQUEST`, with the adapter's name.
+ * Returns the prefix of the options, or the default. `others` names the adapter's further options. Throws
+ * `BAD_REQUEST`, with the adapter's name.
  */
 export function prefixOf(
   client: unknown,
@@ -29,13 +29,20 @@ export function prefixOf(
     /** How errors name the client. Default: "the first argument". */
     readonly clientName?: string;
     readonly others?: readonly string[];
-    readonly critical?: readonly string[];
+    /** Options of the store that the adapter replaces. They are accepted, and have no effect. */
+    readonly harmless?: readonly string[];
+    /** Hints for further options of that store, by their names in lower case. */
+    readonly rejected?: Readonly<Record<string, string>>;
   },
 ): string {
   return runCallSync(defaults.adapter, undefined, () => {
     checkClient(client, defaults.clientName);
-    const critical = ["prefix", ...(defaults.critical ?? [])];
-    checkOptions("the adapter", options, { known: [...critical, ...(defaults.others ?? [])], critical });
+    if (typeof options === "number") throw badRequest("the options are a number, and have to be an object");
+    checkOptions("the adapter", options, {
+      known: ["prefix", ...(defaults.others ?? [])],
+      harmless: defaults.harmless ?? [],
+      rejected: { keyprefix: "use prefix", ...defaults.rejected },
+    });
     const { prefix = defaults.prefix } = options ?? {};
     checkPrefix("prefix", prefix);
     return prefix;
@@ -53,4 +60,9 @@ export function checkPrefix(what: string, prefix: unknown): void {
   if (typeof prefix !== "string" || prefix === "" || bytesOf(prefix).length > prefixBytesMax)
     throw badRequest(`${what} is ${formatValue(prefix)}, and has to be a string of 1 to ${prefixBytesMax} bytes`);
   checkBytes(what, prefix);
+}
+
+/** Converts a number that is given as text, as read from a variable. Returns any other value as it is. */
+export function numberIfText<Value>(value: Value): Value | number {
+  return typeof value === "string" && /^\d+(\.\d+)?$/.test(value) ? Number(value) : value;
 }

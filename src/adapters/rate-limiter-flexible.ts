@@ -8,8 +8,9 @@ import type { Clock } from "../base/async/clock.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
-import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { type AdapterOptions, numberIfText, prefixOf } from "./prefix.ts";
 import { withPrivateKeys } from "./private-keys.ts";
+import { registerLimit } from "./rate-limit/limit-label.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
 import { type Counter, WindowCounters } from "./rate-limit/window-counters.ts";
 import { nameOf } from "./rate-limit/windows.ts";
@@ -26,9 +27,25 @@ const adapter = "RateLimiterBalsa";
 /** The package declares this class, but does not export it. */
 const AbstractStore = Object.getPrototypeOf(RateLimiterRedis) as typeof RateLimiterStoreAbstract;
 
+/** The package's options that take a number. Its versions differ in those for blocks, and each has setters for its own. */
+const numberNames = [
+  ...["points", "duration", "blockDuration", "execEvenlyMinDelayMs", "blockOnConsumed"],
+  ...["inMemoryBlockOnConsumed", "inMemoryBlockDuration", "inmemoryBlockOnConsumed", "inmemoryBlockDuration"],
+].filter((name) => name in AbstractStore.prototype);
+
+const optionNames = {
+  others: ["storeClient", "timeoutMs", "keyPrefix", "execEvenly", "insuranceLimiter", ...numberNames],
+  harmless: [
+    ...["storeType", "rejectIfRedisNotReady", "customIncrTtlLuaScript"],
+    ...["useRedisPackage", "useRedis3AndLowerPackage"],
+  ],
+  rejected: { keyprefix: "did you mean keyPrefix?" },
+};
+
 /**
  * A limiter of rate-limiter-flexible with exact counts. A window starts with a key's first call. Limiters with the same
- * `prefix` and `keyPrefix` share their counts. The default prefix is `rate-limiter/`.
+ * `prefix` and `keyPrefix` share their counts. Without either option, a client's limiters count separately if their
+ * `points` or `duration` differs. The default prefix is `rate-limiter/`.
  *
  * @example
  * const logins = new RateLimiterBalsa({ storeClient: client, keyPrefix: "logins", points: 5, duration: 60 });
@@ -36,16 +53,21 @@ const AbstractStore = Object.getPrototypeOf(RateLimiterRedis) as typeof RateLimi
  */
 export class RateLimiterBalsa extends AbstractStore {
   readonly #prefix: string;
+  readonly #label: () => string;
   readonly #clock: Clock;
   readonly #counters: WindowCounters;
 
   constructor(options: RateLimiterBalsaOptions) {
-    const { storeClient, prefix, timeoutMs } = { ...options };
-    const folder = prefixOf(storeClient, { prefix }, { adapter, prefix: "rate-limiter/", clientName: "storeClient" });
-    super(options);
+    const { storeClient, prefix, keyPrefix, timeoutMs } = { ...options };
+    const defaults = { adapter, prefix: "rate-limiter/", clientName: "storeClient", ...optionNames };
+    const folder = prefixOf(storeClient, options, defaults);
+    const numbers = numberNames.map((name) => [name, numberIfText<unknown>(Reflect.get(options, name))] as const);
+    super({ ...options, ...Object.fromEntries(numbers) });
     this.#prefix = folder;
     this.#clock = clockOf(storeClient);
     this.#counters = new WindowCounters(storeClient, { timeoutMs: checkTimeout(timeoutMs, adapter) });
+    const isNamed = prefix !== undefined || keyPrefix !== undefined;
+    this.#label = isNamed ? () => "" : registerLimit(storeClient, [folder], `${this.points}:${this.duration}/`);
   }
 
   protected _upsert(key: unknown, points: number | string, durationMs: number, replaces = false): Promise<Counter> {
@@ -77,6 +99,6 @@ export class RateLimiterBalsa extends AbstractStore {
   }
 
   #run<T>(key: unknown, work: (counter: string) => Promise<T>): Promise<T> {
-    return withPrivateKeys(adapter, this.#prefix, () => work(this.#prefix + nameOf(key)));
+    return withPrivateKeys(adapter, this.#prefix, () => work(this.#prefix + this.#label() + nameOf(key)));
   }
 }

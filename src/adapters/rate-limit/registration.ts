@@ -5,9 +5,9 @@
  * name, under which release 0.5 counts too.
  */
 
-import { createHash } from "node:crypto";
 import type { StoreClient } from "../../client/store-client.ts";
 import { warnOnce } from "../../client/support/warn.ts";
+import { labelOf } from "./limit-label.ts";
 
 /** The newest registration that uses a scope, for each limit. */
 type Users = Map<string, Registration>;
@@ -50,10 +50,4 @@ export class Registration {
         `${JSON.stringify(this.prefix)}. To count separately, give each store its own prefix`,
     );
   }
-}
-
-/** A function is named by its source text, which is alike in every instance. */
-export function labelOf(setting: unknown): string {
-  if (typeof setting === "number") return String(setting);
-  return `f${createHash("sha256").update(String(setting)).digest("hex").slice(0, 8)}`;
 }

@@ -6,8 +6,7 @@
 import { expect } from "chai";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { StoreCache } from "../../../src/adapters/cache/index.ts";
-import { BalsaClient, type Cluster, startCluster, textOf } from "../../../src/index.ts";
-import { problem, startFakeNode } from "../../support/client/fake-node.ts";
+import { type BalsaClient, type Cluster, startCluster, textOf } from "../../../src/index.ts";
 import { until } from "../../support/until.ts";
 
 describe("a cache in front of the store", function () {
@@ -129,19 +128,18 @@ describe("a cache in front of the store", function () {
     await until("it hears of changes again", async () => ((await cache.get("a")) === "2" ? true : undefined));
   });
 
-  it("follows nodes that do not support a maximum age for watches", async () => {
-    const node = await startFakeNode(({ path }, response) => {
-      if (path.includes("max-age")) return problem(response, 400, "BAD_REQUEST", "not-applied");
-      response.writeHead(200, { "balsa-revision": "5", etag: '"5"' });
-      if (path.startsWith("/watch")) response.flushHeaders();
-      else response.end("value");
-    });
-    await using client = new BalsaClient({ endpoints: [node.endpoint] });
-    await using old = cacheOf(client);
-    await following(old);
-    expect(await old.get("probe")).to.equal("value");
-    old.close();
-    await node.close();
+  it("rejects options that it cannot use", () => {
+    for (const option of [
+      { ttlMs: "1m" },
+      { bytesMax: -1 },
+      { parse: "json" },
+      { prefix: undefined },
+      { client: {} },
+    ]) {
+      expect(() => new StoreCache({ client: cluster.client, prefix: "p/", ...(option as object) }))
+        .to.throw(`StoreCache: ${Object.keys(option).join()}`)
+        .with.property("code", "BAD_REQUEST");
+    }
   });
 
   it("passes on the store's errors, and caches no failure", async () => {

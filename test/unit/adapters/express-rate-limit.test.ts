@@ -43,6 +43,47 @@ describe("rateLimitStore", () => {
     }
   });
 
+  for (const syncEvery of [undefined, "100ms"]) {
+    it(`counts different limits separately, in any order of creation, with syncEvery ${syncEvery}`, async () => {
+      const start = (limits: readonly unknown[]): RateLimitStore[] => {
+        const client = cluster.connect();
+        return limits.map((limit) => {
+          const store = rateLimitStore(client, { syncEvery });
+          rateLimit({ limit: limit as number, store });
+          return store;
+        });
+      };
+      const byPlan = (): number => 9;
+      const [one, other] = [start([5, 600, byPlan]), start([byPlan, 600, 5]).reverse()];
+      await cluster.advance(0);
+      for (const [at, store] of one.entries()) for (let hit = 0; hit <= at; hit++) await store.increment("ann");
+      await cluster.advance("1s");
+      const counts = await Promise.all(other.map((store) => store.get("ann")));
+      expect(counts.map((count) => count?.totalHits)).to.deep.equal([1, 2, 3]);
+      await one[0]?.resetAll();
+      expect(await keysOf(cluster.client)).to.have.length(2);
+    });
+  }
+
+  it("counts with 0.13 if a limit is alone in its window's length, or has a prefix", async () => {
+    const { client } = cluster;
+    const end = Date.parse("2130-01-01T00:01:00Z");
+    const limiters = [
+      { windowMs: 60_000, limit: 5, folder: "rate-limits/60000" },
+      { windowMs: 30_000, limit: 6, folder: "rate-limits/30000" },
+      { windowMs: 60_000, limit: 7, folder: "plans/60000", prefix: "plans/" },
+      { windowMs: 60_000, limit: 8, folder: "plans/60000", prefix: "plans/" },
+    ].map(({ folder, prefix, ...settings }) => {
+      const store = rateLimitStore(client, { prefix });
+      rateLimit({ ...settings, store });
+      return { store, key: `${folder}/${end}:ann` };
+    });
+    for (const { store, key } of limiters) {
+      await client.put(key, "3");
+      expect([(await store.increment("ann")).totalHits, await client.getText(key)]).to.deep.equal([4, "4"]);
+    }
+  });
+
   it("combines concurrent increments of a key, and gives each caller its own count", async () => {
     const store = rateLimitStore(cluster.client);
     const requests = countRequests(cluster.client);
@@ -100,7 +141,7 @@ describe("rateLimitStore", () => {
 
   it("gives each call its timeoutMs, and not that of the client", async () => {
     const client = cluster.connect({ timeoutMs: 60_000 });
-    const exact = rateLimitStore(client, { timeoutMs: 200 });
+    const exact = rateLimitStore(client, { timeoutMs: "200" as never });
     const synced = rateLimitStore(client, { timeoutMs: 200, syncEvery: "100ms" });
     cluster.disconnect(client);
     const failures: unknown[] = [];

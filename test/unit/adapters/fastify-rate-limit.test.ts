@@ -77,6 +77,13 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     expect(await statusesOf(app, "/a", "/a", "/a")).to.eql([200, 200, 429]);
   });
 
+  it("counts limiters separately whose max are different functions", async () => {
+    const { app } = await start({ global: false });
+    app.get("/login", { preHandler: app.rateLimit({ max: () => 1 }) }, () => "ok");
+    app.get("/api", { preHandler: app.rateLimit({ max: () => 600 }) }, () => "ok");
+    expect(await statusesOf(app, "/api", "/api", "/login", "/login")).to.eql([200, 200, 200, 429]);
+  });
+
   it("warns that registrations with equal limits share their counts", async () => {
     const { app } = startParts({ "/a": 1, "/b": 1 }, "equal/");
     const warnings = await warningsDuring(async () => expect(await statusesOf(app, "/a", "/b")).to.eql([200, 429]));

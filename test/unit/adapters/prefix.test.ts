@@ -23,6 +23,9 @@ describe("the arguments of an adapter", () => {
       for (const other of [undefined, { client }, Promise.resolve(client)]) expectRejected("a Balsa client", other);
       for (const prefix of ["", 5, null, "x".repeat(1025)]) expectRejected("prefix is", client, { prefix });
       expectRejected("prefx", client, { prefx: "a/" });
+      expectRejected("keyPrefix; use prefix", client, { keyPrefix: "staging:" });
+      expectRejected("does not take ttl", client, { ttl: 900 });
+      expectRejected("have to be an object", client, 900);
     });
   }
 });

@@ -43,6 +43,20 @@ describe("RateLimiterBalsa", () => {
 });
 
 function testWindows(): void {
+  it("are separate for different limits, unless the limiters have the same keyPrefix", async () => {
+    const limits = [{ points: 5 }, { points: 600 }, { points: 5, duration: 60 }];
+    const counts = async (options: Partial<RateLimiterBalsaOptions>): Promise<number[]> => {
+      const storeClient = cluster.connect();
+      const consumed: number[] = [];
+      for (const limiter of limits.map((limit) => limiterOf({ ...limit, ...options, storeClient })))
+        consumed.push((await limiter.consume("a")).consumedPoints);
+      return consumed;
+    };
+    expect(await counts({})).to.deep.equal([1, 1, 1]);
+    expect(await counts({}), "in another instance").to.deep.equal([2, 2, 2]);
+    expect(await counts({ keyPrefix: "rlflx" })).to.deep.equal([1, 2, 3]);
+  });
+
   it("start with the first call, and end before their key is deleted", async () => {
     const limiter = limiterOf();
     for (const key of ["a", "b"]) await limiter.consume(key, 2);
@@ -125,6 +139,13 @@ function testConcurrency(): void {
 }
 
 function testFailures(): void {
+  it("reject an unknown option, and take those for Redis and numbers as text", async () => {
+    expect(() => limiterOf({ blockDurtion: 5 } as never)).to.throw("did you mean blockDuration?");
+    expect(() => limiterOf({ tableName: "logins" })).to.throw("does not take tableName");
+    const limiter = limiterOf({ points: "3", duration: "20", rejectIfRedisNotReady: true } as never);
+    expect(await limiter.consume("a")).to.include({ remainingPoints: 2, msBeforeNext: 20_000 });
+  });
+
   it("accepts any key, with permissions only for its prefix", async () => {
     const { token } = await cluster.client.tokens.create("app", { read: ["own/"], write: ["own/"] });
     const limiter = limiterOf({ storeClient: cluster.connect({ token }), prefix: "own/", keyPrefix: "" });
