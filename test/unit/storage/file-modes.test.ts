@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { FileModes } from "../../../../src/storage/state/file-modes.ts";
-import { skipOnWindows } from "../../../support/host/platform.ts";
+import { FileModes } from "../../../src/storage/state/file-modes.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 
 describe("the modes of LevelDB's files", () => {
   let parent = "";
