@@ -24,7 +24,7 @@ export interface FoundingWatch {
 export function forgettingNotice({ httpAddr, name, restores }: InstanceStatus): string {
   const start = restores
     ? "It starts from the latest backup, or empty if there is none. Writes that no backup has are lost"
-    : "It STARTS EMPTY, because backups.restore is not set. All writes are lost";
+    : "It STARTS EMPTY, because it has no backup destination, or backups.restore is false. All writes are lost";
   return (
     `${httpAddr} holds no data. If no other instance holds any, all give up the cluster "${name}" and create a new one. ` +
     `${start}, also acknowledged ones.`

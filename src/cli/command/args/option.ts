@@ -39,7 +39,8 @@ function optionOf(setting: Setting): Option {
   const choices = setting.choices === undefined ? "" : `: ${setting.choices.join(", ")}`;
   const help = `${setting.help}${choices} (${variableOf(setting)}${byDefault === "" ? "" : `; default ${byDefault}`})`;
   if (setting.type === "boolean") {
-    const option = new Option(flagOf(setting), help);
+    // A switch that can be on by default also takes a value, as in --backup-restore=false.
+    const option = new Option(flagOf(setting) + (byDefault === "" ? "" : " [=false]"), help);
     option.negate = false; // Otherwise commander stores --no-heal as `heal: false`.
     return option;
   }
