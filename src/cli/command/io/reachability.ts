@@ -11,6 +11,8 @@ import { internalsOf } from "../../../client/internals.ts";
 const probeIntervalMs = 10_000;
 const unreachableProbeIntervalMs = 1_000;
 const probeTimeoutMs = 3_000;
+/** Longer than an election, or a switch to another node. */
+const unservedMs = 10_000;
 
 /**
  * Reports outages until `signal` aborts. A watch and a waiting lock retry silently, so this probes the endpoints
@@ -27,6 +29,24 @@ export async function reportOutages(client: BalsaClient, signal: AbortSignal): P
     isUnreachable = reasons !== undefined;
     await sleep(isUnreachable ? unreachableProbeIntervalMs : probeIntervalMs, signal, { background: true });
   }
+}
+
+/** Returns the `onConnection` of a watch, which reports until `signal` aborts. Without a quorum, nodes respond to probes, but serve no watch. */
+export function reportUnservedWatch(report: (line: string) => void, signal: AbortSignal): (isOpen: boolean) => void {
+  let isReported = false;
+  const wait = (): NodeJS.Timeout =>
+    setTimeout(() => {
+      if (signal.aborted) return;
+      isReported = true;
+      report("no node serves the watch: the cluster may lack a quorum; trying until one does, or Ctrl-C");
+    }, unservedMs).unref();
+  let timer = wait();
+  return (isOpen) => {
+    clearTimeout(timer);
+    if (!isOpen) timer = wait();
+    else if (isReported) report("a node serves the watch again");
+    isReported = false;
+  };
 }
 
 /** Returns each endpoint's error, or undefined as soon as one sends any response. */
