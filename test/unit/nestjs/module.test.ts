@@ -580,6 +580,7 @@ describe("BalsaModule", () => {
     const useFactory = (): BalsaModuleOptions => ({ client: cluster.client });
     expect(() => BalsaModule.forRootAsync({ useFactory, injects: [] } as never)).to.throw("did you mean inject?");
     expect(() => BalsaModule.forRootAsync({ useFactory, inject: "a" } as never)).to.throw("has to be a list");
-    expect(() => Reflect.apply(BalsaModule.forRoot, BalsaModule, [useFactory(), { cron: false }])).to.throw("too many");
+    const twoArguments = [useFactory(), { cron: false }] as unknown as [BalsaModuleOptions];
+    expect(() => BalsaModule.forRoot(...twoArguments)).to.throw("one too many");
   });
 });
