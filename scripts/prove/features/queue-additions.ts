@@ -92,14 +92,14 @@ async function dieWithItems(client: BalsaClient, name: string): Promise<void> {
   client.close();
 }
 
-/** An old worker ignores the window that a new one has filled. */
+/** An old worker ignores the window that a new one has filled. A cluster that cannot keep a rate gives the new one nothing. */
 async function rateCheck({ connectOld, newClient, isRaised }: Clients, name: string): Promise<Check> {
   await using oldClient = connectOld();
   const queue = newClient.queue<number>(name);
   await queue.addMany(Array.from({ length: items }, (_, value) => ({ value })));
   const runs = { old: 0, new: 0 };
   const limited = queue.work(() => void runs.new++, { rate: { max: rateMax, per: "1h" }, onError: ignore });
-  const share = isRaised ? rateMax : items;
+  const share = isRaised ? rateMax : 0;
   await eventually(giveUpMs, () => runs.new >= share);
   const unlimited = oldClient.queue(name).work(() => void runs.old++, { onError: ignore });
   await eventually(giveUpMs, async () => runs.old + runs.new >= items && (await queue.count("running")) === 0);

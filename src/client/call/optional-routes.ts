@@ -2,10 +2,6 @@
  * @module
  * Calls to routes that have a slower fallback. A proxy that blocks a route may send the same page as one whose node is
  * down. So a route counts as blocked only if the page recurs after a plain route has worked at the same endpoint.
- *
- * A balancer that alternates between a working and a failed upstream passes that check. So a worker with a `rate`,
- * which the fallback would lose, makes a strict check. It falls back only if each probe of the route gets an error
- * page, and each plain read works.
  */
 
 import { sleep } from "../../base/async/timer.ts";
@@ -20,11 +16,6 @@ type Request = Omit<Call, "retryPolicy">;
 const probeMsMax = 2_000;
 /** The plain request may have used up a rate limit, so the route is probed again after this time. */
 const probePauseMs = 1_000;
-/**
- * A strict check also probes the route, and then the plain route, in runs of these lengths. A balancer with a failed
- * upstream cannot fail just the former in rotation, and does so at random at most once in 2^30 checks.
- */
-const strictRuns: readonly number[] = [1, 2, 4, 8];
 
 /** Unlike its cause, it is not temporary. The request may have been applied. */
 export class BlockedRouteError extends BalsaError {
@@ -37,8 +28,6 @@ export class OptionalRoutes {
   readonly #caller: Caller;
   /** The status with which each route was blocked at its last call. Later calls need not spend their time on it. */
   readonly #blocked = new Map<string, number>();
-  /** The routes that a strict check has found blocked, and that have not worked since. */
-  readonly #confirmed = new Set<string>();
 
   constructor(caller: Caller) {
     this.#caller = caller;
@@ -47,26 +36,14 @@ export class OptionalRoutes {
   /**
    * Passes `request` to `send`. Throws a BlockedRouteError if a proxy blocks its route: at once after a 404, and
    * otherwise when the call's time is spent. The plain route reads a key below `prefix`, in case the proxy restricts keys.
-   * `isStrict` is for a fallback that costs more than speed.
    */
-  async call<A>(
-    request: Request,
-    prefix: string,
-    send: (request: Request) => Promise<A>,
-    { isStrict = false }: { readonly isStrict?: boolean } = {},
-  ): Promise<A> {
+  async call<A>(request: Request, prefix: string, send: (request: Request) => Promise<A>): Promise<A> {
     const { clock } = this.#caller;
     const [path = ""] = request.path.split("?", 1);
     const route = `${request.method} ${path}`;
     const deadline = clock.monotonic() + this.#caller.timeoutMsOf(request);
-    const checked: URL[] = [];
     const check = async (error: ProxyError, endpoint: URL, untilMs = Number.NEGATIVE_INFINITY): Promise<void> => {
-      // Probes before every retry could take all the turns of a balancer's working upstream.
-      if (isStrict && checked.includes(endpoint)) return;
-      checked.push(endpoint);
-      const runs = isStrict && !this.#confirmed.has(route) ? strictRuns : [];
-      if (!(await this.#isBlocked(endpoint, { ...request, path }, prefix, untilMs, runs))) return;
-      if (isStrict) this.#confirmed.add(route);
+      if (!(await this.#isBlocked(endpoint, { ...request, path }, prefix, untilMs))) return;
       this.#blocked.set(route, error.status);
       throw new BlockedRouteError(route, error);
     };
@@ -78,7 +55,6 @@ export class OptionalRoutes {
     try {
       const response = await send({ ...request, onProxyError });
       this.#blocked.delete(route);
-      this.#confirmed.delete(route);
       return response;
     } catch (cause) {
       if (cause instanceof ProxyError) await checkLater?.();
@@ -87,13 +63,7 @@ export class OptionalRoutes {
   }
 
   /** The probes of the route have no query and no body, so they change nothing. */
-  async #isBlocked(
-    endpoint: URL,
-    request: Request,
-    prefix: string,
-    untilMs: number,
-    runs: readonly number[],
-  ): Promise<boolean> {
+  async #isBlocked(endpoint: URL, request: Request, prefix: string, untilMs: number): Promise<boolean> {
     const { clock } = this.#caller;
     const { signal, background } = request;
     const timeoutMs = Math.min(probeMsMax, this.#caller.timeoutMsOf(request));
@@ -111,10 +81,6 @@ export class OptionalRoutes {
     const getsPage = async (): Promise<boolean> =>
       (await failureOf(request.method, request.path)) instanceof ProxyError;
     if (!(await isPlainServed())) return false;
-    for (const length of runs) {
-      for (const probe of [getsPage, isPlainServed])
-        for (let sent = 0; sent < length; sent++) if (!(await probe())) return false;
-    }
     while (await getsPage()) {
       // Another outage may have started meanwhile.
       if (clock.monotonic() >= untilMs) return await isPlainServed();

@@ -10,7 +10,7 @@ import { type Compare, itemIn, keysIn, type Operation, type OperationResult } fr
 import { textOf } from "../../support/bytes.ts";
 import { exists, type Running, runningOf, waitingOf, writtenAt } from "./layout.ts";
 import { type Session, unregistered } from "./session.ts";
-import { type FreeSlot, type Taken, type TakeRequest, type TakeResponse, warnOfIgnoredRate } from "./take.ts";
+import type { FreeSlot, Taken, TakeRequest, TakeResponse } from "./take.ts";
 
 /** An acknowledgement is four operations, and a transaction has 128 at most. */
 const acknowledgementsMax = 32;
@@ -21,7 +21,6 @@ const never = Number.POSITIVE_INFINITY;
 export async function takeByTransaction(session: Session, request: TakeRequest): Promise<TakeResponse> {
   const { layout } = session.context;
   const { revision, occupants } = await acknowledge(session, request.slots);
-  if (request.rate !== undefined) warnOfIgnoredRate(session);
   const slot = request.slots[0]?.slot;
   if (occupants.length > 0) return { revision, end: "bound", nextTime: never, items: occupants };
   if (!request.fills || slot === undefined) return { revision, end: "full", nextTime: never, items: [] };

@@ -26,10 +26,7 @@ for (const status of statuses) {
       const { revision } = await client.putAll({ a: "", b: "", c: "" });
       await client.delete("b");
       expect(await stage.finish(client.count({ prefix: "" }), fallbackMs)).to.equal(2);
-      const options = { revision, level: "stale", limit: 1 } as const;
-      await warningsDuring(async () =>
-        expect(await stage.finish(client.count({ end: "c" }, options), 100)).to.equal(2),
-      );
+      expect(await stage.finish(client.count({ end: "c" }, { revision, level: "stale" }), 100)).to.equal(2);
     });
 
     it("lets a worker take by transaction, at once only after a 404", async () => {
@@ -75,13 +72,13 @@ for (const status of statuses) {
 describe("a worker with a rate of two items, behind a proxy", () => {
   const stage = new ProxyStage();
 
-  async function runsOf(name: string): Promise<number> {
+  async function runsOf(name: string, errors: unknown[] = []): Promise<number> {
     await stage.direct.queue(name).addMany([1, 2, 3, 4, 5].map((value) => ({ value })));
     let runs = 0;
     stage
       .connect()
       .queue(name)
-      .work(() => ++runs, { rate: { max: 2, per: "1h" }, onError: () => undefined });
+      .work(() => ++runs, { rate: { max: 2, per: "1h" }, onError: (cause) => errors.push(cause) });
     await stage.advance(15_000);
     return runs;
   }
@@ -96,10 +93,11 @@ describe("a worker with a rate of two items, behind a proxy", () => {
       });
     }
 
-    it(`ignores it with a warning if every take gets ${status}`, async () => {
+    it(`takes nothing, and reports the status, if every take gets ${status}`, async () => {
       stage.rule = (line) => (line === "POST /queue/take" ? { status } : undefined);
-      const warnings = await warningsDuring(async () => expect(await runsOf(`blocked-${status}`)).to.equal(5));
-      expect(warnings.join()).to.contain("ignore rate");
+      const errors: unknown[] = [];
+      expect(await runsOf("q", errors)).to.equal(0);
+      expect(String(errors[0])).to.include(String(status)).and.include("POST /queue/take");
     });
   }
 });
