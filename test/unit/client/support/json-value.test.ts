@@ -32,13 +32,22 @@ describe("encodeJson", () => {
     expect(() => encodeJson(cyclic.add(cyclic))).to.throw(/circular/);
   });
 
-  it("warns of such parts deeper inside, and stores the rest", async () => {
-    const warnings = await warningsDuring(async () => {
-      const value = { user: Promise.resolve(1), byUser: new Map([[{}, 1]]), ids: new Set([1]) };
-      expect(encodeJson(value)).to.equal('{"user":{},"byUser":{},"ids":[1]}');
-      expect(encodeJson({ ids: new Set([1n]) })).to.equal('{"ids":{}}');
-    });
-    expect(warnings).to.have.length(3);
-    expect(warnings.join("\n")).to.match(/holds a Promise.*\n.*holds a Map.*\n.*BigInt/);
+  it("rejects a nested part whose content would be lost", () => {
+    const query = Object.defineProperty({ table: "users" }, "then", { value: () => undefined });
+    for (const user of [Promise.resolve(1), query]) expect(() => encodeJson([{ user }])).to.throw(/holds a promise/);
+    for (const part of [new Blob(["a"]), /a/, new ArrayBuffer(1), new Map([[{}, 1]]), new Set([1n])])
+      expect(() => encodeJson({ part }))
+        .to.throw("cannot be stored as JSON")
+        .that.includes({ code: "BAD_REQUEST" });
+    expect(encodeJson({ empty: {}, none: new Float32Array(0) })).to.equal('{"empty":{},"none":{}}');
+  });
+
+  it("keeps the name and message of an error beside its fields, at any depth and of any realm", () => {
+    expect(encodeJson(new TypeError("no"))).to.equal('{"name":"TypeError","message":"no"}');
+    expect(encodeJson([{ error: Object.assign(new Error("no"), { code: 7 }) }])).to.equal(
+      '[{"error":{"name":"Error","message":"no","code":7}}]',
+    );
+    expect(encodeJson([runInNewContext('new Error("no")')])).to.equal('[{"name":"Error","message":"no"}]');
+    expect(encodeJson([new DOMException("no", "AbortError")])).to.equal('[{"name":"AbortError","message":"no"}]');
   });
 });
