@@ -52,7 +52,7 @@ describe("followed maps", () => {
     expect((await other.follow("f/")).size).to.equal(1_100);
   });
 
-  it("warn about what is not JSON, which counts as absent, and about a listener that throws", async () => {
+  it("keep the last value in place of what is not JSON, and warn about that and about a listener that throws", async () => {
     await client.put("f/a", "1");
     const map = await other.follow("f/");
     const seen: unknown[] = [];
@@ -64,9 +64,14 @@ describe("followed maps", () => {
       await client.put("f/a", "{");
       await client.put("f/a", "{{");
       await cluster.advance(0);
+      expect([map.get("a"), seen]).to.deep.equal([1, []]);
+      await client.delete("f/a");
+      await cluster.advance(0);
     });
     expect([map.size, seen]).to.deep.equal([0, [["a", undefined]]]);
-    expect(warnings.join()).to.match(/^[^,]*"f\/a" is not JSON, and counts as absent,[^,]*listener failed: broken$/);
+    expect(warnings.join()).to.match(
+      /^[^,]*"f\/a" is not JSON, so the map keeps its last value,[^,]*listener failed: broken$/,
+    );
   });
 
   it("keep their content in an outage, and report only the differences after compaction", async () => {
