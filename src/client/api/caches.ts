@@ -9,7 +9,8 @@ import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cl
 import { errorOf, isObject, type JsonObject } from "../call/response.ts";
 import { checkArguments } from "../check/arguments.ts";
 import { checkCallOptions, checkWriteOptions } from "../check/call-options.ts";
-import { checkKey, checkName } from "../check/value.ts";
+import { checkOptions } from "../check/options.ts";
+import { checkKey, checkName, numeric } from "../check/value.ts";
 import { cachePath, jsonField, type KeyLike, textOf } from "../support/bytes.ts";
 import { badRequest, formatValue, runCall } from "../support/call-error.ts";
 import { arrayIn } from "./item.ts";
@@ -207,12 +208,15 @@ function groupToWire(group: CacheGroupOptions): object {
   const { source } = group;
   const fields = {
     ...group,
+    bytesMax: numeric(group.bytesMax),
     ttl: toPlainDuration(group.ttl),
     staleWhileRevalidate: toPlainDuration(group.staleWhileRevalidate),
     timeout: toPlainDuration(group.timeout),
   };
   if (!("store" in source)) return fields;
   const { store } = source;
+  checkOptions("the source", source, { known: ["store"] });
+  if (isObject(store)) checkOptions("source.store", store, { known: ["prefix"] });
   return { ...fields, source: { store: isObject(store) ? jsonField("prefix", store.prefix) : store } };
 }
 

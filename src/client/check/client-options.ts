@@ -70,14 +70,16 @@ export function checkClientOptions(options: unknown): asserts options is ClientO
     throw new OptionError(
       `a client is made with an object such as { endpoints: ${example} }, not with ${formatValue(options)}`,
     );
-  const { endpoints, tls, secret, token, roundsMax, followMembers } = options as Partial<ClientOptions>;
-  checkOptions("a client", options, { known });
+  const { endpoints, tls, secret, token, roundsMax, followMembers, session, repeatWrites } =
+    options as Partial<ClientOptions>;
+  checkOptions("a client", options, { known, rejected: { keyprefix: "put the prefix into each key" } });
   if (!Array.isArray(endpoints))
     throw new OptionError(`endpoints is ${formatValue(endpoints)}, and has to be an array such as ${example}`);
   if (roundsMax !== undefined && !(roundsMax >= 1))
     throw new OptionError(`roundsMax is 1 at least, not ${formatValue(roundsMax)}`);
-  if (followMembers !== undefined && typeof followMembers !== "boolean")
-    throw new OptionError(`followMembers is ${formatValue(followMembers)}, and has to be true or false`);
+  for (const [name, value] of Object.entries({ followMembers, session, repeatWrites }))
+    if (value !== undefined && typeof value !== "boolean")
+      throw new OptionError(`${name} is ${formatValue(value)}, and has to be true or false`);
   if (tls !== undefined) checkTls(tls);
   if (token !== undefined) checkToken(token);
   if (secret !== undefined) checkSecret(secret, tls);

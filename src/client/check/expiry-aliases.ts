@@ -3,7 +3,8 @@
  * The options for a put's expiry that programs bring from Redis and Workers KV.
  */
 
-import { isWholeNumber } from "./value.ts";
+import { badRequest, formatValue } from "../support/call-error.ts";
+import { checkFlag, numeric } from "./value.ts";
 
 type Lifetime = { readonly [Name in "ttl" | "ttlMs" | "lease" | "expires"]?: unknown };
 
@@ -14,25 +15,39 @@ interface Aliases {
 }
 
 export interface AliasedExpiry {
-  /** The aliases that apply. The others count as unknown options, which are ignored with a warning. */
-  readonly names: readonly (keyof Aliases)[];
   readonly keepExpiry?: boolean;
   readonly expiresInMs?: number;
 }
 
-/** A thousand years. Programs pass larger numbers, and 0, for "never". */
+export const expiryAliases: readonly (keyof Aliases)[] = ["KEEPTTL", "keepTtl", "expirationTtl"];
+
+/** A thousand years. */
 const secondsMax = 1_000 * 365 * 86_400;
 
 export function hasLifetime({ ttl, ttlMs, lease, expires }: Lifetime): boolean {
   return (ttl ?? ttlMs ?? lease ?? expires) !== undefined;
 }
 
-/** Undefined if no alias applies. */
-export function aliasedExpiryOf(options: Lifetime & Aliases): AliasedExpiry | undefined {
-  const { KEEPTTL, keepTtl, expirationTtl } = options;
-  if (hasLifetime(options)) return undefined;
-  const seconds = typeof expirationTtl === "number" || isWholeNumber(expirationTtl) ? Number(expirationTtl) : 0;
-  if (seconds > 0 && seconds <= secondsMax) return { names: ["expirationTtl"], expiresInMs: Math.ceil(seconds * 1000) };
-  if (KEEPTTL === undefined && keepTtl === undefined) return undefined;
-  return { names: ["KEEPTTL", "keepTtl"], keepExpiry: Boolean(KEEPTTL) || Boolean(keepTtl) };
+export function checkExpiryAliases(options: Lifetime & Aliases & { readonly keepExpiry?: unknown }): void {
+  const { KEEPTTL, keepTtl, keepExpiry, expirationTtl = null } = options;
+  const keeps = Boolean(KEEPTTL || keepTtl);
+  if (!keeps && expirationTtl === null) return;
+  checkFlag("KEEPTTL", KEEPTTL);
+  checkFlag("keepTtl", keepTtl);
+  const alias = KEEPTTL ? "KEEPTTL" : keeps ? "keepTtl" : "expirationTtl";
+  if (hasLifetime(options)) throw badRequest(`${alias} excludes ttl, ttlMs, lease and expires`);
+  if (keeps && keepExpiry === false) throw badRequest(`${alias} contradicts keepExpiry: false`);
+  if (expirationTtl === null) return;
+  if (keeps || keepExpiry) throw badRequest(`${keeps ? alias : "keepExpiry"} excludes expirationTtl`);
+  const seconds = numeric(expirationTtl);
+  if (typeof seconds !== "number" || !(seconds > 0 && seconds <= secondsMax))
+    throw badRequest(
+      `expirationTtl is ${formatValue(expirationTtl)}, and takes seconds above 0, up to 1000 years; omit it for no expiry`,
+    );
+}
+
+/** Takes checked options. */
+export function aliasedExpiryOf({ KEEPTTL, keepTtl, expirationTtl }: Lifetime & Aliases): AliasedExpiry {
+  if (expirationTtl) return { expiresInMs: Math.ceil(Number(expirationTtl) * 1000) };
+  return { keepExpiry: Boolean(KEEPTTL || keepTtl) };
 }

@@ -6,27 +6,30 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { valueCompareHint } from "../../base/errors/value-compare.ts";
 import { badRequest, formatValue, isPlain } from "../support/call-error.ts";
-import { checkNotNarrowed, checkOrder, checkTtlOrLease, putOperationNames } from "./call-options.ts";
-import { checkOptions, type OptionNames } from "./options.ts";
-import { checkRange } from "./range.ts";
-import { checkBytes, checkKey } from "./value.ts";
-
-const itemFields = ["value", "createRevision", "modRevision", "version", "lease", "expires"];
+import {
+  checkNotNarrowed,
+  checkOrder,
+  checkTtlOrLease,
+  narrowingNames,
+  operationAliases,
+  putOperationAliases,
+} from "./call-options.ts";
+import { checkOptions } from "./options.ts";
+import { checkRange, resultFieldsIn } from "./range.ts";
+import { checkBytes, checkFlag, checkKey } from "./value.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
 const kinds = ["put", "get", "range", "delete", "txn"] as const;
+const putFields = ["key", "value", "ttl", "ttlMs", "lease", "expires", "joinsLine"];
 const targets = ["value", "version", "createRevision", "modRevision"];
 const operators = ["=", "!=", "<", ">"];
 
 /** `where` is the path of a nested transaction; empty for the outermost. */
 export function checkTransaction(transaction: unknown, where = ""): void {
-  const fields = fieldsIn(where === "" ? "the transaction" : where, transaction, ["if", "then", "else"]);
-  for (const [name, value] of Object.entries(fields)) {
-    // Probably operations or conditions in another store's syntax. Ignoring them would look like success.
-    if (!["if", "then", "else"].includes(name) && Array.isArray(value))
-      throw badRequest(`${where === "" ? "the transaction" : where} does not take ${name}; it has if, then and else`);
-  }
+  const what = where === "" ? "the transaction" : where;
+  const fields = objectOf(what, transaction);
+  checkOptions(what, fields, { known: ["if", "then", "else"], rejected: operationAliases });
   const path = where === "" ? "" : `${where}.`;
   each(`${path}if`, fields["if"], checkCompare);
   each(`${path}then`, fields["then"], checkOperation);
@@ -62,11 +65,12 @@ function checkOperation(operation: unknown, where: string): void {
   const fields = objectOf(where, operation);
   const [kind, more] = kinds.filter((one) => fields[one] !== undefined);
   if (kind === undefined || more !== undefined) throw badRequest(`${where} takes exactly one of ${kinds.join(", ")}`);
+  checkOptions(where, fields, { known: [kind], rejected: operationAliases });
   const inner = fields[kind];
   const path = `${where}.${kind}`;
   switch (kind) {
     case "put":
-      return checkPut(fieldsIn(path, inner, putOperationNames), path);
+      return checkPut(fieldsIn(path, inner, putFields, putOperationAliases), path);
     case "get":
       return at(path, () => checkKey(fieldsIn(path, inner, ["key"])["key"]));
     case "range":
@@ -78,10 +82,11 @@ function checkOperation(operation: unknown, where: string): void {
   }
 }
 
-function checkPut({ key, value, ...ttlOptions }: Fields, where: string): void {
+function checkPut({ key, value, joinsLine, ...ttlOptions }: Fields, where: string): void {
   at(where, () => {
     checkKey(key);
     checkBytes("the value", value);
+    checkFlag("joinsLine", joinsLine);
     checkTtlOrLease(ttlOptions);
   });
 }
@@ -95,8 +100,11 @@ function checkRangeOperation(range: unknown, where: string): void {
 
 function checkDelete(target: unknown, where: string): void {
   const fields = objectOf(where, target);
-  if (fields["key"] === undefined) checkNotNarrowed(where, fields);
-  const { key, prefix, start, end } = fieldsIn(where, fields, ["key", "prefix", "start", "end"]);
+  const isRange = fields["key"] === undefined;
+  if (isRange) checkNotNarrowed(where, fields);
+  const { key, prefix, start, end } = fields;
+  const harmless = isRange ? narrowingNames : resultFieldsIn(fields);
+  checkOptions(where, fields, { known: ["key", "prefix", "start", "end"], harmless, rejected: operationAliases });
   at(where, () => {
     if (key === undefined) return checkRange("txn", { prefix, start, end }, { deletes: true });
     checkKey(key);
@@ -104,13 +112,10 @@ function checkDelete(target: unknown, where: string): void {
   });
 }
 
-/**
- * Returns the fields of an object, and rejects misspelt ones. Other fields are allowed, so that a listed item can be
- * passed unchanged.
- */
-function fieldsIn(where: string, value: unknown, names: readonly string[] | OptionNames): Fields {
+/** Returns the fields of an object, and rejects unknown ones. A listed item can be passed unchanged. */
+function fieldsIn(where: string, value: unknown, known: readonly string[], rejected = operationAliases): Fields {
   const fields = objectOf(where, value);
-  checkOptions(where, fields, "known" in names ? names : { known: [...names, ...itemFields], critical: names });
+  checkOptions(where, fields, { known, rejected, harmless: resultFieldsIn(fields) });
   return fields;
 }
 

@@ -43,6 +43,16 @@ export function isWholeNumber(value: unknown): boolean {
   return ["number", "string", "bigint"].includes(typeof value) && /^\d{1,16}$/.test(String(value));
 }
 
+/** Converts a number that is given as text, as from `process.env`. Returns any other value unchanged. */
+export function numeric<Value>(value: Value): Value | number {
+  return typeof value === "string" && /^-?\d+(\.\d+)?$/.test(value) ? Number(value) : value;
+}
+
+/** Only `true` turns a flag on, so a value such as 1 or "false" would be misread. */
+export function checkFlag(name: string, value: unknown): void {
+  if (value && value !== true) throw badRequest(`${name} is ${formatValue(value)}, and takes true or false`);
+}
+
 /** Accepts one of the choices, undefined or null. */
 export function checkChoice(name: string, value: unknown, choices: readonly string[]): void {
   if (value === undefined || value === null || choices.some((choice) => choice === value)) return;

@@ -37,7 +37,7 @@ export interface TaskDefaults {
 export function checkTaskOptions(call: string, options: unknown, defaults: TaskDefaults = {}): number {
   const { ttl: ttlDefault = "10s", more = [] } = defaults;
   const known = ["ttl", "onError", ...more];
-  checkOptions(call, options, { known, critical: known, rejected: { ttlms: 'it takes ttl, such as "10s"' } });
+  checkOptions(call, options, { known, rejected: { ttlms: 'it takes ttl, such as "10s"' } });
   const { ttl = ttlDefault, onError } = (options ?? {}) as TaskOptions;
   if (onError !== undefined) checkFunction("onError", onError);
   return durationMsOf("ttl", ttl);

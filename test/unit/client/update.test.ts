@@ -10,8 +10,12 @@ import type { PutOptions } from "../../../src/client/index.ts";
 import { problem, type Respond, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 
 /** Updates a key with a lease, at a node that responds to every write with `onWrite`. */
-async function updateAt(onWrite: Respond, options: PutOptions = {}): Promise<{ error: unknown; writes: string[] }> {
-  const item = { key: "a", value: "1", createRevision: 2, modRevision: 7, version: 1, lease: "128" };
+async function updateAt(
+  onWrite: Respond,
+  options: PutOptions = {},
+  value = "1",
+): Promise<{ error: unknown; writes: string[] }> {
+  const item = { key: "a", value, createRevision: 2, modRevision: 7, version: 1, lease: "128" };
   const node = await startFakeNode((request, response) =>
     request.method === "GET" ? respondJson(response, 200, item) : onWrite(request, response),
   );
@@ -34,6 +38,14 @@ describe("update", () => {
     const conflict: Respond = (_, response) => problem(response, 412, "PRECONDITION_FAILED", "not-applied");
     const { error } = await updateAt(conflict, { timeoutMs: 200 });
     expect(error).to.include({ code: "TIMEOUT" });
+  });
+
+  it("rejects a stored integer whose digits would change, but not one that JavaScript wrote", async () => {
+    const accept: Respond = (_, response) => response.writeHead(204).end();
+    const { error, writes } = await updateAt(accept, {}, '{"id":1234567890123456789}');
+    expect(error).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+    expect(writes).to.deep.equal([]);
+    expect((await updateAt(accept, {}, JSON.stringify({ id: 2 ** 60 }))).writes).to.have.length(1);
   });
 
   it("rejects an idempotency key, which cannot cover several attempts", async () => {

@@ -76,7 +76,7 @@ export function channel<T>(context: ChannelContext, name: string, given?: Channe
   const { runtime, publisher } = context;
   // `names.map(client.channel, client)` passes an index.
   const channelOptions = typeof given === "number" || given === null ? undefined : given;
-  checkOptions("channel", channelOptions, { known: ["durable"], critical: ["durable"] });
+  checkOptions("channel", channelOptions, { known: ["durable"] });
   const isDurable = isDurableIn(channelOptions);
   const key = channelKeyOf(prefixOf("channel", name));
   const label = `channel(${formatValue(name)})`;
@@ -114,6 +114,6 @@ export function warnOfGap(label: string): void {
 function checkSubscribe(listener: unknown, options: SubscribeOptions): void {
   const known = ["onGap", "onError"] as const;
   checkFunction("the listener", listener);
-  checkOptions("subscribe", options, { known, critical: known });
+  checkOptions("subscribe", options, { known });
   for (const name of known) if (options[name] !== undefined) checkFunction(name, options[name]);
 }

@@ -4,7 +4,7 @@
  */
 
 import { isObject } from "../../call/response.ts";
-import { durationMsOf } from "../../check/value.ts";
+import { durationMsOf, numeric } from "../../check/value.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
 import { checkFunction, checkTaskOptions } from "../../tasks/options.ts";
 import type { TaskOptions } from "../../tasks/task.ts";
@@ -44,14 +44,16 @@ export function parseScheduleOptions(run: unknown, options: ScheduleOptions): Sc
 
 /** The name under which these options give the time zone. */
 export function zoneNameIn(options: Readonly<Record<string, unknown>>): string {
-  return zoneNames.find((name) => (options[name] ?? undefined) !== undefined) ?? "timezone";
+  const [name = "timezone", second] = zoneNames.filter((each) => (options[each] ?? undefined) !== undefined);
+  if (second !== undefined) throw badRequest(`${name} and ${second} exclude each other`);
+  return name;
 }
 
 /** The time zone of these options, not checked yet. */
 export function zoneOf(options: Readonly<Record<string, unknown>>): unknown {
   const name = zoneNameIn(options);
   const { [name]: zone = "UTC" } = options;
-  return name === "utcOffset" ? formatOffset(zone) : zone;
+  return name === "utcOffset" ? formatOffset(numeric(zone)) : zone;
 }
 
 /** No zone lies a few minutes from UTC, so a small number is probably meant as hours. */

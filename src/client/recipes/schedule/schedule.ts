@@ -22,7 +22,7 @@ import type { Failure, Task, TaskContext, Turn } from "../../tasks/task.ts";
 import type { TracedOperation } from "../../tasks/tracer.ts";
 import { heldCompare } from "../held-key.ts";
 import { describeStoredTick, isTooFarAhead, readWithTime, type TimedRead, tooFarAhead } from "./cluster-time.ts";
-import { warnOfAmbiguousZone } from "./expression.ts";
+import { rejectMisleadingZone } from "./expression.ts";
 import { isFailing } from "./failing.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
 import {
@@ -98,7 +98,7 @@ export function schedule(
     const prefix = prefixOf("schedule", name);
     const settings = parseScheduleOptions(run, options);
     const ticks = new Ticks(cron, settings.timezone, runtime.link.clock.now());
-    warnOfAmbiguousZone(ticks.timezone);
+    rejectMisleadingZone(ticks.timezone);
     const runner = new Runner(runtime, { ...settings, name, prefix, ticks, run });
     return runtime.start(`schedule(${formatValue(name)})`, options, (task) => runner.attempt(task));
   });

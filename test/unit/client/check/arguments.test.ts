@@ -1,7 +1,6 @@
 /**
  * @module
- * Mistakes in plain JavaScript programs. Those that would lose or expose data are rejected before anything is sent, in
- * the program's own terms. Others get one warning.
+ * Mistakes in plain JavaScript programs. They are rejected before anything is sent, in the program's own terms.
  */
 
 import { expect } from "chai";
@@ -139,7 +138,27 @@ const mistakes: readonly Mistake[] = [
   ["watch", [{ prefix: "a" }, { since: null }], /since is null/],
   ["lock", [undefined], /the name of the lock is undefined/],
   ["lock", ["a", { ttl: "1h30" }], /^lock\("a"\): ttl is "1h30"/],
-  ["lock", ["a", { waitMs: "100" }], /waitMs is "100"/],
+  ["lock", ["a", { waitMs: "1s" }], /waitMs is "1s"/],
+  ["lock", ["a", 5_000], /the options of lock are 5000/],
+  ["put", ["k", "v", { timeout: 2_000 }], /put does not take timeout; did you mean timeoutMs\?/],
+  ["put", ["k", "v", { comment: "mine" }], /put does not take comment; it takes signal, /],
+  ["put", ["k", "v", { expiresInSeconds: 600 }], /does not take expiresInSeconds; use expires: "30s"/],
+  ["put", ["k", "v", new Map([["expires", "1s"]])], /are a Map; use Object.fromEntries/],
+  ["putJson", ["k", { user: Promise.resolve(1) }], /it holds a promise/],
+  ["get", ["k", { consistency: "stale" }], /get does not take consistency/],
+  ["increment", ["k", 1, { keepExpiry: false }], /increment cannot remove an expiry/],
+  ["update", ["k", () => 1, { keepExpiry: true, expires: "1s" }], /keepExpiry excludes/],
+  ["list", [{ prefix: "a", limit: 3 }], /the range of list has the field limit/],
+  ["list", [{ prefix: "a" }, 10], /the options of list are 10/],
+  ["watch", [{ key: "a", since: 3 }], /the watched key does not take since/],
+  ["watch", [{ key: "a" }, { background: "true" }], /background is "true"/],
+  ["txn", [{ compare: [], success: [] }], /does not take compare; conditions are in the transaction's if/],
+  ["txn", [{ then: [], expires: "1s" }], /the transaction does not take expires/],
+  ["txn", [{ then: [{ put: { key: "a", value: "1", keepExpiry: true } }] }], /put does not take keepExpiry; read/],
+  ["txn", [{ then: [{ put: { key: "a", value: "1", modRevision: 3 } }] }], /put does not take modRevision; cond/],
+  ["txn", [{ then: [{ put: { key: "a", value: "1" }, condition: "absent" }] }], /then\[0\] does not take condition/],
+  ["txn", [{ then: [{ delete: { key: "a", condition: "present" } }] }], /delete does not take condition/],
+  ["txn", [{ then: [{ get: { key: "a", revision: 3 } }] }], /get does not take revision/],
   ["elect", ["a", { value: 5 }], /value is 5/],
 ];
 
@@ -153,20 +172,6 @@ describe("a call with a mistake", () => {
       expect(node.requests.length).to.equal(requested);
     });
   }
-
-  it("is rejected before anything is sent, with a warning for each field of an etcd transaction", async () => {
-    const requested = node.requests.length;
-    const warnings = await warningsDuring(async () => {
-      const error = await outcomeOf(plain["txn"]?.({ compare: [], success: [{ put: { key: "a", value: "1" } }] }));
-      expect(error).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
-      expect((error as BalsaError).message).to.match(/does not take compare; it has if, then/);
-    });
-    expect(warnings.map((warning) => warning.split(";")[0])).to.deep.equal([
-      "BalsaWarning: the transaction does not take compare",
-      "BalsaWarning: the transaction does not take success",
-    ]);
-    expect(node.requests.length).to.equal(requested);
-  });
 
   it("is a RangeError for an invalid duration, and names the call", async () => {
     const rejected = await outcomeOf(plain["put"]?.("visits", "5", { timeoutMs: "5s" }));
@@ -205,21 +210,36 @@ describe("a call with a mistake", () => {
         .that.includes({ code: "BAD_REQUEST" });
     }
     expect(() => new Plain({ endpoints: "a:1" })).to.throw('endpoints is "a:1", and has to be an array');
+    expect(() => new Plain({ endpoints: ["a:1"], repeatWrites: "false" })).to.throw(RangeError, "repeatWrites is");
+  });
+
+  it("of the constructor is rejected if it is an unknown option", () => {
+    expect(() => new BalsaClient({ endpoints: ["a:1"], ...{ keyPrefix: "staging/" } }))
+      .to.throw("a client does not take keyPrefix")
+      .that.includes({ code: "BAD_REQUEST" });
   });
 });
 
 describe("a call with a harmless mistake", () => {
-  it("is served, and warned of once with the nearest name", async () => {
+  it("is served, and warned of once if its range is empty", async () => {
     const warnings = await warningsDuring(async () => {
-      for (let time = 0; time < 2; time++) {
-        await plain["put"]?.("k", "v", { timeout: 2_000, comment: "mine" });
-        await outcomeOf(plain["list"]?.({}));
-      }
+      for (let time = 0; time < 2; time++) await outcomeOf(plain["list"]?.({}));
     });
-    expect(warnings).to.have.length(3);
-    expect(warnings[0]).to.equal("BalsaWarning: put does not take timeout; did you mean timeoutMs?");
-    expect(warnings[1]).to.match(/^BalsaWarning: put does not take comment; it takes signal, /);
-    expect(warnings[2]).to.contain("reads the whole store");
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.contain("reads the whole store");
+  });
+
+  it("is served if an unknown option is undefined, or a number is text", async () => {
+    const from = node.requests.length;
+    await plain["put"]?.("k", "v", { comment: undefined, timeoutMs: "1500" });
+    await plain["txn"]?.({ then: [{ range: { prefix: "a", limit: "3" } }] });
+    expect(Buffer.from(node.requests[from + 1]?.body ?? "").toString()).to.contain('"limit":3');
+  });
+
+  it("lists each range of an array that is mapped with it", async () => {
+    const listPage = client.listPage.bind(client) as (range: object) => Promise<unknown>;
+    for (const page of await Promise.all([{ prefix: "a" }, { prefix: "b" }].map(listPage)))
+      expect(page).to.include({ revision: 4 });
   });
 
   it("is served as usual when its numbers are strings, or a listed item is passed in", async () => {
@@ -236,12 +256,10 @@ describe("a call with a harmless mistake", () => {
   });
 
   it("sends a deletion whose delimiter or cursor is null or empty", async () => {
-    const own = new BalsaClient({ endpoints: [node.endpoint] });
+    await using own = new BalsaClient({ endpoints: [node.endpoint] });
     const from = node.requests.length;
-    await warningsDuring(async () => {
-      for (const none of [null, false, "", new Uint8Array()])
-        await own.deleteRange({ prefix: "a" }, { delimiter: none, cursor: none } as object);
-    }).finally(() => own.close());
+    for (const none of [null, false, "", new Uint8Array()])
+      await own.deleteRange({ prefix: "a" }, { delimiter: none, cursor: none } as object);
     expect(node.requests.slice(from).map(({ path }) => path)).to.deep.equal(Array(4).fill("/keys?prefix=a"));
   });
 

@@ -28,10 +28,11 @@ describe("extra arguments", () => {
     expect(() => withParameters(1)("topic", "text")).to.throw("argument 2");
   });
 
-  it("only warns a function without parameters, which has no data to lose", async () => {
+  it("only warns a function without parameters, unless it is given options", async () => {
     const call = withParameters(0, "fifth()");
-    const warnings = await warningsDuring(() => [call(callback), call({ applied: 2 }, null)]);
+    const warnings = await warningsDuring(() => [call(callback), call("ready", null)]);
     expect(warnings.join()).to.match(/argument 1 is a callback.*argument 1 is one too many/s);
+    expect(() => call({ limit: 2 })).to.throw("argument 1 is one too many");
   });
 
   it("accepts what carries nothing", async () => {

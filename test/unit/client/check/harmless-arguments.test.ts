@@ -7,7 +7,6 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaClient, type Change, type KeyRange, textOf, type Watch } from "../../../../src/client/index.ts";
 import { type FakeNode, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
-import { warningsDuring } from "../../../support/warnings.ts";
 
 describe("harmless arguments", () => {
   let node: FakeNode;
@@ -58,12 +57,8 @@ describe("harmless arguments", () => {
 });
 
 describe("textOf(undefined)", () => {
-  it("is empty, and warns once", async () => {
-    const warnings = await warningsDuring(() => {
-      expect([textOf(undefined as never), textOf(undefined as never)]).to.deep.equal(["", ""]);
-    });
-    expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.match(/^BalsaWarning: textOf\(undefined\)/);
+  it("throws, so that a missing key is not taken for an empty one", () => {
+    expect(() => textOf(undefined as never)).to.throw(TypeError, "is a key missing");
   });
 });
 

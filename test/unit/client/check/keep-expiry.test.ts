@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { ProxyStage } from "../../../support/client/proxy-pages.ts";
-import { warningsDuring } from "../../../support/warnings.ts";
 
 describe("the expiry options of a put", () => {
   const stage = new ProxyStage();
@@ -27,18 +26,17 @@ describe("the expiry options of a put", () => {
     for (const expirationTtl of [60, "60"]) expect(await secondsAfter({ expirationTtl })).to.equal(60);
   });
 
-  it("ignores an alias beside a lifetime, and an expirationTtl that is no time to live", async () => {
-    await warningsDuring(async () => {
-      const aliases = { KEEPTTL: true, keepTtl: true, expirationTtl: 60 };
-      expect(await secondsAfter({ ...aliases, expires: "5s" })).to.equal(5);
-      const { id } = await stage.direct.leases.grant("1m");
-      for (const lifetime of [{ ttl: "5s" }, { ttlMs: 5000 }, { lease: id }])
-        expect(await secondsAfter({ ...aliases, ...lifetime })).to.equal(undefined);
-      for (const expirationTtl of [0, -1, null, "soon", Number.MAX_SAFE_INTEGER]) {
-        expect(await secondsAfter({ expirationTtl })).to.equal(undefined);
-        expect(await stage.direct.getJson("a")).to.equal(1);
-      }
-    });
+  it("rejects an alias beside a lifetime, and an expirationTtl that is no time to live", async () => {
+    for (const alias of [{ KEEPTTL: true }, { keepTtl: true }, { expirationTtl: 60 }])
+      for (const lifetime of [{ expires: "5s" }, { ttl: "5s" }, { ttlMs: 5000 }, { lease: "1" }])
+        expect(await secondsAfter({ ...alias, ...lifetime }).catch(String)).to.include("excludes ttl");
+    for (const expirationTtl of [0, -1, "soon", Number.MAX_SAFE_INTEGER])
+      expect(await secondsAfter({ expirationTtl }).catch(String)).to.include("takes seconds above 0");
+    expect(await stage.direct.getText("a")).to.equal("0");
+  });
+
+  it("accepts an alias that asks for nothing", async () => {
+    expect(await secondsAfter({ KEEPTTL: false, expirationTtl: null, expires: "5s" })).to.equal(5);
   });
 
   it("rejects keepExpiry beside a lifetime, or if it is not a boolean", async () => {

@@ -12,6 +12,7 @@ import { BalsaClient as FetchClient } from "../../../../src/client/fetch-client.
 import { auto, BalsaClient, startCluster, startNode } from "../../../../src/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
 import { expectGuard, expectGuards } from "../../../support/client/extra-arguments.ts";
+import { failureOf } from "../../../support/until.ts";
 import { warningsDuring } from "../../../support/warnings.ts";
 
 describe("public methods", () => {
@@ -115,14 +116,13 @@ describe("public methods", () => {
     expect(await client.tokens.list({ timeoutMs: 1_000 })).to.deep.equal([]);
   });
 
-  it("without options warn of signal and timeoutMs, and do their work", async () => {
+  it("without options reject a timeoutMs or a limit", async () => {
     const queue = client.queue("a");
-    const warnings = await warningsDuring(async () => {
-      expect(
-        await Reflect.apply(queue.addMany.bind(queue), queue, [[{ value: 1 }], { timeoutMs: 1_000 }]),
-      ).to.have.length(1);
-    });
-    expect(warnings.join()).to.contain("argument 2 is one too many; use addMany(");
+    const added = Reflect.apply(queue.addMany.bind(queue), queue, [[{ value: 1 }], { timeoutMs: 1_000 }]);
+    expect(String(await failureOf(added))).to.contain("argument 2 is one too many; use addMany(");
+    const dead = Reflect.apply(queue.dead.bind(queue), queue, [{ limit: 1 }]) as AsyncGenerator;
+    expect(await failureOf(dead.next())).to.include({ code: "BAD_REQUEST" });
+    expect(await queue.count("waiting")).to.equal(0);
   });
 
   it("reject a flag of a watch that would be ignored", async () => {
@@ -131,15 +131,13 @@ describe("public methods", () => {
   });
 
   it("of a StoreCache check their options, also for a cached key", async () => {
-    const warnings = await warningsDuring(async () => {
-      await using cache = new StoreCache({ client, prefix: "", ...{ ttl: "1s" } });
-      await cluster.advance(1);
-      await cache.get("a");
-      await cache.get("a");
-      expect(cache.counts.hits).to.equal(1);
-      expect(await cache.get("a", "b" as never).catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
-    });
-    expect(warnings.join()).to.contain("StoreCache does not take ttl");
+    expect(() => new StoreCache({ client, prefix: "", ...{ ttl: "1s" } })).to.throw("StoreCache does not take ttl");
+    await using cache = new StoreCache({ client, prefix: "" });
+    await cluster.advance(1);
+    await cache.get("a");
+    await cache.get("a");
+    expect(cache.counts.hits).to.equal(1);
+    expect(await cache.get("a", "b" as never).catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
   });
 
   it("may be passed to then, and as the function of a task", async () => {

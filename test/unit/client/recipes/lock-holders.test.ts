@@ -143,7 +143,7 @@ describe("the option holders", () => {
   });
 
   it("takes a whole number from 1 to 1000", async () => {
-    for (const holders of [0, -1, 1.5, 1_001, Number.NaN, "3", true]) {
+    for (const holders of [0, -1, 1.5, 1_001, Number.NaN, "many", true]) {
       const error = await failureOf(own.client.lock("a", { holders: holders as number }));
       expect(String(error)).to.include("takes a whole number from 1 to 1000");
     }
@@ -152,13 +152,14 @@ describe("the option holders", () => {
     expectAdmitted();
   });
 
-  it("is ignored by elect, whatever its value", async () => {
-    await warningsDuring(async () => {
-      for (const holders of [3, 0, "many", ["ada"]]) {
-        const options = { holders, waitMs: 0 };
-        await using _leadership = await own.client.elect("a", options);
-        expect(await failureOf(own.client.elect("a", options))).to.include({ code: "TIMEOUT" });
-      }
-    });
+  it("is rejected by elect", async () => {
+    expect(String(await failureOf(own.client.elect("a", { holders: 3 })))).to.include("elect does not take holders");
+  });
+
+  it("may be text, like waitMs", async () => {
+    const options = { holders: "2", waitMs: "0" } as object;
+    await using _first = await own.client.lock("a", options);
+    await using _second = await own.client.lock("a", options);
+    expect(await failureOf(own.client.lock("a", options))).to.include({ code: "TIMEOUT" });
   });
 });

@@ -7,7 +7,6 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { ScheduledTurn, ScheduleOptions, Task } from "../../../../src/client/index.ts";
 import { type SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
-import { warningsDuring } from "../../../support/warnings.ts";
 
 const start = Date.parse("2030-01-01T00:00Z");
 const [secondMs, minuteMs, dayMs] = [1_000, 60_000, 86_400_000];
@@ -55,13 +54,26 @@ describe("schedule", () => {
     return by.client.schedule("job", cron, run, { onError: (error) => errors.push(error), ...options });
   }
 
-  it("warns of an ambiguous abbreviation of a time zone, and says which zone it takes", async () => {
-    const warningsOf = (tz: string) => warningsDuring(() => job(a, "0 6 * * *", { tz } as ScheduleOptions).stop());
-    expect((await warningsOf("BST")).join()).to.match(/"BST" is an ambiguous abbreviation, .* for Asia\/Dhaka/);
-    for (const zone of ["IST", "CST", "AST", "PST", "EST", "MST", "ART", "ECT", "NST", "sst"])
-      expect((await warningsOf(zone)).join()).to.include(`"${zone}" is an ambiguous abbreviation`);
-    for (const zone of ["UTC", "utc", "GMT", "CET", "JST", "GB", "EST5EDT", "Europe/London", "+01:00"])
-      expect(await warningsOf(zone), zone).to.eql([]);
+  it("rejects an abbreviation of a time zone that differs from its common meaning", async () => {
+    const start = (tz: string) => job(a, "0 6 * * *", { tz } as ScheduleOptions);
+    expect(() => start("BST")).to.throw(/"BST" is an ambiguous abbreviation, .* for Asia\/Dhaka; .*"Europe\/London"/);
+    for (const zone of ["AST", "EST", "MST", "ART", "ECT", "NST", "sst"])
+      expect(() => start(zone)).to.throw(`"${zone}" is an ambiguous abbreviation`);
+    for (const zone of [
+      "PST",
+      "CST",
+      "IST",
+      "UTC",
+      "utc",
+      "GMT",
+      "CET",
+      "JST",
+      "GB",
+      "EST5EDT",
+      "Europe/London",
+      "+01:00",
+    ])
+      await start(zone).stop();
   });
 
   it("throws BAD_REQUEST for bad arguments, and sends nothing", async () => {

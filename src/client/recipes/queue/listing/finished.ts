@@ -8,12 +8,12 @@ import { holdProcess, sleep } from "../../../../base/async/timer.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { isTransient } from "../../../call/call.ts";
 import { checkOptions, namesOf } from "../../../check/options.ts";
+import { numeric } from "../../../check/value.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
 import { hasCode } from "../../../support/thrown.ts";
 import { warnOnce } from "../../../support/warn.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import { find, itemOf, outcomeOf, type QueueItem, stateOf } from "../find.ts";
-import { rejectMap } from "../options/other-queues.ts";
 import type { FullQueueContext } from "../orphans.ts";
 import { ItemWatch, type Waiter } from "./item-watch.ts";
 
@@ -30,13 +30,8 @@ type Outcome = Omit<QueueItem<unknown>, "value"> | undefined;
 const known = namesOf<FinishedOptions>({ waitMs: true, signal: true });
 
 export async function finished(context: FullQueueContext, id: string, options: FinishedOptions = {}): Promise<unknown> {
-  rejectMap("finished", options, known);
-  checkOptions("finished", options, {
-    known,
-    critical: known,
-    rejected: { timeout: "use waitMs", timeoutms: "use waitMs" },
-  });
-  const waitMs = options.waitMs ?? Number.POSITIVE_INFINITY;
+  checkOptions("finished", options, { known, rejected: { timeout: "use waitMs", timeoutms: "use waitMs" } });
+  const waitMs = numeric(options.waitMs) ?? Number.POSITIVE_INFINITY;
   if (typeof waitMs !== "number" || Number.isNaN(waitMs))
     throw badRequest(`waitMs is ${formatValue(waitMs)}, and takes milliseconds from 0`);
   const signal = options.signal ?? undefined;

@@ -17,9 +17,7 @@ export interface ListSettings {
   readonly orderingKey: string | undefined;
 }
 
-const critical = ["reverse", "times", "orderingKey"];
-/** Names that resemble the later options only warn, since earlier programs may pass them. */
-const known = [...critical, "stacks", "startTimes"];
+const known = ["reverse", "times", "orderingKey", "stacks", "startTimes"];
 
 /**
  * `given` are the arguments of `list`. As a callback, it may get an index or a job in place of its options. A job
@@ -31,7 +29,7 @@ export function listSettingsOf(given: readonly unknown[]): ListSettings {
   const isJob = "fence" in fields;
   const options = known.some((name) => name in fields && !(isJob && name === "orderingKey")) ? fields : undefined;
   checkArguments(given, options === undefined ? 1 : 2, "list(state) or list(state, { reverse, times })");
-  checkOptions("list", options, { known, critical });
+  checkOptions("list", options, { known });
   const isSet = (name: string): boolean => {
     const value = options?.[name] ?? false;
     if (typeof value !== "boolean") throw badRequest(`${name} is ${formatValue(value)}, and takes true or false`);

@@ -1,14 +1,11 @@
 /**
  * @module
- * The options of BullMQ, pg-boss and graphile-worker that give wrong results if they are ignored.
+ * The options of BullMQ, pg-boss and graphile-worker: which are obeyed, which rejected, and which do no harm.
  */
 
-import { parseDurationMs } from "../../../../base/json/duration.ts";
-import { timeMsMax } from "../../../../base/json/time.ts";
 import { isObject } from "../../../call/response.ts";
 import { checkOptions } from "../../../check/options.ts";
-import { badRequest, classOf, formatValue } from "../../../support/call-error.ts";
-import { warnOnce } from "../../../support/warn.ts";
+import { badRequest, formatValue } from "../../../support/call-error.ts";
 
 export type GivenOptions = Readonly<Record<string, unknown>>;
 
@@ -17,47 +14,25 @@ export function isGiven(value: unknown): boolean {
   return value !== undefined && value !== null;
 }
 
-/** A Map has no fields, so each of its options would be ignored. */
-export function rejectMap(call: string, options: unknown, names: readonly string[]): void {
-  if (classOf(options) === "Map" && names.some((name) => (options as ReadonlyMap<unknown, unknown>).has(name)))
-    throw badRequest(`the options of ${call} are a Map; use Object.fromEntries(map)`);
-}
+/** BullMQ's options for what it retains of a job. They do not change whether, when or how often an item runs. */
+export const harmlessNames: readonly string[] = ["removeOnComplete", "removeOnFail", "keepLogs", "stackTraceLimit"];
 
-/** Rejects what would otherwise run only once, or too early. */
-export function checkTiming({ repeat, opts }: GivenOptions, hasTime: boolean): void {
-  if (isObject(repeat) && ["pattern", "cron", "every"].some((name) => isGiven(repeat[name])))
-    throw badRequest("an item does not repeat; use the queue's repeat(id, cron, value), with a cron expression");
-  const delay = isObject(opts) && !hasTime ? opts["delay"] : undefined;
-  const delayMs = typeof delay === "string" ? parseDurationMs(delay) : delay;
-  if (typeof delayMs === "number" && delayMs > 0)
-    throw badRequest('opts.delay is not supported; use add(value, { delay: "10m" }) or addMany([{ value, delay }])');
-}
+const oneAtATime = "use orderingKey to run the items of one key one at a time, in order";
 
-/** The time that `delayMs` sets. Release 0.6 accepts any value, so an unusable one only warns. */
-export function timeByDelayMs(call: string, delayMs: unknown, now: number, hasTime: boolean): number | undefined {
-  if (delayMs === undefined) return undefined;
-  if (!hasTime && typeof delayMs === "number" && delayMs >= 0 && now + delayMs <= timeMsMax)
-    return now + Math.ceil(delayMs);
-  warnOnce(`${call} ignores delayMs, ${hasTime ? "because the item has another time" : "which takes a number from 0"}`);
-  return undefined;
-}
-
-/** BullMQ Pro's and graphile-worker's options for jobs that run one at a time. */
-export const groupNames: readonly string[] = ["group", "queueName"];
-
-export function warnOfGroups(call: string, options: GivenOptions): void {
-  for (const name of groupNames)
-    if (options[name] !== undefined)
-      warnOnce(`${call} does not take ${name}; use orderingKey to run the items of one key one at a time, in order`);
-}
+/** What to use in place of an option of `add`, by its name in lower case. */
+export const addAdvice: Readonly<Record<string, string>> = {
+  group: oneAtATime,
+  queuename: oneAtATime,
+  repeat: "an item does not repeat; use the queue's repeat(id, cron, value), with a cron expression",
+  opts: 'use add(value, { delay: "10m" }) or addMany([{ value, delay }])',
+  maxattempts: "use attempts",
+  retrylimit: "use attempts, which includes the first one",
+};
 
 /** Whether a dead item leaves its id free. With `removeOnFail: true`, BullMQ would have deleted that item. */
-export function freesDeadId(call: string, options: GivenOptions, id: string | undefined): boolean {
+export function freesDeadId(options: GivenOptions, id: string | undefined): boolean {
   const { removeOnFail, deduplication, singletonKey } = options;
-  if (removeOnFail === true && id !== undefined) return true;
-  if (removeOnFail !== undefined)
-    warnOnce(`${call} ignores removeOnFail, unless it is true and the item has an id; a worker takes keepDead`);
-  return isGiven(deduplication) || isGiven(singletonKey);
+  return (removeOnFail === true && id !== undefined) || isGiven(deduplication) || isGiven(singletonKey);
 }
 
 /** graphile-worker replaces a job of the same key by default. Its `unsafe_dedupe` is what a plain id does. */

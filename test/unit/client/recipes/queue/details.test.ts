@@ -10,7 +10,6 @@ import type { DetailedItem, FailedAttempt, ListedState } from "../../../../../sr
 import { textOf } from "../../../../../src/client/support/bytes.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
-import { warningsDuring } from "../../../../support/warnings.ts";
 
 describe("the details of a queue's items", () => {
   const stage = queueStage();
@@ -97,9 +96,8 @@ describe("the details of a queue's items", () => {
     expect(await list("dead", both)).to.deep.equal(await list("dead"));
   });
 
-  it("warn of a name that resembles one of their options, and reject a value that is no boolean", async () => {
-    const warnings = await warningsDuring(() => list("dead", { times: true, stack: true, startTime: true }));
-    expect(warnings.join()).to.include("did you mean stacks?").and.include("did you mean startTimes?");
+  it("reject a name that resembles one of their options, and a value that is no boolean", async () => {
+    expect(String(await failureOf(list("dead", { times: true, stack: true })))).to.include("did you mean stacks?");
     expect(String(await failureOf(list("dead", { stacks: 1 })))).to.include("stacks is 1");
   });
 

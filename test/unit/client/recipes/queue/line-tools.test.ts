@@ -11,7 +11,6 @@ import { namedOf } from "../../../../../src/client/inspect/scan.ts";
 import { type QueueStage, queueStage } from "../../../../support/client/queue-stage.ts";
 import { collect } from "../../../../support/streams.ts";
 import { failureOf } from "../../../../support/until.ts";
-import { warningsDuring } from "../../../../support/warnings.ts";
 
 const queueOf = (stage: QueueStage) => stage.cluster.client.queue<string>("q");
 
@@ -109,14 +108,9 @@ describe("retrying all items of lines", () => {
 describe("another queue's option for a group", () => {
   const stage = queueStage();
 
-  it("is accepted, with a warning that names orderingKey", async () => {
-    const warnings = await warningsDuring(async () => {
-      for (const options of [{ group: { id: "a" } }, { queueName: "a" }]) await stage.queue.add(1, options as never);
-    });
-    expect(warnings.map((text) => /take (\w+); use orderingKey/.exec(text)?.[1])).to.deep.equal(
-      ["group", "queueName"],
-      warnings.join(),
-    );
-    expect(await queueOf(stage).count("waiting")).to.equal(2);
+  it("is rejected with an error that names orderingKey", async () => {
+    for (const options of [{ group: { id: "a" } }, { queueName: "a" }])
+      expect(String(await failureOf(stage.queue.add("text", options as never)))).to.include("use orderingKey");
+    expect(await queueOf(stage).count("waiting")).to.equal(0);
   });
 });

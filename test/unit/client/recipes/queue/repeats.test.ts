@@ -6,9 +6,9 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type Job, PermanentError, type RepeatOptions, type WorkOptions } from "../../../../../src/client/index.ts";
+import { RepeatKeys } from "../../../../../src/client/recipes/queue/repeats/records.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
-import { warningsDuring } from "../../../../support/warnings.ts";
 
 const prefix = "balsa/queue/q/";
 /** Spares the tests hours of keep-alives. */
@@ -68,10 +68,17 @@ describe("a queue's repeats", () => {
       expect(await keys()).to.deep.equal([]);
     });
 
-    it("keep an ambiguous abbreviation of a time zone, with a warning", async () => {
-      const warnings = await warningsDuring(() => queue().repeat("a", "0 12 * * *", 1, { timezone: "ACT" }));
-      expect(warnings.join()).to.match(/"ACT" is an ambiguous abbreviation, .* for Australia\/Darwin/);
+    it("reject a misleading abbreviation of a time zone, but keep running with a stored one", async () => {
+      const failure = await failureOf(queue().repeat("a", "0 12 * * *", 1, { timezone: "ACT" }));
+      expect(String(failure)).to.match(/"ACT" is an ambiguous abbreviation, .* for Australia\/Darwin/);
+      expect(await keys()).to.deep.equal([]);
+      await queue().repeat("a", "0 12 * * *", 1, { timezone: "Australia/Darwin" });
+      const rule = new RepeatKeys(prefix).rules;
+      await stage.cluster.client.update<object>(`${rule}a`, (stored) => ({ ...stored, timezone: "ACT" }));
       expect((await listed())[0]).to.deep.include({ timezone: "ACT", next: new Date("2030-01-01T02:30Z") });
+      const runs = record();
+      await advance("3h");
+      expect(runs).to.deep.equal(["1 02:30"]);
     });
 
     it("only read if the call is the same", async () => {

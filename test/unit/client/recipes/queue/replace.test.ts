@@ -8,7 +8,6 @@ import { describe, it } from "mocha";
 import { type AddOptions, PermanentError, type Task } from "../../../../../src/client/index.ts";
 import { type HeldRun, queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
-import { warningsDuring } from "../../../../support/warnings.ts";
 
 const replacing = { id: "a", replace: true };
 const valuesOf = (runs: readonly HeldRun[]): unknown[] => runs.map(({ value }) => value);
@@ -168,27 +167,22 @@ describe("the options and arguments of a work queue", () => {
     expect(stage.requests).to.deep.equal([]);
   });
 
-  it("are accepted if they ask for nothing more, and cause a warning if they are unknown", async () => {
-    const warnings = await warningsDuring(async () => {
-      await stage.queue.add(1, { deduplication: { id: "a", replace: false, ttl: undefined, tag: 1 } } as AddOptions);
-      await stage.queue.add([2], { jobKey: "a", jobKeyMode: "replace" } as AddOptions);
-    });
-    expect(warnings).to.have.length(2);
-    expect(warnings.join()).to.include("does not take tag").and.to.include("does not merge");
-    expect((await stage.queue.get("a"))?.value).to.deep.equal([2]);
+  it("are accepted if they ask for nothing more, and rejected if they are unknown or would merge", async () => {
+    await stage.queue.add(1, { deduplication: { id: "a", replace: false, ttl: undefined } } as AddOptions);
+    const tagged = stage.queue.add(2, { deduplication: { id: "b", tag: 1 } } as AddOptions);
+    expect(String(await failureOf(tagged))).to.include("does not take tag");
+    const merged = stage.queue.add([2], { jobKey: "a", jobKeyMode: "replace" } as AddOptions);
+    expect(String(await failureOf(merged))).to.include("cannot merge");
+    expect((await stage.queue.get("a"))?.value).to.equal(1);
   });
 
-  it("cause a warning that says where data belongs if they look like a name and data", async () => {
-    const advice = "data belongs in the first argument";
-    const ofOptions = await warningsDuring(async () => {
-      await stage.queue.add("welcome", { jobId: "a", delay: "1s", to: undefined } as AddOptions);
-      await stage.queue.add({ to: "ada" }, { cc: "bob" } as AddOptions);
-    });
-    expect(ofOptions.join()).not.to.include(advice);
-    const ofData = await warningsDuring(async () => {
-      await stage.queue.add("welcome", { to: "ada" } as AddOptions);
-    });
-    expect(ofData.join()).to.include(advice);
+  it("are rejected with where data belongs if they look like a name and data", async () => {
+    const errorOf = async (value: unknown, options: object) => String(await failureOf(stage.queue.add(value, options)));
+    expect(await errorOf("welcome", { to: "ada" })).to.include("data belongs in the first argument");
+    expect(await errorOf("welcome", { dealy: "1s" })).to.include("did you mean delay?");
+    expect(await errorOf({ to: "ada" }, { cc: "bob" })).to.include("does not take cc");
+    expect(await stage.queue.counts()).to.include({ waiting: 0 });
+    await stage.queue.add("welcome", { jobId: "a", delay: "1s", to: undefined } as AddOptions);
   });
 
   it("are rejected beyond a method's parameters", async () => {
