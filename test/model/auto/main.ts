@@ -21,7 +21,8 @@ const usage = `Usage: npm run sim:auto -- [--seed FIRST] [--seeds COUNT] [--foun
   --deploys        simulate whole deploys instead of foundings under faults
   --fleets         simulate several fleets that share a destination for backups
   --late           simulate deploys whose newcomers are too late for the hand-over
-  --continuous     with --fleets or --late: turn continuous backup on or off (default: on in half of the seeds)
+  --continuous     with --fleets or --late: on names only a destination, which turns on restore and continuous;
+                   off sets restore, and turns continuous off (default: on in half of the seeds)
   --trace          print the events of one seed
   --planted        plant each bug, and print the first seed that finds it
   --only           only the bugs whose names contain this text`;

@@ -4,7 +4,9 @@
  */
 
 import { type AttemptInput, firstAttempts, silenceMsOf, stepAttempts } from "../../../../src/auto/backups/attempts.ts";
+import { checkBackups } from "../../../../src/auto/backups/check-options.ts";
 import { stoppingKeepAliveMs, stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
+import { otherSecretFailure } from "../../../../src/auto/backups/messages.ts";
 import { type FinalMarkers, markersBefore } from "../../../../src/auto/backups/starting.ts";
 import type { BackupsConfig, BackupsInput, StoreEffect } from "../../../../src/auto/backups/state.ts";
 import { type BackupFacts, formatBackupName, seriesOf, tagOf } from "../../../../src/auto/decide/backup-name.ts";
@@ -27,6 +29,7 @@ export class SimBackups {
   readonly #world: World;
   readonly #destination: Destination;
   readonly #disk: Disk;
+  readonly #caFingerprint: string;
   readonly #step: (input: BackupsInput) => void;
   readonly #loop: Sender;
   readonly #shipping: Sender;
@@ -34,22 +37,27 @@ export class SimBackups {
   #fold: Sender;
   readonly #senders: Sender[] = [];
 
-  constructor(world: World, destination: Destination, disk: Disk, step: (input: BackupsInput) => void) {
+  constructor(
+    world: World,
+    destination: Destination,
+    { disk, secret }: { readonly disk: Disk; readonly secret: number },
+    step: (input: BackupsInput) => void,
+  ) {
     const { isAlone, everyMs, hasInterval, keep, recentBytes, continuous } = destination.plan;
     const series = seriesOf("app", isAlone);
+    const isDefault = continuous === true && !isAlone && destination.isRestoreExplicit !== true;
+    const given = isDefault ? {} : { restore: true, continuous: continuous === true };
+    const options = { everyMs: hasInterval ? everyMs : undefined, keep, recentBytes, ...given };
     const place = { location: "the bucket", commandTarget: "s3://bucket" };
     this.config = {
+      ...checkBackups({ directory: "bucket", ...options }),
+      everyMs,
       name: "app",
       isAlone,
       series,
       ...place,
-      everyMs,
-      hasInterval,
-      keep,
-      recentBytes,
-      restore: true,
-      continuous,
     };
+    this.#caFingerprint = String(secret);
     this.#world = world;
     this.#destination = destination;
     this.#disk = disk;
@@ -98,7 +106,9 @@ export class SimBackups {
         );
       }
       case "fetch":
-        return this.#fetch(effect.name, (failure) => step({ ...effect, kind: "fetched", failure }));
+        return this.#fetch(effect.name, (failure) => step({ ...effect, kind: "fetched", failure }), {
+          needsSameSecret: this.config.isRestoreImplied === true && effect.isForRecovery !== true,
+        });
       case "discard":
         this.#download.isAborted = true;
         this.#fold.isAborted = true;
@@ -286,16 +296,27 @@ export class SimBackups {
     const { isAlone, skewMs } = this.#destination.plan;
     const times = { madeAtMs: this.#world.nowMs, wallMs: this.wallMs - skewMs };
     const revision = this.#world.cores.revisionOf(core);
-    return { clusterId, isAlone, writes, revision, ...times, finalOf, voters: lastConfiguration.voters };
+    return {
+      clusterId,
+      isAlone,
+      caFingerprint: this.#caFingerprint,
+      writes,
+      revision,
+      ...times,
+      finalOf,
+      voters: lastConfiguration.voters,
+    };
   }
 
-  #fetch(name: string, onEnd: (failure: string | null) => void): void {
+  #fetch(name: string, onEnd: (failure: string | null) => void, { needsSameSecret = false } = {}): void {
     this.#download.isAborted = true;
     this.#download = this.#newSender();
     this.#disk.download = null;
     this.#destination.store.read(this.#download, name, (backup) => {
-      if (typeof backup !== "string") this.#disk.download = backup;
-      onEnd(typeof backup === "string" ? backup : null);
+      if (typeof backup === "string") return onEnd(backup);
+      const failure = needsSameSecret ? otherSecretFailure(backup.caFingerprint, [this.#caFingerprint]) : null;
+      if (failure === null) this.#disk.download = backup;
+      onEnd(failure);
     });
   }
 }

@@ -153,7 +153,8 @@ export class Host {
     const { nowMs, random, plan, isDeploying } = world;
     const { list } = this.#network;
     this.#backups =
-      world.backups && new SimBackups(world, world.backups, disk, (input) => this.step({ kind: "backups", input }));
+      world.backups &&
+      new SimBackups(world, world.backups, this.#setup, (input) => this.step({ kind: "backups", input }));
     const { expect, standbys } = plan;
     const found = plan.found || !isDeploying;
     const cluster = { name: "app", expect, dropAfterMs: 30_000, found, standbys };

@@ -9,6 +9,8 @@ import type { Random } from "../../../../scripts/stage/random.ts";
 export interface Contents {
   readonly clusterId: string;
   readonly isAlone: boolean;
+  /** The secret of the process that has saved it. */
+  readonly caFingerprint: string;
   readonly writes: ReadonlySet<string>;
   readonly revision: number;
   /** A change file has only these writes. `writes` is then the whole state that it was made from. */

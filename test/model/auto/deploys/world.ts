@@ -44,6 +44,7 @@ export interface BackupPlan {
   readonly keep: number;
   /** Each backup takes one byte. */
   readonly recentBytes: number;
+  /** Whether instances with peers name only their destination, which turns on `restore` and `continuous`. */
   readonly continuous?: boolean;
   /** How many writes a node's history reaches back. Default: all. */
   readonly historyWrites?: number;
@@ -98,6 +99,8 @@ export interface Destination {
   readonly plan: BackupPlan;
   readonly store: Store;
   readonly witness: Witness;
+  /** Whether the processes that start from now on set `restore: true`, because the log has advised it. */
+  isRestoreExplicit?: boolean;
 }
 
 export interface World {

@@ -36,6 +36,12 @@ export class Operator {
       /cannot restore (\S+) from the bucket: it is damaged/.exec(advice) ??
       /(\S+) in the bucket, and keeps trying: that backup is damaged/.exec(advice) ??
       [];
+    const { backups } = fleet.world;
+    if (backups !== null && advice.includes("To start from it, set backups.restore")) {
+      fleet.world.log("the operator sets restore to true");
+      backups.isRestoreExplicit = true;
+      return fleet.running.filter(({ disk }) => disk.record?.stage.kind !== "settled");
+    }
     if (damaged !== undefined) this.#moveAway(fleet, damaged);
     else if (choices.length > 0) this.#choose(fleet, this.#random.pick(choices), advice);
     else if (advice.includes("balsa recover")) this.#recover(fleet, hosts);
