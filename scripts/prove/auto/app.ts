@@ -20,7 +20,7 @@ function report(line: AppReport): void {
 
 /** Periodic backups are frequent, so that they and the pruning coincide with the final ones. */
 async function backupsIn(place: Destination): Promise<library.AutoBackups> {
-  const schedule = { restore: true, ...(isContinuous === true ? { continuous: true } : { everyMs: 2_000, keep: 3 }) };
+  const schedule = isContinuous === true ? {} : { continuous: false, everyMs: 2_000, keep: 3 };
   if (place.kind === "directory") return { ...schedule, directory: place.directory };
   if (place.kind === "url") return { ...schedule, directory: `s3://${place.bucket}/by-url` };
   const { S3Client } = await import("@aws-sdk/client-s3");

@@ -46,7 +46,6 @@ async function countRequests(stage: Stage, server: S3Server, seconds: number): P
   const { endpoints } = await startAutoCluster(stage, "idle", {
     ...s3VariablesOf({ ...server.config, endpoint }),
     BALSA_BACKUP_DIR: `s3://${server.bucket}/idle`,
-    BALSA_BACKUP_CONTINUOUS: "true",
   });
   await using client = new BalsaClient({ endpoints });
   const writer = { name: "w", pauseMs: 100, signal: new AbortController().signal, onAcknowledged: () => undefined };

@@ -1,6 +1,6 @@
 /**
  * @module
- * Starts three processes of `balsa serve --auto` on loopback, with `backups.restore`.
+ * Starts three processes of `balsa serve --auto` on loopback. `variables` name their destination.
  */
 
 import { join } from "node:path";
@@ -23,7 +23,7 @@ export async function startAutoCluster(
 ): Promise<AutoCluster> {
   const addresses = (await freePorts(2 * voters)).map((port) => `127.0.0.1:${port}`);
   const endpoints = addresses.slice(0, voters);
-  const env = { BALSA_AUTO: name, BALSA_PEER: endpoints.join(), BALSA_BACKUP_RESTORE: "true", ...variables };
+  const env = { BALSA_AUTO: name, BALSA_PEER: endpoints.join(), ...variables };
   let ready = 0;
   const onLog = (line: string): void => {
     if (line.includes('"ready"')) ready++;

@@ -36,7 +36,7 @@ describe("the backups of auto", function () {
   }
 
   it("bring back every acknowledged write after all instances have stopped and lost their disks", async () => {
-    const options = { backups: { directory, restore: true } };
+    const options = { backups: { directory } };
     const old = await instances.startAll([0, 1, 2], options);
     await logged(/a backup of revision/);
     const client = old[0]?.client ?? expect.fail();
@@ -142,7 +142,7 @@ describe("the backups of auto", function () {
 
   it("are restored with a warning after a wait if no final one exists, and a late one is reported and kept", async () => {
     const store = new MemoryStore();
-    const backups = { store, restore: true, everyMs: 1_000, keep: 1 };
+    const backups = { store, continuous: false, everyMs: 1_000, keep: 1 };
     const old = await startAlone(backups);
     const { revision } = await old.client.put("early", "write");
     await logged(new RegExp(`a backup of revision ${revision} `));
@@ -245,7 +245,7 @@ describe("the backups of auto", function () {
   });
 
   it("are reported and kept if the disk is rolled back by one write, also without restore", async () => {
-    const backups = { directory, everyMs: 1_000, keep: 1 };
+    const backups = { directory, restore: false, everyMs: 1_000, keep: 1 };
     const copy = join(instances.root, "copy");
     await (await startAlone(backups)).close();
     await cp(instances.data(0), copy, { recursive: true });
@@ -281,7 +281,7 @@ describe("the backups of auto", function () {
     const other = (await readFile(join(directory, own), "latin1")).replace(/"clusterId":"./, '"clusterId":"x');
     await writeFile(join(directory, foreign), other, "latin1");
     await first.close();
-    const second = await startAlone({ directory, keep: 1 });
+    const second = await startAlone({ directory, restore: false, keep: 1 });
     await untilTrue("the pruning", () => !readdirSync(directory).includes(own));
     await destroy([second]);
     const [made] = rankBackups(await readdir(directory));
@@ -293,7 +293,7 @@ describe("the backups of auto", function () {
   });
 
   it("get a warning when a cluster starts empty beside them, and it keeps the last of them", async () => {
-    const backups = { directory, everyMs: 1_000, keep: 1 };
+    const backups = { directory, restore: false, everyMs: 1_000, keep: 1 };
     const old = await startAlone(backups);
     await logged(/a backup of revision/);
     await destroy([old]);
