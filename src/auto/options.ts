@@ -49,8 +49,7 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
 export interface AutoSetup extends Omit<AutoOptions, "peers" | "backups"> {
   /**
    * The `http` addresses of all instances: a list of `host:port`, `"dns:host:port"`, or a function that returns a list.
-   * Without it, the variables of `balsa serve` supply what the options leave out, such as `BALSA_PEER`. If they name
-   * no peers either, the instance runs alone on loopback, which is rejected in production.
+   * Default: `BALSA_PEER`. Without either, the instance runs alone on loopback, which is rejected in production.
    */
   readonly peers?: AutoOptions["peers"] | undefined;
   readonly backups?: AutoBackups | undefined;

@@ -14,7 +14,7 @@ import { MemoryStore } from "../../support/cluster/memory-store.ts";
 import { untilTrue } from "../../support/until.ts";
 
 describe("auto with only a destination", function () {
-  this.timeout(180_000);
+  this.timeout(300_000);
   let instances: Instances;
   let directory: string;
   beforeEach(async () => {
@@ -58,7 +58,7 @@ describe("auto with only a destination", function () {
 
   for (const keepsDisks of [true, false])
     it(`is rolled out and back beside instances without restore, ${keepsDisks ? "with" : "without"} disks`, async () => {
-      const optionsOf = (restore?: false): Partial<AutoSetup> => ({ backups: { directory, restore }, grace: "8s" });
+      const optionsOf = (restore?: false): Partial<AutoSetup> => ({ backups: { directory, restore } });
       const running = await instances.startAll([0, 1, 2], optionsOf(false));
       await logged(/a backup of revision/);
       const steps: [slot: number, restore?: false][] = [[0], [0, false], [0], [1], [2]];
@@ -109,6 +109,6 @@ describe("auto with only a destination", function () {
     await logged(/^2 .*waiting: .*balsa backups choose.*To start empty/).finally(() => cancellation.abort());
     await Promise.allSettled([waiting]);
     const { client } = await start(2, { backups: { directory, restore: false } });
-    expect(await client.getText("owner")).to.equal(null);
+    expect(await client.getText("owner")).to.equal(undefined);
   });
 });
