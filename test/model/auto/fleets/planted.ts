@@ -144,8 +144,8 @@ export const fleetsBugs: readonly FleetsBug[] = [
   {
     name: "a changed secret skips the wait for uploads",
     file: `${auto}/backups/seeking`,
-    text: "if (obstacleInList(situation) !== null)",
-    replacement: "if (false)",
+    text: "if (obstacleInList(situation) !== null ||",
+    replacement: "if (false ||",
     only: "uploads get their time",
     plan: { ...one, stories: ["changedSecret"] },
     seed: 12,
