@@ -61,8 +61,3 @@ export function checkPrefix(what: string, prefix: unknown): void {
     throw badRequest(`${what} is ${formatValue(prefix)}, and has to be a string of 1 to ${prefixBytesMax} bytes`);
   checkBytes(what, prefix);
 }
-
-/** Converts a number that is given as text, as read from a variable. Returns any other value as it is. */
-export function numberIfText<Value>(value: Value): Value | number {
-  return typeof value === "string" && /^\d+(\.\d+)?$/.test(value) ? Number(value) : value;
-}

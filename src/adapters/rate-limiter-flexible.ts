@@ -5,10 +5,11 @@
 
 import { RateLimiterRedis, RateLimiterRes, type RateLimiterStoreAbstract } from "rate-limiter-flexible";
 import type { Clock } from "../base/async/clock.ts";
+import { numeric } from "../client/check/value.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
-import { type AdapterOptions, numberIfText, prefixOf } from "./prefix.ts";
+import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { withPrivateKeys } from "./private-keys.ts";
 import { registerLimit } from "./rate-limit/limit-label.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
@@ -61,7 +62,7 @@ export class RateLimiterBalsa extends AbstractStore {
     const { storeClient, prefix, keyPrefix, timeoutMs } = { ...options };
     const defaults = { adapter, prefix: "rate-limiter/", clientName: "storeClient", ...optionNames };
     const folder = prefixOf(storeClient, options, defaults);
-    const numbers = numberNames.map((name) => [name, numberIfText<unknown>(Reflect.get(options, name))] as const);
+    const numbers = numberNames.map((name) => [name, numeric<unknown>(Reflect.get(options, name))] as const);
     super({ ...options, ...Object.fromEntries(numbers) });
     this.#prefix = folder;
     this.#clock = clockOf(storeClient);

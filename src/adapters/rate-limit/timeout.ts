@@ -4,11 +4,11 @@
  */
 
 import { timeoutMsMax } from "../../client/call/caller.ts";
+import { numeric } from "../../client/check/value.ts";
 import { badRequest, formatValue } from "../../client/support/call-error.ts";
-import { numberIfText } from "../prefix.ts";
 
 export function checkTimeout(given: unknown, adapter = "rateLimitStore"): number | undefined {
-  const value = numberIfText(given);
+  const value = numeric(given);
   if (value === undefined || (typeof value === "number" && value >= 1 && value <= timeoutMsMax)) return value;
   throw badRequest(`${adapter}: timeoutMs is ${formatValue(value)}, and takes milliseconds from 1 to ${timeoutMsMax}`);
 }
