@@ -307,7 +307,7 @@ describe("the backups of auto", function () {
   it("need exactly one destination, and valid values", async () => {
     const store = new MemoryStore();
     for (const [backups, message] of [
-      [{ restore: true }, "either a directory or a store"],
+      [{ restore: true }, "backups has no destination"],
       [{ directory, store }, "either a directory or a store"],
       [{ store: {} }, "backups.store needs the methods"],
       [{ directory, everyMs: 10 }, "backups.everyMs is 10"],

@@ -89,7 +89,7 @@ describe("a process that exits while it takes over a directory", function () {
 
   it("hands over with options that no thread can receive", async () => {
     const caches = "caches: { a: () => null, b: { load: () => null, ttlMs: 5 } }";
-    const others = "signal: new AbortController().signal, logger: { info() {} }";
+    const others = "signal: new AbortController().signal";
     await expectHandOver(`peers: async () => ${bothPeers()}, ${caches}, ${others}`, atOnce);
   });
 
