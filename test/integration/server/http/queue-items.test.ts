@@ -33,7 +33,7 @@ describe("the items of a queue over HTTP", () => {
     until(`the item is ${state}`, async () => [await get(queue, id)].find((item) => item["state"] === state));
 
   it("stores the body as sent, without a byte order mark, under the client's name for the queue", async () => {
-    const json = ' {"a": 12345678901234567890, "a": "é"}\n';
+    const json = ' {"a": 1.50, "a": "é"}\n';
     const { id, ...rest } = await add("a%2Fb%20%c3%a9+", "", `\ufeff${json}`, { "content-type": "image/png" });
     expect(rest).to.deep.equal({ status: 200, added: true });
     expect(await node.client.getText(`balsa/queue/a%2Fb%20%C3%A9%2B/item/${String(id)}`)).to.equal(json);
