@@ -1,16 +1,18 @@
 /**
  * @module
- * `npm run names`: adds new public names to their list. It removes none, and exits 1 if the build lacks one.
+ * `npm run names`: updates the list of public names. It exits 1 if the build lacks a name that the changelog's newest
+ * section does not announce.
  */
 
-import { addToList, listFile, publicNames } from "./names.ts";
+import { changelogFile, listFile, publicNames, updateList } from "./names.ts";
 
-const { added, removed } = addToList(publicNames(), listFile);
+const { added, removed } = updateList(publicNames(), listFile, changelogFile);
 for (const name of added) process.stdout.write(`added: ${name}\n`);
 for (const name of removed) process.stderr.write(`missing: ${name}\n`);
 if (removed.length > 0) {
   process.stderr.write(
-    "Restore each missing name. If no release has it, delete its line in test/project/release/names.txt.\n",
+    "Restore each missing name, or name it in backticks in the changelog's newest section, with an upgrade step.\n" +
+      "If no release has it, delete its line in test/project/release/names.txt.\n",
   );
   process.exitCode = 1;
 }

@@ -10,7 +10,7 @@ import { pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { parseReleases } from "../../../scripts/release/releases.ts";
-import { addToList, compareWithList, exportsOf, listFile, publicNames } from "./names.ts";
+import { changelogFile, compareWithList, exportsOf, listFile, publicNames, updateList } from "./names.ts";
 
 describe("the public names", () => {
   let directory: string;
@@ -28,15 +28,61 @@ describe("the public names", () => {
   }
 
   it("are those in test/project/release/names.txt", () => {
-    const { added, removed } = compareWithList(publicNames(), listFile);
-    expect(removed, `programs may use these removed names: ${removed.join(", ")}`).to.deep.equal([]);
+    const { added, removed } = compareWithList(publicNames(), listFile, changelogFile);
+    expect(removed, `the changelog's newest section lacks these removed names: ${removed.join(", ")}`).to.deep.equal(
+      [],
+    );
     expect(added, `run \`npm run names\` to list these new names: ${added.join(", ")}`).to.deep.equal([]);
   });
 
   it("stay in the list when it is updated after a removal", () => {
     const file = write("names.txt", "b", "c");
-    expect(addToList(["a", "c"], file)).to.deep.equal({ added: ["a"], removed: ["b"] });
+    expect(updateList(["a", "c"], file, write("empty.md"))).to.deep.equal({ added: ["a"], removed: ["b"] });
     expect(readFileSync(file, "utf8")).to.equal("a\nb\nc\n");
+  });
+
+  it("may go if the changelog's newest section has them in backticks", () => {
+    const announced = [
+      "command balsa queue clear",
+      "error GONE",
+      "export balsa/client FullQueue",
+      "flag balsa get --raw",
+      "metric balsa_leases",
+      "route POST /queue/*/items",
+      "value balsa connect",
+      "variable BALSA_DATA",
+    ];
+    const file = write("announced.txt", ...announced, "error KEPT");
+    const changelog = write(
+      "announced.md",
+      "## 0.2.0",
+      "### Upgrade steps",
+      "`GONE`, `FullQueue<T>`, `--raw`, `balsa_leases`, `POST /queue/<name>/items`, `connect(url)`, `balsa queue",
+      "  clear`, `BALSA_DATA` and `KEPT`.",
+    );
+    expect(updateList(["error KEPT"], file, changelog)).to.deep.equal({ added: [], removed: [] });
+    expect(readFileSync(file, "utf8")).to.equal("error KEPT\n");
+  });
+
+  it("may not go if the changelog only mentions them otherwise", () => {
+    const listed = ["error PLAIN", "error PART", "error BLOCK", "error OLDER"];
+    const lines = ["## 0.2.0", "PLAIN, `PART of it`", "```", "`BLOCK`", "```", "## 0.1.0", "`OLDER`"];
+    const { removed } = compareWithList([], write("mentioned.txt", ...listed), write("mentioned.md", ...lines));
+    expect(removed).to.deep.equal(listed);
+  });
+
+  it("go with their command or module, only if that is removed too", () => {
+    const kept = ["command balsa get", "export balsa"];
+    const owned = [
+      "command balsa cache put",
+      "flag balsa cache put --ttl",
+      "export balsa/keyv A",
+      "value balsa/keyv A",
+    ];
+    const others = ["flag balsa get --raw", "export balsa B", "command balsa caches"];
+    const file = write("owners.txt", ...kept, "command balsa cache", "export balsa/keyv", ...owned, ...others);
+    const changelog = write("owners.md", "## 0.2.0", "`balsa cache`, `balsa/keyv`, `balsa get`, `balsa`");
+    expect(compareWithList(kept, file, changelog).removed).to.deep.equal(others);
   });
 
   it("include types, and distinguish them from values", () => {
