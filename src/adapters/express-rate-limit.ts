@@ -39,8 +39,8 @@ const syncMsMin = 10;
 
 /**
  * Returns a store for one limiter of express-rate-limit. It counts in fixed windows that are aligned to the clock, and
- * exactly unless `syncEvery` is given. Below the default prefix `rate-limits/`, a client's limiters count separately if
- * their `limit` or `windowMs` differs. Limiters that are given the same prefix and `windowMs` share their counts.
+ * exactly unless `syncEvery` is given. Below the default prefix `rate-limits/`, limiters count separately if their
+ * `limit` or `windowMs` differs. Limiters that are given the same prefix and `windowMs` share their counts.
  *
  * @example
  * app.use("/login", rateLimit({ windowMs: 60_000, limit: 5, store: rateLimitStore(client, { prefix: "logins/" }) }));

@@ -11,7 +11,7 @@ import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
-import { labelOf, registerLimit } from "./rate-limit/limit-label.ts";
+import { labelOf } from "./rate-limit/limit-label.ts";
 import { Registration } from "./rate-limit/registration.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
 import { VariableWindowStore } from "./rate-limit/variable-store.ts";
@@ -129,9 +129,7 @@ class Limiter implements RateLimitStore {
     const id = JSON.stringify([registration.prefix, isShared ? "" : registration.limit, name]);
     this.#window =
       typeof timeWindow === "function" ? new WindowFunction(stores.client, id, timeWindow) : checkWindow(timeWindow);
-    this.#scope = isShared
-      ? sharedScopeOf(stores.client, registration.prefix, name, settings)
-      : registration.claim(name, settings);
+    this.#scope = isShared ? () => name : registration.claim(name, settings);
   }
 
   incr(key: string, callback: CountCallback, timeWindow: number): void {
@@ -182,16 +180,8 @@ function nameOf({ groupId, routeInfo, max, timeWindow }: Settings): { name: stri
   if (routeInfo === undefined) return { name: "global", isShared: false };
   if (routeInfo.url !== undefined)
     return { name: `${String(routeInfo.method)}:${routeInfo.url.replaceAll(" ", "%20")}`, isShared: false };
-  const name = typeof max === "number" ? `limiter:${max}` : "limiter";
+  const name = `limiter:${labelOf(max)}`;
   return { name: typeof timeWindow === "function" ? `${name}:${labelOf(timeWindow)}` : name, isShared: true };
-}
-
-/** The name of a limiter lacks its `max` if that is a function. The scope has it, once the client has several. */
-function sharedScopeOf(client: StoreClient, prefix: string, name: string, settings: Settings): () => string {
-  const { groupId, max, timeWindow } = settings;
-  if (groupId || typeof max === "number") return () => name;
-  const label = registerLimit(client, [prefix, name, labelOf(timeWindow)], `${labelOf(max)}:`);
-  return () => label() + name;
 }
 
 function requireSupported(settings: Settings): void {

@@ -11,7 +11,6 @@ import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { withPrivateKeys } from "./private-keys.ts";
-import { registerLimit } from "./rate-limit/limit-label.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
 import { type Counter, WindowCounters } from "./rate-limit/window-counters.ts";
 import { nameOf } from "./rate-limit/windows.ts";
@@ -45,8 +44,7 @@ const optionNames = {
 
 /**
  * A limiter of rate-limiter-flexible with exact counts. A window starts with a key's first call. Limiters with the same
- * `prefix` and `keyPrefix` share their counts. Without either option, a client's limiters count separately if their
- * `points` or `duration` differs. The default prefix is `rate-limiter/`.
+ * `prefix` and `keyPrefix` share their counts. The default prefix is `rate-limiter/`.
  *
  * @example
  * const logins = new RateLimiterBalsa({ storeClient: client, keyPrefix: "logins", points: 5, duration: 60 });
@@ -54,12 +52,11 @@ const optionNames = {
  */
 export class RateLimiterBalsa extends AbstractStore {
   readonly #prefix: string;
-  readonly #label: () => string;
   readonly #clock: Clock;
   readonly #counters: WindowCounters;
 
   constructor(options: RateLimiterBalsaOptions) {
-    const { storeClient, prefix, keyPrefix, timeoutMs } = { ...options };
+    const { storeClient, timeoutMs } = { ...options };
     const defaults = { adapter, prefix: "rate-limiter/", clientName: "storeClient", ...optionNames };
     const folder = prefixOf(storeClient, options, defaults);
     const numbers = numberNames.map((name) => [name, numeric<unknown>(Reflect.get(options, name))] as const);
@@ -67,8 +64,6 @@ export class RateLimiterBalsa extends AbstractStore {
     this.#prefix = folder;
     this.#clock = clockOf(storeClient);
     this.#counters = new WindowCounters(storeClient, { timeoutMs: checkTimeout(timeoutMs, adapter) });
-    const isNamed = prefix !== undefined || keyPrefix !== undefined;
-    this.#label = isNamed ? () => "" : registerLimit(storeClient, [folder], `${this.points}:${this.duration}/`);
   }
 
   protected _upsert(key: unknown, points: number | string, durationMs: number, replaces = false): Promise<Counter> {
@@ -100,6 +95,6 @@ export class RateLimiterBalsa extends AbstractStore {
   }
 
   #run<T>(key: unknown, work: (counter: string) => Promise<T>): Promise<T> {
-    return withPrivateKeys(adapter, this.#prefix, () => work(this.#prefix + this.#label() + nameOf(key)));
+    return withPrivateKeys(adapter, this.#prefix, () => work(this.#prefix + nameOf(key)));
   }
 }

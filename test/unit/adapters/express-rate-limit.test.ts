@@ -65,12 +65,26 @@ describe("rateLimitStore", () => {
     });
   }
 
-  it("counts with 0.13 if a limit is alone in its window's length, or has a prefix", async () => {
+  it("counts a limit alike in every instance, whichever other limiters it has created so far", async () => {
+    const start = (client: typeof cluster.client, limit: number): RateLimitStore => {
+      const store = rateLimitStore(client);
+      rateLimit({ limit, store });
+      return store;
+    };
+    const hit = async (store: RateLimitStore): Promise<number> => (await store.increment("ann")).totalHits;
+    const [one, other] = [cluster.connect(), cluster.connect()];
+    const logins = start(one, 5);
+    const hits = [await hit(logins), await hit(start(other, 600))];
+    hits.push(await hit(start(one, 600)), await hit(logins), await hit(start(cluster.connect(), 5)));
+    expect(hits).to.deep.equal([1, 1, 2, 2, 3]);
+  });
+
+  it("has the limit in its keys, unless it is given a prefix", async () => {
     const { client } = cluster;
     const end = Date.parse("2130-01-01T00:01:00Z");
     const limiters = [
-      { windowMs: 60_000, limit: 5, folder: "rate-limits/60000" },
-      { windowMs: 30_000, limit: 6, folder: "rate-limits/30000" },
+      { windowMs: 60_000, limit: 5, folder: "rate-limits/60000/5" },
+      { windowMs: 30_000, limit: 6, folder: "rate-limits/30000", prefix: "rate-limits/" },
       { windowMs: 60_000, limit: 7, folder: "plans/60000", prefix: "plans/" },
       { windowMs: 60_000, limit: 8, folder: "plans/60000", prefix: "plans/" },
     ].map(({ folder, prefix, ...settings }) => {
@@ -106,8 +120,9 @@ describe("rateLimitStore", () => {
   });
 
   it("takes back a request that the middleware skips", async () => {
-    expect((await fetch(await serve({ skipSuccessfulRequests: true }))).status).to.equal(200);
-    const store = storeOf();
+    expect((await fetch(await serve({ limit: 5, skipSuccessfulRequests: true }))).status).to.equal(200);
+    const store = rateLimitStore(cluster.connect());
+    rateLimit({ limit: 5, store });
     await until("it is taken back", async () => (await store.get("ann"))?.totalHits === 0 || undefined);
   });
 

@@ -43,18 +43,15 @@ describe("RateLimiterBalsa", () => {
 });
 
 function testWindows(): void {
-  it("are separate for different limits, unless the limiters have the same keyPrefix", async () => {
-    const limits = [{ points: 5 }, { points: 600 }, { points: 5, duration: 60 }];
-    const counts = async (options: Partial<RateLimiterBalsaOptions>): Promise<number[]> => {
-      const storeClient = cluster.connect();
-      const consumed: number[] = [];
-      for (const limiter of limits.map((limit) => limiterOf({ ...limit, ...options, storeClient })))
-        consumed.push((await limiter.consume("a")).consumedPoints);
-      return consumed;
-    };
-    expect(await counts({})).to.deep.equal([1, 1, 1]);
-    expect(await counts({}), "in another instance").to.deep.equal([2, 2, 2]);
-    expect(await counts({ keyPrefix: "rlflx" })).to.deep.equal([1, 2, 3]);
+  it("keep their counts and blocks when the app creates a limiter with another limit", async () => {
+    const storeClient = cluster.connect();
+    const first = limiterOf({ storeClient, points: 5 });
+    await first.consume("a");
+    await first.block("b", 0);
+    for (const limiter of [limiterOf({ storeClient, points: 600 }), first]) {
+      expect(await limiter.get("a")).to.include({ consumedPoints: 1 });
+      expect(await limiter.get("b")).to.include({ consumedPoints: 6, msBeforeNext: -1 });
+    }
   });
 
   it("start with the first call, and end before their key is deleted", async () => {
