@@ -33,6 +33,7 @@ describe("extra arguments", () => {
     const warnings = await warningsDuring(() => [call(callback), call("ready", null)]);
     expect(warnings.join()).to.match(/argument 1 is a callback.*argument 1 is one too many/s);
     expect(() => call({ limit: 2 })).to.throw("argument 1 is one too many");
+    expect(await warningsDuring(() => withParameters(0, "sixth()")(new Readable(), {}))).to.have.length(1);
   });
 
   it("accepts what carries nothing", async () => {

@@ -125,6 +125,14 @@ describe("public methods", () => {
     expect(await queue.count("waiting")).to.equal(0);
   });
 
+  it("reject options for a queue's clear, also after destructuring", async () => {
+    const queue = client.queue("destructured");
+    await queue.add(1);
+    const cleared = Reflect.apply(Reflect.get(queue, "clear"), undefined, ["waiting", { olderThan: "1d" }]);
+    expect(String(await failureOf(cleared))).to.contain("argument 2 is one too many; use clear(state)");
+    expect(await queue.count("waiting")).to.equal(1);
+  });
+
   it("reject a flag of a watch that would be ignored", async () => {
     const watch = client.watch({ key: "a" }, { previous: 1 as never });
     expect(await watch.next().catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
