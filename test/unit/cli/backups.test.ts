@@ -38,6 +38,8 @@ const records = [
   }),
   formatMarker(series, { kind: "origin", generation: 2, clusterId: second, origin: { parent, knownGeneration: 1 } }),
 ];
+const firstStarted = formatMarker(series, { kind: "started", generation: 1, clusterId: first });
+const secondStarted = formatMarker(series, { kind: "started", generation: 2, clusterId: second });
 const conflict = formatMarker(series, { kind: "conflict", generation: 2, clusterId: first, otherId: second });
 
 describe("balsa backups", () => {
@@ -64,6 +66,7 @@ describe("balsa backups", () => {
   });
 
   it("lists the clusters, the backup to restore, and those that the current cluster lacks", async () => {
+    add(secondStarted);
     const { clusters, ...summary } = await report();
     expect(summary).to.eql({
       current: second,
@@ -96,8 +99,15 @@ describe("balsa backups", () => {
       .and.include(`cluster ${founding}, generation 4 (no file shows a start)\n`);
   });
 
+  it("says that only an explicit restore starts from a cluster that ran without it", async () => {
+    expect(await report()).to.include({ restores: newest, needsExplicitRestore: true });
+    expect(String((await call("list")).stdout))
+      .to.include(`Only with BALSA_BACKUP_RESTORE=true would a founding restore ${newest}\n`)
+      .and.not.include("A founding would restore");
+  });
+
   it("settles a conflict with the command that it prints, and deletes nothing", async () => {
-    add(conflict);
+    add(conflict, firstStarted);
     expect(await report()).to.deep.include({ restores: null, conflicts: [[first, second]] });
     const before = readdirSync(directory);
     const [command = ""] = /backups choose .*/.exec(String((await call("list")).stdout)) ?? [];

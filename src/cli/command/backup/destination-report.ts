@@ -11,6 +11,7 @@ import {
   type ClusterHistory,
   currentCluster,
   type History,
+  hasRunWithRestore,
   isDismissed,
   latestPeriodic,
   parentIds,
@@ -62,6 +63,8 @@ export interface HistoryReport {
   readonly restores: string | null;
   /** Present if a founding would fold these changes, and restore the result in place of `restores`. */
   readonly folds?: ChangesReport;
+  /** Present if the cluster of `restores` ran without `restore`. A founding then waits, unless its `restore` is explicit. */
+  readonly needsExplicitRestore?: true;
   /** The backups that may hold writes which the current cluster lacks. */
   readonly lacked: readonly { readonly file: string; readonly dismissed: boolean }[];
   /** For each open conflict, the ids of the clusters to choose from. */
@@ -75,11 +78,13 @@ export function reportOf(history: History): HistoryReport {
   const lacked = current === undefined ? [] : lackedBackups(history, current);
   const clusters = [...history.clusters.values()];
   const folds = pairs.length > 0 ? undefined : changesReportOf(foundingChain(history.names));
+  const restorable = pairs.length > 0 ? undefined : restorableCluster(history);
   return {
     clusters: clusters.map((cluster) => clusterReportOf(history, cluster, parents.has(cluster.clusterId))),
     current: current?.clusterId ?? null,
-    restores: pairs.length > 0 ? null : (restorableCluster(history)?.backups[0]?.name ?? null),
+    restores: restorable?.backups[0]?.name ?? null,
     ...(folds && { folds }),
+    ...(restorable && !hasRunWithRestore(history, restorable) && { needsExplicitRestore: true }),
     lacked: lacked.map((backup) => ({ file: backup.name, dismissed: isDismissed(history, backup) })),
     // Several files may record one conflict.
     conflicts: [...new Map(pairs.map((pair) => [pair.toSorted().join(), pair])).values()],
@@ -135,8 +140,10 @@ export function reportLines(report: HistoryReport, flags: string): string[] {
   return lines;
 }
 
-export function describeNextFounding({ restores, folds, conflicts }: HistoryReport): string {
+export function describeNextFounding({ restores, folds, needsExplicitRestore, conflicts }: HistoryReport): string {
   if (conflicts.length > 0) return "A founding would wait until a cluster is chosen.";
+  if (needsExplicitRestore)
+    return `The cluster ran without backups.restore. Only with BALSA_BACKUP_RESTORE=true would a founding restore ${restores}`;
   if (folds !== undefined) return `A founding would restore the changes up to ${folds.time}, on top of ${folds.base}`;
   return restores === null ? "There is no backup to restore." : `A founding would restore ${restores}`;
 }
