@@ -89,7 +89,8 @@ export function obstacleInList(situation: Situation): string | null {
   const { options, record, polls, listAgeMs } = situation;
   if (polls.length === 0) return "the list of peers is empty";
   const because = (reason: string): string => `${describePolls(situation)}; ${reason}`;
-  if (!options.found) return because("none of them knows a cluster, and `found: false` forbids creating one");
+  if (!options.found)
+    return because("none of them knows a cluster, and `found: false` forbids creating one (BALSA_NO_FOUND)");
   if (situation.process.mode !== "staying") return because("this instance takes no part in a founding now");
   const responses = responsesOf(polls);
   if (responses.length < polls.length) return describePolls(situation);

@@ -81,7 +81,7 @@ describe("an empty instance", () => {
   const obstacles: [string, Situation][] = [
     ["the list of peers is empty", at(1, [], { polls: [] })],
     ["the list must be unchanged for 2 s", at(1, both, { listAgeMs: 1_999 })],
-    ["`found: false` forbids creating", at(1, both, { options: forbidding })],
+    ["`found: false` forbids creating one (BALSA_NO_FOUND)", at(1, both, { options: forbidding })],
     ["needs 3 instances, not 2", at(1, [peer(2), { ...peer(2), address: "[::1]:8091" }])],
     ["this instance (app-1:8091) is not among them", at(1, [], { polls: [...both, peer(4)] })],
     ['app-3:8091 has the name "other"', at(1, [peer(2), peer(3, { name: "other", stage: member, node: voter })])],

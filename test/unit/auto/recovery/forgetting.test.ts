@@ -61,7 +61,9 @@ describe("an instance that is told to give up its cluster", () => {
   it("rejects what would prevent the founding: an earlier release, and found: false", () => {
     expect(rejection(first([peer(2, { stage: settled })]))).to.include("app-2:8091 runs Balsa 0.4 or earlier");
     const situation = first([]);
-    expect(rejection({ ...situation, options: { ...situation.options, found: false } })).to.include("`found: false`");
+    expect(rejection({ ...situation, options: { ...situation.options, found: false } })).to.include(
+      "`found: false` forbids a new cluster (BALSA_NO_FOUND)",
+    );
   });
 });
 
