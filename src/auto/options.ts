@@ -8,14 +8,15 @@ import type { StartOptions } from "../cluster/options/options.ts";
 import type { AutoBackups } from "./backups/options.ts";
 
 /** The options of `startNode` without `id` and `begin`, and those that describe the cluster. */
-export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers" | "secret"> {
+export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers" | "secret" | "backups"> {
   /** Instances with different names never mix. */
   readonly name: string;
   /**
    * The `http` addresses of all instances, including this one and those that are not ready: a list of `host:port`,
-   * `"dns:host:port"`, or a function that returns a list. It is read again while the instance runs.
+   * `"dns:host:port"`, or a function that returns a list. It is read again while the instance runs. Default:
+   * `BALSA_PEER`. Without either, the instance runs alone on loopback, which is rejected in production.
    */
-  readonly peers: readonly string[] | string | (() => Promise<readonly string[]> | readonly string[]);
+  readonly peers?: readonly string[] | string | (() => Promise<readonly string[]> | readonly string[]) | undefined;
   /** The fewest voters. Default: 3. */
   readonly expect?: 1 | 3 | 5 | undefined;
   /** How long a voter may be silent before it is dropped, as `"30s"` (the default) or in milliseconds. */
@@ -43,15 +44,6 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   readonly reload?: boolean | undefined;
   /** What `balsa secret` prints. Of a list, the first signs and all are trusted. */
   readonly secret?: string | readonly string[] | undefined;
-}
-
-/** What `auto` takes. Every `AutoOptions` is one. */
-export interface AutoSetup extends Omit<AutoOptions, "peers" | "backups"> {
-  /**
-   * The `http` addresses of all instances: a list of `host:port`, `"dns:host:port"`, or a function that returns a list.
-   * Default: `BALSA_PEER`. Without either, the instance runs alone on loopback, which is rejected in production.
-   */
-  readonly peers?: AutoOptions["peers"] | undefined;
   readonly backups?: AutoBackups | undefined;
   /**
    * For tests: the instance runs alone and empty, on free ports, in a directory that is removed when it ends. It reads

@@ -5,7 +5,7 @@
 
 import type { FactoryProvider, ModuleMetadata } from "@nestjs/common";
 import { checkPrefix } from "../adapters/prefix.ts";
-import type { AutoSetup } from "../auto/options.ts";
+import type { AutoOptions } from "../auto/options.ts";
 import { nearest } from "../base/errors/nearest.ts";
 import { BalsaClient } from "../client/balsa-client.ts";
 import { isObject } from "../client/call/response.ts";
@@ -20,7 +20,7 @@ export interface CronSettings {
 }
 
 /** The options of `auto`, or a client, which the module does not close. */
-export type BalsaModuleOptions = (AutoSetup | { readonly client: BalsaClient }) & {
+export type BalsaModuleOptions = (AutoOptions | { readonly client: BalsaClient }) & {
   /**
    * Which jobs of `@nestjs/schedule` run once per cluster. The others run in every process. A `@Cron` method without a
    * name is called `Class.method`. Default: true, for all jobs.

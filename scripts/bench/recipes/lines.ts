@@ -4,7 +4,7 @@
  */
 
 import { fileURLToPath } from "node:url";
-import type { FullQueue } from "../../../src/client/index.ts";
+import type { Queue } from "../../../src/client/index.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import { settle } from "../settle.ts";
@@ -26,7 +26,7 @@ export async function benchLines(stage: Stage, { keys, rounds }: { keys: number;
 
   const lines = Math.ceil(keys / 100);
   const items = lines * itemsPerLine;
-  const variantOf = (queue: FullQueue<string>, keyOf?: (at: number) => string): Variant => ({
+  const variantOf = (queue: Queue<string>, keyOf?: (at: number) => string): Variant => ({
     pids,
     async turn(measure) {
       await measure("add", items, () => addItems(queue, items, keyOf));
@@ -56,7 +56,7 @@ export async function benchLines(stage: Stage, { keys, rounds }: { keys: number;
 }
 
 /** Its front has failed, and waits a day for its next attempt. */
-async function addBlockedLine(queue: FullQueue<string>, length: number): Promise<void> {
+async function addBlockedLine(queue: Queue<string>, length: number): Promise<void> {
   await addItems(queue, length, () => "blocked");
   const task = queue.work(() => Promise.reject(new Error("blocked")), { backoff: "24h", onError: () => undefined });
   const isBlocked = await eventually(giveUpMs, async () => (await queue.count("delayed")) === 1);

@@ -3,7 +3,7 @@
  * The failed, dead and kept items of workers of two builds, as the listings of both see them.
  */
 
-import type { BalsaClient, DetailedItem, ListedState } from "../../../src/client/index.ts";
+import type { BalsaClient, ListedItem, ListedState } from "../../../src/client/index.ts";
 import { eventually } from "../../stage/stage.ts";
 import { type Check, same } from "../experiment.ts";
 
@@ -13,8 +13,8 @@ const states = ["delayed", "dead", "done"] as const;
 /** Needs a release whose listings take options, as from 0.8 on. */
 export async function detailsChecks(oldClient: BalsaClient, newClient: BalsaClient, when: string): Promise<Check[]> {
   const name = `details ${when}`;
-  const list = async (client: BalsaClient, state: ListedState, options: object): Promise<DetailedItem<unknown>[]> => {
-    const items: DetailedItem<unknown>[] = [];
+  const list = async (client: BalsaClient, state: ListedState, options: object): Promise<ListedItem<unknown>[]> => {
+    const items: ListedItem<unknown>[] = [];
     for await (const item of client.queue(name).list(state, options)) items.push(item);
     return items.sort((one, other) => one.id.localeCompare(other.id));
   };
@@ -26,7 +26,7 @@ export async function detailsChecks(oldClient: BalsaClient, newClient: BalsaClie
     for (const state of states) await eventually(giveUpMs, async () => (await queue.count(state)) > round);
     await worker.stop();
   }
-  const all = async (client: BalsaClient, options: object): Promise<DetailedItem<unknown>[]> =>
+  const all = async (client: BalsaClient, options: object): Promise<ListedItem<unknown>[]> =>
     (await Promise.all(states.map((state) => list(client, state, options)))).flat();
   const detailed = await all(newClient, { stacks: true, startTimes: true });
   const idsWith = (field: string): string => detailed.flatMap((item) => (field in item ? item.id : [])).join();

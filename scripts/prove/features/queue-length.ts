@@ -7,7 +7,7 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
-import { BalsaClient, type FullQueue, type Task } from "../../../src/client/index.ts";
+import { BalsaClient, type Queue, type Task } from "../../../src/client/index.ts";
 import { settle } from "../../bench/settle.ts";
 import { inLanes } from "../../stage/concurrency.ts";
 import { totalProcessorMs } from "../../stage/machine-load.ts";
@@ -90,7 +90,7 @@ function compared(long: MeasuredQueue, few: MeasuredQueue, size: string): readon
 class MeasuredQueue {
   readonly #nodes: readonly StagedNode[];
   readonly #name: string;
-  readonly #queue: FullQueue<number>;
+  readonly #queue: Queue<number>;
   readonly #seen = new Set<number>();
   readonly #slices: Slice[] = [];
   #tasks: readonly Task[] = [];

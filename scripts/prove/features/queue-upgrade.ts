@@ -4,7 +4,7 @@
  * before and after the nodes are replaced.
  */
 
-import { BalsaClient, type Job, type ManagedQueue, type Task, type WorkQueue } from "../../../src/client/index.ts";
+import { BalsaClient, type Job, type Queue, type Task } from "../../../src/client/index.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { linesClusterVersion } from "../../../src/kv/limits.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
@@ -123,7 +123,7 @@ async function changeCheck(oldClient: BalsaClient, newClient: BalsaClient, when:
 
 /** Leaves an item in each state, with the old client. */
 async function storeItems(client: BalsaClient, Client: typeof BalsaClient, endpoints: string[]): Promise<void> {
-  const queue: WorkQueue<string> = client.queue("stored");
+  const queue: Queue<string> = client.queue("stored");
   const runOnce = async (id: string, work: (onRun: () => void) => unknown): Promise<void> => {
     await queue.add(id, { id });
     await new Promise<void>(work);
@@ -143,7 +143,7 @@ async function storeItems(client: BalsaClient, Client: typeof BalsaClient, endpo
   await queue.add("delayed", { id: "delayed", delay: "1h" });
 }
 
-async function storedChecks(queue: ManagedQueue<string>): Promise<readonly Check[]> {
+async function storedChecks(queue: Queue<string>): Promise<readonly Check[]> {
   const states: string[] = [];
   await eventually(giveUpMs, async () => (await queue.counts()).running === 0);
   for (const id of ["waiting", "delayed", "failed", "crashed", "dead"]) {
@@ -168,8 +168,8 @@ async function storedChecks(queue: ManagedQueue<string>): Promise<readonly Check
 /** Both builds add and work. Each acknowledgement writes a receipt. */
 class SharedQueue {
   readonly #client: BalsaClient;
-  readonly #old: WorkQueue<Value>;
-  readonly #new: ManagedQueue<Value>;
+  readonly #old: Queue<Value>;
+  readonly #new: Queue<Value>;
   /** The runs of the current round. */
   #runs = { old: 0, new: 0 };
   #allRuns = 0;

@@ -6,13 +6,13 @@
 import { randomBytes } from "node:crypto";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import type { AutoSetup } from "../../../src/auto/options.ts";
+import type { AutoOptions } from "../../../src/auto/options.ts";
 import { App, type AppSettings } from "./driven-app.ts";
 import { Host, setParameter, shell } from "./host.ts";
 import { waitFor } from "./measure.ts";
 import { type Names, nameServerIp, serveNames, silentNameServerIp } from "./name-server.ts";
 
-export type InstanceOptions = Partial<AutoSetup>;
+export type InstanceOptions = Partial<AutoOptions>;
 export type Three<T> = readonly [T, T, T];
 
 const serviceIp = "10.77.0.100";

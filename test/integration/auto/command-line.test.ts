@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
 import { adviceOnMissingNode } from "../../../src/cli/command/io/advice.ts";
 import { findAloneNode } from "../../../src/cli/command/io/alone-node.ts";
-import { type AutoInstance, type AutoSetup, auto } from "../../../src/index.ts";
+import { type AutoInstance, type AutoOptions, auto } from "../../../src/index.ts";
 
 describe("the command line in an app's folder", function () {
   this.timeout(60_000);
@@ -22,7 +22,7 @@ describe("the command line in an app's folder", function () {
     await rm(cwd, { recursive: true });
   });
 
-  async function start(name: string, options: Partial<AutoSetup> = {}): Promise<AutoInstance> {
+  async function start(name: string, options: Partial<AutoOptions> = {}): Promise<AutoInstance> {
     const instance = await auto({ name, data: join(cwd, ".balsa", name), log: () => undefined, ...options });
     instances.push(instance);
     return instance;

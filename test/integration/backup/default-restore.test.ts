@@ -8,7 +8,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
-import type { AutoInstance, AutoSetup } from "../../../src/index.ts";
+import type { AutoInstance, AutoOptions } from "../../../src/index.ts";
 import { Instances } from "../../support/cluster/instances.ts";
 import { MemoryStore } from "../../support/cluster/memory-store.ts";
 import { untilTrue } from "../../support/until.ts";
@@ -28,7 +28,7 @@ describe("auto with only a destination", function () {
   const wipe = (slot: number): Promise<void> => rm(instances.data(slot), { recursive: true, force: true });
 
   /** Starts a cluster of one. */
-  function start(slot: number, options: Partial<AutoSetup> = {}): Promise<AutoInstance> {
+  function start(slot: number, options: Partial<AutoOptions> = {}): Promise<AutoInstance> {
     return instances.start(slot, { peers: instances.addresses(slot), expect: 1, backups: { directory }, ...options });
   }
 
@@ -58,7 +58,7 @@ describe("auto with only a destination", function () {
 
   for (const keepsDisks of [true, false])
     it(`is rolled out and back beside instances without restore, ${keepsDisks ? "with" : "without"} disks`, async () => {
-      const optionsOf = (restore?: false): Partial<AutoSetup> => ({ backups: { directory, restore } });
+      const optionsOf = (restore?: false): Partial<AutoOptions> => ({ backups: { directory, restore } });
       const running = await instances.startAll([0, 1, 2], optionsOf(false));
       await logged(/a backup of revision/);
       const steps: [slot: number, restore?: false][] = [[0], [0, false], [0], [1], [2]];

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { hostname } from "node:os";
 import { expect } from "chai";
 import { after, afterEach, before, describe, it } from "mocha";
-import type { ManagedQueue, Task } from "../../../src/client/index.ts";
+import type { Queue, Task } from "../../../src/client/index.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
@@ -37,7 +37,7 @@ async function jsonOf(...args: string[]): Promise<Record<string, unknown>[]> {
 }
 
 /** A paused queue with the items `bad/1`, `bad/2` and `worse` dead, `slow` running, `next` waiting and `good` done. */
-async function queueInEveryState(name: string): Promise<ManagedQueue<string>> {
+async function queueInEveryState(name: string): Promise<Queue<string>> {
   const queue = node.client.queue<string>(name);
   await queue.addMany(["bad/1", "bad/2", "worse", "good", "slow"].map((id) => ({ id, value: id })));
   await workUntilSlow(queue);
@@ -47,7 +47,7 @@ async function queueInEveryState(name: string): Promise<ManagedQueue<string>> {
 }
 
 /** The item `good` succeeds, `slow` keeps running, and all others die. */
-async function workUntilSlow(queue: ManagedQueue<string>): Promise<void> {
+async function workUntilSlow(queue: Queue<string>): Promise<void> {
   const worker = queue.work(
     async (value, { signal }) => {
       if (value === "slow") await once(signal, "abort");

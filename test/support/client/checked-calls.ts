@@ -34,7 +34,14 @@ function channel(durable: boolean): Use {
   };
 }
 
-function sessions(storeOf: typeof fastifySessionStore): Use {
+/** What the session stores of both frameworks have. */
+interface Store {
+  get(id: string, callback: (error: unknown, session?: unknown) => void): void;
+  set(id: string, session: object, callback: (error?: unknown) => void): void;
+  destroy(id: string, callback: (error?: unknown) => void): void;
+}
+
+function sessions(storeOf: (client: StoreClient) => Store): Use {
   return async (client, name) => {
     const store = storeOf(client);
     const get = promisify(store.get.bind(store)) as (id: string) => Promise<{ user?: string } | null | undefined>;

@@ -7,7 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
-import { type AutoInstance, type AutoSetup, auto } from "../../../src/index.ts";
+import { type AutoInstance, type AutoOptions, auto } from "../../../src/index.ts";
 
 export class Instances {
   /** The lines that all instances have logged. */
@@ -40,7 +40,7 @@ export class Instances {
   }
 
   /** Starts an instance at a slot's address and on its directory. By default, the peers are the slots 0 to 2. */
-  start(slot: number, options: Partial<AutoSetup> = {}): Promise<AutoInstance> {
+  start(slot: number, options: Partial<AutoOptions> = {}): Promise<AutoInstance> {
     const started = auto({
       name: "shop",
       peers: this.addresses(0, 1, 2),
@@ -56,7 +56,7 @@ export class Instances {
     return started;
   }
 
-  startAll(slots: readonly number[], options: Partial<AutoSetup> = {}): Promise<AutoInstance[]> {
+  startAll(slots: readonly number[], options: Partial<AutoOptions> = {}): Promise<AutoInstance[]> {
     return Promise.all(slots.map((slot) => this.start(slot, options)));
   }
 

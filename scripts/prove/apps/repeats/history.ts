@@ -3,7 +3,7 @@
  * Judges a queue's repeats and its rate by the changes of its keys, which docs/reference/formats.md describes.
  */
 
-import { type Change, type FullQueue, textOf } from "../../../../src/client/index.ts";
+import { type Change, type Queue, textOf } from "../../../../src/client/index.ts";
 import { formatCount } from "../../../stage/table.ts";
 import { atLeast, type Check, noneOf, note } from "../../experiment.ts";
 
@@ -24,7 +24,7 @@ interface Window {
 }
 
 /** Stores the first `count` repeats, whose ticks are spread over the period. */
-export async function declare(queue: FullQueue<string>, count: number): Promise<void> {
+export async function declare(queue: Queue<string>, count: number): Promise<void> {
   const cronOf = (at: number): string => `${at % periodS}/${periodS} * * * * *`;
   await Promise.all(repeatIds.slice(0, count).map((id, at) => queue.repeat(id, cronOf(at), id)));
 }

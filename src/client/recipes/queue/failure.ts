@@ -37,9 +37,9 @@ export function isPermanent(cause: unknown): boolean {
 }
 
 /** `value` is not enumerable, so that a program which logs or spreads the result reveals no payload. */
-export function failedAttemptOf(fields: FailedAttempt, json: Uint8Array | undefined): FailedAttempt {
+export function failedAttemptOf(fields: Omit<FailedAttempt, "value">, json: Uint8Array | undefined): FailedAttempt {
   let parsed: { readonly value: unknown } | undefined;
-  return Object.defineProperty(fields, "value", {
+  return Object.defineProperty(fields as FailedAttempt, "value", {
     configurable: true,
     get: () => (parsed ??= { value: json && parseOrUndefined(json) }).value,
     // A program may have added a property of this name.

@@ -5,8 +5,8 @@ import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { type CheckedOptions, checkAutoOptions } from "../../../../src/auto/check-options.ts";
-import type { AutoInstance, AutoOptions } from "../../../../src/auto/options.ts";
+import { type CheckedOptions, checkAutoOptions, type SetupWithPeers } from "../../../../src/auto/check-options.ts";
+import type { AutoInstance } from "../../../../src/auto/options.ts";
 import { startForReloads } from "../../../../src/auto/reload/start.ts";
 import type { BalsaClient } from "../../../../src/client/balsa-client.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
@@ -34,7 +34,7 @@ describe("auto, with modules that are evaluated again", () => {
 
   afterEach(() => cluster.close());
 
-  function optionsOf(options: Partial<AutoOptions> = {}): CheckedOptions {
+  function optionsOf(options: Partial<SetupWithPeers> = {}): CheckedOptions {
     const data = `reload-${directories}`;
     return { ...checkAutoOptions({ name: "shop", peers: () => [], data, reload: true, ...options }), isAlone: true };
   }

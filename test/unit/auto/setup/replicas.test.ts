@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { AutoSetup } from "../../../../src/auto/options.ts";
+import type { AutoOptions } from "../../../../src/auto/options.ts";
 import { requireMayRunAlone } from "../../../../src/auto/setup/replicas.ts";
 import { messageOf } from "../../../../src/base/errors/caught.ts";
 
-function errorOf(env: Record<string, string>, options: Partial<AutoSetup> = {}): string {
+function errorOf(env: Record<string, string>, options: Partial<AutoOptions> = {}): string {
   try {
     requireMayRunAlone({ name: "shop", ...options }, env);
   } catch (cause) {

@@ -1,11 +1,11 @@
 /**
  * @module
- * Arguments that look like mistakes but lose nothing, and test doubles of the client.
+ * Arguments that look like mistakes but lose nothing.
  */
 
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
-import { BalsaClient, type Change, type KeyRange, textOf, type Watch } from "../../../../src/client/index.ts";
+import { BalsaClient, type KeyRange, textOf } from "../../../../src/client/index.ts";
 import { type FakeNode, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
 
 describe("harmless arguments", () => {
@@ -59,36 +59,5 @@ describe("harmless arguments", () => {
 describe("textOf(undefined)", () => {
   it("throws, so that a missing key is not taken for an empty one", () => {
     expect(() => textOf(undefined as never)).to.throw(TypeError, "is a key missing");
-  });
-});
-
-describe("a test double of watch", () => {
-  const change: Change = { kind: "delete", key: new Uint8Array([97]), revision: 1, id: "1" };
-
-  // The compiler checks most of this.
-  it("may be an async generator, while a call still returns a Watch", async () => {
-    async function* changes(): ReturnType<BalsaClient["watch"]> {
-      yield change;
-    }
-    class Double extends BalsaClient {
-      override async *watch(): AsyncGenerator<Change, void, void> {
-        yield change;
-      }
-    }
-    const subclassed = new Double({ endpoints: ["127.0.0.1:1"] });
-    const doubles: readonly Pick<BalsaClient, "watch">[] = [
-      subclassed,
-      { watch: changes },
-      {
-        async *watch(_watched, _options) {
-          yield change;
-        },
-      },
-    ];
-    for (const double of doubles) {
-      const watch = double.watch({ key: "a" });
-      expect((await (watch satisfies Watch).next()).value).to.equal(change);
-    }
-    subclassed.close();
   });
 });

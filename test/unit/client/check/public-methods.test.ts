@@ -180,11 +180,13 @@ describe("public methods", () => {
       for (const listener of listeners) events.on("removed", listener as () => void);
       events.emit("removed", "b", { by: "ada" });
       await cluster.advance("1s");
-      expect(await Promise.resolve("text").then(client.tokens.list.bind(client.tokens))).to.deep.equal([]);
+      const list: () => Promise<unknown> = client.tokens.list.bind(client.tokens);
+      expect(await Promise.resolve("text").then(list)).to.deep.equal([]);
     });
     expect([seen, await queue.get("b")]).to.deep.equal([["a", "b"], undefined]);
     expect(await client.getText("balsa/queue/a/index/paused")).to.equal("");
-    expect(["a", "b"].map(client.channel.bind(client))).to.have.length(2);
+    const open: (name: string) => unknown = client.channel.bind(client);
+    expect(["a", "b"].map(open)).to.have.length(2);
   });
 
   it("may be passed to map and forEach", async () => {

@@ -218,9 +218,13 @@ describe("a followed map with parse", () => {
     for (const options of [{ parse: "text" }, { parser: String }, String])
       expect(await failureOf(client.follow("f/", options as never))).to.include({ code: "BAD_REQUEST" });
     await put("f/a", "1");
-    const follow = client.follow.bind(client);
+    const follow: (prefix: string) => ReturnType<typeof client.follow<unknown>> = client.follow.bind(client);
     await warningsDuring(async () => {
-      const maps = [...["f/"].map(follow), ...Array.from(["f/", "f/"], follow), follow("f/", { parse: undefined })];
+      const maps = [
+        ...["f/"].map(follow),
+        ...Array.from(["f/", "f/"], follow),
+        client.follow("f/", { parse: undefined }),
+      ];
       for (const map of maps) expect(contentOf(await map)).to.deep.equal({ a: 1 });
     });
   });

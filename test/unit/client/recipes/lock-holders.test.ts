@@ -153,7 +153,9 @@ describe("the option holders", () => {
   });
 
   it("is rejected by elect", async () => {
-    expect(String(await failureOf(own.client.elect("a", { holders: 3 })))).to.include("elect does not take holders");
+    expect(String(await failureOf(own.client.elect("a", { holders: 3 } as never)))).to.include(
+      "elect does not take holders",
+    );
   });
 
   it("may be text, like waitMs", async () => {

@@ -351,20 +351,6 @@ describe("a lock with a function", () => {
       expect(await lock("a", ...given).catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
     expect(own.requests).to.deep.equal([]);
   });
-
-  it("leaves overrides and doubles of the form without a function valid", async () => {
-    const typed = (name: string, options?: LockOptions): Promise<Lock> => client.lock(name, options);
-    const doubles: Pick<BalsaClient, "lock">[] = [
-      { lock: typed },
-      { lock: (name, options) => client.lock(name, { waitMs: options?.waitMs ?? 0 }) },
-      { lock: (name, options) => typed(name, options) },
-    ];
-    for (const double of doubles) {
-      const lock: Awaited<ReturnType<BalsaClient["lock"]>> = await double.lock("a");
-      expect(await keys()).to.deep.equal([lock.key]);
-      await lock.release();
-    }
-  });
 });
 
 for (const call of ["lock", "elect"] as const) {

@@ -6,7 +6,7 @@
 import { inspect } from "node:util";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { DetailedItem, FailedAttempt, ListedState } from "../../../../../src/client/index.ts";
+import type { FailedAttempt, ListedItem, ListedState } from "../../../../../src/client/index.ts";
 import { textOf } from "../../../../../src/client/support/bytes.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
@@ -15,8 +15,8 @@ describe("the details of a queue's items", () => {
   const stage = queueStage();
   const both = { stacks: true, startTimes: true };
 
-  async function list(state: ListedState, options?: object): Promise<DetailedItem<unknown>[]> {
-    const items: DetailedItem<unknown>[] = [];
+  async function list(state: ListedState, options?: object): Promise<ListedItem<unknown>[]> {
+    const items: ListedItem<unknown>[] = [];
     for await (const item of stage.cluster.client.queue("q").list(state, options)) items.push(item);
     return items;
   }

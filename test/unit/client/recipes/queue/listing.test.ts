@@ -302,7 +302,8 @@ describe("the listings of a work queue", () => {
     for (const options of [{ reverse: "yes" }, { times: 1 }, { revers: true }, { times: true, revers: true }, true])
       expect(await failureOf(list("done", queue(), options))).to.include({ code: "BAD_REQUEST" });
     const ids: string[] = [];
-    for (const items of states.map(queue().list.bind(undefined))) for await (const { id } of items) ids.push(id);
+    const detached: (state: ListedState) => AsyncIterable<ListedItem<unknown>> = queue().list.bind(undefined);
+    for (const items of states.map(detached)) for await (const { id } of items) ids.push(id);
     expect(ids).to.deep.equal(Object.values(eachState).flat());
   });
 
