@@ -31,7 +31,7 @@ export class ClientUrlPublisher {
   #isBusy = false;
   #isStopped = false;
   #retry: NodeJS.Timeout | undefined;
-  /** Whether the cluster has rejected the entry, as it does during an upgrade and with full disks. */
+  /** Whether the cluster has rejected the entry, as it does with full disks. */
   #isRejected = false;
 
   constructor(node: Node, nodeId: string, url: string | null) {
@@ -45,7 +45,7 @@ export class ClientUrlPublisher {
     if (node.metadata.isLoaded) this.#publish();
   }
 
-  /** A rejected entry does not keep the node from being ready: a rolling upgrade waits for that. */
+  /** A rejected entry does not keep the node from being ready: a rolling restart waits for that. */
   readiness(): readonly ReadinessCheck[] {
     if (this.#url === null) return [];
     const isCurrent = this.#isCurrent();
@@ -70,16 +70,14 @@ export class ClientUrlPublisher {
     if (isCurrent || this.#isBusy || this.#isStopped) return;
     this.#isBusy = true;
     const value = this.#url === null ? null : Buffer.from(this.#url);
-    const hadLeader = this.#node.node.leadership.leaderId !== null;
-    const ticket = new CallbackTicket((outcome) => this.#onOutcome(outcome, hadLeader));
+    const ticket = new CallbackTicket((outcome) => this.#onOutcome(outcome));
     this.#write(ticket, { name: Buffer.from(this.#nodeId), value, expected: "any" });
   }
 
-  #onOutcome(outcome: Outcome, hadLeader: boolean): void {
+  #onOutcome(outcome: Outcome): void {
     if (this.#isStopped) return;
     if (outcome.kind === "applied") this.#dropFormerMembers();
-    // A new cluster rejects the entry too, until its first leader has raised the cluster version.
-    const rejection = hadLeader ? rejectionOf(outcome) : null;
+    const rejection = rejectionOf(outcome);
     const isDecided = outcome.kind === "applied" || rejection !== null;
     if (isDecided || performance.now() - this.#startedAtMs >= unsettledMsMax) this.#onSettled();
     if (rejection !== null && !this.#isRejected)
@@ -111,6 +109,6 @@ export class ClientUrlPublisher {
 /** Why the cluster does not take the entry; null if it did, or if no leader was reached. */
 function rejectionOf(outcome: Outcome): string | null {
   if (outcome.kind === "applied") return outcome.result.kind === "metadataRejected" ? "the list is full" : null;
-  const isLasting = outcome.kind === "refused" && ["ROUTE_NOT_FOUND", "STORAGE_FULL"].includes(outcome.code);
+  const isLasting = outcome.kind === "refused" && outcome.code === "STORAGE_FULL";
   return isLasting ? outcome.detail : null;
 }

@@ -3,6 +3,7 @@
  * What the components of the ingress actor share: its limits, the node's status, and the outbox.
  */
 
+import { clusterVersionMin } from "../../storage/format/cluster-version.ts";
 import type {
   ClockAlarm,
   LeadershipChanged,
@@ -41,6 +42,8 @@ export interface IngressLimits {
    * At a bootstrap node: the number of peers that it was given. It serves no data requests until enough have joined.
    */
   readonly peersAwaited: number;
+  /** No write is proposed below this cluster version. */
+  readonly clusterVersionMin: number;
 }
 
 /** The node's status, as every component of the actor sees it during a step. */
@@ -100,4 +103,5 @@ export const ingressDefaults: IngressDefaults = {
   },
   leaseReads: false,
   peersAwaited: 0,
+  clusterVersionMin,
 };

@@ -37,7 +37,7 @@ export function onReadForScan(state: RaftState, from: LogIndex, entries: readonl
     if (entry.index > scan.lastIndex) break;
     if (entry.kind === "configuration") {
       scan.found.push(entry);
-      // A cluster version is proposed only when all members support it.
+      // A cluster version is proposed only when all members that may connect support it.
       if ((entry.change.level ?? 0) >= peerRecordsClusterVersion) state.rollback.supportsPeerRecords = true;
     }
     if (isLeaveNoop(state.log, entry)) {

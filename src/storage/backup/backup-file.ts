@@ -23,7 +23,7 @@ import {
   blockHeadBytes,
   blockKinds,
   checksumOf,
-  formatVersions,
+  formatVersion,
   lineBytesMax,
   magicPrefix,
   payloadBytesMax,
@@ -32,8 +32,6 @@ import { type BackupFormatError, type BackupInput, type BackupStream, Source } f
 import { readTrailer } from "./trailer.ts";
 
 export { BackupFormatError } from "./source.ts";
-
-const versions: readonly number[] = Object.values(formatVersions);
 
 export type BackupBlock =
   | { readonly kind: "keys"; readonly keys: readonly BackupKey[] }
@@ -168,7 +166,7 @@ async function readHeader(source: Source): Promise<BackupHeader> {
     throw source.formatError(`is not a backup${otherFormatOf(first)}`);
   const version = (await takeLine(source)).slice(magicPrefix.length);
   if (!/^[1-9]\d{0,8}$/.test(version)) throw source.formatError("is damaged: its first line names no version");
-  if (!versions.includes(Number(version))) throw source.versionError("a backup", version, Math.max(...versions));
+  if (Number(version) > formatVersion) throw source.versionError("a backup", version, formatVersion);
   const header = headerOf(await takeLine(source));
   if (header === undefined) throw source.formatError("is damaged: its second line is not the header of a backup");
   return header;

@@ -4,7 +4,7 @@
  *
  * | part | |
  * |---|---|
- * | first line | `balsa backup 1`; the number is the format version (`formatVersions`) |
+ * | first line | `balsa backup 6`; the number is the format version |
  * | second line | a JSON object, the fields of `BackupHeader` |
  * | blocks | kind (1 byte), length of the payload (4), crc-32 of kind and payload (4), payload in CBOR |
  *
@@ -62,15 +62,8 @@ export interface BackupTotals {
   readonly revoked?: readonly string[];
 }
 
-/** A backup has the lowest version that can hold its content, so that earlier builds can read as many as possible. */
-export const formatVersions = {
-  plain: 1,
-  withMetadata: 2,
-  withExpiry: 3,
-  withWideLeaseIds: 4,
-  withRevoked: 5,
-  withRemainingTtls: 6,
-} as const;
+/** The version that is written. Each earlier one has a subset of its content, and is read in the same way. */
+export const formatVersion = 6;
 export const magicPrefix = "balsa backup ";
 export const blockKinds = { keys: 0x6b, leases: 0x6c, metadata: 0x73, revoked: 0x72, end: 0x65 } as const;
 export const blockHeadBytes = 9;

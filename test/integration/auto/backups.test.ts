@@ -61,7 +61,7 @@ describe("the backups of auto", function () {
     // A managed cluster revokes no id itself. It inherits them, here from a first backup.
     const [encoder, clusterId, node] = [new BackupEncoder(), "a".repeat(32), tagOf("n1")];
     const facts = { line: 1, generation: 1, clusterId, term: 1, index: 1, timeMs: 0, final: { node, voters: [node] } };
-    const head = encoder.head({ clusterId, revision: 1, time: new Date(0).toISOString(), appliedIndex: 1 }, 5);
+    const head = encoder.head({ clusterId, revision: 1, time: new Date(0).toISOString(), appliedIndex: 1 });
     await mkdir(directory, { mode: 0o700 });
     await writeFile(join(directory, formatBackupName(seriesOf("shop"), facts)), [
       head,

@@ -67,7 +67,7 @@ describe("a recovery from a later backup", function () {
       (name): PlainMetadataItem => ({ space: "tokens", name: Buffer.from(name), value: Buffer.of(1) }),
     );
     await writeFile(path, [
-      encoder.head({ ...header, keepsTtls: true }, 6),
+      encoder.head({ ...header, keepsTtls: true }),
       encoder.keys([{ key: Buffer.from("later"), value: Buffer.from("paid"), ...revisions, leaseId: 128 }]),
       encoder.leases([{ leaseId: 128, ttlMs: 7_200_000, implicit: true, remainingMs: 3_600_000 }]),
       encoder.metadata(items),

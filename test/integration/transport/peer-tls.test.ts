@@ -150,7 +150,7 @@ describe("mutual TLS between nodes", () => {
           return;
         }
         // The older node reads them as the length of a frame.
-        socket.end(encodeHandshakeResponse({ accepted: false, code: "wrongProtocol", detail: "it begins wrongly" }, 2));
+        socket.end(encodeHandshakeResponse({ accepted: false, code: "wrongProtocol", detail: "it begins wrongly" }));
         socket.destroySoon();
       });
     }).listen(0, "127.0.0.1");

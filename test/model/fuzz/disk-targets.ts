@@ -11,7 +11,6 @@ import { decodeBatchRow, decodeMeta, emptyMeta, encodeBatchRow, encodeMeta } fro
 import { decodeRecord, encodeDeleted, encodeValue } from "../../../src/kv/rows/record.ts";
 import { ChangesEncoder } from "../../../src/storage/backup/changes-format.ts";
 import { BackupEncoder } from "../../../src/storage/backup/chunks.ts";
-import { formatVersions } from "../../../src/storage/backup/format.ts";
 import { findFault, firstLink, openRecord, sealRecord } from "../../../src/storage/log/record.ts";
 import {
   decodeSegmentHead,
@@ -188,11 +187,6 @@ export function sampleBackup(): Uint8Array {
   ];
   const leases = [{ leaseId: 128, ttlMs: 5_000, implicit: false }];
   const settings = [{ space: "caches", name: Buffer.from("group"), value: Buffer.from("settings") }] as const;
-  const blocks = [
-    encoder.head(header, formatVersions.withMetadata),
-    encoder.keys(keys),
-    encoder.leases(leases),
-    encoder.metadata(settings),
-  ];
+  const blocks = [encoder.head(header), encoder.keys(keys), encoder.leases(leases), encoder.metadata(settings)];
   return Buffer.concat([...blocks, encoder.end()]);
 }

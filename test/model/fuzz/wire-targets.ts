@@ -146,13 +146,13 @@ export const wireTargets: readonly Target[] = [
   },
   {
     name: "hellos",
-    valid: [encodeHandshake(hello).subarray(lengthBytes), encodeHandshake(hello, 2).subarray(lengthBytes)],
+    valid: [encodeHandshake(hello).subarray(lengthBytes)],
     read: (bytes) => {
       const parsed = parseHandshake(bytes);
       return "code" in parsed ? rejected : parsed;
     },
     write: (parsed: ReturnType<typeof parseHandshake>) =>
-      "code" in parsed ? new Uint8Array(0) : encodeHandshake(parsed, parsed.version).subarray(lengthBytes),
+      "code" in parsed ? new Uint8Array(0) : encodeHandshake(parsed).subarray(lengthBytes),
   },
   {
     name: "answers to hellos",

@@ -4,7 +4,7 @@
  */
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
-import { clusterVersionOf, isRevoked, isVoter, revocationClusterVersion } from "../../../raft/members/configuration.ts";
+import { isRevoked, isVoter } from "../../../raft/members/configuration.ts";
 import { isStandby } from "../../../raft/members/policy.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../raft/types.ts";
 import type { LeadershipChanged, MemberProgress } from "../../protocol/ingress-raft.ts";
@@ -137,8 +137,7 @@ type Removal = Extract<MemberChange, { kind: "remove" }>;
  */
 function removalStep({ nodeId, caller }: Removal, configuration: Configuration): ConfigurationStep {
   const mayRejoin = caller === nodeId || configuration.policy !== undefined;
-  const revokes = !mayRejoin && clusterVersionOf(configuration) >= revocationClusterVersion;
-  return { kind: "remove", nodeId, ...(revokes ? { revokes } : null) };
+  return { kind: "remove", nodeId, ...(mayRejoin ? null : { revokes: true }) };
 }
 
 function decideRemove(removal: Removal, { leadership, progress, silent, accepted }: DecisionInputs): Decision {

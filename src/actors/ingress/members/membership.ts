@@ -17,6 +17,7 @@ import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import { votersMax } from "../../../raft/members/policy.ts";
 import type { ConfigurationStep } from "../../../raft/types.ts";
 import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-raft.ts";
+import { isVersionRaised, notRaised } from "../admission/cluster-version-gate.ts";
 import type { IngressContext } from "../context.ts";
 import type { Barrier } from "../read-index.ts";
 import type { MemberChange, Ticket } from "../request.ts";
@@ -78,6 +79,10 @@ export class Membership implements Holder {
     this.#context = context;
     this.#configurations = configurations;
     this.#view = view;
+  }
+
+  get awaitsVersion(): boolean {
+    return [...this.#pending].some(({ held }) => held?.code === "NO_LEADER");
   }
 
   onRequest(ticket: Ticket, options: ChangeOptions): void {
@@ -214,6 +219,9 @@ export class Membership implements Holder {
 
   #propose(pending: PendingChange, step: ConfigurationStep): void {
     const { out, node } = this.#context;
+    // Other changes do not depend on the cluster version, and may be what lets the leader raise it.
+    if (step.kind === "remove" && step.revokes === true && !isVersionRaised(this.#context))
+      return this.#hold(pending, { ...notRaised(this.#context), kind: "hold", withinMs: null });
     if (pending.acceptedTerm !== 0 && pending.acceptedTerm < node.appliedTerm) {
       // Accepted in an earlier term: it is either lost, or applied and not yet visible in the configuration.
       pending.proposalId = 0;

@@ -91,7 +91,6 @@ export class KeepAlives implements Holder {
 
   /** The shared command may continue. It does not exist yet if the deadline had passed before this step. */
   onDeadline({ ticket, write }: PendingKeepAlive, stopping: boolean): void {
-    const { out, node } = this.#context;
-    out.respond(ticket, deadlineRejection(write ?? notProposed, node, stopping));
+    this.#context.out.respond(ticket, deadlineRejection(write ?? notProposed, this.#context, stopping));
   }
 }

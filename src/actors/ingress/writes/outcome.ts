@@ -7,7 +7,8 @@
 import { errorKinds } from "../../../base/errors/codes.ts";
 import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import type { Result, Rejection as ResultRefusal } from "../../../kv/result.ts";
-import type { NodeView } from "../context.ts";
+import { isVersionRaised, notRaised } from "../admission/cluster-version-gate.ts";
+import type { IngressContext } from "../context.ts";
 import { type Outcome, type Rejection, rejection, shuttingDown } from "../request.ts";
 import type { PendingWrite } from "./batch.ts";
 
@@ -59,10 +60,11 @@ export function rejectionFor({ inDoubt }: PendingWrite, error: Rejection): Rejec
 /** The error for a write whose deadline has passed. `stopping`: it is the node's shutdown deadline. */
 export function deadlineRejection(
   write: Pick<PendingWrite, "batch" | "inDoubt" | "rejected">,
-  { leadership }: NodeView,
+  context: Pick<IngressContext, "limits" | "node">,
   stopping: boolean,
 ): Rejection {
   if (write.batch !== null || write.inDoubt) return timedOut;
   if (stopping) return shuttingDown;
-  return write.rejected || leadership.leaderId === null ? leaderless : behindOthers;
+  if (write.rejected || context.node.leadership.leaderId === null) return leaderless;
+  return isVersionRaised(context) ? behindOthers : notRaised(context);
 }

@@ -8,7 +8,6 @@ import { crc32 } from "node:zlib";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { encodeFrame } from "../../../../src/actors/transport/wire/frame.ts";
-import { encodeHandshake } from "../../../../src/actors/transport/wire/handshake.ts";
 import { peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
 import { encode } from "../../../../src/base/cbor/codec.ts";
 import { configurationRow } from "../../../../src/kv/machine/machine.ts";
@@ -65,17 +64,6 @@ const meta = {
   idempotencyEnd: 3,
   idempotencyBytes: 200,
 };
-const hello = {
-  clusterId: "c1",
-  from: "n2",
-  to: "n1",
-  incarnation: "i2",
-  purpose: "messages",
-  raftAddr: "127.0.0.1:9092",
-  voteHoldMs: 1000,
-  clusterVersionMax: 1,
-  clusterVersion: 1,
-} as const;
 
 /** What is written, and the SHA-256 of what 2e3d62e writes there. */
 const formats: readonly (readonly [what: string, written: Uint8Array, sha256: string])[] = [
@@ -110,11 +98,6 @@ const formats: readonly (readonly [what: string, written: Uint8Array, sha256: st
     "the offer of a snapshot",
     encodeFrame([offer(snapshot)]),
     "23578a3df8d9356666f417138b68957a426e7f706e490bf42f90dce5a1a5fa69",
-  ],
-  [
-    "the handshake to an older node",
-    encodeHandshake(hello, 2),
-    "06a89e207891eb4b9636c8e2cbb8e253b51670c8e6aae5553e4f5d2d7c8d776f",
   ],
 ];
 

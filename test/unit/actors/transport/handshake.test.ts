@@ -116,33 +116,30 @@ describe("the handshake", () => {
     await closeNodes();
   });
 
-  it("is repeated in the older protocol version for a node of an older release", async () => {
-    const dialing = await startNode("n2", { clusterVersionMax: 5 });
+  it("is not repeated for a node of peer protocol 2, and the log says what to do", async () => {
+    const dialing = await startNode("n2", { clusterVersionMax: 15, clusterLevel: () => 15 });
     const { hellos, address } = await olderNode();
     dialing.links.setPeers(new Map([["n1", address]]));
-    await dialing.line("connected to peer n1");
-    expect(hellos.map(([, version]) => version)).to.deep.equal([3, 2]);
-    const raftAddr = `127.0.0.1:${dialing.port}`;
-    expect(hellos[1]).to.deep.equal(["balsa-peer", 2, "c1", "n2", "n1", "inc-n2", "messages", raftAddr, 0]);
+    expect(await dialing.line("reject each other")).to.include("by way of Balsa 0.13");
+    expect(new Set(hellos.map(([, version]) => version))).to.deep.equal(new Set([3]));
   });
 
-  it("is not repeated for a node of an older release that cannot read the cluster's formats", async () => {
-    const dialing = await startNode("n2", { clusterVersionMax: 5, clusterLevel: () => 2 });
-    const { hellos, address } = await olderNode();
-    dialing.links.setPeers(new Map([["n1", address]]));
-    expect((await dialing.refused()).detail).to.include("start n1 with a release that reads them");
-    expect(hellos.map(([, version]) => version)).to.deep.equal([3]);
-  });
-
-  it("from a node of an older release gets a response in its protocol version", async () => {
-    const accepting = await startNode("n1", { clusterVersionMax: 5 });
+  it("of peer protocol 2 is rejected, and both sides learn what to do", async () => {
+    const accepting = await startNode("n1");
     const peer = new RawPeer(accepting.address);
-    peer.socket.write(encodeHandshake(validHandshake, 2));
-    const response = decodeUntrusted((await peer.frame()) ?? new Uint8Array(0), defaultCodecLimits);
-    expect(response).to.deep.equal(["balsa-peer", 2, true, "n1", "inc-n1"]);
-    peer.socket.write(encodeFrame([peerMessageToWire(heartbeat(validHandshake.from, "n1", 1))]));
-    await accepting.messages(1);
-    expect(accepting.events.at(-1)).to.include({ kind: "messages", clusterVersionMax: 1 });
+    peer.socket.write(encodeFrame(["balsa-peer", 2, "c1", "n2", "n1", "inc-n2", "messages", "127.0.0.1:9", 0]));
+    const response = decodeUntrusted((await peer.frame()) ?? new Uint8Array(0), defaultCodecLimits) as unknown[];
+    expect(response.slice(0, 4)).to.deep.equal(["balsa-peer", 3, false, "wrongProtocol"]);
+    expect(response[4]).to.include("by way of Balsa 0.13");
+    expect(await accepting.line("is rejected")).to.include("by way of Balsa 0.13");
+  });
+
+  it("of a node that reads less than cluster version 15 is rejected, and both sides log what to do", async () => {
+    const accepting = await startNode("n1", { clusterVersionMax: 15, clusterLevel: () => 15 });
+    const dialing = await startNode("n2", { clusterVersionMax: 14 });
+    dialing.connectTo(accepting);
+    for (const node of [accepting, dialing])
+      expect(await node.line("n2 reads formats up to cluster version 14")).to.include("by way of Balsa 0.13");
   });
 
   it("announces the node's highest cluster version, which accompanies all its messages", async () => {

@@ -5,10 +5,6 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import {
-  groupOptionsClusterVersion,
-  operationClusterVersions,
-} from "../../../../src/storage/format/cluster-version.ts";
 import { problemOf, type Reply, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 
@@ -23,9 +19,7 @@ describe("http: /cache", () => {
   beforeEach(async () => {
     const cacheOrigins = ["http://127.0.0.1:9/files/"];
     const programCaches = [{ name: "own", bytesMax: 1_000, staleMs: 0, timeoutMs: 5_000 }];
-    node = await FakeNode.start({ cacheOrigins, programCaches }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: operationClusterVersions.metadata };
-    });
+    node = await FakeNode.start({ cacheOrigins, programCaches });
   });
 
   afterEach(async () => {
@@ -134,30 +128,10 @@ describe("http: /cache", () => {
     }
   });
 
-  it("explains why groups are unavailable while older nodes are members", async () => {
-    node.configuration = { ...node.configuration, level: operationClusterVersions.metadata - 1 };
-    node.sendLeadership();
-    const problem = problemOf(await put("g", { source: { store: { prefix: "" } } }));
-    expect([problem.status, problem.detail]).to.deep.equal([
-      404,
-      "tokens and cache groups need cluster version 4 on all members, and the cluster is at version 3",
-    ]);
-  });
-
-  it("accepts followCacheControl and passContentType from cluster version 5 on", async () => {
+  it("keeps the options for origin headers", async () => {
     const source = { origin: { url: "http://127.0.0.1:9/files/" } };
-    expect((await put("g", { source, followCacheControl: false, passContentType: false })).status).to.equal(201);
-    expect((await put("g", { source: { store: { prefix: '"passContentType":true' } } })).status).to.equal(204);
-    const replies = await Promise.all([
-      put("g", { source, followCacheControl: true }),
-      put("g", { source, passContentType: true }),
-    ]);
-    for (const reply of replies)
-      expect(problemOf(reply).detail).to.match(/passContentType need cluster version 5 on all members/);
-    node.configuration = { ...node.configuration, level: groupOptionsClusterVersion };
-    node.sendLeadership();
     const options = { followCacheControl: true, passContentType: true };
-    expect((await put("g", { source, ...options })).status).to.equal(204);
+    expect((await put("g", { source, ...options })).status).to.equal(201);
     expect(await json("/cache/g")).to.include(options);
   });
 

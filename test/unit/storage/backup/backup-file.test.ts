@@ -60,7 +60,7 @@ describe("a backup file", () => {
   it("holds the ids of revoked nodes, and no other text", async () => {
     const withRevoked = (ids: readonly string[]): Buffer => {
       const encoder = new BackupEncoder();
-      return Buffer.concat([encoder.head(header, 5), encoder.revoked(ids), encoder.end()]);
+      return Buffer.concat([encoder.head(header), encoder.revoked(ids), encoder.end()]);
     };
     writeFileSync(path, withRevoked(["n1", "n2"]));
     expect((await readBackup(path, () => undefined)).revoked).to.deep.equal(["n1", "n2"]);

@@ -94,7 +94,7 @@ describe("relay: peers", () => {
         a.receive("b", takeFrame(b));
       }
       a.take();
-      a.tick(true);
+      a.tick();
       expect(exchange()).to.deep.equal(["gap", 2]);
       expect(received[0]?.values).to.have.length(2 * windowBytes);
     });
@@ -104,7 +104,7 @@ describe("relay: peers", () => {
     a.publish(batchOf(1, windowBytes));
     a.take();
     expect(b.usedKeys.mayHave("k")).to.equal(false);
-    a.tick(true);
+    a.tick();
     expect(exchange()).to.deep.equal(["gap"]);
     expect(["k", "other"].map((key) => b.usedKeys.mayHave(key))).to.deep.equal([true, false]);
     a.publish(batchOf(2));
@@ -129,7 +129,7 @@ describe("relay: peers", () => {
   function gapsDuring(ticks: number, afterTick = (_tick: number): void => undefined): number[] {
     const gaps: number[] = [];
     for (let tick = 1; tick <= ticks; tick++) {
-      if (a.tick(true)) gaps.push(tick);
+      if (a.tick()) gaps.push(tick);
       afterTick(tick);
     }
     return gaps;
@@ -174,7 +174,7 @@ describe("relay: peers", () => {
     const gaps: number[] = [];
     gapsDuring(25, (tick) => {
       a.publish(batchOf(tick));
-      b.tick(true);
+      b.tick();
       if (b.receive("a", takeFrame(a)).hasGap) gaps.push(tick);
     });
     expect(gaps).to.deep.equal([3, 13, 23]);
@@ -183,14 +183,12 @@ describe("relay: peers", () => {
     expect(exchange()).to.deep.equal(["gap", 26]);
   });
 
-  for (const isEnabled of [true, false]) {
-    it(`takes the late first frame of a member for ${isEnabled ? "a restart" : "an upgrade below the relay's version"}`, () => {
-      a = start("b");
-      b = start("a");
-      expect([1, 2, 3].map(() => b.tick(isEnabled))).to.deep.equal([false, false, isEnabled]);
-      expect(exchange()).to.deep.equal(isEnabled ? ["gap"] : []);
-    });
-  }
+  it("takes the late first frame of a member for a restart", () => {
+    a = start("b");
+    b = start("a");
+    expect([1, 2, 3].map(() => b.tick())).to.deep.equal([false, false, true]);
+    expect(exchange()).to.deep.equal(["gap"]);
+  });
 
   it("reports a gap after a restart of either node", () => {
     a = start("b");
@@ -204,7 +202,7 @@ describe("relay: peers", () => {
   it("sends a node that is no member only a gap", () => {
     a.setMembers([]);
     a.publish(batchOf(1));
-    a.tick(true);
+    a.tick();
     expect(exchange()).to.deep.equal(["gap"]);
   });
 

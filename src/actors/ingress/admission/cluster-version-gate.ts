@@ -1,0 +1,72 @@
+/**
+ * @module
+ * Nothing that depends on the cluster version is proposed until this node has applied the entry that raises a new,
+ * restored or upgraded cluster to `clusterVersionMin`. That entry is committed, so each proposal follows it in the log.
+ *
+ * A leader of the previous release raises the version only once every member has responded, which may never happen. A
+ * voter whose requests wait under such a leader takes over, and raises the version itself.
+ */
+
+import { clusterVersionOf } from "../../../raft/members/configuration.ts";
+import type { IngressContext } from "../context.ts";
+import type { ConfigurationBarriers } from "../members/configuration-barriers.ts";
+import type { Barrier } from "../read-index.ts";
+import { type Rejection, rejection } from "../request.ts";
+
+/** How long a leader has to raise the version. */
+const raiseMsMax = 1_000;
+/** A transfer that fails interrupts all writes, so it is repeated rarely. */
+const takeoverIntervalMs = 10_000;
+
+type View = Pick<IngressContext, "limits" | "node">;
+
+export function isVersionRaised({ limits, node }: View): boolean {
+  return clusterVersionOf(node.leadership.configuration) >= limits.clusterVersionMin;
+}
+
+/** The error for a request that was never proposed, although a leader is known. */
+export function notRaised({ limits, node }: View): Rejection {
+  return rejection(
+    "NO_LEADER",
+    `this node has applied cluster version ${clusterVersionOf(node.leadership.configuration)}, and needs version ` +
+      `${limits.clusterVersionMin}. If this lasts, upgrade ${node.leadership.leaderId}, which leads`,
+  );
+}
+
+export class Takeover {
+  readonly #context: IngressContext;
+  readonly #configurations: ConfigurationBarriers;
+  #barrier: Barrier | null = null;
+  #notBeforeMs = 0;
+
+  constructor(context: IngressContext, configurations: ConfigurationBarriers) {
+    this.#context = context;
+    this.#configurations = configurations;
+  }
+
+  onLeaderChanged(): void {
+    this.#barrier?.cancel();
+    this.#barrier = null;
+    this.#notBeforeMs = Math.max(this.#notBeforeMs, this.#context.node.nowMs + raiseMsMax);
+  }
+
+  /** Call while a request waits to be proposed. */
+  onTick(): void {
+    const { limits, node, out } = this.#context;
+    if (this.#barrier !== null || node.nowMs < this.#notBeforeMs || !this.#isNeeded()) return;
+    // This node may only be behind.
+    this.#barrier = this.#configurations.barrier(() => {
+      this.#barrier = null;
+      if (!this.#isNeeded()) return;
+      this.#notBeforeMs = node.nowMs + takeoverIntervalMs;
+      out.toRaft.push({ kind: "transferLeadership", transferee: limits.nodeId });
+    });
+  }
+
+  #isNeeded(): boolean {
+    const { limits, node } = this.#context;
+    const { role, leaderId, configuration } = node.leadership;
+    if (isVersionRaised(this.#context)) return false;
+    return role === "follower" && leaderId !== null && configuration.voters.includes(limits.nodeId);
+  }
+}
