@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { decodeUntrusted, defaultCodecLimits } from "../../src/base/cbor/codec.ts";
+import { decode } from "../../src/base/cbor/codec.ts";
 import { BackupEncoder, encodeBlock } from "../../src/storage/backup/chunks.ts";
 import {
   type BackupHeader,
@@ -43,6 +43,6 @@ export function withFormatVersion(backup: Buffer, version: number): Buffer {
   let endAt = backup.indexOf("\n", headerAt) + 1;
   while (backup[endAt] !== blockKinds.end) endAt += blockHeadBytes + backup.readUInt32BE(endAt + 1);
   const body = Buffer.concat([Buffer.from(`${magicPrefix}${version}\n`), backup.subarray(headerAt, endAt)]);
-  const [keys, leases] = decodeUntrusted(backup.subarray(endAt + blockHeadBytes), defaultCodecLimits) as number[];
+  const [keys, leases] = decode(backup.subarray(endAt + blockHeadBytes)) as number[];
   return Buffer.concat([body, encodeBlock(blockKinds.end, [keys, leases, createHash("sha256").update(body).digest()])]);
 }

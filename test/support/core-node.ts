@@ -25,7 +25,7 @@ import {
   type TermRun,
 } from "../../src/raft/types.ts";
 import { nextStart } from "../../src/storage/directory/peer-record-file.ts";
-import { clusterVersionMax } from "../../src/storage/format/cluster-version.ts";
+import { clusterVersionMax, clusterVersionMin } from "../../src/storage/format/cluster-version.ts";
 
 export const noSnapshot: SnapshotMetadata = {
   lastIncludedIndex: 0,
@@ -63,6 +63,8 @@ export function optionsOf(id: NodeId, changes: Partial<RaftOptions> = {}): RaftO
   const seed = Array.from(id).reduce((sum, letter) => sum * 31 + letter.charCodeAt(0), 7 + 7919 * (changes.seed ?? 0));
   const defaults: RaftOptions = {
     ...raftOptions(id, seed, { ...nodeDefaults, leaseReads: false }),
+    // A node that reads less stands for an old release, which accepts any peer.
+    clusterVersionMin: (changes.clusterVersionMax ?? clusterVersionMax) < clusterVersionMin ? 1 : clusterVersionMin,
     inflightMessagesMax: 64,
     inflightBytesMax: 1 << 20,
     appendBytesMax: 1 << 16,

@@ -10,7 +10,6 @@ import {
   parseHandshakeResponse,
   type RejectionCode,
 } from "../../../../src/actors/transport/wire/handshake.ts";
-import { peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
 import { decodeUntrusted } from "../../../../src/base/cbor/codec.ts";
 import { defaultCodecLimits } from "../../../../src/base/cbor/well-formed.ts";
 import { connectionModes } from "./connection-modes.ts";

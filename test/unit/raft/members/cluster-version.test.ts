@@ -16,9 +16,9 @@ function clusterOf(versions: Versions): CoreCluster {
 }
 
 /** Restarts the node on another release. */
-function startAs(node: CoreNode, clusterVersionMax: number): void {
+function startAs(node: CoreNode, clusterVersionMax: number, clusterVersionMin = 1): void {
   node.crash();
-  node.options = { ...node.options, clusterVersionMax };
+  node.options = { ...node.options, clusterVersionMax, clusterVersionMin };
   node.restart();
 }
 
@@ -43,6 +43,27 @@ describe("the cluster version", () => {
     cluster.tick(3);
     expect(versionsIn(cluster)).to.deep.equal([3, 3, 3]);
     expect(cluster.node("b").state.configuration.voters, "no member changes with it").to.deep.equal(["a", "b"]);
+  });
+
+  it("is raised to the leader's minimum at once, and further only when every member has responded", () => {
+    const cluster = clusterOf({ a: 16, b: 16, c: 16 });
+    startAs(cluster.node("a"), 16, 15);
+    cluster.node("c").crash();
+    const a = cluster.elect("a");
+    cluster.tick(30);
+    expect(clusterVersionOf(a.state.configuration)).to.equal(15);
+    cluster.node("c").restart();
+    cluster.tick(3);
+    expect(versionsIn(cluster)).to.deep.equal([16, 16, 16]);
+  });
+
+  it("is held back by the limit of the listed instances only above the minimum", () => {
+    const cluster = clusterOf({ a: 16, b: 16, c: 16 });
+    startAs(cluster.node("a"), 16, 15);
+    cluster.node("a").step({ kind: "clusterVersionLimit", version: 8 });
+    cluster.elect("a");
+    cluster.tick(30);
+    expect(versionsIn(cluster)).to.deep.equal([15, 15, 15]);
   });
 
   it("stays while a member supports only version 1, and no entry names it", () => {

@@ -16,20 +16,19 @@ const configuration: Configuration = {
   revoked: ["n3"],
 };
 
-function decisionOf(change: MemberChange, { level = revocationClusterVersion, accepted = false } = {}): Decision {
-  const led = { ...leadership(1, "n1"), configuration: { ...configuration, level } };
+function decisionOf(change: MemberChange, { accepted = false } = {}): Decision {
+  const led = { ...leadership(1, "n1"), configuration };
   return decide(change, { leadership: led, progress: null, accepted, silent: [], unreachableMsMax: 0 });
 }
 
 describe("a change of members and certificates", () => {
-  it("revokes a removed id, unless the node removes itself or the cluster version is too low", () => {
+  it("revokes a removed id, unless the node removes itself", () => {
     const removal = { kind: "remove", nodeId: "n2" } as const;
     const revoking = { kind: "propose", step: { ...removal, revokes: true } };
     const keeping = { kind: "propose", step: removal };
     expect(decisionOf(removal)).to.deep.equal(revoking);
     expect(decisionOf({ ...removal, caller: "n1" })).to.deep.equal(revoking);
     expect(decisionOf({ ...removal, caller: "n2" })).to.deep.equal(keeping);
-    expect(decisionOf(removal, { level: revocationClusterVersion - 1 })).to.deep.equal(keeping);
   });
 
   it("does not add a node again whose join was waiting when it was removed", () => {
