@@ -126,7 +126,7 @@ export function duePosition(marked: string, priority: number): string {
   return `${priority > 0 ? "+" : loweredPrefix}${digitsOf(priorityMax - priority, 3)}-${marked}`;
 }
 
-/** It has no lane, because release 0.3 reads a delayed item's time from the start of its position. */
+/** It has no lane, so that it starts with the item's time. */
 export function delayedPosition(marked: string): string {
   return marked + delayedSuffix;
 }

@@ -6,7 +6,7 @@
  * Some lookups take no turn: that of a listener's own address, those of `fetch`, and those that the AWS SDK makes for
  * credentials or for an app's own client. Nor do the queries of `peers: "dns:…"` that bypass `dns.lookup`: those for
  * SRV records, and those to servers that the app has set with `dns.setServers`. Threads that the app starts before
- * Balsa's first lookup or node take turns separately, and so does a copy of Balsa 0.10 in the same process.
+ * Balsa's first lookup or node take turns separately.
  */
 
 // The default export has an app's replacement of `lookup`, which a named import would miss.

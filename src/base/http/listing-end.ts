@@ -4,7 +4,7 @@
  * node takes any close for the end.
  */
 
-/** Requests the end line in `Accept`, and announces it in `Content-Type`. Nodes before 0.8 ignore the parameter. */
+/** Requests the end line in `Accept`, and announces it in `Content-Type`. */
 export const typeWithEndLine = "application/x-ndjson; end=true";
 export const endLine = '{"end":true}';
 

@@ -3,8 +3,6 @@
  * Finds duplicate names in a JSON object. `JSON.parse` keeps the last value, but another parser may keep the first.
  */
 
-import { endOf, endOfSpace } from "./parse.ts";
-
 export interface JsonBounds {
   /** The limit for braces, brackets, commas and colons. */
   readonly marksMax: number;
@@ -29,6 +27,7 @@ const bracketOpen = 0x5b;
 const bracketClose = 0x5d;
 /** Expressions skip long runs several times faster than a loop does. */
 const otherCharacters = /[^"{}[\],:]*/y;
+const spaces = /[ \t\r\n]*/y;
 const unbounded: JsonBounds = { marksMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY };
 
 /** Runs in linear time on any input. A reported duplicate is meaningless if the text is not valid JSON. */
@@ -58,7 +57,7 @@ export function inspectNames(text: string, { marksMax, depthMax }: JsonBounds = 
       case quote: {
         const end = endOfString(text, at);
         const names = open.at(-1) ?? null;
-        if (names !== null && text.charCodeAt(endOfSpace(text, end)) === colon) {
+        if (names !== null && text.charCodeAt(endOf(spaces, text, end)) === colon) {
           const name = stringOf(text.slice(at, end));
           if (names.has(name) && repeated.kind === "fine") repeated = { kind: "repeated", name, at };
           names.add(name);
@@ -85,6 +84,12 @@ function endOfString(text: string, at: number): number {
     else if (code === quote) return end + 1;
   }
   return text.length;
+}
+
+/** The offset after the match of a sticky expression at `from`. */
+function endOf(form: RegExp, text: string, from: number): number {
+  form.lastIndex = from;
+  return form.test(text) ? form.lastIndex : from;
 }
 
 function stringOf(literal: string): string {

@@ -1,10 +1,11 @@
 /**
  * @module
- * Parses key and certificate files: PEM in any encoding and with any line endings, or DER.
+ * Parses key and certificate files: PEM with any line endings, or DER.
  */
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { messageOf } from "../errors/caught.ts";
+import { decoderFor } from "../text/decode.ts";
 
 /** What one file holds. */
 export interface PemContents {
@@ -41,7 +42,8 @@ export function readPem(bytes: Buffer): PemContents {
   if (bytes.length === 0) throw new PemError("the file is empty");
   if (bytes[0] === derSequence) return readDer(bytes);
   const blocks = [...textOf(bytes).matchAll(blockForm)];
-  if (blocks.length === 0) throw new PemError("it holds neither PEM (-----BEGIN …) nor DER");
+  if (blocks.length === 0)
+    throw new PemError("it holds neither PEM (-----BEGIN …) nor DER; PEM is UTF-8, or UTF-16 with a byte order mark");
   const certificates: X509Certificate[] = [];
   const keys: KeyObject[] = [];
   for (const [, label = "", body = ""] of blocks) {
@@ -59,12 +61,12 @@ export function readPem(bytes: Buffer): PemContents {
   return { certificates, keys };
 }
 
-/** Windows programs save text as UTF-16. A file made from an environment variable may contain escaped line breaks. */
+/**
+ * Invalid bytes are allowed, because only the blocks are read: above them, `openssl pkcs12` writes names in Latin-1. A
+ * file made from an environment variable may contain escaped line breaks.
+ */
 function textOf(bytes: Buffer): string {
-  const [first, second] = bytes;
-  const isWide = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-  const text = isWide ? bytes.toString("utf16le") : bytes.toString("latin1");
-  return text.replaceAll("\\r", "").replaceAll("\\n", "\n");
+  return decoderFor(bytes, { fatal: false }).decode(bytes).replaceAll("\\r", "").replaceAll("\\n", "\n");
 }
 
 function certificateOf(der: Buffer, number: number): X509Certificate {

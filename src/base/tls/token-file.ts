@@ -4,7 +4,7 @@
  */
 
 import { readFile, stat } from "node:fs/promises";
-import { decodeJsonText } from "../json/text.ts";
+import { decodeText } from "../text/decode.ts";
 import { containsSecret } from "./cluster-secret.ts";
 
 export function isToken(text: string): boolean {
@@ -13,8 +13,8 @@ export function isToken(text: string): boolean {
 
 /** The file's text without a byte-order mark and surrounding white space. Throws if it is not text. */
 export function tokenTextIn(bytes: Uint8Array): string {
-  const decoded = decodeJsonText(bytes);
-  if (decoded.kind === "fault") throw new Error("it holds no text");
+  const decoded = decodeText(bytes);
+  if (decoded.kind === "fault") throw new Error(`it holds no text: ${decoded.why}`);
   return decoded.text.trim();
 }
 

@@ -3,10 +3,11 @@
  * Parses JSON bodies (RFC 8259), and rejects text that two parsers could interpret differently.
  */
 
-import { findSyntaxError, formatPosition, parseJsonText } from "../../base/json/parse.ts";
+import { parseJsonText } from "../../base/json/parse.ts";
 import { inspectNames, type JsonBounds } from "../../base/json/repeated-name.ts";
 import { nestsDeeperThan } from "../../base/json/scan.ts";
-import { decodeJsonText } from "../../base/json/text.ts";
+import { decodeText } from "../../base/text/decode.ts";
+import { formatPosition } from "../../base/text/position.ts";
 import { badRequest, quoteName } from "./fields.ts";
 
 /** Twice what the largest valid body of any route needs. */
@@ -40,22 +41,17 @@ export function parseJsonObject(body: Uint8Array): object {
 export function checkedJsonText(body: Uint8Array, depthMax: number): string {
   const text = textOf(body);
   if (nestsDeeperThan(depthMax, body)) throw badRequest(`the body nests objects and lists more than ${depthMax} deep`);
-  try {
-    JSON.parse(text);
-    return text;
-  } catch {
-    if (text === "") throw badRequest("the body is not JSON: it is empty");
-    // The body is the user's value, so the error quotes none of its words.
-    const { at = 0, why = "it cannot be parsed", unquotedWhy = why } = findSyntaxError(text) ?? {};
-    throw badRequest(`the body is not JSON: ${formatPosition(text, at)}: ${unquotedWhy}`);
-  }
+  if (text === "") throw badRequest("the body is not JSON: it is empty");
+  const parsed = parseJsonText(text);
+  if (parsed.kind === "fault") throw badRequest(`the body is not JSON: ${parsed.why}`);
+  return text;
 }
 
 function textOf(body: Uint8Array): string {
-  const decoded = decodeJsonText(body);
+  const decoded = decodeText(body);
   if (decoded.kind === "fault") throw badRequest(`the body is not JSON: ${decoded.why}`);
-  if (decoded.encoding === "UTF-8") return decoded.text;
-  throw badRequest(`the body is not JSON: it is ${decoded.encoding}, and JSON is sent as UTF-8`);
+  if (decoded.isUtf8) return decoded.text;
+  throw badRequest("the body is not JSON: it is UTF-16, and JSON is sent as UTF-8");
 }
 
 /** Accepts only an empty body or an empty object. */

@@ -55,7 +55,7 @@ describe("a config file", () => {
     );
     expect(errorOf('{\n  "endpoints": "http://a",\n}')).to.match(/^not JSON: line 2, column 26: a comma stands before/);
     expect(errorOf(Buffer.from('{"endpoints": "http://\xe9"}', "latin1"))).to.match(
-      /^line 1, column 23: the byte 0xe9/,
+      /^line 1, column 23: a byte is not UTF-8/,
     );
     expect(errorOf("[]")).to.match(/^not a JSON object/);
   });
@@ -71,8 +71,11 @@ describe("the text of a transaction", () => {
 
   it("is rejected where it stops being JSON, as a node would reject it", () => {
     expect(() => transactionText("{'then': []}"))
-      .to.throw(BalsaError, /^the transaction is not JSON: line 1, column 2: strings and names need double quotes/)
+      .to.throw(BalsaError, /^the transaction is not JSON: line 1, column 2: .* needs double quotes/)
       .with.property("code", "BAD_REQUEST");
-    expect(() => transactionText(Buffer.from('{"a": "\xe9"}', "latin1"))).to.throw(UsageError, /0xe9 is not UTF-8/);
+    expect(() => transactionText(Buffer.from('{"a": "\xe9"}', "latin1"))).to.throw(
+      UsageError,
+      /column 8: a byte is not UTF-8/,
+    );
   });
 });

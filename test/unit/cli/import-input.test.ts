@@ -56,7 +56,7 @@ describe("the formats of an import", () => {
     it(`include ${format}, in every encoding and with any chunks`, async () => {
       const windows = `\ufeff${text.replaceAll("\n", "\r\n")}`;
       const wide = Buffer.from(windows, "utf16le");
-      const encoded = [Buffer.from(text), Buffer.from(windows), wide, Buffer.from(wide).swap16(), wide.subarray(2)];
+      const encoded = [Buffer.from(text), Buffer.from(windows), wide, Buffer.from(wide).swap16()];
       for (const bytes of encoded) {
         expect(await read([bytes])).to.deep.equal({ keys, notes: [] });
         expect(await read(Array.from(bytes, (byte) => Uint8Array.of(byte)))).to.deep.equal({ keys, notes: [] });
@@ -140,8 +140,13 @@ describe("the formats of an import", () => {
     expect((await read([gzipSync("A=1")])).error).to.match(/gunzip/);
     const etcdSnapshot = Buffer.from("00000000000000000400000000000000edda0ced02000000", "hex");
     expect((await read([etcdSnapshot])).error).to.match(/a snapshot of etcd/);
-    expect((await read([Buffer.from("A=1\nB=ü", "latin1")])).error).to.match(/line 2 is not UTF-8/);
-    expect((await read([Buffer.from("A=12", "utf16le").subarray(0, -1)])).error).to.match(/half a character/);
+    expect((await read([Buffer.from("A=1\nB=ü", "latin1")])).error).to.match(/^line 2, column 3: a byte is not UTF-8/);
+    expect((await read([Buffer.from("\ufeffA=12", "utf16le").subarray(0, -1)])).error).to.match(/half a character/);
+    for (const text of ["A=1\n", '{"key":"a","value":"1"}\n']) {
+      expect((await read([Buffer.from(text, "utf16le")])).error).to.match(/UTF-16 without a byte order mark/);
+      const appended = [Buffer.from(text), Buffer.from(`\ufeff${text.trim()}`, "utf16le")];
+      expect((await read(appended)).error).to.match(/UTF-16 follows UTF-8/);
+    }
   });
 
   it("limit what is read whole, and stream lines beyond that limit", async () => {

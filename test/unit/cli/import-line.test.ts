@@ -21,10 +21,8 @@ describe("the lines of an import", () => {
       expect(await linesOf(bytes.subarray(0, at), bytes.subarray(at))).to.deep.equal(lines);
   });
 
-  it("are read in UTF-16, with a byte-order mark or without", async () => {
-    const plain = Buffer.from(text, "utf16le");
+  it("are read in UTF-16, with a byte order mark", async () => {
     const marked = Buffer.from(`\ufeff${text}`, "utf16le");
-    expect(await linesOf(plain)).to.deep.equal(lines);
     expect(await linesOf(marked.subarray(0, 7), marked.subarray(7))).to.deep.equal(lines);
     expect(await linesOf(Buffer.from(marked).swap16())).to.deep.equal(lines);
   });

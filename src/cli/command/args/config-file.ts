@@ -3,13 +3,14 @@
  * Reads the `--config` file: one JSON object, with one key per setting.
  *
  * The format is JSON because Node.js parses it. Another format would add a dependency to the process that holds the
- * data. A byte-order mark, UTF-16 and any line endings are accepted.
+ * data. It is UTF-8, or UTF-16 with a byte order mark.
  */
 
 import { messageOf } from "../../../base/errors/caught.ts";
-import { parseJsonText, positionOf } from "../../../base/json/parse.ts";
+import { parseJsonText } from "../../../base/json/parse.ts";
 import { inspectNames } from "../../../base/json/repeated-name.ts";
-import { decodeJsonText } from "../../../base/json/text.ts";
+import { decodeText } from "../../../base/text/decode.ts";
+import { positionOf } from "../../../base/text/position.ts";
 import { isObject } from "../../../client/call/response.ts";
 import { variableValue } from "../../../cluster/options/variables.ts";
 import { readSmallFile } from "./file-name.ts";
@@ -31,7 +32,7 @@ export function configPathOf(flags: Flags): string | undefined {
 function readConfigFile(path: string | undefined): ConfigFile | undefined {
   if (path === undefined) return undefined;
   const configError = (reason: string): UsageError => new UsageError(`config file ${path}: ${reason}`);
-  const decoded = decodeJsonText(bytesOf(path, configError));
+  const decoded = decodeText(bytesOf(path, configError));
   if (decoded.kind === "fault") throw configError(decoded.why);
   const { text } = decoded;
   const parsed = parseJsonText(text);

@@ -5,7 +5,7 @@
 
 import { isUtf8 } from "node:buffer";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { findSyntaxError, formatPosition } from "../../../base/json/parse.ts";
+import { parseJsonText } from "../../../base/json/parse.ts";
 import { type KeyLike, textOf } from "../../../client/support/bytes.ts";
 
 /** Throws BAD_REQUEST. */
@@ -36,6 +36,6 @@ export function jsonFaultOf(value: KeyLike): string | undefined {
   if (text === undefined) return "it is not UTF-8";
   if (text === "") return "it is empty";
   if (text.startsWith("\ufeff")) return "it begins with a byte order mark";
-  const fault = findSyntaxError(text);
-  return fault && `see ${formatPosition(text, fault.at)}`;
+  const parsed = parseJsonText(text);
+  return parsed.kind === "fault" ? parsed.why : undefined;
 }

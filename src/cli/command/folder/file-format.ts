@@ -4,6 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { decodeText } from "../../../base/text/decode.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import { rejectKeys } from "./folder-error.ts";
 import type { Entry } from "./skip.ts";
@@ -32,18 +33,11 @@ export interface FileFormat {
   readonly isRaw: boolean;
 }
 
-/** The value of a text file, however an editor has saved it. Undefined if it is not text. */
-export function valueOfText(bytes: Uint8Array): Buffer | undefined {
-  const start = Buffer.from(bytes.subarray(0, 4)).toString("hex");
-  if (start === "fffe0000") return undefined; // The byte order mark of UTF-32 begins like that of UTF-16.
-  const encoding = start.startsWith("fffe") ? "utf-16le" : start.startsWith("feff") ? "utf-16be" : "utf-8";
-  let text: string;
-  try {
-    text = new TextDecoder(encoding, { fatal: true }).decode(bytes); // Drops the byte order mark.
-  } catch {
-    return undefined;
-  }
-  const lines = text.replaceAll("\r\n", "\n");
+/** The value of a text file, however an editor has saved it. `why` if it is not text. */
+export function valueOfText(bytes: Uint8Array): Buffer | { readonly why: string } {
+  const decoded = decodeText(bytes, { allowsNul: true });
+  if (decoded.kind === "fault") return decoded;
+  const lines = decoded.text.replaceAll("\r\n", "\n");
   return Buffer.from(lines.endsWith("\n") ? lines.slice(0, -1) : lines);
 }
 
@@ -91,7 +85,8 @@ function problemOfPath(name: string, platform: NodeJS.Platform): string | undefi
 }
 
 function problemOfText(value: Uint8Array, file: Uint8Array): string | undefined {
-  if (valueOfText(file)?.equals(value) === true) return undefined;
+  const read = valueOfText(file);
+  if (!("why" in read) && read.equals(value)) return undefined;
   const reason = isUtf8(value) ? "has a byte order mark, or a carriage return at a line's end" : "is not UTF-8";
   return `its value ${reason}, so apply would not read it back the same`;
 }

@@ -41,8 +41,7 @@ export async function readDirectory(directory: string, options: ReadOptions): Pr
     paths.set(name, path);
     const content = await readFile(path);
     const value = isRaw ? content : valueOfText(content);
-    if (value === undefined)
-      throw fileError(path, `it is neither UTF-8, nor UTF-16 with a byte order mark. ${rawAdvice}`);
+    if ("why" in value) throw fileError(path, `${value.why}. ${rawAdvice}`);
     entries.push({ key, value });
     bytes += key.length + value.length;
     checkSize(JSON.stringify(directory), entries.length, bytes);

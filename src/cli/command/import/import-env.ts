@@ -4,7 +4,7 @@
  * rejected. Errors never show a value, since it may be a secret.
  */
 
-import { positionOf } from "../../../base/json/parse.ts";
+import { positionOf } from "../../../base/text/position.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
 import type { Warn } from "./import-entry.ts";
 import { ImportError, type ImportedItem } from "./import-line.ts";

@@ -3,14 +3,21 @@
  * Detects the format of an import from its first line, and reads its keys.
  */
 
-import { isUtf8 } from "node:buffer";
 import { isObject } from "../../../client/call/response.ts";
 import { etcdDatabaseAdvice, isEtcdDatabase } from "../../../storage/backup/etcd-database.ts";
 import { magicPrefix } from "../../../storage/backup/format.ts";
 import { EntryReader, type Warn } from "./import-entry.ts";
 import { itemsOfEnv } from "./import-env.ts";
 import { itemsOfJson } from "./import-json.ts";
-import { entryOfLine, ImportError, type ImportedItem, importBytesMax, linesIn, tooLarge } from "./import-line.ts";
+import {
+  entryOfLine,
+  ImportError,
+  type ImportedItem,
+  importBytesMax,
+  linesIn,
+  textOfLine,
+  tooLarge,
+} from "./import-line.ts";
 
 /**
  * Lines of JSON are streamed, and `position.line` tracks the current line. Every other format is read completely and
@@ -37,9 +44,7 @@ export async function* readImport(
     }
     bytes += line.byteLength + 1;
     if (bytes > importBytesMax) throw tooLarge("this format is read whole, and the input");
-    if (!isUtf8(line)) throw new ImportError(`line ${number} is not UTF-8: save the file as UTF-8`);
-    // Files that were concatenated have a byte-order mark each.
-    text += `${line.toString().replace(/^\ufeff/, "")}\n`;
+    text += `${textOfLine(line, `line ${number}, `)}\n`;
   }
   reader.end(warn);
   if (format === "whole") yield* /^\s*[[{]/.test(text) ? itemsOfJson(text, warn) : itemsOfEnv(text, warn);

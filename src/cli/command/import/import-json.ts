@@ -4,9 +4,10 @@
  * and values.
  */
 
-import { findSyntaxError, formatPosition, parseJsonText } from "../../../base/json/parse.ts";
+import { parseJsonText } from "../../../base/json/parse.ts";
 import { inspectNames } from "../../../base/json/repeated-name.ts";
 import { documentsIn, quoteNumbers } from "../../../base/json/scan.ts";
+import { formatPosition } from "../../../base/text/position.ts";
 import { isObject } from "../../../client/call/response.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
 import { EntryReader, type Store, storeOf, type Warn } from "./import-entry.ts";
@@ -42,10 +43,9 @@ export function itemsOfJson(text: string, warn: Warn): readonly ImportedItem[] {
 
 /** Numbers become strings. */
 function parse(fullText: string, { text, at }: { readonly text: string; readonly at: number }): unknown {
-  if (parseJsonText(text).kind === "fault") {
-    const fault = findSyntaxError(text) ?? { at: 0, why: "it cannot be parsed" };
-    throw new ImportError(`not JSON, ${formatPosition(fullText, at + fault.at)}: ${fault.why}`);
-  }
+  const parsed = parseJsonText(text, text.length);
+  if (parsed.kind === "fault")
+    throw new ImportError(`not JSON, ${formatPosition(fullText, at + parsed.at)}: ${parsed.reason}`);
   const names = inspectNames(text);
   if (names.kind === "repeated")
     throw new ImportError(

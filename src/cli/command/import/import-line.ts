@@ -3,11 +3,10 @@
  * Splits the input of `balsa import` into lines, and parses exported items.
  */
 
-import { isUtf8 } from "node:buffer";
 import { parseJsonText } from "../../../base/json/parse.ts";
 import { quoteNumbers } from "../../../base/json/scan.ts";
-import { wideEncodingOf } from "../../../base/json/text.ts";
 import { timeHint } from "../../../base/json/time.ts";
+import { type Decoder, decoderFor, decodeText, invalidUtf16 } from "../../../base/text/decode.ts";
 import { isObject } from "../../../client/call/response.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
 import { parseInstantMs } from "../args/time.ts";
@@ -31,7 +30,7 @@ export function tooLarge(what: string): ImportError {
   );
 }
 
-/** Converts UTF-16, which PowerShell writes for redirected output, to UTF-8. Other input is unchanged. */
+/** Converts UTF-16, which PowerShell writes for redirected output, to UTF-8. `textOfLine` checks other input. */
 async function* inUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
   let decoder: Decoder | null | undefined;
   // A pipe may deliver the two bytes that show the encoding one by one.
@@ -40,8 +39,8 @@ async function* inUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
     if (decoder === undefined) {
       head = Buffer.concat([head, chunk]);
       if (head.byteLength < 2) continue;
-      const encoding = wideEncodingOf(head);
-      decoder = encoding === undefined ? null : new TextDecoder(encoding, { fatal: true });
+      decoder = decoderFor(head);
+      if (decoder.encoding === "utf-8") decoder = null;
       chunk = head;
     }
     yield decoder === null ? chunk : decodeWide(decoder, chunk);
@@ -49,14 +48,12 @@ async function* inUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   if (decoder !== null) yield decoder === undefined ? head : decodeWide(decoder);
 }
 
-type Decoder = InstanceType<typeof TextDecoder>;
-
 /** Without a chunk, it checks the end of the input. */
 function decodeWide(decoder: Decoder, chunk?: Uint8Array): Uint8Array {
   try {
     return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
   } catch {
-    throw new ImportError("it looks like UTF-16, but holds half a character");
+    throw new ImportError(invalidUtf16);
   }
 }
 
@@ -79,6 +76,14 @@ export async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
   if (bytes > 0) yield Buffer.concat(partial);
 }
 
+/** Drops a byte order mark, since concatenated files have one each. An error starts with `place`. */
+export function textOfLine(line: Buffer, place = ""): string {
+  const decoded = decodeText(line);
+  if (decoded.kind === "fault") throw new ImportError(place + decoded.why.replace(/^line 1, /, ""));
+  if (!decoded.isUtf8) throw new ImportError(`${place}UTF-16 follows UTF-8; save the text as UTF-8`);
+  return decoded.text;
+}
+
 /** Metadata fields in the output of `balsa export` and `GET /keys`. */
 const ignored = ["createRevision", "modRevision", "version", "lease"];
 export const itemFields: readonly string[] = ["key", "keyBase64", "value", "valueBase64", "expires", ...ignored];
@@ -87,8 +92,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 /** The numbers that an import reads become strings. Undefined for an empty line. Throws an ImportError. */
 export function entryOfLine(line: Buffer): unknown {
-  if (!isUtf8(line)) throw new ImportError("it is not UTF-8");
-  const text = line.toString().replace(/^\ufeff/, "");
+  const text = textOfLine(line);
   if (text.trim() === "") return undefined;
   const parsed = parseJsonText(text);
   if (parsed.kind === "fault") throw new ImportError(`not JSON, ${parsed.why.replace(/^line 1, /, "")}`);

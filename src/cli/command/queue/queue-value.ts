@@ -5,7 +5,7 @@
 
 import { parseJsonText } from "../../../base/json/parse.ts";
 import { hasInexactInteger } from "../../../base/json/scan.ts";
-import { decodeJsonText } from "../../../base/json/text.ts";
+import { decodeText } from "../../../base/text/decode.ts";
 import { isStdin } from "../args/file-name.ts";
 import { UsageError } from "../args/resolve.ts";
 import { readStdin } from "../io/open-client.ts";
@@ -30,7 +30,7 @@ function isKept(number: string): boolean {
 }
 
 async function textOfStdin(progress: Progress): Promise<string> {
-  const decoded = decodeJsonText(await readStdin("the value", progress));
+  const decoded = decodeText(await readStdin("the value", progress));
   if (decoded.kind === "text") return decoded.text;
   throw new UsageError(`the value on stdin is not UTF-8: ${decoded.why}`);
 }

@@ -62,9 +62,10 @@ describeEachMode("http: errors", () => {
 
   it("says where a body is not JSON, and why", async () => {
     const bodies: readonly (readonly [body: string | Uint8Array, why: RegExp])[] = [
-      ['{"a":"b",}', /^the body is not JSON: line 1, column 9: a comma stands before the closing }/],
+      ['{"a":"b",}', /^the body is not JSON: line 1, column 9: a comma stands before the closing bracket$/],
       ['{\n  "a": "b" // why\n}', /^the body is not JSON: line 2, column 12: JSON has no comments$/],
-      [Buffer.from('{"a":"b"}', "utf16le"), /^the body is not JSON: it is UTF-16, and JSON is sent as UTF-8$/],
+      [Buffer.from('{"a":"b"}', "utf16le"), /^the body is not JSON: line 1, column 2: it has a NUL, .* UTF-16 /],
+      [Buffer.from('\ufeff{"a":"b"}', "utf16le"), /^the body is not JSON: it is UTF-16, and JSON is sent as UTF-8$/],
       ['{"a":"b",\n"a":"c"}', /^the body names "a" twice in one object, again at line 2, column 1$/],
     ];
     for (const [body, why] of bodies)

@@ -168,15 +168,12 @@ describe("the items of a queue over HTTP", () => {
   });
 
   it("names the cause of a syntax error, without a word of the value", async () => {
+    const word = "column 7: unexpected word or character; a string needs double quotes";
     for (const [value, cause] of [
-      ["NaN", "JSON has no NaN"],
-      ["-Infinity", "JSON has no -Infinity"],
-      ["True", "True is written true"],
-      ["'a'", `strings and names need double quotes ("), not '`],
-      ["secret", "this is not a value: a string needs double quotes"],
-      ["0123", "this is not a number as JSON writes them, such as 0.5 or -12"],
+      ...["NaN", "-Infinity", "True", "'a'", "secret"].map((each) => [each, word]),
+      ["0123", "column 8: a comma is expected"],
     ]) {
-      const detail = `the body is not JSON: line 1, column 7: ${cause}`;
+      const detail = `the body is not JSON: line 1, ${cause}`;
       expect(await add("syntax", "", `{"a": ${value}}`)).to.include({ status: 400, detail });
     }
   });

@@ -1,48 +1,71 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { findSyntaxError, parseJsonText } from "../../../../src/base/json/parse.ts";
+import { parseJsonText } from "../../../../src/base/json/parse.ts";
 
-const faults: readonly (readonly [what: string, text: string, why: RegExp])[] = [
-  ["a trailing comma in an object", '{\n  "a": 1,\n}', /^line 2, column 9: a comma stands before the closing }/],
-  ["a trailing comma in a list", '{"a": [1, 2, ]}', /^line 1, column 12: a comma stands before the closing ]/],
-  ["a comment", '{\r\n  // why\r\n  "a": 1}', /^line 2, column 3: JSON has no comments$/],
-  ["a comment of several lines", '{"a": /* why */ 1}', /^line 1, column 7: JSON has no comments$/],
-  ["a comment as in YAML", '# why\n{"a": 1}', /^line 1, column 1: JSON has no comments$/],
-  ["single quotes", "{'a': 1}", /^line 1, column 2: strings and names need double quotes \("\), not '$/],
-  ["typographic quotes", "{“a”: 1}", /^line 1, column 2: strings and names need double quotes \("\), not “$/],
-  ["a name without quotes", "{a: 1}", /^line 1, column 2: a name needs double quotes$/],
-  ["a text without quotes", '{"a": hello}', /^line 1, column 7: hello is not a value: a string needs double quotes$/],
-  ["a word of Python", '{"a": True}', /^line 1, column 7: True is written true$/],
-  ["a number that is none", '{"a": NaN}', /^line 1, column 7: JSON has no NaN$/],
-  ["Python's negative infinity", '{"a": -Infinity}', /^line 1, column 7: JSON has no -Infinity$/],
-  ["code in Markdown", '```json\n{"a": 1}\n```', /^line 1, column 1: the marks around code in Markdown are no JSON$/],
-  ["a missing comma", '{"a": 1\n "b": 2}', /^line 2, column 2: a comma is missing before this$/],
-  ["a missing colon", '{"a" 1}', /^line 1, column 6: a colon is missing/],
-  ["a missing value", '{"a": }', /^line 1, column 7: a value is missing before this }$/],
-  ["two commas", "[1,,2]", /^line 1, column 4: a value is missing before this ,$/],
-  ["a path of Windows", '{"a": "C:\\data"}', /^line 1, column 10: a backslash in a text is written \\\\$/],
-  ["a line break in a text", '{"a": "b\nc"}', /^line 1, column 9: the line ends within a text/],
-  ["a tab in a text", '{"a": "b\tc"}', /^line 1, column 9: a tab in a text is written \\t$/],
-  ["a hexadecimal number", '{"a": 0x1f}', /^line 1, column 7: 0x1f is not a number/],
-  ["a number without its zero", '{"a": .5}', /^line 1, column 7: \.5 is not a number/],
-  ["a text that is cut off", '{"a": "b', /^line 1, column 7: the text that begins here has no closing quote/],
-  ["an object that is cut off", '{"a": [1,\n', /^line 2, column 1: it ends here, and a \[ is still open/],
-  ["the wrong bracket", '{"a": [1}', /^line 1, column 9: this } is where the ] for a \[ is expected$/],
-  ["a second value", '{"a": 1}\n{"a": 2}', /^line 2, column 1: something follows the end of the JSON$/],
-  ["a space that is none", '{\u00a0"a": 1}', /^line 1, column 2: the character U\+00A0 is no white space in JSON$/],
-  ["nothing", " \n", /^line 2, column 1: there is nothing in it$/],
+const word = "unexpected word or character; a string needs double quotes";
+const trailingComma = "a comma stands before the closing bracket";
+const openString = "the string has no closing quote on its line";
+const faults: readonly (readonly [what: string, text: string, line: number, column: number, reason: string])[] = [
+  ["a trailing comma in an object", '{\n  "a": 1,\n}', 2, 9, trailingComma],
+  ["a trailing comma in a list", '{"a": [1, 2, ]}', 1, 12, trailingComma],
+  ["a comment", '{\r\n  // why\r\n  "a": 1}', 2, 3, "JSON has no comments"],
+  ["a comment of several lines", '{"a": /* why */ 1}', 1, 7, "JSON has no comments"],
+  ["a comment as in YAML", '# why\n{"a": 1}', 1, 1, word],
+  ["single quotes", "{'a': 1}", 1, 2, word],
+  ["typographic quotes", "{“a”: 1}", 1, 2, word],
+  ["a name without quotes", "{a: 1}", 1, 2, word],
+  ["a number as a name", "{1: 1}", 1, 2, "a name in double quotes is expected"],
+  ["a text without quotes", '{"a": hello}', 1, 7, word],
+  ["a word of Python", '{"a": True}', 1, 7, word],
+  ["NaN", '{"a": NaN}', 1, 7, word],
+  ["Python's negative infinity", '{"a": -Infinity}', 1, 7, word],
+  ["code in Markdown", '```json\n{"a": 1}\n```', 1, 1, word],
+  ["a missing comma", '{"a": 1\n "b": 2}', 2, 2, "a comma is expected"],
+  ["a missing colon", '{"a" 1}', 1, 6, "a colon is expected"],
+  ["a missing value", '{"a": }', 1, 7, "a value is expected"],
+  ["two commas", "[1,,2]", 1, 4, "a value is expected"],
+  ["a path of Windows", '{"a": "C:\\data"}', 1, 7, "the string has an invalid escape; write a backslash as \\\\"],
+  [
+    "a short escape",
+    '"C:\\users"',
+    1,
+    1,
+    "the string has a \\u without four hexadecimal digits; write a backslash as \\\\",
+  ],
+  ["a line break in a text", '{"a": "b\nc"}', 1, 7, openString],
+  [
+    "a tab in a text",
+    '{"a": "b\tc"}',
+    1,
+    7,
+    "the string has a tab or another control character; write it as an escape, such as \\t",
+  ],
+  ["a hexadecimal number", '{"a": 0x1f}', 1, 8, word],
+  ["a number without its zero", '{"a": .5}', 1, 7, word],
+  ["a number without its fraction", '{"a": 5.}', 1, 7, "the number is incomplete"],
+  ["a text that is cut off", '{"a": "b', 1, 7, openString],
+  ["an object that is cut off", '{"a": [1]\n', 2, 1, "a closing } is expected; the text may have been cut off"],
+  ["a list that is cut off", '{"a": [1', 1, 9, "a closing ] is expected; the text may have been cut off"],
+  ["the wrong bracket", '{"a": [1}', 1, 9, "a comma is expected"],
+  ["a second value", '{"a": 1}\n{"a": 2}', 2, 1, "something follows the end of the JSON"],
+  ["a no-break space", '{\u00a0"a": 1}', 1, 2, word],
+  ["nothing", " \n", 2, 1, "a value is expected"],
 ];
 
+function whyOf(text: string, searchedMax?: number): string | undefined {
+  const parsed = parseJsonText(text, searchedMax);
+  return parsed.kind === "fault" ? parsed.why : undefined;
+}
+
 describe("JSON", () => {
-  for (const [what, text, why] of faults) {
+  for (const [what, text, line, column, reason] of faults) {
     it(`is not ${what}, and says where and why`, () => {
-      const parsed = parseJsonText(text);
-      expect(parsed.kind === "fault" ? parsed.why : parsed).to.match(why);
+      expect(whyOf(text)).to.equal(`line ${line}, column ${column}: ${reason}`);
     });
   }
 
-  it("has a fault exactly when it cannot be parsed", () => {
+  it("has a known cause whenever it cannot be parsed", () => {
     const characters = [
       ..."{}[],:\"\\ \n\t/*#'0123456789.-+eEtrufalsn".split(""),
       "true",
@@ -59,16 +82,27 @@ describe("JSON", () => {
     });
     fc.assert(
       fc.property(fc.oneof(noise, fc.json(), damaged), (text) => {
-        expect(findSyntaxError(text) === undefined).to.equal(isJson(text));
+        if (isJson(text)) expect(whyOf(text)).to.equal(undefined);
+        else expect(whyOf(text)).to.match(/^line \d+, column \d+: (?!the error is here|it cannot be parsed)/);
       }),
       { numRuns: 5_000 },
     );
   });
 
-  it("is read in one pass, however deep or long it is", () => {
-    const deep = "[".repeat(1_000_000);
-    expect(findSyntaxError(deep)?.why).to.match(/still open/);
-    expect(findSyntaxError(`"${"\\\\".repeat(500_000)}`)?.why).to.match(/no closing quote/);
+  it("is searched for an error only to a bounded depth", () => {
+    expect(whyOf("[".repeat(1_000_000))).to.equal(
+      "line 1, column 1001: objects and arrays are nested more than 1000 deep",
+    );
+    expect(whyOf(`[${"[],".repeat(2000)}x]`)).to.equal(`line 1, column 6002: ${word}`);
+    expect(whyOf("[".repeat(2000) + "]".repeat(2000))).to.equal(undefined);
+  });
+
+  it("is searched only to a bounded length, and the cut is never the cause", () => {
+    expect(whyOf(`"${"\\\\".repeat(500_000)}`)).to.equal(`line 1, column 1: ${openString}`);
+    expect(whyOf(`${" ".repeat(2 ** 21)}x`)).to.equal(`line 1, column ${2 ** 20 + 1}: the error is here or later`);
+    const text = '{"a": [true, -1.5e3, "\\u00e9\\n"], "b": null} x';
+    for (let cut = 0; cut < text.length; cut++) expect(whyOf(text, cut), `${cut}`).to.match(/here or later$/);
+    expect(whyOf(`[x, ${text}`, 8)).to.equal(`line 1, column 2: ${word}`);
   });
 });
 

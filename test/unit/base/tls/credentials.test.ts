@@ -67,6 +67,8 @@ describe("credentials in files", () => {
     "with a byte-order mark": (pem) => `\ufeff${pem}`,
     "with CRLF": (pem) => pem.replaceAll("\n", "\r\n"),
     "in UTF-16": wide,
+    "in UTF-16, big-endian": (pem) => wide(pem).swap16(),
+    "by openssl pkcs12, with a name in Latin-1": (pem) => Buffer.from(`friendlyName: Müller\n${pem}`, "latin1"),
     "with its line ends written out": (pem) => pem.replaceAll("\n", "\\n"),
     "indented, below other text": (pem) => `subject: n1\n${pem.replaceAll(/^/gm, "    ")}`,
     "as DER": (pem) => Buffer.from(pem.replaceAll(/-----.*-----/g, ""), "base64"),

@@ -44,7 +44,7 @@ describe("searches and JSON on the command line", () => {
   it("stores a broken object with a notice, and not at all with --require-json", async () => {
     const stored = await cli("put", "k", '{"password":hunter2}');
     expect(stored).to.include({ code: 0, stdout: "OK\n" });
-    expect(stored.stderr).to.include("not valid JSON: see line 1, column 13").and.not.include("hunter2");
+    expect(stored.stderr).to.include("not valid JSON: line 1, column 13: unexpected word").and.not.include("hunter2");
     const rejected = await cli("put", "k", "ture", "--require-json");
     expect([rejected.code, rejected.stderr.includes("not valid JSON")]).to.eql([1, true]);
     expect((await cli("get", "k")).stdout).to.equal('{"password":hunter2}');

@@ -94,14 +94,16 @@ function testReading(): void {
   it("gives one value, however the text was saved", () => {
     const wide = Buffer.from("\ufeffé\r\n😀\r\n", "utf16le");
     for (const saved of ["é\n😀", "é\n😀\n", "é\r\n😀\r\n", "\ufeffé\r\n😀", wide, Buffer.from(wide).swap16()])
-      expect(String(valueOfText(Buffer.from(saved)))).to.equal("é\n😀");
-    expect(String(valueOfText(Buffer.from(" a\rb \n\n")))).to.equal(" a\rb \n");
+      expect(valueOfText(Buffer.from(saved))).to.deep.equal(Buffer.from("é\n😀"));
+    expect(valueOfText(Buffer.from(" a\rb \n\n"))).to.deep.equal(Buffer.from(" a\rb \n"));
   });
 
   it("rejects Latin-1, broken UTF-16 and UTF-32, and names --raw", async () => {
     for (const hex of ["636166e9", "fffe61", "fffe00d8", "fffe000061000000", "0000feff00000061"]) {
       writeFileSync(join(root, "a"), Buffer.from(hex, "hex"));
-      expect(await failureText(read()), hex).to.match(/--raw.*line feed.*separate folder/);
+      expect(await failureText(read()), hex).to.match(
+        /(not UTF-8|half a character|UTF-32).*--raw.*line feed.*separate folder/,
+      );
       expect(await read(root, true)).to.deep.equal([entry("a", Buffer.from(hex, "hex"))]);
     }
   });
