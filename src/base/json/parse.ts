@@ -51,8 +51,8 @@ const reasons: Readonly<Record<ReturnType<typeof printParseErrorCode>, string>> 
   ValueExpected: "a value is expected",
   ColonExpected: "a colon is expected",
   CommaExpected: "a comma is expected",
-  CloseBraceExpected: "a closing } is expected; the text may have been cut off",
-  CloseBracketExpected: "a closing ] is expected; the text may have been cut off",
+  CloseBraceExpected: "a closing } is expected",
+  CloseBracketExpected: "a closing ] is expected",
   EndOfFileExpected: "something follows the end of the JSON",
   InvalidCommentToken: "JSON has no comments",
   UnexpectedEndOfComment: "JSON has no comments",
@@ -82,7 +82,8 @@ function findSyntaxError(text: string, searchedMax: number): JsonFault {
     const before = text.slice(0, at).trimEnd();
     if (before.endsWith(",") && /[\]}]/.test(text.charAt(at)))
       stop(before.length - 1, "a comma stands before the closing bracket");
-    stop(at, reasons[printParseErrorCode(code)]);
+    const isCutOff = at === text.length && before !== "";
+    stop(at, reasons[printParseErrorCode(code)] + (isCutOff ? "; the text may have been cut off" : ""));
   };
   const visitor = { onObjectBegin: onBegin, onArrayBegin: onBegin, onObjectEnd: onEnd, onArrayEnd: onEnd, onError };
   try {

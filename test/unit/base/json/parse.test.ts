@@ -47,6 +47,7 @@ const faults: readonly (readonly [what: string, text: string, line: number, colu
   ["a text that is cut off", '{"a": "b', 1, 7, openString],
   ["an object that is cut off", '{"a": [1]\n', 2, 1, "a closing } is expected; the text may have been cut off"],
   ["a list that is cut off", '{"a": [1', 1, 9, "a closing ] is expected; the text may have been cut off"],
+  ["a list that is cut off after a comma", "[1,", 1, 4, "a value is expected; the text may have been cut off"],
   ["the wrong bracket", '{"a": [1}', 1, 9, "a comma is expected"],
   ["a second value", '{"a": 1}\n{"a": 2}', 2, 1, "something follows the end of the JSON"],
   ["a no-break space", '{\u00a0"a": 1}', 1, 2, word],
