@@ -138,7 +138,8 @@ describe("a node's calls to nodes", () => {
 
   const servings: readonly (readonly [name: string, status: number, body: object, sent: string | undefined])[] = [
     ["a member", 200, { fingerprint: fingerprintOf("c1") }, "Bearer balsa_1"],
-    ["a node of release 0.3.0", 404, { type: "urn:balsa:error:ROUTE_NOT_FOUND" }, "Bearer balsa_1"],
+    ["a node that waits for its resync", 503, { type: "urn:balsa:error:NO_LEADER" }, "Bearer balsa_1"],
+    ["a server without the route", 404, { type: "urn:balsa:error:ROUTE_NOT_FOUND" }, ""],
     ["a node of another cluster", 200, { fingerprint: fingerprintOf("c2") }, ""],
     ["a node that requires TLS, in plain text", 400, { type: "urn:balsa:error:BAD_REQUEST" }, ""],
     ["a service that requires a login", 401, {}, ""],

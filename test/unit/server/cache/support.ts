@@ -9,10 +9,9 @@ import type { IngressRequest, Ticket } from "../../../../src/actors/ingress/requ
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { WireMetadataItem } from "../../../../src/actors/protocol/store-ingress.ts";
 import { ownerOf } from "../../../../src/base/cache/owners.ts";
-import { fingerprintPath } from "../../../../src/base/tls/fingerprint.ts";
+import { fingerprintOf, fingerprintPath } from "../../../../src/base/tls/fingerprint.ts";
 import type { PortTls } from "../../../../src/base/tls/mode.ts";
 import type { CacheMember, GroupCounts } from "../../../../src/server/cache/group.ts";
-import { problemBody } from "../../../../src/server/http/exchange/problem.ts";
 import { type Reply, sendRequest } from "../../../support/server/client.ts";
 import {
   ManualBackend,
@@ -135,11 +134,11 @@ export class CacheCluster {
     return server;
   }
 
-  /** Adds a mock member. Like release 0.3.0, it has no fingerprint. */
+  /** Adds a mock member. */
   addMock(id: string, handler: RequestHandler): Promise<MockServer> {
     return this.addServer(id, (request, response) => {
       if (request.url !== fingerprintPath) handler(request, response);
-      else response.writeHead(404).end(problemBody("ROUTE_NOT_FOUND", "there is nothing at this path"));
+      else response.end(JSON.stringify({ fingerprint: fingerprintOf(manualOptions.clusterId) }));
     });
   }
 
