@@ -116,7 +116,7 @@ export function ensureWithdrawn(step: BackupsStep): boolean {
   const cluster = { clusterId: record.claim.clusterId, generation: record.claim.lineage.generation };
   const withdrawn = formatMarker(config.series, { kind: "withdrawn", ...cluster });
   if (!ensureListedAfter(step, Number.NEGATIVE_INFINITY) || !ensureMarkers(step, [withdrawn])) return false;
-  // For earlier releases, a cluster with this file has run, even if it is withdrawn.
+  // The `.withdrawn` file expires only after this one has gone.
   const started = formatMarker(config.series, { kind: "started", ...cluster });
   prune(step, [started]);
   return !isListed(files, started) || (files.attempts.get(started)?.failures ?? 0) > 0;

@@ -82,7 +82,7 @@ function boundsOf(step: BackupsStep, run: NodeRun): Bound[] {
     const covers = (backup: NamedBackup): boolean => backup.term < election.term || isEarlier(backup);
     bounds.push({ end: election.inherited, unusedTerm: election.term, covers, holdsForChanges: true });
   }
-  // A follower may have a destination of its own, or a leader of an earlier release.
+  // A follower may have a destination of its own.
   if (caughtUp !== null && caughtUp.clusterId === node?.clusterId)
     bounds.push({ end: caughtUp, unusedTerm: caughtUp.term + 1, covers: isEarlier, holdsForChanges: false });
   // A periodic backup is linearizable. This bound needs no clock, and also covers a backup that has arrived late.

@@ -128,7 +128,7 @@ function saveIfDue(step: BackupsStep, voter: VoterView, member: MemberAssessment
   // Without its origin marker, a backup would look like one of release 0.4.
   if (member.missing.origin.some((name) => files.attempts.get(name)?.failures === 0)) return;
   const { clusterId, generation, backups } = member.cluster;
-  // An instance that has followed one of release 0.3 has no lineage of its own.
+  // The record of a cluster that release 0.3 has founded has no lineage.
   const line = backups[0]?.line ?? node?.lineage?.line ?? 0;
   effects.push({ kind: "save", facts: { line, generation, clusterId } });
   saving.savingSinceMs = nowMs;

@@ -11,7 +11,15 @@ import { arrivalIn, expectsRecovery, newVoterMark, outageMsMin } from "./late-de
 import { awaitedResilience } from "./resilience.ts";
 import { recoveredLineage } from "./restore.ts";
 import { awaitedStandbys, entryPoints, isSeekingSlot, slotFor } from "./slots.ts";
-import { addressOf, candidatesOf, describePolls, knowsLeader, outlastsRestart, peersOf } from "./survey.ts";
+import {
+  addressOf,
+  candidatesOf,
+  describePolls,
+  knowsLeader,
+  outdatedPeers,
+  outlastsRestart,
+  peersOf,
+} from "./survey.ts";
 import {
   type Action,
   type Expect,
@@ -56,7 +64,7 @@ function withArrival(situation: Situation, action: Action): Action {
 function decideWithoutCluster(situation: Situation): Action {
   const peers = currentPeers(situation);
   const [first] = peers;
-  if (first === undefined) return decideEmpty(situation);
+  if (first === undefined) return followOutdated(situation) ?? decideEmpty(situation);
   const alarm = alarmOf(situation);
   if (alarm !== null) return { kind: "wait", reason: alarm };
   const { clusterId, expect } = first.stage;
@@ -64,7 +72,16 @@ function decideWithoutCluster(situation: Situation): Action {
     const reason = `${addressOf(situation, first)} still holds data of the cluster ${clusterId}, which was given up`;
     return { kind: "wait", reason: `${describePolls(situation)}; ${reason}. Its log says how to go on` };
   }
-  return expect === situation.options.expect ? follow(situation, first) : rejectExpect(expect, situation);
+  return expect === situation.options.expect ? follow(situation, first.stage) : rejectExpect(expect, situation);
+}
+
+/** The instance cannot join the cluster of an outdated peer. It records it, so that it founds no empty one in its place. */
+function followOutdated(situation: Situation): Action | null {
+  for (const { stage } of outdatedPeers(situation)) {
+    if (stage.kind !== "settled" || isForgotten(situation, stage.clusterId)) continue;
+    return stage.expect === situation.options.expect ? follow(situation, stage) : rejectExpect(stage.expect, situation);
+  }
+  return null;
 }
 
 /** What the instance shows to its peers. */
@@ -89,7 +106,7 @@ export function statusOf(situation: Situation): InstanceStatus {
   };
 }
 
-/** A closing voter shows its slot as free, because an instance of release 0.3 looks at nothing else. */
+/** A closing voter shows its slot as free, so that instances without a node prepare to take it. */
 function shownNode({ node, process, record: { stage } }: Situation): NodeView | null {
   if (stage.kind === "settled" && stage.stop !== undefined) return null;
   if (node?.state !== "voter" || process.mode !== "closing") return node;
@@ -149,7 +166,7 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
   if (stage.hadNode) return write({ ...record, round: record.round + 1 }, withoutNode(stage));
   const successor = currentPeers(situation).find((peer) => peer.stage.replaces === stage.clusterId);
   const hasLeader = entryPoints(situation, stage.clusterId).some(({ node }) => node.hasLeader);
-  if (successor !== undefined && !hasLeader) return follow(situation, successor);
+  if (successor !== undefined && !hasLeader) return follow(situation, successor.stage);
   const { clusterId, founding } = stage;
   const voter = founding?.voters.find(({ id }) => id === record.id);
   if (founding !== null && voter !== undefined) {
@@ -168,10 +185,10 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
   return { kind: "client", addresses, waitsFor };
 }
 
-function follow(situation: Situation, peer: SettledPeer): Action {
+function follow(situation: Situation, followed: Settled): Action {
   const { replacing: _replacing, ...record } = situation.record;
   const { forgot, ...remembering } = record;
-  const { arrival: _arrival, joinedAtMs: _joinedAtMs, ...stage } = withoutNode(peer.stage);
+  const { arrival: _arrival, joinedAtMs: _joinedAtMs, ...stage } = withoutNode(followed);
   const arrival = arrivalIn(situation, stage.clusterId);
   return write(forgot === stage.clusterId ? remembering : record, { ...stage, founding: null, ...arrival });
 }
@@ -184,6 +201,7 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
   const voter = entryPoints(situation, stage.clusterId).find(({ node }) => node.hasLeader);
   if (voter !== undefined)
     return `${describePolls(situation)}; ${addressOf(situation, voter)} has a leader, but this node has none yet`;
+  if (outdatedPeers(situation).length > 0) return describePolls(situation);
   const state = `${describePolls(situation)}; the cluster has no leader`;
   if (expectsRecovery(situation, stage.clusterId)) {
     // From then on, `announce` adds how far the recovery is.

@@ -113,6 +113,7 @@ export class Departure {
   #mayStart(poll: Silence, view: MemberView, polls: readonly Poll[]): boolean {
     const { usesDns } = this.#node;
     const { address, last } = poll;
+    if (poll.outdated !== undefined) return false;
     const isMember = isMemberAt(poll, view);
     if (last === undefined && !isMember) return true;
     if (last !== undefined && this.#canSucceed(last, view)) {

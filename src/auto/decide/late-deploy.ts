@@ -83,7 +83,7 @@ export function expectsRecovery(situation: Situation, clusterId: string): boolea
   if (backups === undefined || !options.found || polls.length < options.expect) return false;
   const peers = processesOf(situation);
   const all = [{ ...record, ...newVoterMark(situation) }, ...peers];
-  if (peers.some(({ restores }) => restores !== true) || !followsLateDeploy(all, clusterId)) return false;
+  if (peers.some(({ restores }) => !restores) || !followsLateDeploy(all, clusterId)) return false;
   const hasJustArrived = ({ stage, outage }: InstanceStatus): boolean =>
     stage.kind === "settled" && stage.arrival !== undefined && outage === undefined;
   return situation.isRecoveryHeldUp !== true || peers.some(hasJustArrived);
@@ -96,7 +96,7 @@ export function obstacleInFleet(
   clusterId: string,
 ): string | null {
   const { polls, options } = situation;
-  const unable = all.find(({ restores }) => restores !== true);
+  const unable = all.find(({ restores }) => !restores);
   if (unable !== undefined) return `${unable.httpAddr} lacks backups.restore`;
   for (const poll of polls) if ("failure" in poll) return `${poll.address} ${poll.failure}`;
   const listed = new Set(polls.flatMap((poll) => ("status" in poll ? [poll.status.id] : [])));
@@ -126,8 +126,7 @@ function followsLateDeploy(all: readonly Arrived[], clusterId: string): boolean 
 
 function obstacleAt(instance: InstanceStatus, clusterId: string, listed: ReadonlySet<string>): string | null {
   const { outage, mode, stage, node } = instance;
-  if (outage === undefined)
-    return `has not been without a leader for ${outageMsMin / 1_000} s, or runs a release before 0.8`;
+  if (outage === undefined) return `has not been without a leader for ${outageMsMin / 1_000} s`;
   if (!outage.found) return "has `found: false`";
   if (mode === "closing" || mode === "halted") return `is ${mode}`;
   if (stage.kind !== "settled") return null;

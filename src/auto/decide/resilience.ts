@@ -6,7 +6,6 @@
  * counts only if it has itself responded to this process.
  */
 
-import { votersMax } from "../../raft/members/policy.ts";
 import { describePolls, nodesOf } from "./survey.ts";
 import type { Situation } from "./types.ts";
 
@@ -26,8 +25,7 @@ function toleratesLoss(situation: Situation, clusterId: string): boolean {
   if (!live.some((each) => each.node.toleratesLoss)) return false;
   const addresses = new Set(live.map(({ raftAddr }) => raftAddr));
   const hasSpare = (count: number, voters: number): boolean => (count - 1) * 2 > voters;
-  // Reports of different age may name different voters. Voters of release 0.3 name none.
+  // Reports of different age may name different voters. A node that has just joined names none.
   const reports = witnesses.map((each) => each.node.voters).filter((voters) => voters.length > 0);
-  if (reports.length === 0) return hasSpare(addresses.size, votersMax);
   return reports.every((voters) => hasSpare(new Set(voters.filter((one) => addresses.has(one))).size, voters.length));
 }

@@ -4,7 +4,7 @@
  */
 
 import { obstacleToRestore } from "./restore.ts";
-import type { InstanceStatus, NodeView, Participant, Poll, Situation } from "./types.ts";
+import type { InstanceRecord, InstanceStatus, NodeView, Participant, Poll, Situation } from "./types.ts";
 
 /** How long a list that can change must be unchanged before a founding. */
 export const listStableMs = 2_000;
@@ -28,13 +28,20 @@ export function processesOf({ polls, record, process }: Situation): InstanceStat
   const others = responsesOf(polls).filter(
     ({ name, processId }) => name === record.name && processId !== process.processId,
   );
-  return [...new Map(others.map((peer) => [peer.processId || peer.raftAddr, peer])).values()];
+  return [...new Map(others.map((peer) => [peer.processId, peer])).values()];
 }
 
 /** The nodes of this cluster that other processes run. */
 export function nodesOf(situation: Situation, clusterId: string): HostingPeer[] {
   return processesOf(situation).filter(
     (peer): peer is HostingPeer => peer.node?.clusterId === clusterId && peer.mode !== "halted",
+  );
+}
+
+/** The instances of this name that are too old to share a cluster. Their polls count as failed, so nothing is founded. */
+export function outdatedPeers({ polls, record }: Situation): (InstanceRecord & { readonly address: string })[] {
+  return polls.flatMap((poll) =>
+    "failure" in poll && poll.outdated?.name === record.name ? [{ ...poll.outdated, address: poll.address }] : [],
   );
 }
 

@@ -4,22 +4,29 @@
  * the cluster version back as a member does.
  */
 
-import { addressOf, latestStatus, nodesOf, processesOf } from "./survey.ts";
-import { assumedClusterVersion, type Situation } from "./types.ts";
+import { addressOf, latestStatus, nodesOf, outdatedPeers, processesOf } from "./survey.ts";
+import { clusterVersionMin, type Situation } from "./types.ts";
 
 /** The highest cluster version that every listed instance supports. */
 export function clusterVersionLimit({ polls, process, options, record }: Situation): number {
-  if (polls.length === 0) return assumedClusterVersion;
+  if (polls.length === 0) return clusterVersionMin;
   const versions = polls.flatMap((poll) => {
     const status = latestStatus(poll);
-    if (status === undefined) return poll.address === options.httpAddr ? [] : [assumedClusterVersion];
+    if (status === undefined) return poll.address === options.httpAddr ? [] : [clusterVersionMin];
     return status.name === record.name ? [status.clusterVersionMax] : [];
   });
   return Math.min(process.clusterVersionMax, ...versions);
 }
 
-/** The error to log if listed instances run a release that can no longer join, as after a rollback. */
+/** The error to log if listed instances cannot share a cluster with this one, as after a rollback. */
 export function versionError(situation: Situation): string | null {
+  const outdated = outdatedPeers(situation).map(({ address }) => address);
+  if (outdated.length > 0) {
+    return (
+      `the Balsa at ${outdated.sort().join(", ")} is too old to share a cluster with this one. Stop this deploy, and ` +
+      "keep the instances that hold the data running. Then upgrade by way of Balsa 0.13: see docs/operate/upgrade.md"
+    );
+  }
   const { stage } = situation.record;
   if (stage.kind !== "settled") return null;
   const nodes = [situation.node, ...nodesOf(situation, stage.clusterId).map(({ node }) => node)];

@@ -24,9 +24,9 @@ import {
 export interface ExitHook {
   /** Whether the program is waiting for `close()`. */
   readonly isClosing: boolean;
-  /** A stop signal has arrived, so the grace period may have started. Release 0.4 lacks it. */
-  onSignal?(): void;
-  /** The process ends because of a signal, and not a crash. With it, SIGUSR2 counts too. Release 0.4 lacks it. */
+  /** A stop signal has arrived, so the grace period may have started. */
+  onSignal(): void;
+  /** The process ends because of a signal, and not a crash. With it, SIGUSR2 counts too. */
   readonly onInterrupted?: (() => void) | undefined;
   /** The process was asked to stop, and keeps running for now. */
   onStopRequest(): void;
@@ -148,7 +148,7 @@ class ProcessEnd {
       isTerminal: hasTerminal(),
     });
     this.#state = state;
-    for (const hook of this.#hooks) hook.onSignal?.();
+    for (const hook of this.#hooks) hook.onSignal();
     if (effect === "leave") for (const hook of this.#hooks) hook.onStopRequest();
     else if (effect === "raise") this.#raise(signal);
     else if (effect === "end") void this.#endBy(signal);

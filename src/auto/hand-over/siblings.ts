@@ -120,7 +120,7 @@ export class Siblings {
   }
 }
 
-/** 0 for the marker, and for a process of 0.9 or earlier, whose file has only a random name. */
+/** 0 for a name without a time, such as the marker's. */
 function startMsOf(name: string): number {
   return Number(/^(\d+)-/.exec(name)?.[1] ?? 0);
 }

@@ -217,7 +217,6 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
       origin,
       started: restore ? started : [],
       resumed: restore ? unmarked(ownFinals, resumedSuffix) : [],
-      // Release 0.4 spares only the backups that are marked as late.
       reports: [
         ...conflictMarkers(history, series, cluster, successor),
         ...unmarked(lacked.filter(isEarlier), lateSuffix),

@@ -4,7 +4,7 @@
  * file is named `<scope>-<pid>-<random>`, and has one JSON object per line. A lost line or file only delays a release,
  * so nothing is synced, and failed writes are ignored.
  *
- * Plain clients, older releases and `leases.hold` list no leases. A process that ends because of a signal notes that in
+ * Plain clients and `leases.hold` list no leases. A process that ends because of a signal notes that in
  * its file.
  */
 

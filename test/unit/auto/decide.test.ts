@@ -267,15 +267,6 @@ describe("an instance of a cluster", () => {
 describe("the formats of an instance", () => {
   const stage = { ...promised, vote: { ballot: 0, outcome: "found" } } as const;
   const { status } = peer(1, { stage, node: voter });
-  const assumed = { processId: "", mode: "staying", startedAtMs: 0, readyAtMs: null, clusterVersionMax: 8 };
-  const assumedOfNode = {
-    id: "",
-    heldSlots: null,
-    voters: [],
-    clusterVersion: 0,
-    isCaughtUp: false,
-    isAccepted: false,
-  };
 
   it("round-trip, and ignore unknown fields", () => {
     for (const record of [recordOf(1), recordOf(1, stage), recordOf(1, { ...settled, founding, replaces: theirs })]) {
@@ -289,26 +280,11 @@ describe("the formats of an instance", () => {
     JSON.stringify(status, (_name, value: unknown) => ((fields += 1), value));
     for (let target = 0; target < fields; target++) {
       for (const wrong of [undefined, -1, [[]]]) {
-        let [position, isOptional] = [0, false];
-        const text = JSON.stringify(status, function (this: unknown, name, value: unknown) {
-          if (position++ !== target) return value;
-          isOptional = name in (this === status ? assumed : this === status.node ? assumedOfNode : {});
-          return wrong;
-        });
-        if (wrong !== undefined || !isOptional) expect(() => parseStatus(text ?? ""), text).to.throw(RangeError);
+        let position = 0;
+        const text = JSON.stringify(status, (_name, value: unknown) => (position++ === target ? wrong : value));
+        expect(() => parseStatus(text ?? ""), text).to.throw(RangeError);
       }
     }
-  });
-
-  it("read the status of release 0.3", () => {
-    const without = (fields: object, names: object): object =>
-      Object.fromEntries(Object.entries(fields).filter(([name]) => !(name in names)));
-    const released = { ...without(status, assumed), node: without(voter, assumedOfNode) };
-    expect(parseStatus(JSON.stringify(released))).to.eql({
-      ...status,
-      ...assumed,
-      node: { ...voter, ...assumedOfNode },
-    });
   });
 
   it("name what is wrong", () => {

@@ -41,13 +41,6 @@ describe("a newcomer's readiness", () => {
     expect(waitOf(newcomer([down(1), ...votersWith(full).slice(1, 4), newer]))).to.include("could not yet");
   });
 
-  it("needs four responses from voters of release 0.3, which name no members", () => {
-    const old = votersWith({ voters: [], clusterVersion: 0 });
-    const later = { recordAgeMs: 5_000 };
-    expect(waitOf(newcomer(old.slice(1), later))).to.equal(null);
-    expect(waitOf(newcomer(old.slice(2), later))).to.include("could not yet");
-  });
-
   it("comes for a standby once it has caught up, and five vote", () => {
     const own = (node: Partial<NodeView>, voters = five) => withNode({ state: "standby", ...node }, voters);
     expect(waitOf(newcomer(votersWith(), own({ isCaughtUp: false })))).to.equal("this node is catching up");
@@ -87,10 +80,6 @@ describe("an instance beside five voters", () => {
     expect(decide(newcomer([...voters, rival(8, 1_001)])).kind).to.equal("client");
   });
 
-  it("becomes none below the cluster version of standbys", () => {
-    expect(decide(newcomer(votersWith({ clusterVersion: 8 }))).kind).to.equal("client");
-  });
-
   it("displaces standbys that were ready before it started, the oldest first", () => {
     expect(decide(newcomer([...full, standby(6, 500), standby(7, 999)]))).to.deep.include({ displaces: ["n7", "n6"] });
   });
@@ -114,19 +103,28 @@ describe("an instance beside five voters", () => {
 });
 
 describe("the cluster version under auto", () => {
-  const old = peer(8, { clusterVersionMax: 8, processId: "" });
+  const later = { clusterVersionMax: 16 };
+  const old = peer(8);
+  const limitBeside = (...others: Poll[]): number => {
+    const process = { ...processOf(9), ...later };
+    return clusterVersionLimit(
+      newcomer([], { process, polls: [peer(9, later), hosting(1, five, {}, later), ...others] }),
+    );
+  };
 
   it("is held back by an older client, and by an address that has never responded", () => {
-    expect(clusterVersionLimit(newcomer(votersWith()))).to.equal(9);
-    expect(clusterVersionLimit(newcomer([...votersWith(), old]))).to.equal(8);
-    expect(clusterVersionLimit(newcomer([...votersWith(), down(8)]))).to.equal(8);
-    expect(clusterVersionLimit(newcomer([{ ...down(8), last: old.status }]))).to.equal(8);
-    expect(clusterVersionLimit(newcomer([{ ...down(8), last: peer(8).status }]))).to.equal(9);
+    expect(limitBeside()).to.equal(16);
+    expect(limitBeside(old)).to.equal(15);
+    expect(limitBeside(down(8))).to.equal(15);
+    expect(limitBeside({ ...down(8), last: old.status })).to.equal(15);
+    expect(limitBeside({ ...down(8), last: peer(8, later).status })).to.equal(16);
   });
 
   it("makes an older instance an error once it has risen", () => {
-    expect(versionError(newcomer([...votersWith({ clusterVersion: 8 }), old]))).to.equal(null);
-    expect(versionError(newcomer([...votersWith(), old]))).to.include("app-8:8091 is too old for cluster version 9");
+    const errorAt = (clusterVersion: number) =>
+      versionError(newcomer([hosting(1, five, { clusterVersion }, later), old]));
+    expect(errorAt(15)).to.equal(null);
+    expect(errorAt(16)).to.include("app-8:8091 is too old for cluster version 16");
   });
 });
 

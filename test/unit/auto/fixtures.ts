@@ -31,7 +31,7 @@ export const voter: NodeView = {
   id: "n",
   heldSlots: 5,
   voters: [],
-  clusterVersion: 9,
+  clusterVersion: 15,
   isCaughtUp: true,
   isAccepted: true,
 };
@@ -48,7 +48,7 @@ export const recordOf = (n: number, stage: Stage = { kind: "empty" }): InstanceR
 });
 
 export function processOf(n: number): ProcessView {
-  return { processId: idOf(n), mode: "staying", startedAtMs: 1_000, readyAtMs: null, clusterVersionMax: 9 };
+  return { processId: idOf(n), mode: "staying", startedAtMs: 1_000, readyAtMs: null, clusterVersionMax: 15 };
 }
 
 export function peer(n: number, changes: Partial<InstanceStatus> = {}): { address: string; status: InstanceStatus } {
@@ -59,6 +59,7 @@ export function peer(n: number, changes: Partial<InstanceStatus> = {}): { addres
     expect: 3,
     candidates: [1, 2, 3].map(candidate),
     wantsSlot: false,
+    restores: false,
     node: null,
   } as const;
   return { address: `app-${n}:8091`, status: { ...status, ...changes } };
@@ -66,6 +67,11 @@ export function peer(n: number, changes: Partial<InstanceStatus> = {}): { addres
 
 export function down(n: number): Poll {
   return { address: `app-${n}:8091`, failure: "refuses the connection" };
+}
+
+/** Instance `n` of a release that is too old. */
+export function outdated(n: number, stage?: Stage): Poll {
+  return { address: `app-${n}:8091`, failure: "runs a Balsa that is too old", outdated: recordOf(n, stage) };
 }
 
 /** Instance `n`, which lists itself and `others`. */

@@ -6,7 +6,7 @@ import { newPollBook, startRound, surveyedPolls } from "../../../src/auto/loop/p
 import { loggerOf } from "../../../src/base/logger.ts";
 import { type Observation, unobserved } from "../../../src/cluster/join/observation.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
-import { addressesOf, down, hosting, ours, peer } from "./fixtures.ts";
+import { addressesOf, down, hosting, ours, outdated, peer } from "./fixtures.ts";
 
 const three = [1, 2, 3];
 const staying = (n: number): Poll => hosting(n, three);
@@ -58,7 +58,7 @@ describe("a closing voter", () => {
       id: `n${at + 1}`,
       ...addressesOf(at + 1),
     }));
-    const observation: Observation = { ...unobserved, state: "voter", hasLeader, clusterVersion: 9, members };
+    const observation: Observation = { ...unobserved, state: "voter", hasLeader, clusterVersion: 15, members };
     const result = { line: "", level: "", seconds: -1, wasMarked: false, backups: [] as string[] };
     const elapsedS = (): number => Math.round((performance.now() - startMs) / 1_000);
     const startMs = performance.now();
@@ -103,7 +103,7 @@ describe("a closing voter", () => {
     ["stays at once if expect needs it, and only voters are listed", 0, [staying(2), staying(3)]],
     ["does not wait for an instance of another name", 0, [staying(2), staying(3), peer(4, { name: "blog" })]],
     ["does not wait for a client that is closing", 0, [staying(2), staying(3), peer(4, { mode: "closing" })]],
-    ["does not wait for a release that cannot join", 0, [staying(2), staying(3), peer(4, { clusterVersionMax: 8 })]],
+    ["does not wait for a release that cannot join", 0, [staying(2), staying(3), outdated(4)]],
     ["waits for a listed address that has not responded yet", 20, [staying(2), staying(3), down(4)]],
     [
       "waits for a successor that falls silent while its node starts",

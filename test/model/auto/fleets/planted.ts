@@ -1,6 +1,6 @@
 /**
  * @module
- * Faults to plant in the shipped code, to show that the simulation of fleets would notice them. Release 0.4 had most.
+ * Faults to plant in the shipped code, to show that the simulation of fleets would notice them.
  */
 
 import { type SeededBug, withBug } from "../deploys/planted.ts";

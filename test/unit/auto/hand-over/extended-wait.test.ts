@@ -84,7 +84,7 @@ describe("a voter that waits for a newcomer", () => {
     expect(waitFor(crashed, 60_000).log).to.include("readiness check").and.not.include("grace");
   });
 
-  it("can read in release 0.7 that the newcomer awaits a snapshot, while that newcomer has a leader", async () => {
+  it("can read that the newcomer awaits a snapshot, while that newcomer has a leader", async () => {
     const raft = await SteppedRaft.start({ ...snapshotAt(0), lastIncludedTerm: 0, configuration: emptyConfiguration });
     const counters = new SharedCounters(createCounterMemory());
     const isAwaiting = (): boolean => {

@@ -65,7 +65,7 @@ describe("Siblings", () => {
       expect([990, 1_000, -60_000].map((ageMs) => waiting(ageMs)[0])).to.deep.equal([true, false, false]);
     });
 
-    it("leaves out processes that are not ready, and those of older releases", () => {
+    it("leaves out processes that are not ready, and names without a time", () => {
       all[1]?.offer();
       for (const name of ["9999999999999999", "passed-on"]) writeFileSync(join(folder(), name), "1");
       expect(waiting()).to.deep.equal([false, false, false]);

@@ -3,7 +3,20 @@ import { alarmOf, decide, statusOf } from "../../../../src/auto/decide/decide.ts
 import { formatRecord, parseRecord, parseStatus } from "../../../../src/auto/decide/format.ts";
 import { decideRecovery, type RecoveryStep } from "../../../../src/auto/decide/recovery.ts";
 import type { InstanceStatus, NodeView, Poll, Situation } from "../../../../src/auto/decide/types.ts";
-import { at, down, hosting, idOf, member, ours, peer, recordOf, settled, theirs, voter } from "../fixtures.ts";
+import {
+  at,
+  down,
+  hosting,
+  idOf,
+  member,
+  ours,
+  outdated,
+  peer,
+  recordOf,
+  settled,
+  theirs,
+  voter,
+} from "../fixtures.ts";
 
 const newId = idOf(12);
 const forgotten = { ...recordOf(12), forgot: ours };
@@ -58,8 +71,8 @@ describe("an instance that is told to give up its cluster", () => {
     expect(rejection(first([holder(2, starting)]))).to.include("app-2:8091 holds data");
   });
 
-  it("rejects what would prevent the founding: an earlier release, and found: false", () => {
-    expect(rejection(first([peer(2, { stage: settled })]))).to.include("app-2:8091 runs Balsa 0.4 or earlier");
+  it("rejects what would prevent the founding: an instance that is too old, and found: false", () => {
+    expect(rejection(first([outdated(5, member)]))).to.include("app-5:8091 runs a Balsa that is too old");
     const situation = first([]);
     expect(rejection({ ...situation, options: { ...situation.options, found: false } })).to.include(
       "`found: false` forbids a new cluster (BALSA_NO_FOUND)",

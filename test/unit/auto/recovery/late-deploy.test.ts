@@ -58,7 +58,7 @@ describe("the recovery after a late deploy", () => {
 
   const stopped = { ...member, stop: { attempts: [candidate(9)], logEnd } };
   const thirds: [string, Poll, string][] = [
-    ["has had a leader lately, or runs 0.7", peer(3, { stage: settled, restores: true }), "without a leader for 30 s"],
+    ["has had a leader lately", peer(3, { stage: settled, restores: true }), "without a leader for 30 s"],
     ["does not respond", down(3), "app-3:8091 refuses the connection"],
     ["is another address of the second", { ...waiting(2), address: "alias:8091" }, "needs 3 listed instances, not 2"],
     ["lacks restore", waiting(3, { restores: false }), "app-3:8091 lacks backups.restore"],

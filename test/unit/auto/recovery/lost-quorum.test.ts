@@ -6,7 +6,7 @@ import { addressesOf, at, hosting, member, ours, recordOf } from "../fixtures.ts
 
 const five = [1, 2, 3, 4, 5];
 const standby = { state: "standby", hasLeader: false, isCaughtUp: false } as const;
-/** A standby of release 0.4 never forgets its leader. */
+/** A standby that has not noticed the loss of its leader. */
 const stale = { ...standby, hasLeader: true } as const;
 
 describe("an instance of a cluster that has lost its quorum", () => {
@@ -35,7 +35,7 @@ describe("an instance of a cluster that has lost its quorum", () => {
       });
       const node = { name: "app", expect: 3, nodeId: `n${n}`, clusterId: ours, electionTimeoutMs: 1_000 } as const;
       const departure = new Departure({ ...node, usesDns: true, polls });
-      return departure.obstacle({ ...own, clusterVersion: 9, members }, polls)?.reason;
+      return departure.obstacle({ ...own, clusterVersion: 15, members }, polls)?.reason;
     };
     const reason = "the cluster has no leader";
     expect(obstacleOf(6, standby, [])).to.equal(reason);

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { parseStatus } from "../../../../src/auto/decide/format.ts";
 import { decideRecovery, type RecoveryStep } from "../../../../src/auto/decide/recovery.ts";
 import type { LogEnd, NodeView, Poll, Settled, Situation } from "../../../../src/auto/decide/types.ts";
-import { at, candidate, down, member, ours, peer, recordOf, theirs, voter } from "../fixtures.ts";
+import { at, candidate, down, member, ours, outdated, peer, recordOf, theirs, voter } from "../fixtures.ts";
 
 const voters = ["n1", "n2", "n3", "n4", "n5"];
 const endOf = (n: number, term = 2, index = 10): LogEnd => ({ nodeId: `n${n}`, term, index, voters });
@@ -35,16 +35,13 @@ describe("the instance that is recovered", () => {
     expect(rejection(requested([down(4), down(5)]))).to.include("--dead app-4:8091");
   });
 
-  it("rejects a leader, also one named dead, a majority, and a node of release 0.3", () => {
+  it("rejects a leader, also one named dead, and a majority", () => {
     expect(rejection(requested([leading(5)]))).to.equal("app-5:8091 has a leader");
     expect(rejection(requested([running(2), running(3)]))).to.include("3 of 5 voters");
-    const old = peer(2, { stage: member, node: nodeOf(endOf(2)), processId: "" });
-    expect(rejection(requested([old]))).to.include("0.3");
   });
 
-  it("has a standby of release 0.4 restarted, which still names a lost leader", () => {
-    const standby = peer(6, { stage: member, node: { ...voter, state: "standby", isCaughtUp: false } });
-    expect(rejection(requested([standby]))).to.match(/^app-6:8091 .* if it runs 0.4, restart it$/);
+  it("rejects an instance that is too old, also one named dead", () => {
+    expect(rejection(requested([outdated(5, member)]))).to.match(/^app-5:8091 runs a Balsa that is too old/);
   });
 
   it("compares logs by term first, and names the later one", () => {
