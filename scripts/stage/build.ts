@@ -36,7 +36,11 @@ export async function buildOf(against: string, { root, directory }: BuildPaths):
 
 /** Imports an entry point, such as `balsa/client`, from the package in `directory`. */
 export async function importFrom<Module>(directory: string, entry: string): Promise<Module> {
-  return (await import(pathToFileURL(createRequire(join(directory, "package.json")).resolve(entry)).href)) as Module;
+  return (await import(entryUrl(directory, entry))) as Module;
+}
+
+export function entryUrl(directory: string, entry: string): string {
+  return pathToFileURL(createRequire(join(directory, "package.json")).resolve(entry)).href;
 }
 
 /** The full commit hash; undefined if the revision does not exist. */

@@ -31,7 +31,7 @@ async function backupsIn(place: Destination): Promise<library.AutoBackups> {
 dns.setServers([dnsServer]);
 process.once("disconnect", () => process.exit(1));
 const { auto } = (await import(entry)) as typeof library;
-const backups = destination === undefined ? {} : { backups: await backupsIn(destination) };
+const backups = destination === undefined ? {} : { backups: { ...(await backupsIn(destination)), restore: true } };
 await sleep(Math.max(0, bootMs - performance.now()));
 const balsa = await auto({ ...options, ...backups, log: ({ level, message }) => console.error(level, message) });
 

@@ -6,12 +6,9 @@
 import { rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import { releaseOf } from "../../release/releases.ts";
-import { buildOf } from "../../stage/build.ts";
 import { s3ServerProblem, startS3Server } from "../../stage/s3-server.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
 import { formatMs, median } from "../../stage/table.ts";
@@ -20,8 +17,6 @@ import { type Behaviour, Deployment, type Destination, type Instance } from "./d
 import { OutsideClient } from "./outside-client.ts";
 import { restoreRepeatedly, restores } from "./restores.ts";
 
-const release = releaseOf("0.3.0").commit;
-const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const standbysMax = 5;
 const roundsDefault = 10;
 const instancesMax = 20;
@@ -41,27 +36,23 @@ export const auto: Experiment = {
     "end by process.exit() and by an exception. In another cluster, each of three " +
     `is replaced ten times, with an empty disk and a new address, by ${strategies.join(", ")}. ` +
     "Then come a rolling update without a readiness check, a deploy that crashes, and blue/green deploys of three and " +
-    `five, all without close(). Then they scale to ${instancesMax} and back, and all are killed at once, twice. ` +
-    `Last, three instances of release ${release} are replaced by this build.`,
+    `five, all without close(). Then they scale to ${instancesMax} and back, and all are killed at once, twice.`,
   async run(stage, { rounds = roundsDefault }) {
     const destination = { kind: "directory", directory: join(stage.directory, "backups") } as const;
     return [
       ...labelled("directory", await runRestores(stage, destination)),
       ...(await runRestoresFromS3(stage)),
       ...(await runDeploys(stage, rounds)),
-      ...labelled(`from ${release}`, await runUpgrade(stage)),
     ];
   },
 };
 
-function labelled(label: string, checks: readonly Check[]): readonly Check[] {
+export function labelled(label: string, checks: readonly Check[]): readonly Check[] {
   return checks.map((each) => ({ ...each, what: `${label}: ${each.what}` }));
 }
 
-async function runUpgrade(stage: Stage): Promise<readonly Check[]> {
-  stage.log(`building ${release}`);
-  const { binary } = await buildOf(release, { root, directory: join(stage.directory, release) });
-  const entry = new URL("../cluster/index.js", pathToFileURL(binary)).href;
+/** Replaces three instances of the build whose `auto` is at `entry` by this build, one after the other. */
+export async function runUpgrade(stage: Stage, entry: string): Promise<readonly Check[]> {
   return await withDeployment(stage, async (deployment, checks) => {
     const scenario = new Scenario(stage, deployment, checks);
     const outside = await scenario.found({ entry });

@@ -21,17 +21,28 @@ const writesPerCluster = 500;
 const fencesPerCluster = 5;
 const loadMsMax = 60_000;
 
+export interface RestorePlan {
+  readonly rounds: number;
+  /** What differs for one of the three instances. Round 0 founds the first cluster. */
+  readonly behaviourOf: (round: number, at: number) => Partial<Behaviour>;
+}
+
 /** The ways to end a process that save a final backup. A store needs the event loop, so it has fewer. */
 function endsFor(destination: Destination): readonly Behaviour["onSigterm"][] {
   return destination.kind === "store" ? ["interrupt", "die"] : ["interrupt", "die", "exit", "throw"];
 }
 
 /** One client outside the deployment writes and takes a lock throughout, beside the instances' own writers. */
-export async function restoreRepeatedly(deployment: Deployment, destination: Destination): Promise<readonly Check[]> {
+export async function restoreRepeatedly(
+  deployment: Deployment,
+  destination: Destination,
+  { rounds, behaviourOf }: RestorePlan = { rounds: restores, behaviourOf: () => ({}) },
+): Promise<readonly Check[]> {
   const ends = endsFor(destination);
   const startThree = async (round: number): Promise<number> => {
     const behaviour = { destination, onSigterm: ends[round % ends.length] ?? "die" };
-    return Math.max(...(await Promise.all([1, 2, 3].map(() => deployment.start(behaviour).ready))));
+    const started = [0, 1, 2].map((at) => deployment.start({ ...behaviour, ...behaviourOf(round, at) }));
+    return Math.max(...(await Promise.all(started.map(({ ready }) => ready))));
   };
   deployment.logStep(`starting three instances with backups (${destination.kind})`);
   await startThree(0);
@@ -39,17 +50,17 @@ export async function restoreRepeatedly(deployment: Deployment, destination: Des
   const stopMs: number[] = [];
   const readyMs: number[] = [];
   try {
-    for (let round = 1; round <= restores; round++) {
+    for (let round = 1; round <= rounds; round++) {
       await load.progress();
       const old = [...deployment.instances];
-      deployment.logStep(`restore ${round} of ${restores}: all stop (${old[0]?.onSigterm}), and lose their disks`);
+      deployment.logStep(`restore ${round} of ${rounds}: all stop (${old[0]?.onSigterm}), and lose their disks`);
       stopMs.push(...(await Promise.all(old.map((instance) => deployment.stop(instance)))));
       readyMs.push(await startThree(round));
     }
     await load.progress();
     return [
       note("from SIGTERM to exit, longest", formatMs(Math.max(...stopMs))),
-      note(`three new instances are ready, longest of ${restores}`, formatMs(Math.max(...readyMs))),
+      note(`three new instances are ready, longest of ${rounds}`, formatMs(Math.max(...readyMs))),
       ...(await load.check()),
     ];
   } finally {

@@ -1,13 +1,14 @@
 /**
  * @module
- * Experiment: a cluster of each earlier release is upgraded node by node under load, while each node leads in turn.
+ * Experiment: a cluster of each earlier release is upgraded under load: node by node while each node leads in turn, or,
+ * for older releases, by a restart of all nodes.
  */
 
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import { isAtLeast, type Release, releases } from "../../release/releases.ts";
+import { canRoll, type Release, releases } from "../../release/releases.ts";
 import { type Build, buildOf } from "../../stage/build.ts";
 import { inLanes } from "../../stage/concurrency.ts";
 import { Load, longestGap } from "../../stage/load/load.ts";
@@ -15,11 +16,13 @@ import { now } from "../../stage/load/load-protocol.ts";
 import { post } from "../../stage/member-calls.ts";
 import { eventually, leaderOf, Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
+import { autoUpgradeChecks } from "../auto/upgrade.ts";
 import { type Check, check, type Experiment, same, withinMs } from "../experiment.ts";
 import { queueUpgradeChecks } from "../features/queue-upgrade.ts";
 import { type OldBuild, storeWith } from "../features/stored-upgrade.ts";
 import { LargeOverwrites } from "./large-overwrites.ts";
 import { lossChecks } from "./load-checks.ts";
+import { restartChecks } from "./upgrade-by-restart.ts";
 
 const writers = 16;
 const gapMsMax = 5_000;
@@ -27,19 +30,25 @@ const gapMsMax = 5_000;
 const releasesAtOnce = 2;
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 
-const steps =
-  "the old build stores a key, a session and a schedule, and saves a backup, as far as it can. Three nodes run under " +
-  `load of ${writers} connections; one after the other is stopped and started as today's build, and before and after ` +
-  "each of these steps every node leads once, and large values are overwritten; then the old build is started on an " +
-  "upgraded directory. The state hashes are compared. Today's build reads what was stored, also from the backup. " +
-  "Last, old and new workers share a queue while another cluster is upgraded, if the release has queues. Workers of " +
-  "0.6 also run beside an item's own options, listings, repeats and a rate. Each node rejects an ordering key until " +
-  "all are upgraded, if the release has no lines.";
+const rollingSteps =
+  "the old build stores a key, a session and a schedule, and saves a backup. Three nodes run under load of " +
+  `${writers} connections; one after the other is stopped and started as today's build, and before and after each ` +
+  "of these steps every node leads once, and large values are overwritten; then the old build is started on an " +
+  "upgraded directory. The state hashes are compared. Today's build reads what was stored, and each build restores " +
+  "the other's backup. Old and new workers share a queue while another cluster is upgraded. Under auto, old " +
+  "instances are replaced, and instances of both builds found clusters together, also from backups.";
+
+const restartSteps =
+  "the old build stores a key, a session, a schedule and a queue, and saves a backup, as far as it can. All three " +
+  "nodes stop under load, and two start as today's build. Below cluster version 15, the third is first rejected " +
+  "with its old build. Today's build reads what was stored, also from the backup. For 0.9, today's instances of " +
+  "auto wait beside old ones, and restore their final backups.";
 
 export const upgrade: Experiment = {
   name: "upgrade",
-  claim: "A cluster of an earlier release is upgraded node by node under load, and nothing acknowledged is lost.",
-  does: `For each of ${releases.map(({ version }) => version).join(", ")}: ${steps}`,
+  claim:
+    "A cluster of the last release is upgraded node by node under load, an older one by a restart of all nodes, and nothing acknowledged is lost.",
+  does: `For each release since 0.13, ${rollingSteps} For each older one, ${restartSteps}`,
   async run(stage: Stage) {
     const checks: (readonly Check[])[] = [];
     await inLanes(releasesAtOnce, releases.length, async (at) => {
@@ -54,7 +63,7 @@ export const upgrade: Experiment = {
   parts: releases.map((release) => ({
     name: `upgrade:${release.version}`,
     claim: `A cluster of ${release.version} is upgraded, and nothing acknowledged is lost.`,
-    does: `For ${release.version}: ${steps}`,
+    does: `For ${release.version}, ${canRoll(release) ? rollingSteps : restartSteps}`,
     run: (stage: Stage) => checksOf(release, stage),
   })),
 };
@@ -66,18 +75,19 @@ async function checksOf(release: Release, stage: Stage): Promise<readonly Check[
   try {
     stage.log(`building ${release.version}`);
     const old = { ...(await buildOf(release.commit, { root, directory })), release, directory };
-    checks.push(...(await upgradeFrom(old, stage)));
-    if (isAtLeast(release, "0.3.0")) checks.push(...(await queueUpgradeChecks(stage, old)));
+    for (const checksFrom of canRoll(release) ? [rollingChecks, queueUpgradeChecks] : [restartChecks])
+      checks.push(...(await checksFrom(stage, old)));
+    checks.push(...(await autoUpgradeChecks(stage, old)));
   } catch (cause) {
     checks.push(check("the upgrade runs to its end", "yes", messageOf(cause), false));
   }
   return checks.map((each) => ({ ...each, what: `from ${release.version}: ${each.what}` }));
 }
 
-async function upgradeFrom(old: OldBuild, stage: Stage): Promise<readonly Check[]> {
+export async function rollingChecks(stage: Stage, old: OldBuild): Promise<readonly Check[]> {
   const nodes = await stage.createNodes(3);
   await startAll(nodes, old.binary);
-  const readStored = await storeWith(old, stage, nodes);
+  const readStored = await storeWith(old, nodes);
   const load = new Load(nodes, { writers, prefix: "upgrade" });
   try {
     const startedAt = now();
@@ -118,8 +128,7 @@ async function upgradeFrom(old: OldBuild, stage: Stage): Promise<readonly Check[
 function checkDowngrade({ clusterVersion }: Release, outcome: string): Check {
   const what = "the old build on an upgraded directory";
   if (clusterVersion === clusterVersionMax) return same(what, "starts", outcome);
-  const rejection =
-    /has format version \d+, this node reads \d+|has (?:formats of level|cluster version) \d+, and this release reads/;
+  const rejection = /has cluster version \d+, and this release reads/;
   return check(what, "rejects its format", outcome, rejection.test(outcome));
 }
 

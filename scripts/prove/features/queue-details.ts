@@ -10,7 +10,6 @@ import { type Check, same } from "../experiment.ts";
 const giveUpMs = 60_000;
 const states = ["delayed", "dead", "done"] as const;
 
-/** Needs a release whose listings take options, as from 0.8 on. */
 export async function detailsChecks(oldClient: BalsaClient, newClient: BalsaClient, when: string): Promise<Check[]> {
   const name = `details ${when}`;
   const list = async (client: BalsaClient, state: ListedState, options: object): Promise<ListedItem<unknown>[]> => {
@@ -40,10 +39,6 @@ export async function detailsChecks(oldClient: BalsaClient, newClient: BalsaClie
       String(oldText === newText && detailed.length === 6),
     ),
     same(`queue: the items with a stack ${when}`, "new delayed,old delayed,new dead,old dead", idsWith("stack")),
-    same(
-      `queue: new workers record their start ${when}`,
-      "new dead,new done",
-      idsWith("startedAt").replaceAll(/,old \w+/g, ""),
-    ),
+    same(`queue: the items with a start time ${when}`, "new dead,old dead,new done,old done", idsWith("startedAt")),
   ];
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * `cancel`, `clear` and `keepDead` beside the real workers of an earlier release, which know none of them.
+ * `cancel`, `clear` and `keepDead` beside the real workers of an earlier release.
  */
 
 import type { BalsaClient, Job } from "../../../src/client/index.ts";

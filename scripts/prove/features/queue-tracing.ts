@@ -42,11 +42,9 @@ export async function tracingCheck(oldClient: BalsaClient, newClient: BalsaClien
     provider.release();
   }
   const traces = exporter.getFinishedSpans().map((span) => span.spanContext().traceId);
-  // Release 0.7 brought both repeats and the field that holds the context.
-  const keepsContext = "repeat" in oldQueue;
   return same(
     "queue: a traced item that an old worker fails",
-    `old value, old value, new value; spans: 2, traces: ${keepsContext ? 1 : 2}`,
+    "old value, old value, new value; spans: 2, traces: 1",
     `${runs.join(", ")}; spans: ${traces.length}, traces: ${new Set(traces).size}`,
   );
 }

@@ -4,20 +4,16 @@
  * before and after the nodes are replaced.
  */
 
-import { BalsaClient, type Job, type Queue, type Task } from "../../../src/client/index.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
-import { linesClusterVersion } from "../../../src/kv/limits.ts";
+import { BalsaClient, type Job, type Queue } from "../../../src/client/index.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import { isAtLeast } from "../../release/releases.ts";
-import { importFrom } from "../../stage/build.ts";
 import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { type Check, check, noneOf, same } from "../experiment.ts";
-import { acceptedLineCheck, rejectedLineChecks } from "./lines-upgrade.ts";
-import { additionChecks } from "./queue-additions.ts";
+import { lineCheck } from "./lines-upgrade.ts";
 import { detailsChecks } from "./queue-details.ts";
 import { removalChecks } from "./queue-removal.ts";
 import { tracingCheck } from "./queue-tracing.ts";
-import type { OldBuild } from "./stored-upgrade.ts";
+import { storeItems } from "./stored-items.ts";
+import { clientOf, type OldBuild } from "./stored-upgrade.ts";
 
 interface Value {
   /** The item must not run before this time. */
@@ -34,50 +30,30 @@ const giveUpMs = 60_000;
 const ignore = (): void => undefined;
 
 export async function queueUpgradeChecks(stage: Stage, old: OldBuild): Promise<readonly Check[]> {
-  const { BalsaClient: OldClient } = await importFrom<{ BalsaClient: typeof BalsaClient }>(
-    old.directory,
-    "balsa/client",
-  );
+  const OldClient = await clientOf(old);
   const nodes = await startAll(await stage.createNodes(3), old.binary);
   await leaderOf(nodes);
   const endpoints = nodes.map((node) => node.url);
   await using oldClient = new OldClient({ endpoints });
   await using newClient = new BalsaClient({ endpoints });
   const shared = new SharedQueue(oldClient, newClient);
-  const connectOld = (): BalsaClient => new OldClient({ endpoints });
-  // The checks of the additions use calls that came with release 0.6, and expect workers that lack those of 0.7.
-  const isRelease06 = "clear" in oldClient.queue("shared") && !("repeat" in oldClient.queue("shared"));
-  const additions = async (isRaised: boolean, when: string): Promise<readonly Check[]> =>
-    isRelease06 ? await additionChecks({ connectOld, newClient, isRaised }, when) : [];
   try {
-    await storeItems(oldClient, OldClient, endpoints);
+    const readStored = await storeItems(old, nodes);
     const checks = [await shared.round("on the old nodes")];
     checks.push(await changeCheck(oldClient, newClient, "on the old nodes"));
-    if (isAtLeast(old.release, "0.8.0"))
-      checks.push(...(await detailsChecks(oldClient, newClient, "on the old nodes")));
-    checks.push(...(await additions(false, "on the old nodes")));
-    const during = shared.round("while the nodes are replaced");
-    const whileMixed = async (upgraded: number): Promise<void> => {
-      if (old.release.clusterVersion < linesClusterVersion) checks.push(...(await rejectedLineChecks(nodes, upgraded)));
-    };
-    await Promise.all([during, replaceNodes(nodes, whileMixed)]);
-    checks.push(await acceptedLineCheck(nodes, newClient));
-    checks.push(await during, await shared.round(`at cluster version ${clusterVersionMax}`));
-    checks.push(await changeCheck(oldClient, newClient, `at cluster version ${clusterVersionMax}`));
+    checks.push(...(await detailsChecks(oldClient, newClient, "on the old nodes")));
+    const [during] = await Promise.all([shared.round("while the nodes are replaced"), replaceNodes(nodes)]);
+    checks.push(during, await lineCheck(nodes, oldClient), await shared.round("on the new nodes"));
+    checks.push(await changeCheck(oldClient, newClient, "on the new nodes"));
     checks.push(...(await removalChecks(oldClient, newClient)), await tracingCheck(oldClient, newClient));
-    checks.push(...(await additions(true, `at cluster version ${clusterVersionMax}`)));
-    return [...checks, ...(await shared.end()), ...(await storedChecks(newClient.queue("stored")))];
+    return [...checks, ...(await shared.end()), ...(await readStored())];
   } finally {
     await Promise.all(nodes.map((node) => node.stop()));
   }
 }
 
-async function replaceNodes(
-  nodes: readonly StagedNode[],
-  whileMixed: (upgraded: number) => Promise<void>,
-): Promise<void> {
-  for (const [upgraded, node] of nodes.entries()) {
-    if (upgraded > 0) await whileMixed(upgraded);
+async function replaceNodes(nodes: readonly StagedNode[]): Promise<void> {
+  for (const node of nodes) {
     await node.stop();
     await node.start();
     await leaderOf(nodes);
@@ -111,58 +87,12 @@ async function changeCheck(oldClient: BalsaClient, newClient: BalsaClient, when:
   const left = async (): Promise<number> => Object.values(await queue.counts()).reduce((sum, n) => sum + n, 0);
   await eventually(giveUpMs, async () => (await left()) === 0);
   await Promise.all([oldTask.stop(), newTask.stop()]);
-  const { items } = await newClient.listPage({ prefix: "balsa/queue/changed/" });
-  // A worker of release 0.3 does not know the pointers to waiting items, and leaves them.
-  const keys = items.filter(({ key }) => !textOf(key).startsWith("balsa/queue/changed/at/"));
+  const { items: keys } = await newClient.listPage({ prefix: "balsa/queue/changed/" });
   return same(
     `queue: changes of an old worker's items ${when}`,
     `${ids.map((id) => `${id} draft, ${id} final`).join(", ")}; 0 keys left`,
     `${runs.sort().join(", ")}; ${keys.length} keys left`,
   );
-}
-
-/** Leaves an item in each state, with the old client. */
-async function storeItems(client: BalsaClient, Client: typeof BalsaClient, endpoints: string[]): Promise<void> {
-  const queue: Queue<string> = client.queue("stored");
-  const runOnce = async (id: string, work: (onRun: () => void) => unknown): Promise<void> => {
-    await queue.add(id, { id });
-    await new Promise<void>(work);
-  };
-  for (const [id, attempts] of [["dead", 1] as const, ["failed", 2] as const]) {
-    const fail = (): Promise<never> => Promise.reject(new Error("no"));
-    await runOnce(id, (onStop) => {
-      const task: Task = queue.work(fail, { attempts, backoff: "1h", onError: () => void task.stop().then(onStop) });
-    });
-  }
-  const crashing = new Client({ endpoints });
-  await runOnce("crashed", (onRun) =>
-    crashing.queue("stored").work(() => new Promise(() => onRun()), { ttl: "2s", onError: ignore }),
-  );
-  crashing.close();
-  await queue.add("waiting", { id: "waiting" });
-  await queue.add("delayed", { id: "delayed", delay: "1h" });
-}
-
-async function storedChecks(queue: Queue<string>): Promise<readonly Check[]> {
-  const states: string[] = [];
-  await eventually(giveUpMs, async () => (await queue.counts()).running === 0);
-  for (const id of ["waiting", "delayed", "failed", "crashed", "dead"]) {
-    const item = await queue.get(id);
-    states.push(`${item?.value}: ${item?.state} ${item?.attempts}`);
-  }
-  await queue.retry("dead");
-  const runs: string[] = [];
-  const task = queue.work((value, { attempt }) => void runs.push(`${value} ${attempt}`), { onError: ignore });
-  await eventually(giveUpMs, () => runs.length >= 3);
-  await task.stop();
-  return [
-    same(
-      "queue: states and attempts of the items that the old client stored",
-      "waiting: waiting 0, delayed: waiting 0, failed: waiting 1, crashed: waiting 1, dead: dead 1",
-      states.join(", "),
-    ),
-    same("queue: those that run, with their attempt", "crashed 2, dead 1, waiting 1", runs.sort().join(", ")),
-  ];
 }
 
 /** Both builds add and work. Each acknowledgement writes a receipt. */

@@ -1,9 +1,10 @@
 /**
  * @module
  * An earlier release stores a key, a session and a schedule, and saves a backup. This build reads them in the upgraded
- * cluster, and in one that it restores from the backup.
+ * cluster, and in one that it restores from the backup. The other way round, the earlier release restores this build's backup.
  */
 
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { isDeepStrictEqual, promisify } from "node:util";
 import type { SessionData } from "express-session";
@@ -11,7 +12,7 @@ import { type SessionStore, sessionStore } from "../../../src/adapters/express-s
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { BalsaClient, textOf } from "../../../src/client/index.ts";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
-import { isAtLeast, type Release } from "../../release/releases.ts";
+import { canRoll, isAtLeast, type Release } from "../../release/releases.ts";
 import { type Build, importFrom } from "../../stage/build.ts";
 import { run } from "../../stage/child.ts";
 import { eventually, leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
@@ -30,17 +31,14 @@ type Fields = Readonly<Record<string, unknown>>;
 const giveUpMs = 60_000;
 const dayMs = 86_400_000;
 
+export async function clientOf({ directory }: OldBuild): Promise<typeof BalsaClient> {
+  return (await importFrom<{ BalsaClient: typeof BalsaClient }>(directory, "balsa/client")).BalsaClient;
+}
+
 /** `nodes` run the old build. Call the result once they are upgraded. */
-export async function storeWith(
-  old: OldBuild,
-  stage: Stage,
-  nodes: readonly StagedNode[],
-): Promise<() => Promise<readonly Check[]>> {
+export async function storeWith(old: OldBuild, nodes: readonly StagedNode[]): Promise<() => Promise<readonly Check[]>> {
   const leader = await leaderOf(nodes);
-  const { BalsaClient: OldClient } = await importFrom<{ BalsaClient: typeof BalsaClient }>(
-    old.directory,
-    "balsa/client",
-  );
+  const OldClient = await clientOf(old);
   const client = new OldClient({ endpoints: nodes.map((node) => node.url) });
   const readers: Reader[] = [];
   try {
@@ -51,18 +49,39 @@ export async function storeWith(
   }
   const readUpgraded = (): Promise<readonly Check[]> => readAll(readers, nodes, "after the upgrade");
   if (!isAtLeast(old.release, "0.2")) return readUpgraded;
-  const backup = join(stage.directory, `${old.release.version}.balsa`);
-  await run(process.execPath, [old.binary, "snapshot", "save", backup, "--endpoints", leader.url]);
-  return async () => [...(await readUpgraded()), ...(await readRestored(readers, stage, backup))];
+  const backup = await saveBackup(leader, old.binary);
+  return async () => {
+    const checks = [...(await readUpgraded()), ...(await readRestored(readers, backup, binaryPath(), "in its backup"))];
+    if (!canRoll(old.release)) return checks;
+    const newBackup = await saveBackup(await leaderOf(nodes), binaryPath());
+    return [...checks, ...(await readRestored(readers, newBackup, old.binary, "it restores this build's backup"))];
+  };
 }
 
-async function readRestored(readers: readonly Reader[], stage: Stage, backup: string): Promise<readonly Check[]> {
+interface Backup {
+  readonly stage: Stage;
+  readonly file: string;
+}
+
+async function saveBackup({ stage, url }: StagedNode, binary: string): Promise<Backup> {
+  const file = join(stage.directory, `${randomUUID()}.balsa`);
+  await run(process.execPath, [binary, "snapshot", "save", file, "--endpoints", url]);
+  return { stage, file };
+}
+
+/** `binary` restores the backup, and runs the node. */
+async function readRestored(
+  readers: readonly Reader[],
+  { stage, file }: Backup,
+  binary: string,
+  where: string,
+): Promise<readonly Check[]> {
   const [node] = await stage.createNodes(1);
   if (node === undefined) throw new RangeError("there is no node");
-  await run(process.execPath, [binaryPath(), "snapshot", "restore", backup, "--id", node.id, "--data", node.data]);
-  await node.start();
+  await run(process.execPath, [binary, "snapshot", "restore", file, "--id", node.id, "--data", node.data]);
+  await node.start([], binary);
   try {
-    return await readAll(readers, [node], "in its backup");
+    return await readAll(readers, [node], where);
   } finally {
     await node.stop();
   }

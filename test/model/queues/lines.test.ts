@@ -9,7 +9,7 @@ import { afterEach, describe, it } from "mocha";
 import { eventKinds, History } from "../../../scripts/prove/apps/lines/history.ts";
 import { Caller, hourMs, isDrained, keysLeft, startWorker } from "../../../scripts/prove/apps/lines/workload.ts";
 import { Random } from "../../../scripts/stage/random.ts";
-import { addOperation, type Task } from "../../../src/client/index.ts";
+import { type Task } from "../../../src/client/index.ts";
 import { TransportError } from "../../../src/client/transport/transport.ts";
 import { Lines } from "../../../src/kv/queue/lines.ts";
 import { type SimulatedProcess, SimulatedProcesses } from "../../support/client/simulated-processes.ts";
@@ -82,7 +82,6 @@ class Simulation {
       random: new Random(this.#random.below(2 ** 31)),
       keep: this.#random.pick([undefined, undefined, "3h"]),
       sleep: (ms) => this.#sleep(ms),
-      addOperation,
       onFront: () => {
         if (this.#isCrashDue) this.#replace(process);
         this.#isCrashDue = false;

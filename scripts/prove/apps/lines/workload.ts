@@ -21,8 +21,6 @@ export interface WorkerSpec {
   readonly name: string;
   readonly random: Random;
   readonly sleep: (ms: number) => Promise<unknown>;
-  /** That of the client's build. Release 0.9 has none. */
-  readonly addOperation: typeof addOperation | undefined;
   /** Called as an item of a line starts its first attempt. A crash at this point leaves a front to recover. */
   readonly onFront: () => void;
   readonly keep?: string | undefined;
@@ -41,7 +39,7 @@ const backlogMax = 30;
 
 /** A run fails, returns, or calls `done`, which may add an item. Half of the runs ignore their signal. */
 export function startWorker(client: BalsaClient, spec: WorkerSpec): Task {
-  const { name, random, sleep, addOperation: add, onFront, keep } = spec;
+  const { name, random, sleep, onFront, keep } = spec;
   const queue = client.queue<Value>(queueName);
   const run = async (value: Value, job: Job): Promise<void> => {
     const { line } = value;
@@ -55,7 +53,7 @@ export function startWorker(client: BalsaClient, spec: WorkerSpec): Task {
     if (ending === "fail") throw new Error("a planned failure");
     if (ending === "return") return void (await client.txn({ then: [record("returned")] }));
     const next = random.pick([line, random.pick(lines)]);
-    const additions = ending === "add" && add ? [add(queue, { line: next }, { orderingKey: next })] : [];
+    const additions = ending === "add" ? [addOperation(queue, { line: next }, { orderingKey: next })] : [];
     await job.done([record("done"), ...additions]);
     await client.txn({ then: [record("confirmed")] });
   };
