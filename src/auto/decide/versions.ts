@@ -4,8 +4,9 @@
  * the cluster version back as a member does.
  */
 
+import { clusterVersionMin } from "../../storage/format/cluster-version.ts";
 import { addressOf, latestStatus, nodesOf, outdatedPeers, processesOf } from "./survey.ts";
-import { clusterVersionMin, type Situation } from "./types.ts";
+import type { Situation } from "./types.ts";
 
 /** The highest cluster version that every listed instance supports. */
 export function clusterVersionLimit({ polls, process, options, record }: Situation): number {
