@@ -18,6 +18,7 @@ const status = {
   raftAddr: "a:2",
   candidates: null,
   wantsSlot: false,
+  restores: false,
   node: null,
 };
 
@@ -50,6 +51,15 @@ describe("the polls of an instance", () => {
     const [instance, other] = pollsOf(polls.book, addresses);
     expect(instance).to.eql({ address: addresses[0], status });
     expect(other).to.have.property("failure").that.includes("is no instance of auto");
+  });
+
+  it("count an instance that is too old as a failure, and keep its record", async () => {
+    const addresses = [await serve({ ...status, clusterVersionMax: 14 })];
+    await polls.refresh(addresses);
+    const outdated = emptyRecord(status.name, status.id);
+    expect(pollsOf(polls.book, addresses)).to.eql([
+      { address: addresses[0], failure: "runs a Balsa that is too old", outdated },
+    ]);
   });
 
   it("carry a mark only if they are quiet", async () => {
