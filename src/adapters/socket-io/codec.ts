@@ -12,7 +12,7 @@ type Path = readonly (string | number)[];
 
 interface Extras {
   readonly binaries: [path: Path, base64: string][];
-  /** The values that a parser such as MessagePack tells from their JSON. Servers of 0.4 ignore them. */
+  /** The values that a parser such as MessagePack tells from their JSON. */
   readonly typed?: [path: Path, type: string, text?: string][] | undefined;
 }
 

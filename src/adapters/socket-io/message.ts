@@ -1,7 +1,6 @@
 /**
  * @module
- * The messages between Socket.IO servers. They extend those of `socket.io-adapter`'s cluster adapter, which servers of
- * 0.4 run. Those servers ignore the added fields.
+ * The messages between Socket.IO servers. They extend those of `socket.io-adapter`'s cluster adapter.
  */
 
 import type { BroadcastFlags, Room } from "socket.io-adapter";
@@ -43,7 +42,7 @@ export interface Heartbeat {
   readonly type: Types["heartbeat"];
   /** The server whose announcement this responds to. */
   readonly to?: string;
-  /** The number of servers, if the sender has found them all. */
+  /** The number of servers, if the sender has found them all. Without it, a server of the last release waits 1 s. */
   readonly servers?: number | undefined;
 }
 
@@ -58,7 +57,7 @@ export type Request =
   | Body<"serverEmit", { packet: unknown[]; requestId?: string }>;
 
 export type Response =
-  /** All parts but the last are anonymous, so that a server of 0.4 waits for more. `from` names their sender. */
+  /** All parts but the last are anonymous, as the cluster adapter expects one response from each server. `from` names their sender. */
   | Body<"sockets", { requestId: string; sockets: unknown[]; from?: string; error?: string }>
   | Body<"serverAck" | "clientAck", { requestId: string; packet: unknown }>
   | Body<"clientCount", { requestId: string; clientCount: number }>;

@@ -4,8 +4,7 @@
  * (docs/reference/http.md, "Write sessions"), or a generated idempotency key.
  *
  * A session's cost to the cluster does not depend on its number of writes. It is opened in the background while the
- * first writes use keys. So no write waits for it, and a program that rarely writes has none. Older clusters have no
- * sessions.
+ * first writes use keys. So no write waits for it, and a program that rarely writes has none.
  */
 
 import { type Clock, systemClock } from "../../base/async/clock.ts";
@@ -132,7 +131,7 @@ export class RequestIds {
       this.#session = new WriteSession(await this.#openSession());
       this.#openFromMs = 0;
     } catch {
-      // No node responds, or this cluster does not support sessions yet: writes continue with keys.
+      // No node responds, or a proxy blocks the route: writes continue with keys.
       this.#openFromMs = this.#clock.monotonic() + openRetryMs;
     }
   }

@@ -16,7 +16,7 @@ import { idOf, type Subscriber, type Subscription, type Target, WatchStream } fr
 /** The limits of one connection: its targets, and their bytes. */
 const targetsMax = 500;
 const targetBytesMax = 128 * 1024;
-/** After an older node or a proxy has rejected a watch of several targets, each gets its own for this long. */
+/** After a watch of several targets is rejected, as by the size limit of a proxy, each gets its own for this long. */
 const fallbackMs = 60_000;
 /** The errors that a watch of a single target would get too. */
 const targetErrorCodes: readonly string[] = ["COMPACTED", "UNAUTHENTICATED", "FORBIDDEN", "INTERNAL"];

@@ -1,7 +1,7 @@
 /**
  * @module
  * Sends a crowd of keep-alives together, in batches that carry nothing else. A keep-alive may be repeated, so no probe is
- * needed: if an older node or a proxy rejects a batch, each is sent again alone.
+ * needed: if a proxy rejects a batch, each is sent again alone.
  *
  * After a rejection, batches pause for `pauseMs`. While batches get no response at all, hedges go alone.
  */

@@ -112,17 +112,12 @@ export class Service {
     this.#dispatcher.assertOpen();
   }
 
-  /** For a write that reads first: it gets its line in the audit log even if those reads fail. */
-  expectWrite(request: ServiceRequest, operation: Operation): void {
-    this.#dispatcher.audit?.start(request, operation);
-  }
-
   /** Throws what the write would for a lack of permission, and audits that denial. For use before expensive parsing. */
   authorizeWrite(call: Call, operation: Operation): void {
     try {
       call.authorize({ kind: "operation", operation });
     } catch (denial) {
-      this.expectWrite(call.request, operation);
+      this.#dispatcher.audit?.start(call.request, operation);
       throw denial;
     }
   }

@@ -57,27 +57,24 @@ describe("a response that is cut", function () {
     await rm(directory, { recursive: true });
   });
 
-  async function expectCompleteOrFailed(read: () => Promise<unknown>, isOld = false): Promise<void> {
-    const bodies = proxy.follow({ isOld });
+  async function expectCompleteOrFailed(read: () => Promise<unknown>): Promise<void> {
+    const bodies = proxy.follow({});
     const complete = await read();
     expect(complete).not.to.equal(failed);
     expect(bodies).not.to.have.length(0);
     for (const cut of cutsOf(bodies)) {
-      proxy.follow({ isOld, cut });
+      proxy.follow({ cut });
       const result = await read().catch(asFailed);
       if (result !== failed) expect(result, JSON.stringify(cut)).to.deep.equal(complete);
     }
   }
 
   type Calls = Readonly<Record<string, (client: StoreClient) => Promise<unknown>>>;
-  const listings: Calls = {
+  const calls: Calls = {
     list: (client) => collect(client.list(range)),
     "keys in descending order": (client) => collect(client.keys(range, { order: "desc", level: "stale" })),
     "keys with a limit": (client) => collect(client.keys(range, { limit: 2 })),
     "keys of an empty range": (client) => collect(client.keys({ prefix: "none" })),
-  };
-  const calls: Calls = {
-    ...listings,
     "listPage and keysPage": async (client) => {
       const { items, cursor } = await client.listPage(range, { limit: 2 });
       return [items, (await client.keysPage(range)).items, (await client.listPage(range, { cursor })).items];
@@ -104,9 +101,6 @@ describe("a response that is cut", function () {
     };
     for (const [name, call] of Object.entries(calls))
       it(`never shortens ${name}, over ${transport}`, () => expectCompleteOrFailed(() => withClient(call)));
-    for (const [name, call] of Object.entries(listings))
-      it(`never shortens ${name} of 0.7, over ${transport}`, () =>
-        expectCompleteOrFailed(() => withClient(call), true));
   }
 
   const linesOf = (stdout: Buffer): number => String(stdout).split("\n").length;
@@ -146,20 +140,18 @@ describe("a response that is cut", function () {
     );
   });
 
-  for (const isOld of [false, true]) {
-    it(`is told from a complete listing${isOld ? " of 0.7" : ""} whose revision is compacted meanwhile`, async () => {
-      proxy.follow({ isOld });
-      const client = new BalsaClient({ endpoints: [proxy.endpoint] });
-      const keys: string[] = [];
-      try {
-        for await (const { key } of client.list(range)) {
-          keys.push(textOf(key));
-          await direct.compact((await direct.put("other", "")).revision);
-        }
-      } finally {
-        client.close();
+  it("is told from a complete listing whose revision is compacted meanwhile", async () => {
+    proxy.follow({});
+    const client = new BalsaClient({ endpoints: [proxy.endpoint] });
+    const keys: string[] = [];
+    try {
+      for await (const { key } of client.list(range)) {
+        keys.push(textOf(key));
+        await direct.compact((await direct.put("other", "")).revision);
       }
-      expect(keys).to.deep.equal(Object.keys(pairs));
-    });
-  }
+    } finally {
+      client.close();
+    }
+    expect(keys).to.deep.equal(Object.keys(pairs));
+  });
 });

@@ -126,14 +126,14 @@ function testHistory(): void {
     expect(await rows("History").count()).to.equal(14);
   });
 
-  it("asks for an upgrade of an older node, and still shows the value", async () => {
+  it("shows the value although the history fails", async () => {
     await put("older", "readable");
     const json = { code: "ROUTE_NOT_FOUND", status: 404, outcome: "not-applied", detail: "no such route" };
     await page.route("**/history?*", (route) =>
       route.fulfill({ status: 404, contentType: "application/problem+json", json }),
     );
     await open("key=older");
-    await shows(region("History"), "must be upgraded");
+    await shows(region("History"), "no such route");
     await shows(region("Content"), "readable");
   });
 }

@@ -17,8 +17,6 @@ export interface Cut {
 
 export interface ProxyPlan {
   readonly cut?: Cut;
-  /** Whether the node seems to be of 0.7, which ignores the request for an end line. */
-  readonly isOld?: boolean;
 }
 
 export interface CuttingProxy {
@@ -48,12 +46,11 @@ function forward(
   url: string,
   { method, path, headers, body }: RecordedRequest,
   outgoing: ServerResponse,
-  { cut, isOld }: ProxyPlan,
+  { cut }: ProxyPlan,
   bodies: Buffer[],
 ): void {
   // A batch would hide its pages.
-  const { "balsa-batch": _batch, accept = "*/*", ...rest } = headers;
-  const forwarded = { ...rest, accept: isOld === true ? accept.replace("; end=true", "") : accept };
+  const { "balsa-batch": _batch, ...forwarded } = headers;
   const position = pagesAndStreams.test(path) ? bodies.push(Buffer.alloc(0)) - 1 : undefined;
   const upstream = guardRequest(request(url + path, { method, headers: forwarded }));
   outgoing.on("close", () => upstream.destroy());

@@ -36,8 +36,6 @@ export function firstAttempts(page: Page): Rule {
   let takes = 0;
   const failed = new Set<string>();
   return (line, body) => {
-    // As in an outage, the probes fail too. Otherwise an optional route could seem blocked.
-    if (line.includes("probe?")) return page;
     // A repeated take returns no items, so the take after it has to pass too.
     if (line === "POST /queue/take") return takes++ % 3 === 0 ? page : undefined;
     const text = `${line} ${Buffer.from(body ?? []).toString("latin1")}`;
@@ -70,8 +68,6 @@ export class ProxyStage {
   /** Bypasses the proxy. */
   direct!: BalsaClient;
   rule: Rule | undefined;
-  /** Rewrites the path of each forwarded request. */
-  tidy: ((path: string) => string) | undefined;
   #proxied: SimulatedProcess[] = [];
 
   constructor() {
@@ -79,7 +75,6 @@ export class ProxyStage {
       this.processes = await SimulatedProcesses.start(Date.UTC(2030, 0));
       this.direct = this.processes.add().client;
       this.rule = undefined;
-      this.tidy = undefined;
       this.#proxied = [];
     });
     afterEach(() => this.processes.close());
@@ -91,7 +86,7 @@ export class ProxyStage {
     const forward = added.request.bind(added);
     added.request = async (sent: TransportRequest) => {
       const page = this.rule?.(`${sent.method} ${sent.path}`, sent.body);
-      if (page === undefined) return await forward({ ...sent, path: sent.path.replace(/^[^?]*/, this.tidy ?? String) });
+      if (page === undefined) return await forward(sent);
       const cancellation = new Cancellation();
       if (page.forwards === true) await forward({ ...sent, cancellation });
       cancellation.end(new Error("the proxy has dropped the response"));

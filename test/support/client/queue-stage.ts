@@ -5,7 +5,6 @@
 
 import { afterEach, beforeEach } from "mocha";
 import type { BalsaClient, DeadItem, Job, Queue, Task, WorkOptions } from "../../../src/client/index.ts";
-import { CompleteResponse } from "../../../src/client/transport/complete-response.ts";
 import { TransportError } from "../../../src/client/transport/transport.ts";
 import type { FreeSpace } from "../../../src/raft/types.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
@@ -35,10 +34,6 @@ export interface QueueStage {
   holdNextResponse(start: string): () => void;
   /** Sets the free space of the node's disk. */
   setFreeSpace(freeSpace: FreeSpace): void;
-  /** True makes the node lack the routes that came with cluster version 10. */
-  isOldCluster: boolean;
-  /** The response of a proxy that does not pass those routes. */
-  proxyResponse: { readonly status: number; readonly body: string } | undefined;
   work(run: (value: unknown, job: Job) => unknown, options?: WorkOptions, client?: BalsaClient): Task;
   /** Starts a worker whose runs last until the test ends them. */
   hold(options?: WorkOptions, client?: BalsaClient): { runs: HeldRun[]; task: Task };
@@ -84,22 +79,15 @@ export function queueStage(): QueueStage {
       return start.call(this);
     };
     const cluster = await memoryCluster({ now: new Date("2030-01-01") });
-    Object.assign(stage, { cluster, queue: cluster.client.queue("q"), requests: [], errors: [], isOldCluster: false });
+    Object.assign(stage, { cluster, queue: cluster.client.queue("q"), requests: [], errors: [] });
     stage.losesResponse = () => false;
     stage.losesRequest = () => false;
-    stage.proxyResponse = undefined;
     held = undefined;
     MemoryTransport.prototype.request = async function (request) {
       const text = `${request.method} ${request.path} ${new TextDecoder().decode(request.body?.subarray(0, 4_096))}`;
       stage.requests.push(text);
       if (stage.losesRequest(text)) throw new TransportError("the test lost the request", true);
-      const isNewRoute = /^\/(?:queue\/take|count)\b/.test(request.path);
-      if (isNewRoute && stage.proxyResponse !== undefined) {
-        const { status, body } = stage.proxyResponse;
-        return new CompleteResponse(status, new Map(), new TextEncoder().encode(body));
-      }
-      const isUnknown = isNewRoute && stage.isOldCluster;
-      const response = await send.call(this, isUnknown ? { ...request, path: "/unknown" } : request);
+      const response = await send.call(this, request);
       if (stage.losesResponse(text)) throw new TransportError("the test lost the response", true);
       if (held !== undefined && text.startsWith(held.start)) {
         const { released } = held;

@@ -151,23 +151,20 @@ describe("instrument", () => {
     expect(named("process q").map(parentOf)).to.deep.equal([first, one, many, many].map(idOf));
   });
 
-  for (const isOldCluster of [false, true]) {
-    it(`continues after a failure and a dead item's retry, ${isOldCluster ? "by transactions" : "by takes"}`, async () => {
-      stage.isOldCluster = isOldCluster;
-      const warnings = await warningsDuring(() => stage.queue.add(1, { id: "a" }));
-      expect([warnings, stage.requests.filter((each) => each.includes("/lease"))]).to.deep.equal([[], []]);
-      stage.work(() => stage.errors.length < 2 && fail(), { attempts: 2 });
-      await stage.cluster.advance("10s");
-      await stage.queue.retry("a");
-      await stage.settle();
-      const attempts = named("process q");
-      expect(attempts.map(parentOf)).to.deep.equal(Array(3).fill(idOf(spans[0])));
-      expect(attempts.map((span) => span.attributes["messaging.balsa.message.attempt"])).to.deep.equal([1, 2, 1]);
-      expect(attempts.map(errorOf)).to.deep.equal(["RangeError", "RangeError", undefined]);
-      expect(attempts[0]?.status).to.deep.equal({ code: SpanStatusCode.ERROR, message: "no" });
-      expect(attempts[0]?.events[0]?.attributes).to.include({ "exception.message": "no" });
-    });
-  }
+  it("continues after a failure and a dead item's retry", async () => {
+    const warnings = await warningsDuring(() => stage.queue.add(1, { id: "a" }));
+    expect([warnings, stage.requests.filter((each) => each.includes("/lease"))]).to.deep.equal([[], []]);
+    stage.work(() => stage.errors.length < 2 && fail(), { attempts: 2 });
+    await stage.cluster.advance("10s");
+    await stage.queue.retry("a");
+    await stage.settle();
+    const attempts = named("process q");
+    expect(attempts.map(parentOf)).to.deep.equal(Array(3).fill(idOf(spans[0])));
+    expect(attempts.map((span) => span.attributes["messaging.balsa.message.attempt"])).to.deep.equal([1, 2, 1]);
+    expect(attempts.map(errorOf)).to.deep.equal(["RangeError", "RangeError", undefined]);
+    expect(attempts[0]?.status).to.deep.equal({ code: SpanStatusCode.ERROR, message: "no" });
+    expect(attempts[0]?.events[0]?.attributes).to.include({ "exception.message": "no" });
+  });
 
   it("continues after the crash of a worker that does not trace", async () => {
     const other = stage.cluster.connect();

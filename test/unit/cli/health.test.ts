@@ -152,11 +152,6 @@ describe("the commands that inspect a cluster", () => {
       const { result, stdout, stderr } = await run("health");
       expect([result, stdout, stderr.includes("FORBIDDEN")]).to.deep.equal([1, "", true]);
     });
-
-    it("works with nodes of an earlier release", async () => {
-      errors = { "/cluster/endpoints": [404, "ROUTE_NOT_FOUND"] };
-      expect((await run("health")).result).to.equal(0);
-    });
   });
 
   describe("certificates and settings", () => {

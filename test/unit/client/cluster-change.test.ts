@@ -110,11 +110,11 @@ describe("a client whose cluster changes", () => {
     expect(lease.lost.reason).to.include({ code: "LEASE_NOT_FOUND" });
   });
 
-  it("over fetch, sends the id only to a node that has sent it, so that no preflight fails", async () => {
+  it("over fetch, sends the id once it is known", async () => {
     const [, node] = await start((_, response) => respondWithValue(response, 9));
     const client = new FetchClient({ endpoints: [node.endpoint], session: true });
     open.push(client);
     for (clusterId of ["old", undefined, undefined]) await client.get("a");
-    expect(idsOf(node)).to.deep.equal([undefined, "old", undefined]);
+    expect(idsOf(node)).to.deep.equal([undefined, "old", "old"]);
   });
 });

@@ -240,7 +240,7 @@ describe("a client that follows the members", () => {
     expect(await client.getText("a")).to.equal("ours");
   });
 
-  it("stays with its endpoints at nodes of an older release", async () => {
+  it("stays with its endpoints if it cannot list the members", async () => {
     const node = await startFakeNode(({ path }, response) => {
       if (path === "/cluster/endpoints") problem(response, 404, "NOT_FOUND", "not-applied");
       else respondToData(path, { id: "old", members: [] }, response);

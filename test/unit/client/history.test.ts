@@ -1,8 +1,7 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { BalsaClient, type HistoryOptions, historyOf, type PastChange } from "../../../src/client/index.ts";
+import { type BalsaClient, type HistoryOptions, historyOf, type PastChange } from "../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
-import { startFakeNode } from "../../support/client/fake-node.ts";
 import { failureOf } from "../../support/until.ts";
 
 async function changesOf(client: BalsaClient, options: HistoryOptions): Promise<PastChange[]> {
@@ -66,21 +65,6 @@ describe("historyOf", () => {
       const error = await failureOf(historyOf(...(given as Parameters<typeof historyOf>)).next());
       expect(error).to.include({ code: "BAD_REQUEST" });
       expect(String(error)).to.contain("historyOf");
-    }
-  });
-
-  it("says that an older node must be upgraded", async () => {
-    const node = await startFakeNode((_, response) => {
-      response.writeHead(404, { "content-type": "application/problem+json" });
-      response.end(JSON.stringify({ code: "ROUTE_NOT_FOUND", outcome: "not-applied" }));
-    });
-    try {
-      await using remote = new BalsaClient({ endpoints: [node.endpoint] });
-      const error = await failureOf(changesOf(remote, { key: "a" }));
-      expect(error).to.include({ code: "ROUTE_NOT_FOUND" });
-      expect(String(error)).to.contain("must be upgraded");
-    } finally {
-      await node.close();
     }
   });
 });

@@ -53,15 +53,6 @@ describe("a listing of the client", () => {
     await node.close();
   });
 
-  it("explains that a node is too old for a delimiter", async () => {
-    await begin((_, response) => {
-      const detail = 'the query parameter "delimiter" is unknown here';
-      response.writeHead(400, { "content-type": "application/problem+json" });
-      response.end(JSON.stringify({ status: 400, code: "BAD_REQUEST", detail, outcome: "not-applied" }));
-    });
-    expect(await client.keysPage({ prefix: "" }, { delimiter: "/" }).catch(String)).to.contain("needs Balsa 0.9");
-  });
-
   it("comes in pages of one revision", async () => {
     await begin(({ path }, response) => {
       const first = !path.includes("cursor");
@@ -133,17 +124,6 @@ describe("a listing of the client", () => {
     await begin((_, response) => problem(response, 410, "COMPACTED", "not-applied"));
     const rejected = await namesIn(client.keys({ prefix: "" }, { revision: 2 })).catch((cause: unknown) => cause);
     expect(rejected).to.be.instanceOf(BalsaError).and.include({ code: "COMPACTED" });
-  });
-
-  it("starts again at a node of 0.7 if its revision is compacted before the last key is known", async () => {
-    await begin(({ path }, response) => {
-      if (path.endsWith("revision=1")) return problem(response, 410, "COMPACTED", "not-applied");
-      if (path.endsWith("revision=3")) return respondJson(response, 200, { revision: 3, items: [item("3")] });
-      const revision = String(node.requests.length);
-      response.writeHead(200, { "balsa-revision": revision }).end(`${JSON.stringify(item(revision))}\n`);
-    });
-    expect(await namesIn(client.keys({ prefix: "" }, { level: "stale" }))).to.deep.equal(["3"]);
-    expect(node.requests[3]?.headers["balsa-min-revision"]).to.equal("3");
   });
 
   it("ends with the reason of its signal in the middle", async () => {

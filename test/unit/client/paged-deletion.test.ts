@@ -94,13 +94,12 @@ describe("a paged deletion", () => {
 
   for (const [where, code] of [
     ["", null],
-    [", at a node before 0.8", "BAD_REQUEST"],
-    [", below cluster version 14", "ROUTE_NOT_FOUND"],
+    [", after a page that is too large", "BAD_REQUEST"],
   ] as const)
     it(`leaves keys that others write meanwhile, and does not count those that they delete${where}`, async () => {
       const written = [keyOf(5), `${keyOf(5)}x`, keyOf(200), `${keyOf(200)}x`, keyOf(201)];
       beforePages(client, async (page) => {
-        if (page === 1 && code !== null) throw new BalsaError(code, "max-mod-revision is unknown");
+        if (page === 1 && code !== null) throw new BalsaError(code, "the deletion is too large");
         if (page !== (code === null ? 1 : 2)) return;
         for (const at of [6, 201, 250]) await other.delete(keyOf(at));
         for (const key of written) await other.put(key, "new");

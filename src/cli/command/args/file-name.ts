@@ -64,7 +64,7 @@ export function isStream(path: string): boolean {
   }
 }
 
-/** Whether the name is `s3://…`. An earlier release took that for a local path, so such a file is used if it exists. */
+/** Whether the name is `s3://…`. An earlier release may have saved a backup at such a local path, which then wins. */
 export function isBucketFile(path: string): boolean {
   return isBucketUrl(path) && !existsSync(path);
 }

@@ -9,7 +9,7 @@ import { parseTimeMs } from "../../../base/json/time.ts";
 const isoPattern = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)? ?(?:(Z)|([+-]\d\d)(?::?(\d\d))?)?)?$/i;
 /** As in the names of backups: `20300131T120000Z`, or `20300131T120000123Z` with milliseconds. */
 const compactPattern = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(?<ms>\d{3})?Z$/i;
-/** As in text logs: `12:00:00.123Z`. The Z is required, because the logs of earlier releases print UTC without it. */
+/** As in text logs: `12:00:00.123Z`. The Z is required, because a time without it could be local or UTC. */
 const timeOfDayPattern = /^\d\d:\d\d[\d:.]*Z$/i;
 
 const dayMs = 86_400_000;

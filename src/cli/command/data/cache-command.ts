@@ -61,9 +61,8 @@ function groupOf(flags: Flags): CacheGroupOptions {
     ttl: textFlag(flags, "ttl"),
     staleWhileRevalidate: textFlag(flags, "stale"),
     timeout: textFlag(flags, "timeout"),
-    // Left out when off: nodes of earlier releases reject these fields.
-    followCacheControl: flags["followCacheControl"] === true ? true : undefined,
-    passContentType: flags["passContentType"] === true ? true : undefined,
+    followCacheControl: flags["followCacheControl"] === true,
+    passContentType: flags["passContentType"] === true,
   };
 }
 

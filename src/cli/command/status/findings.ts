@@ -64,7 +64,7 @@ function uncheckedCertificates({ statuses, missing }: Statuses): readonly string
   return [`these members gave no status, so their certificates were not checked for expiry: ${names.join(", ")}`];
 }
 
-/** Ignores a node that does not report a setting, as those before 0.11. */
+/** Ignores a node that does not report a setting. */
 function differences(statuses: readonly JsonObject[]): readonly string[] {
   return Object.entries(flagBySetting).flatMap(([name, flag]) => {
     const reported = statuses

@@ -182,8 +182,8 @@ export class Receiver {
     });
     this.#inbox.onArrival = () => wake();
     this.#inbox.onShortage = (error) => {
-      // Reports a missing relay, unless the watch reports its own shortage, or the cluster is too old to relay.
-      if (hasWatch && this.#inbox.isInUse && error.code !== "ROUTE_NOT_FOUND") task.report(error);
+      // Reports a missing relay, unless the watch reports its own shortage.
+      if (hasWatch && this.#inbox.isInUse) task.report(error);
     };
     while (backlog.length > 0 || end === undefined) {
       const put = backlog.shift();

@@ -24,7 +24,7 @@ export interface DeadItem<T> {
 /** Dead keys are ordered by id, so a sweep reads them all. The pause after it grows with their number. */
 const pauseMsPerItem = 10;
 const pauseMsMin = 1_000;
-/** Finds the records that older workers write, and follows a clock that is set. */
+/** Finds records without a time, and follows a clock that is set. */
 const pauseMsMax = 60_000;
 const datedRecordsMax = 16;
 

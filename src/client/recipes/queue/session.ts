@@ -76,7 +76,6 @@ export class Session {
 
   async register(): Promise<void> {
     try {
-      // Workers of release 0.3 leave new items to those whose value is `idle`.
       const value = `busy${this.context.runtime.link.holderTag}`;
       await this.txn({ then: [{ put: { key: this.key, value, lease: this.lease.id } }] }, this.task.signal);
       this.#isRegistered = true;

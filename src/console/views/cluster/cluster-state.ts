@@ -16,7 +16,7 @@ interface Progress {
   readonly lagEntries: number;
 }
 
-/** `GET /status`. A node that waits for its resync has no term or positions, and old releases have no alarms. */
+/** `GET /status`. A node that waits for its resync has no term or positions. */
 export interface NodeStatus {
   readonly role: "leader" | "follower" | "preCandidate" | "candidate" | "repairing";
   readonly leader: { readonly id: string } | null;
@@ -134,8 +134,7 @@ function spanOf(nodes: readonly NodeState[], previousSpan: number): number {
 
 /**
  * The leader of the highest term that has one: a deposed leader may not know it yet. A node that does not respond to
- * HTTP still leads if a voter follows it. Up to release 0.4, a learner names its last leader forever, so learners do
- * not count.
+ * HTTP still leads if a voter follows it. Learners do not count.
  */
 function leaderOf(members: readonly MemberReport[]): string | null {
   const claims = members.flatMap(({ id, status }) => {

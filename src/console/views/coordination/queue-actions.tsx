@@ -44,9 +44,7 @@ export function PauseButton({ queue, onChange }: ChangeProps): VNode | null {
           onClose={() => setAsked(undefined)}
         >
           <p>
-            {asked === "Pause"
-              ? "Workers finish their running items, and take no more. Workers of Balsa 0.3 ignore this."
-              : "Workers take items again."}
+            {asked === "Pause" ? "Workers finish their running items, and take no more." : "Workers take items again."}
           </p>
         </Confirm>
       )}

@@ -133,9 +133,7 @@ export class Connection {
   #mayStart({ request }: Arrival): boolean {
     if (this.#pipelined >= this.#pipelinedMax) return false;
     const last = this.#open.at(-1);
-    return (
-      last === undefined || (!isArriving(last) && !last.blocksPipeline && isRead(last.request) === isRead(request))
-    );
+    return last === undefined || (!isArriving(last) && isRead(last.request) === isRead(request));
   }
 
   #startPostponed(): void {

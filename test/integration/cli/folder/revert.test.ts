@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { startNode } from "../../../../src/index.ts";
-import { problem, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
+import { respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
 import { FolderStage } from "../../../support/cluster/folder-stage.ts";
 
 let stage: FolderStage;
@@ -128,17 +128,5 @@ function testMissingHistory(): void {
       expect([code, err.includes("the history"), await node.client.getText("c/a")], err).to.eql([1, true, "1"]);
     }
     expect(await stage.run(["history", "c/a", "--endpoints", node.httpUrl])).to.include({ code: 0, out: "" });
-  });
-
-  it("says that an older node must be upgraded", async () => {
-    const node = await startFakeNode((_, response) => problem(response, 404, "ROUTE_NOT_FOUND", "not-applied"));
-    try {
-      for (const command of ["history", "revert"]) {
-        const { code, err } = await stage.run([command, "k", "--endpoints", node.endpoint]);
-        expect([code, err.includes("must be upgraded")], err).to.eql([1, true]);
-      }
-    } finally {
-      await node.close();
-    }
   });
 }

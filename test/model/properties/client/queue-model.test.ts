@@ -13,24 +13,20 @@ import { rulesIn, stepsIn } from "./queue-steps.ts";
 import { MemoryWorld, RealWorld } from "./queue-worlds.ts";
 
 describe("a work queue under random steps", () => {
-  const stage = queueStage();
+  queueStage();
 
-  for (const isOldCluster of [false, true]) {
-    it(`behaves as its reference, ${isOldCluster ? "below cluster version 10" : "in memory"}`, async () => {
-      stage.isOldCluster = isOldCluster;
-      const scope = { hasManualClock: true, isOldCluster };
-      const property = fc.asyncProperty(rulesIn(scope), stepsIn(scope, 90), async (rules, steps) => {
-        await using world = await MemoryWorld.create();
-        await new Comparison(world, rules).run(steps);
-      });
-      await fc.assert(property, { numRuns: isOldCluster ? 2 : 8, endOnFailure: true });
-    }).timeout(300_000);
-  }
+  it("behaves as its reference, in memory", async () => {
+    const scope = { hasManualClock: true };
+    const property = fc.asyncProperty(rulesIn(scope), stepsIn(scope, 90), async (rules, steps) => {
+      await using world = await MemoryWorld.create();
+      await new Comparison(world, rules).run(steps);
+    });
+    await fc.assert(property, { numRuns: 8, endOnFailure: true });
+  }).timeout(300_000);
 
   it("may fill a slot that a crash frees before the crashed item, which has no backoff, waits again", async () => {
-    stage.isOldCluster = false;
     const limits = { concurrency: 1, globalConcurrency: 1, rate: undefined };
-    const rules = { attempts: 3, backoffMs: 500, keepMs: 0, keepDeadMs: Infinity, isOldCluster: false, ...limits };
+    const rules = { attempts: 3, backoffMs: 500, keepMs: 0, keepDeadMs: Infinity, ...limits };
     const own = { attempts: undefined, backoff: { ms: 0, form: "duration" } } as const;
     await using world = await MemoryWorld.create();
     await new Comparison(world, rules).run([
@@ -45,7 +41,7 @@ describe("a work queue under random steps", () => {
   it("behaves as its reference on three nodes, while their leader changes", async () => {
     await using processes = new Stage();
     const nodes = await processes.cluster(3);
-    const scope = { hasManualClock: false, isOldCluster: false };
+    const scope = { hasManualClock: false };
     let queues = 0;
     const property = fc.asyncProperty(rulesIn(scope), stepsIn(scope, 150), async (rules, steps) => {
       await using world = new RealWorld(nodes);

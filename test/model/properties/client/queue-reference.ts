@@ -14,8 +14,6 @@ export interface Rules {
   readonly concurrency: number;
   readonly globalConcurrency: number;
   readonly rate: { readonly max: number; readonly perMs: number } | undefined;
-  /** Below cluster version 10, a delayed item has no priority. */
-  readonly isOldCluster: boolean;
 }
 
 export interface Backoff {
@@ -267,8 +265,7 @@ export class ReferenceQueue {
   }
 
   #compare(one: Item, other: Item): number {
-    const priorityOf = ({ priority, isDelayed, isPostponed }: Item): number => {
-      if (isDelayed && this.#rules.isOldCluster) return 0;
+    const priorityOf = ({ priority, isPostponed }: Item): number => {
       return isPostponed === true ? Math.min(priority, 0) : priority;
     };
     return priorityOf(other) - priorityOf(one) || one.time - other.time || one.step - other.step;

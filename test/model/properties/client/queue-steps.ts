@@ -25,8 +25,6 @@ export type Step =
 export interface Scope {
   /** Without it, each duration is 0 or longer than the test, and no disk fills. */
   readonly hasManualClock: boolean;
-  /** Whether it lacks the take command, and so an item's own options and rates. */
-  readonly isOldCluster: boolean;
 }
 
 export const ids: readonly string[] = ["a", "b", "c", "d", "é/ü", "-delayed"];
@@ -36,8 +34,7 @@ const id = fc.constantFrom(...ids);
 const choosing = (...kinds: Extract<Step, { choice: number }>["kind"][]): fc.Arbitrary<Step> =>
   fc.record({ kind: fc.constantFrom(...kinds), choice: fc.nat(11) });
 
-function ownOptions({ hasManualClock, isOldCluster }: Scope): fc.Arbitrary<Own> {
-  if (isOldCluster) return fc.constant({ attempts: undefined, backoff: undefined });
+function ownOptions({ hasManualClock }: Scope): fc.Arbitrary<Own> {
   const backoff = fc.record<Backoff>({
     ms: hasManualClock ? fc.constantFrom(0, 200, 700) : fc.constantFrom(0, hourMs),
     form: fc.constantFrom("duration", "number", "fixed", "exponential"),
@@ -84,7 +81,7 @@ export function stepsIn(scope: Scope, count: number): fc.Arbitrary<Step[]> {
     },
   );
   const steps = fc.array(fc.noBias(step), { minLength: count, maxLength: count });
-  if (!hasManualClock || scope.isOldCluster) return steps;
+  if (!hasManualClock) return steps;
   return fc.tuple(streak(), steps).map((parts) => parts.flat());
 }
 
@@ -110,7 +107,7 @@ function streak(): fc.Arbitrary<Step[]> {
     ]);
 }
 
-export function rulesIn({ hasManualClock, isOldCluster }: Scope): fc.Arbitrary<Rules> {
+export function rulesIn({ hasManualClock }: Scope): fc.Arbitrary<Rules> {
   const rate = hasManualClock
     ? fc.record({ max: fc.constantFrom(1, 2, 3), perMs: fc.constantFrom(500, 1_500) })
     : fc.record({ max: fc.integer({ min: 12, max: 20 }), perMs: fc.constant(hourMs) });
@@ -121,7 +118,6 @@ export function rulesIn({ hasManualClock, isOldCluster }: Scope): fc.Arbitrary<R
     keepDeadMs: fc.constantFrom(Number.POSITIVE_INFINITY, hasManualClock ? 1_500 : hourMs),
     concurrency: fc.constantFrom(1, 2, 3),
     globalConcurrency: fc.constantFrom(Number.POSITIVE_INFINITY, 2, 3),
-    rate: isOldCluster ? fc.constant(undefined) : hasManualClock ? fc.oneof(fc.constant(undefined), rate) : rate,
-    isOldCluster: fc.constant(isOldCluster),
+    rate: hasManualClock ? fc.oneof(fc.constant(undefined), rate) : rate,
   });
 }

@@ -5,7 +5,6 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 import { KeyLoader, type LoadedKey } from "../../../../src/cli/command/import/key-loader.ts";
 import { QueueOrder } from "../../../../src/cli/command/import/queue-order.ts";
 import { textOf } from "../../../../src/client/index.ts";
@@ -156,20 +155,4 @@ describe("a load of a line is rejected", () => {
     expect(await failureOf(load())).to.include({ code: "PRECONDITION_FAILED" });
     expect(await drain()).to.deep.equal(["a3", "a4"]);
   });
-
-  for (const error of [
-    new BalsaError("ROUTE_NOT_FOUND", "items with an orderingKey need cluster version 15 on all members"),
-    new BalsaError("BAD_REQUEST", "else[0].put.joinsLine is unknown"),
-  ]) {
-    it(`if the cluster responds ${error.code} to an append, unlike a load of plain items`, async () => {
-      const txn = target.client.txn.bind(target.client);
-      target.client.txn = (sent) => (JSON.stringify(sent).includes("joinsLine") ? Promise.reject(error) : txn(sent));
-      expect(String(await failureOf(load()))).to.include("Upgrade all nodes to 0.10");
-      expect((await keys()).filter((key) => !key.includes("/item/"))).to.deep.equal([]);
-      await source.client.deleteRange({ prefix: "" });
-      await source.client.queue("q").add("plain");
-      await load();
-      expect(await drain()).to.deep.equal(["plain"]);
-    });
-  }
 });

@@ -17,28 +17,25 @@ const items = (count: number) => Array.from({ length: count }, (_, at) => ({ val
 describe("recipes on a full disk", () => {
   const stage = queueStage();
 
-  for (const isOldCluster of [false, true]) {
-    it(`start a worker that drains its queue, ${isOldCluster ? "by transactions" : "by takes"}`, async () => {
-      stage.isOldCluster = isOldCluster;
-      await stage.queue.addMany(items(4));
-      stage.setFreeSpace("scarce");
-      stage.work(
-        async (value, job) => {
-          if (value === 0) throw new Error("é".repeat(5_000));
-          if (value === 1) await job.done([{ delete: { key: "other" } }]);
-          return "result";
-        },
-        { keep: "1h", attempts: 2, globalConcurrency: 1 },
-      );
-      await stage.cluster.advance("5s");
-      expect([await stage.queue.counts(), await stage.queue.clear("done")]).to.deep.equal([{ ...empty, dead: 1 }, 0]);
-      const record = await stage.cluster.client.getJson("balsa/queue/q/dead/item/0");
-      expect(record)
-        .to.include({ error: "é".repeat(512), attempts: 2 })
-        .and.not.have.property("stack");
-      expect(stage.errors).to.have.length(2);
-    });
-  }
+  it("start a worker that drains its queue", async () => {
+    await stage.queue.addMany(items(4));
+    stage.setFreeSpace("scarce");
+    stage.work(
+      async (value, job) => {
+        if (value === 0) throw new Error("é".repeat(5_000));
+        if (value === 1) await job.done([{ delete: { key: "other" } }]);
+        return "result";
+      },
+      { keep: "1h", attempts: 2, globalConcurrency: 1 },
+    );
+    await stage.cluster.advance("5s");
+    expect([await stage.queue.counts(), await stage.queue.clear("done")]).to.deep.equal([{ ...empty, dead: 1 }, 0]);
+    const record = await stage.cluster.client.getJson("balsa/queue/q/dead/item/0");
+    expect(record)
+      .to.include({ error: "é".repeat(512), attempts: 2 })
+      .and.not.have.property("stack");
+    expect(stage.errors).to.have.length(2);
+  });
 
   it("reject new data, however it is sent", async () => {
     const { client } = stage.cluster;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The requests of a lock: how few they are, and that it stays exclusive when one of them is repeated, cut or rejected.
+ * The requests of a lock: how few they are, and that it stays exclusive when one of them is repeated or cut.
  */
 
 import { expect } from "chai";
@@ -12,8 +12,6 @@ import { type SimulatedProcess, SimulatedProcesses } from "../../../support/clie
 import { failureOf } from "../../../support/until.ts";
 
 type Forward = () => Promise<TransportResponse>;
-
-const separately = ["POST /lease", "PUT /key", "GET /keys", "GET /key", "DELETE /lease"];
 
 let world: SimulatedProcesses;
 let own: SimulatedProcess;
@@ -28,14 +26,12 @@ function putBehindProxy(
   process.request = (request) => proxy(request, () => send(request));
 }
 
-/** Replaces a header of each response that has it, or removes it. */
-function rewriteHeader(process: SimulatedProcess, name: string, value: string | undefined): void {
+/** Replaces a header of each response that has it. */
+function rewriteHeader(process: SimulatedProcess, name: string, value: string): void {
   putBehindProxy(process, async ({ isStream }, forward) => {
     const response = await forward();
     if (isStream === true || !response.headers.has(name)) return response;
-    const headers = new Map(response.headers);
-    if (value === undefined) headers.delete(name);
-    else headers.set(name, value);
+    const headers = new Map(response.headers).set(name, value);
     return new CompleteResponse(response.status, headers, await response.whole(Number.POSITIVE_INFINITY));
   });
 }
@@ -97,34 +93,6 @@ describe("the requests of a free lock", () => {
     const three = ["POST /lease", "POST /txn", "DELETE /lease"];
     expect([routes(), await leaseCount()]).to.deep.equal([[...three, ...three], 0]);
   });
-
-  for (const version of ["11", "nonsense", undefined]) {
-    it(`include no transaction if the cluster version is ${version}`, async () => {
-      rewriteHeader(own, "balsa-cluster-version", version);
-      await client.lock("a", () => undefined);
-      expect(routes()).to.deep.equal(separately);
-    });
-  }
-
-  it("follow the version of each grant", async () => {
-    await client.lock("a", () => undefined);
-    rewriteHeader(own, "balsa-cluster-version", "11");
-    await world.clock.settle();
-    own.requests.length = 0;
-    await client.lock("a", () => undefined);
-    expect(routes()).to.deep.equal(separately);
-  });
-
-  for (const status of [403, 404, 405, 413]) {
-    it(`are separate if a proxy responds ${status} to transactions`, async () => {
-      putBehindProxy(own, async ({ path }, forward) =>
-        path === "/txn" ? new CompleteResponse(status, new Map(), new Uint8Array(0)) : await forward(),
-      );
-      await client.lock("a", () => undefined);
-      // Two reads show that a 404 is no outage.
-      expect(routes()).to.deep.equal(status === 404 ? separately.toSpliced(1, 0, "GET /key", "GET /key") : separately);
-    });
-  }
 });
 
 describe("a lock that another holds", () => {
@@ -162,22 +130,6 @@ describe("a lock that another holds", () => {
     await other.lock("a", { waitMs: 0 });
     await world.clock.advance(500);
     expect(await failure).to.include({ code: "LEASE_NOT_FOUND" });
-  });
-
-  it("passes in order between clients with and without transactions", async () => {
-    const earlier = world.add();
-    rewriteHeader(earlier, "balsa-cluster-version", undefined);
-    const first = await other.lock("a");
-    const turns: [at: number, fence: number][] = [];
-    const runs = [];
-    for (let at = 0; at < 20; at++) {
-      runs.push((at % 2 === 0 ? client : earlier.client).lock("a", ({ fence }) => turns.push([at, fence])));
-      await world.clock.settle();
-    }
-    expect(turns).to.deep.equal([]);
-    await first.release();
-    await Promise.all(runs);
-    expect(turns).to.deep.equal(runs.map((_, at) => [at, first.fence + 1 + at]));
   });
 });
 

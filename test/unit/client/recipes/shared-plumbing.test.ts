@@ -103,7 +103,7 @@ describe("the tasks of one client", () => {
     expect((await failing).filter(({ status }) => status === "fulfilled")).to.deep.equal([]);
   });
 
-  it("watch each target by itself at an older node", async () => {
+  it("watch each target by itself after a watch of several is rejected", async () => {
     transport.rejectsPostWatch = true;
     const maps = await Promise.all(["a", "b", "c"].map((name) => client.follow(`mine/${name}/`)));
     await admin.putAll({ "mine/a/n": "1", "mine/b/n": "2", "mine/c/n": "3" });

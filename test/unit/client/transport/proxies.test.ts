@@ -147,7 +147,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       const failure = await failureOf(clientOf([`${proxy.endpoint.replace("//", "//ops:p%40ß%@")}/x`]).get("a"));
       expect(proxy.requests[0]?.headers.authorization).to.equal(`Basic ${Buffer.from("ops:p@ß%").toString("base64")}`);
       expect(failure).to.include({
-        message: `get("a"): ${proxy.endpoint}/x: a proxy responded 502 in place of the node`,
+        message: `get("a"): ${proxy.endpoint}/x: a proxy responded 502 in place of the node; if other calls work, the proxy has to allow GET /key/`,
       });
     });
 
@@ -228,7 +228,10 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
     it("keeps the reason of a gateway's rejection", async () => {
       const gateway = await start((_, response) => respondJson(response, 403, { detail: "not from this network" }));
       const failure = await failureOf(clientOf([gateway.endpoint]).get("a"));
-      expect(failure).to.include({ code: "FORBIDDEN", message: 'get("a"): not from this network' });
+      expect(failure).to.include({
+        code: "FORBIDDEN",
+        message: 'get("a"): not from this network; if other calls work, the proxy has to allow GET /key/',
+      });
     });
 
     it("reports a 413 as VALUE_TOO_LARGE", async () => {

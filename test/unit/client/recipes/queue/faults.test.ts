@@ -241,25 +241,6 @@ describe("a work queue under faults", () => {
     });
   }
 
-  for (const proxyResponse of [
-    { status: 401, body: "" },
-    { status: 403, body: "<h1>Forbidden</h1>" },
-    { status: 404, body: '{"message":"no Route matched with those values"}' },
-    { status: 405, body: '{"code":"METHOD_NOT_ALLOWED"}' },
-    { status: 501, body: "Not Implemented" },
-    { status: 200, body: "<title>Welcome</title>" },
-  ]) {
-    it(`works and counts behind a proxy that responds ${proxyResponse.status} to routes that 0.3 lacked`, async () => {
-      stage.proxyResponse = proxyResponse;
-      for (const value of [1, 2, 3]) await stage.queue.add(value);
-      expect(await stage.queue.counts()).to.deep.equal({ ...empty, waiting: 3 });
-      const seen: unknown[] = [];
-      stage.work((value) => seen.push(value));
-      await stage.settle();
-      expect([seen, stage.errors, await stage.queue.counts()]).to.deep.equal([[1, 2, 3], [], empty]);
-    });
-  }
-
   it("takes only Balsa's own STORAGE_FULL for a full disk", async () => {
     await stage.queue.add(1, { id: "a" });
     const error = Object.assign(new Error("the customer's quota is used up"), { code: "STORAGE_FULL" });

@@ -46,25 +46,22 @@ describe("the lines of a queue", () => {
     });
   }
 
-  for (const isOldCluster of [false, true]) {
-    it(`keep a failed item in front until it is dead${isOldCluster ? ", without the route for takes" : ""}`, async () => {
-      stage.isOldCluster = isOldCluster;
-      await add("a1", "a2", "a3");
-      const { runs } = stage.hold({ concurrency: 4, attempts: 2, backoff: "1m" });
+  it("keep a failed item in front until it is dead", async () => {
+    await add("a1", "a2", "a3");
+    const { runs } = stage.hold({ concurrency: 4, attempts: 2, backoff: "1m" });
+    await stage.settle();
+    runs[0]?.fail(new Error("first"));
+    await stage.cluster.advance("61s");
+    runs[1]?.fail(new Error("second"));
+    await stage.settle();
+    await queue().retry("a1");
+    for (const at of [2, 3, 4]) {
       await stage.settle();
-      runs[0]?.fail(new Error("first"));
-      await stage.cluster.advance("61s");
-      runs[1]?.fail(new Error("second"));
-      await stage.settle();
-      await queue().retry("a1");
-      for (const at of [2, 3, 4]) {
-        await stage.settle();
-        expect(runs).to.have.length(at + 1);
-        runs[at]?.finish();
-      }
-      expect(runs.map(({ value }) => value)).to.deep.equal(["a1", "a1", "a2", "a3", "a1"]);
-    });
-  }
+      expect(runs).to.have.length(at + 1);
+      runs[at]?.finish();
+    }
+    expect(runs.map(({ value }) => value)).to.deep.equal(["a1", "a1", "a2", "a3", "a1"]);
+  });
 
   it("keep the order of addMany, with and without ids, across its transactions", async () => {
     const values = Array.from({ length: 50 }, (_, at) => String(at));

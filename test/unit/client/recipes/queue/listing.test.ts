@@ -78,13 +78,11 @@ describe("the listings of a work queue", () => {
     await expectStates({ ...eachState, done: [] });
   });
 
-  it("need only a token that may read, and no /count", async () => {
+  it("need only a token that may read", async () => {
     await fillEachState();
     const { token } = await stage.cluster.client.tokens.create("page", { read: ["balsa/queue/q/"] });
     const reading = stage.cluster.connect({ token }).queue("q");
     expect(await failureOf(reading.pause())).to.include({ code: "FORBIDDEN" });
-    await expectStates(eachState, reading);
-    stage.isOldCluster = true;
     await expectStates(eachState, reading);
     expect(await reading.isPaused()).to.equal(false);
   });

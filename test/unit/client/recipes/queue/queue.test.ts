@@ -16,14 +16,12 @@ describe("a work queue", () => {
   const stage = queueStage();
   const takes = (): string[] => stage.requests.filter((request) => request.startsWith("POST /queue/take"));
 
-  for (const isOldCluster of [false, true])
-    it(`gives a job the limit of its attempts, ${isOldCluster ? "without" : "with"} the route for takes`, async () => {
-      stage.isOldCluster = isOldCluster;
-      await stage.cluster.client.queue("q").addMany([{ value: 1 }, { value: 2, attempts: 7 }]);
-      const { runs } = stage.hold({ attempts: 3, concurrency: 2 });
-      await stage.settle();
-      expect(runs.map(({ job }) => job.attemptsMax)).to.deep.equal([3, 7]);
-    });
+  it("gives a job the limit of its attempts", async () => {
+    await stage.cluster.client.queue("q").addMany([{ value: 1 }, { value: 2, attempts: 7 }]);
+    const { runs } = stage.hold({ attempts: 3, concurrency: 2 });
+    await stage.settle();
+    expect(runs.map(({ job }) => job.attemptsMax)).to.deep.equal([3, 7]);
+  });
 
   it("gives a single worker its items in order, and keeps nothing", async () => {
     await Promise.all(numbers(20).map((at) => stage.queue.add(at)));

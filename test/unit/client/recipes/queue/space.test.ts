@@ -119,22 +119,19 @@ describe("a queue's items that need space", () => {
   });
 
   describe("in run", () => {
-    for (const isOldCluster of [false, true]) {
-      it(`get one free attempt, behind the others, ${isOldCluster ? "by transactions" : "by takes"}`, async () => {
-        stage.isOldCluster = isOldCluster;
-        await stage.queue.add("a", { id: "a", priority: 1 });
-        await addAndFill("b", "c");
-        const wrapped = () => write().catch((cause: unknown) => Promise.reject(new Error("wrapped", { cause })));
-        const runs = record((job) => job.id === "a" && wrapped(), { attempts: 2 });
-        await stage.cluster.advance(59_999);
-        expect(runs).to.deep.equal(["a 1"]);
-        await stage.cluster.advance(1);
-        expect(runs).to.deep.equal(["a 1", "b 1", "c 1", "a 1"]);
-        await stage.cluster.advance("3m");
-        expect([runs.slice(4), stage.errors.length]).to.deep.equal([["a 2"], 3]);
-        expect(await stage.cluster.client.getJson("balsa/queue/q/dead/a")).to.include({ attempts: 2, priority: 1 });
-      });
-    }
+    it("get one free attempt, behind the others", async () => {
+      await stage.queue.add("a", { id: "a", priority: 1 });
+      await addAndFill("b", "c");
+      const wrapped = () => write().catch((cause: unknown) => Promise.reject(new Error("wrapped", { cause })));
+      const runs = record((job) => job.id === "a" && wrapped(), { attempts: 2 });
+      await stage.cluster.advance(59_999);
+      expect(runs).to.deep.equal(["a 1"]);
+      await stage.cluster.advance(1);
+      expect(runs).to.deep.equal(["a 1", "b 1", "c 1", "a 1"]);
+      await stage.cluster.advance("3m");
+      expect([runs.slice(4), stage.errors.length]).to.deep.equal([["a 2"], 3]);
+      expect(await stage.cluster.client.getJson("balsa/queue/q/dead/a")).to.include({ attempts: 2, priority: 1 });
+    });
 
     it("get no second one after a stop or another error, but after a retry", async () => {
       await addAndFill("a");

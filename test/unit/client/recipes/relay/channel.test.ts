@@ -135,23 +135,6 @@ describe("channels that are not durable", () => {
     expect(fast).to.have.length(8).and.not.include("gap");
   });
 
-  it("are durable, with one warning, until the cluster has the route", async () => {
-    let isOld = true;
-    const client = connectBy((request) => reader.request(isOld ? { ...request, path: "/unknown" } : request));
-    const seen = await record(relayed, "a", client);
-    const warnings = await warningsDuring(async () => {
-      for (const n of upTo(3)) await Promise.all([client.channel("a", relayed).publish(n), advance(6_000)]);
-    });
-    expect(warnings).to.have.length(1);
-    isOld = false;
-    await advance(6_000);
-    const { revision } = await client.listPage({ prefix: "" });
-    await client.channel("a", relayed).publish(3);
-    await advance(0);
-    expect(seen).to.deep.equal([0, 1, 2, "gap", 3]);
-    expect((await client.listPage({ prefix: "" })).revision).to.equal(revision);
-  });
-
   for (const status of [401, 403, 404, 502]) {
     it(`change nothing for a durable subscriber behind a proxy that responds ${status}`, async () => {
       const client = connectBy(async () => new CompleteResponse(status, new Map(), new Uint8Array(0)));

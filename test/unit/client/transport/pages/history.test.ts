@@ -7,9 +7,9 @@ import { failureOf } from "../../../../support/until.ts";
 describe("a key's history behind a proxy", () => {
   const stage = new ProxyStage();
 
-  it("fails if the proxy responds 404, and blames neither the key nor the node's version", async () => {
+  it("fails if the proxy responds 404, and names the route", async () => {
     stage.rule = (line) => (line.startsWith("GET /history") ? { status: 404 } : undefined);
     const error = await stage.finish(failureOf(historyOf(stage.connect(), { key: "a" }).next()));
-    expect(String(error)).to.contain("a proxy responded 404").and.not.contain("upgraded");
+    expect(String(error)).to.contain("a proxy responded 404").and.contain("GET /history");
   });
 });

@@ -3,20 +3,12 @@
  * Keys with empty or dot segments, behind a proxy that rejects escaped slashes.
  */
 
-import { posix } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { textOf } from "../../../../../src/client/index.ts";
 import { type Page, ProxyStage } from "../../../../support/client/proxy-pages.ts";
+import { failureOf } from "../../../../support/until.ts";
 
-const [final, empty, dots] = [["a/"], ["/b", "http://c"], ["d/./e", "f/../g", "h/.."]];
-const proxies = [
-  { does: "keeps paths", tidy: undefined, passes: [...final, ...empty, ...dots] },
-  { does: "merges slashes", tidy: (path: string) => path.replace(/\/+/g, "/"), passes: [...final, ...dots] },
-  { does: "resolves dots", tidy: (path: string) => new URL(path, "http://x").pathname, passes: [...final, ...empty] },
-  { does: "does both", tidy: (path: string) => posix.normalize(path.replaceAll("%2E", ".")), passes: final },
-  { does: "removes a final slash", tidy: (path: string) => path.replace(/\/$/, ""), passes: [] },
-];
+const directives = '"AllowEncodedSlashes NoDecode" and "nocanon"';
 
 describe("a proxy that rejects escaped slashes", () => {
   const stage = new ProxyStage();
@@ -31,70 +23,29 @@ describe("a proxy that rejects escaped slashes", () => {
   }
 
   for (const status of [400, 403, 404]) {
-    for (const { does, tidy, passes } of proxies) {
-      it(`with ${status}, and ${does}, gets only the keys that it passes unchanged`, async () => {
-        rejectWith({ status });
-        stage.tidy = tidy;
-        const client = stage.connect({ roundsMax: 1 });
-        for (const key of [...final, ...empty, ...dots]) {
-          const result = await stage.finish(client.put(key, key).then(() => client.getText(key), String));
-          if (passes.includes(key)) expect(result).to.equal(key);
-          else expect(result).to.contain(`a proxy responded ${status}`);
-        }
-        const { items } = await stage.direct.keysPage({ prefix: "" });
-        expect(items.map(({ key }) => textOf(key))).to.have.members(passes);
-      });
-    }
+    it(`with ${status} gets no other form of the key, and the error names Apache's directives`, async () => {
+      const lines = rejectWith({ status });
+      const client = stage.connect({ roundsMax: 1 });
+      const keys = ["a/", "/b", "http://c", "d/./e", "f/../g", "h/.."];
+      for (const key of keys) {
+        const error = await stage.finish(failureOf(client.put(key, key)));
+        expect(String(error))
+          .to.include(`a proxy responded ${status}`)
+          .and.include("PUT /key/ with %2F")
+          .and.include(directives);
+        expect(error).to.include({ outcome: status === 403 ? "not-applied" : "unknown" });
+      }
+      expect(lines).to.have.length(keys.length);
+      expect(await stage.direct.count({ prefix: "" })).to.equal(0);
+    });
   }
 
-  it("is not probed for each call", async () => {
-    const lines = rejectWith({ status: 404 });
-    const client = stage.connect();
-    await stage.finish(client.get("a//b"));
-    lines.length = 0;
-    await stage.finish(client.get("c//d"));
-    expect(lines).to.deep.equal(["GET /key/c//d?level=linearizable"]);
-  });
-
-  for (const { does, tidy } of proxies) {
-    for (const accepts of [true, false]) {
-      it(`may be replaced by one that ${accepts ? "accepts" : "rejects"} them, and ${does}`, async () => {
-        const keys = [...final, ...empty, ...dots];
-        rejectWith({ status: 404 });
-        const client = stage.connect({ roundsMax: 1 });
-        for (const key of keys) await stage.finish(client.put(key, "old"));
-        if (accepts) stage.rule = undefined;
-        stage.tidy = tidy;
-        await stage.advance(1_000);
-        for (const key of keys) {
-          const isWritten = await stage.finish(client.put(key, "new").then(Boolean, () => false));
-          expect(await stage.direct.getText(key), key).to.equal(accepts || isWritten ? "new" : "old");
-        }
-        const { items } = await stage.direct.keysPage({ prefix: "" });
-        expect(items.map(({ key }) => textOf(key))).to.have.members(keys);
-      });
-    }
-  }
-
-  it("rejects no later write, although it is probed again", async () => {
-    rejectWith({ status: 404 });
-    const client = stage.connect({ repeatWrites: false });
-    await stage.finish(client.get("/a"));
-    await stage.advance(60_000);
-    await stage.finish(client.put("/a", "1"));
-    expect(await stage.direct.getText("/a")).to.equal("1");
-  });
-
-  it("may have an outage while it is probed again", async () => {
-    rejectWith({ status: 404 });
-    const client = stage.connect();
-    await stage.finish(client.get("/a"));
-    await stage.advance(60_000);
-    const { rule } = stage;
-    let failures = 2;
-    stage.rule = (line, body) => (failures-- > 0 ? { status: 502 } : rule?.(line, body));
-    await stage.finish(client.put("/a", "1"));
-    expect(await stage.direct.getItem("/a")).to.include({ version: 1 });
+  it("is not suspected after a 502, or without such slashes in the path", async () => {
+    const client = stage.connect({ roundsMax: 1 });
+    stage.rule = () => ({ status: 502 });
+    expect(String(await stage.finish(failureOf(client.get("a/"))))).not.to.include(directives);
+    stage.rule = () => ({ status: 404 });
+    expect(String(await stage.finish(failureOf(client.count({ prefix: "a/" }))))).not.to.include(directives);
   });
 
   for (const repeatWrites of [true, false]) {
@@ -106,71 +57,10 @@ describe("a proxy that rejects escaped slashes", () => {
     });
   }
 
-  it("is probed again after an outage", async () => {
-    let failures = 2;
-    stage.rule = (line) => {
-      if (line.includes("%2F")) return { status: 400 };
-      return failures-- > 0 ? { status: 502 } : undefined;
-    };
-    await stage.direct.put("a/", "1");
-    expect(await stage.finish(stage.connect().getText("a/"))).to.equal("1");
+  it("may be an outage, which loses the response", async () => {
+    let puts = 0;
+    stage.rule = (line) => (line.startsWith("PUT") && ++puts === 1 ? { status: 404, forwards: true } : undefined);
+    await stage.finish(stage.connect().put("a//b", "1"));
+    expect(await stage.direct.getItem("a//b")).to.include({ version: 1 });
   });
-
-  it("leaves an idempotency key that a client with escaped slashes can repeat", async () => {
-    rejectWith({ status: 404 });
-    const options = { idempotencyKey: "order-1" };
-    const first = await stage.finish(stage.connect().put("/a", "1", options));
-    expect(await stage.direct.put("/a", "1", options)).to.deep.equal(first);
-    const failure = await stage.direct.put("/a", "2", options).catch((cause: unknown) => cause);
-    expect(failure).to.include({ code: "IDEMPOTENCY_MISMATCH", outcome: "not-applied" });
-  });
-
-  it("is not assumed after a temporary 404", async () => {
-    const lines: string[] = [];
-    stage.rule = (line) => (lines.push(line) === 1 ? { status: 404 } : undefined);
-    await stage.finish(stage.connect().get("a/"));
-    expect(lines.at(-1)).to.equal("GET /key/a%2F?level=linearizable");
-  });
-});
-
-describe("a proxy that allows only the keys below pages/", () => {
-  const stage = new ProxyStage();
-  const passes = ["pages//about", "pages//", "pages///a", "pages/./b", "pages/../c", "pages/d/"];
-
-  function rejectWith(page: Page): void {
-    stage.rule = (line) => (line.includes(" /key/pages/") ? undefined : page);
-  }
-
-  for (const status of [400, 403, 404]) {
-    it(`and responds ${status} to others, gets no path that it could tidy`, async () => {
-      rejectWith({ status });
-      stage.tidy = (path) => posix.normalize(path.replaceAll("%2E", ".")).replace(/\/$/, "");
-      const client = stage.connect({ roundsMax: 1 });
-      for (const key of [...passes, "pages/", "pages/.", "pages/..", "/pages/e"]) {
-        const result = await stage.finish(client.put(key, key).then(() => client.getText(key), String));
-        if (passes.includes(key)) expect(result).to.equal(key);
-        else expect(result).to.contain(`a proxy responded ${status}`);
-      }
-      const { items } = await stage.direct.keysPage({ prefix: "" });
-      expect(items.map(({ key }) => textOf(key))).to.have.members(passes);
-    });
-  }
-
-  for (const page of [{ status: 403 }, { status: 404, forwards: true }]) {
-    it(`applies a write without a request id once, after a ${page.status}`, async () => {
-      rejectWith(page);
-      await stage.finish(Promise.allSettled([stage.connect({ repeatWrites: false }).put("pages//a", "1")]));
-      expect(await stage.direct.getItem("pages//a")).to.include({ version: 1 });
-    });
-  }
-
-  for (const forwarded of [1, 2]) {
-    it(`may be an outage, which loses the response to attempt ${forwarded}`, async () => {
-      let puts = 0;
-      stage.rule = (line) =>
-        line.startsWith("PUT") && ++puts <= forwarded ? { status: 404, forwards: puts === forwarded } : undefined;
-      await stage.finish(stage.connect().put("pages//a", "1"));
-      expect(await stage.direct.getItem("pages//a")).to.include({ version: 1 });
-    });
-  }
 });

@@ -1,5 +1,3 @@
-import { connect } from "node:net";
-import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { Operation, OperationResult } from "../../../../../src/client/api/transaction.ts";
@@ -19,14 +17,10 @@ describe("http: a transaction's ranges without a limit", function () {
   let client: BalsaClient;
   let filled: number;
 
-  function setVersion(level: number): void {
-    node.configuration = { ...node.configuration, level };
-    node.sendLeadership();
-  }
-
   beforeEach(async () => {
     node = await FakeNode.start();
-    setVersion(14);
+    node.configuration = { ...node.configuration, level: 15 };
+    node.sendLeadership();
     client = new BalsaClient({ endpoints: [`http://127.0.0.1:${node.port}`], timeoutMs: 50_000 });
     filled = 0;
   });
@@ -92,43 +86,20 @@ describe("http: a transaction's ranges without a limit", function () {
     expect(await sizesOf(range, deletion)).to.eql(["10000"]);
   });
 
-  it("are whole or delete nothing below cluster version 14 too", async () => {
-    setVersion(13);
+  it("delete nothing if they are too large, however few keys the deletion has", async () => {
     await fill(10_000);
-    await fill(1);
-    expect(await failureOf(sizesOf(range, deletion))).to.include({ code: "ROUTE_NOT_FOUND", outcome: "not-applied" });
-    await client.delete("out/100000");
-    expect(await sizesOf(range, deletion)).to.eql(["10000"]);
-  });
-
-  for (const version of [13, 14]) {
-    it(`return a page if they are too large, and lose at most a page, at cluster version ${version}`, async () => {
-      setVersion(version);
-      await fill(10_000);
-      await fill(1001);
-      const between = (first: number, end: number) => ({
-        delete: { start: `out/${100_000 + first}`, end: `out/${100_000 + end}` },
-      });
-      const rejected = await failureOf(sizesOf(range, between(0, 500), { txn: { then: [between(500, 1001)] } }));
-      expect(rejected).to.include({ outcome: "not-applied" });
-      expect(await sizesOf(range, between(0, 1000))).to.eql(["1000+"]);
-      // The first deletion makes the range fit.
-      if (version === 14) expect(await sizesOf(between(5000, 5001), range, between(1000, 1003))).to.eql(["10000"]);
+    await fill(1001);
+    const between = (first: number, end: number) => ({
+      delete: { start: `out/${100_000 + first}`, end: `out/${100_000 + end}` },
     });
-  }
-
-  it("stay ahead of a pipelined write below cluster version 14", async () => {
-    setVersion(13);
-    await fill(1);
-    const post = (connection: string, ...then: Operation[]): string => {
-      const body = JSON.stringify({ then });
-      const headers = `Host: localhost\r\nConnection: ${connection}\r\nContent-Type: application/json`;
-      return `POST /txn HTTP/1.1\r\n${headers}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
-    };
-    const socket = connect(node.port, "127.0.0.1");
-    socket.write(post("keep-alive", range, deletion) + post("close", { put: { key: "out/z", value: "" } }));
-    expect(await text(socket)).to.include('"deleted":1}');
-    expect(await sizesOf(range)).to.eql(["1"]);
+    for (const count of [1, 1000, 1001])
+      expect(await failureOf(sizesOf(range, between(0, count)))).to.include({
+        code: "BAD_REQUEST",
+        outcome: "not-applied",
+      });
+    expect(await client.count(range.range)).to.equal(11_001);
+    // The first deletion makes the range fit.
+    expect(await sizesOf(between(5000, 6001), range, between(1000, 1003))).to.eql(["10000"]);
   });
 
   it("are too large to be stored for a retry when they are cut, so the state never has that mark", () => {
