@@ -18,7 +18,7 @@ export type TransactionResult =
   | { readonly kind: "get"; readonly item: KeyItem | null }
   /**
    * `isCut`: the range has more keys. It is set only from `rangeLimitDefault` items on. Such a result is too large to be
-   * stored for a retry, so the state is the same as with earlier releases.
+   * stored for a retry, so the field never reaches the state.
    */
   | { readonly kind: "range"; readonly items: readonly KeyItem[]; readonly isCut?: true }
   | { readonly kind: "delete"; readonly deleted: number }

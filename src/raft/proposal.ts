@@ -79,7 +79,7 @@ function appendProposal(state: RaftState, proposal: Proposal): ProposalRejection
   switch (proposal.kind) {
     case "commands":
       if (isOverloaded(state, proposal.commands)) return "overloaded";
-      // A proposal without commands asks the leader to record the time. Since cluster version 12.
+      // A proposal without commands asks the leader to record the time.
       if (proposal.commands.length === 0) appendNoop(state);
       else appendCommands(state, proposal.commands);
       return null;

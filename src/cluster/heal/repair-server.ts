@@ -33,7 +33,7 @@ function replyTo(request: IncomingMessage, { id, tokens }: NodeOptions, detail: 
   return problem("NO_LEADER", waiting);
 }
 
-/** Omits the cluster id, so that other nodes, including older releases, do not use this one as a source of members. */
+/** Omits the cluster id, so that other nodes do not use this one as a source of members. */
 function statusOf(id: string, detail: string): object {
   return {
     id,

@@ -139,7 +139,7 @@ async function findConflict(
 async function trySendAddresses(
   nodes: readonly NodeEndpoint[],
   localNode: NodeLocation,
-  { calls, clusterId, own, signal, log }: AnnounceDependencies,
+  { calls, clusterId, signal, log }: AnnounceDependencies,
 ): Promise<string | null> {
   const { id, httpAddr, raftAddr, incarnation } = localNode;
   const limits = { timeoutMs, signal, memberOf: clusterId };
@@ -152,8 +152,7 @@ async function trySendAddresses(
       return null;
     }
     const isRejected = typeof response === "object" && !isRetryable(response) && !isTemporaryPage(response);
-    // A node before 0.7 rejects an address that another member is listed at, so only this node's own 409 is final.
-    if (isRejected && (response.status !== 409 || node === own)) {
+    if (isRejected) {
       log.error(`the cluster rejects ${httpAddr} / ${raftAddr} for ${id}: ${detailOf(response)}`);
       return null;
     }

@@ -322,7 +322,7 @@ export class ManagedMember {
   }
 }
 
-/** Any field may be missing: the response may be an error, or come from an earlier release. */
+/** Any field may be missing: the response may be an error. */
 function statusIn(response: JsonResponse | null): Partial<NodeStatus> {
   return response?.body ?? {};
 }

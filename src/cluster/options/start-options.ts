@@ -63,7 +63,7 @@ function intendedPaths({ backups, tls, peerTls, etcdClientCa }: StartOptions): S
   };
 }
 
-/** Rejects a URL even if an earlier release has made a folder of it: those backups are not where the user expects. */
+/** Rejects a URL even if a folder of that name exists: those backups are not where the user expects. */
 function backupDirectoryOf(directory: string): string {
   if (!isUrl(unquote(directory))) return intendedPath(directory, "backups.directory");
   throw new StartError("backups.directory is a URL, and has to be a local directory. Only auto takes s3://");

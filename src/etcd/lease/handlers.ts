@@ -64,7 +64,6 @@ export const leaseHandlers: Handlers = {
   },
 };
 
-/** Uses the form that needs cluster version 8 only if the request does. */
 function grantOf({ id, ttl }: RequestOf<"LeaseGrant">): Operation {
   const ttlMs = Math.max(ttl, ttlSecondsMin) * 1000;
   if (ttlMs > longLeaseTtlMsMax) throw etcdError("leaseTtlTooLarge");

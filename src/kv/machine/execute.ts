@@ -267,7 +267,7 @@ function newLeaseId({ batch, index }: Execution, position: number): LeaseId {
   return batch.leases.unusedId(index * operationsMax + position);
 }
 
-/** A node that has not applied cluster version 15 yet gives no `now`. A new front then precedes the other due items. */
+/** An old entry may have no `now`. A new front then precedes the other due items. */
 function* prepareTransaction(execution: Execution, transaction: Transaction, now = 0): Steps<Staging> {
   const { batch, limits, itemsPerStep, revision } = execution;
   if (changesKeyTwice(transaction)) return unchanged({ kind: "keyChangedTwice" });

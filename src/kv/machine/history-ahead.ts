@@ -19,7 +19,7 @@ import { addNumberedRow, encodeMeta, type StateMeta } from "../rows/meta.ts";
 import type { Crc32 } from "../rows/record.ts";
 import type { Row, RowChange, RowChanges } from "../rows/row.ts";
 
-/** The first cluster version whose releases ignore chunks above the state's revision. */
+/** The first cluster version in which the state may have chunks above its revision. */
 export const historyAheadClusterVersion = 14;
 
 /** The rows of one atomic write, and the state's meta after it. */

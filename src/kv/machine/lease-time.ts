@@ -7,9 +7,6 @@
  *
  * The entry that raises the version records the last restart in a row, so every lease keeps the deadline that it has
  * then. Row layout: crc-32 of the row key and of the time (4 bytes); the cluster time of that restart (8).
- *
- * The time has a row of its own so that the meta row keeps its format. An earlier release then still reads the state
- * far enough to report the cluster version that it lacks.
  */
 
 import { allocate } from "../rows/bytes.ts";

@@ -12,7 +12,7 @@ import { clusterVersionOf } from "./configuration.ts";
 /** The most voters in a managed cluster. */
 export const votersMax = 5;
 
-/** The first cluster version with standbys. A leader of an earlier release would drop them. */
+/** The first cluster version with standbys. */
 export const standbyClusterVersion = 9;
 
 /** Whether the member is a learner that would vote, in a managed cluster that has more such members than slots. */

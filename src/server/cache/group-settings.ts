@@ -21,9 +21,7 @@ export interface GroupSettings {
   readonly ttl?: string;
   readonly staleWhileRevalidate?: string;
   readonly timeout?: string;
-  /**
-   * Absent when off, like `passContentType`, so that a group with neither is stored in the format of cluster version 4.
-   */
+  /** Absent when off, like `passContentType`. */
   readonly followCacheControl?: true;
   readonly passContentType?: true;
   readonly source: GroupSource;
@@ -100,7 +98,7 @@ function parseDurationField(fields: Fields, name: string, msMax: number): string
   const text = fields.text(name);
   if (text === undefined) return undefined;
   const ms = parsePlainDurationMs(text) ?? 0;
-  // The text is stored, and nodes before 0.7 read only a whole number with one unit.
+  // The text is stored as a whole number with one unit.
   if (ms >= 1 && ms <= msMax) return toPlainDuration(text);
   throw badRequest(
     `${name} of the group takes a duration from 1ms to ${msMax === durationMsMax ? "365d" : "60s"}, such as 30s`,

@@ -101,7 +101,7 @@ async function isFailedFront(reader: PacedReader, layout: QueueLayout, value?: U
   return waiting !== undefined && waiting.attempts > 0 && (await isFront(reader, layout, waiting.id));
 }
 
-/** The item's own record does not tell: a client before 0.7 drops its line when it records a failure. */
+/** The item's own record does not tell: a failure that a client before 0.7 recorded lacks its line. */
 async function isFront(reader: PacedReader, { leads }: QueueLayout, id: string): Promise<boolean> {
   return (await reader.get(leads + id)) !== undefined;
 }

@@ -2,8 +2,8 @@
  * @module
  * Keeps a second process out of a log's directory.
  *
- * An empty LevelDB is held open for its lock, which ends with the process. It is the only lock that older releases know.
- * The process loses it by reading the files, so nodes also hold the lock of `../system-lock.ts`.
+ * An empty LevelDB is held open for its lock, which ends with the process. The process loses it by reading the files,
+ * so nodes also hold the lock of `../disk/system-lock.ts`, where the system has one.
  */
 
 import { Level } from "level";

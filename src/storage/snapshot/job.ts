@@ -61,7 +61,7 @@ export async function deflateBlock(rows: Uint8Array): Promise<DeflatedBlock> {
 
 /**
  * Judges by evenly spaced samples. zlib is slowest on what it cannot shrink, such as images and encrypted values. Level 0
- * only copies those, and every release can inflate it.
+ * only copies those.
  */
 async function isCompressible(rows: Uint8Array): Promise<boolean> {
   if (rows.length < 4 * samples * sampleBytes) return true;

@@ -3,8 +3,8 @@
  * How LevelDB stores the values of the state's rows.
  *
  * classic-level 3 never frees its copy of an empty value (`DisposeSliceBuffer` in binding.cc). That leaks 32 bytes for
- * each lease, keep-alive and leased key, whose index rows are empty. So a placeholder is stored instead. Earlier releases
- * read only the keys of those rows.
+ * each lease, keep-alive and leased key, whose index rows are empty. So a placeholder is stored instead. Only the keys
+ * of those rows are read.
  */
 
 /** No row has this value: the only others that are as short are row keys, which start with a table's prefix. */

@@ -100,10 +100,9 @@ describe("a key's own ttl", function () {
     for (const key of ["renewed", "granted"]) expect(await remainingMsOf(node.client, key)).to.be.above(left);
   });
 
-  it("leaves a cluster without leases idle, and its backup in the first format", async () => {
+  it("leaves a cluster without leases idle", async () => {
     await using cluster = await startCluster({ nodes: 2 });
     await cluster.client.put("a", "1");
-    expect(String(await buffer(await cluster.client.snapshot()))).to.match(/^balsa backup 1\n/);
     const leader = cluster.nodes.find(({ standing }) => standing.role === "leader");
     const lastIndex = async () => (await fetchJson(`${leader?.httpUrl}/status`))["lastLogIndex"];
     const before = await lastIndex();

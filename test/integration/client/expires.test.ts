@@ -123,7 +123,7 @@ describe("expires", function () {
     await client.put("saved/late", "1", { expires });
     await client.put("saved/soon", "1", { expires: soon });
     await saveBackup(backup, () => client.snapshot());
-    expect(readFileSync(backup, "latin1")).to.match(/^balsa backup 3\n/);
+    expect(readFileSync(backup, "latin1")).to.match(/^balsa backup 6\n/);
     const ignore = (): void => undefined;
     await restoreCluster({ backup, data, nodeId: "n1", withTokens: false, onRead: ignore, onVerified: ignore });
     await using node = await startNode({ id: "n1", data, begin: { kind: "continue" }, tickMs: 50 });

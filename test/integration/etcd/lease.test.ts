@@ -115,7 +115,7 @@ describe("etcd: leases", function () {
     const [backup, data] = [join(directory, "backup"), join(directory, "n1")];
     try {
       await saveBackup(backup, () => client.snapshot());
-      expect(readFileSync(backup, "latin1")).to.match(/^balsa backup 4\n/);
+      expect(readFileSync(backup, "latin1")).to.match(/^balsa backup 6\n/);
       const ignore = (): void => undefined;
       await restoreCluster({ backup, data, nodeId: "n1", withTokens: false, onRead: ignore, onVerified: ignore });
       await using restored = await startNode({ id: "n1", data, begin: { kind: "continue" } });

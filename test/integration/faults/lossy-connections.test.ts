@@ -116,9 +116,7 @@ describe("a client whose connections fail", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ connectionsMax: 1000 }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 3 };
-    });
+    node = await FakeNode.start({ connectionsMax: 1000 });
   });
 
   afterEach(async () => {

@@ -4,7 +4,6 @@ import { Random } from "../../../scripts/stage/random.ts";
 import { decodeUntrusted, encode } from "../../../src/base/cbor/codec.ts";
 import { defaultCodecLimits } from "../../../src/base/cbor/well-formed.ts";
 import { everyEndpoint } from "../../../src/server/http/routes.ts";
-import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { parseConfigurationChange } from "../../../src/storage/format/configuration.ts";
 import { problemOf, sendRequest, statusOfStream } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
@@ -49,9 +48,7 @@ describe(`boundary values in requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
 
   beforeEach(async () => {
     undecodable = [];
-    node = await FakeNode.start({ tokens: "accepted", cacheOrigins: ["http://127.0.0.1:1/"] }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: clusterVersionMax };
-    });
+    node = await FakeNode.start({ tokens: "accepted", cacheOrigins: ["http://127.0.0.1:1/"] });
     node.markFresh(-3_600_000);
     admin = addToken(node, "admin", { admin: true }).headers ?? {};
     await sendRequest(node.port, "PUT", "/key/a", { body: "v" });

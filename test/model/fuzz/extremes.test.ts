@@ -6,7 +6,6 @@
 
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { type SendOptions, sendRequest } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 
@@ -45,9 +44,7 @@ describe("the smallest and largest numbers", () => {
   let node: FakeNode;
 
   before(async () => {
-    node = await FakeNode.start({}, (fake) => {
-      fake.configuration = { ...fake.configuration, level: clusterVersionMax };
-    });
+    node = await FakeNode.start();
     node.view.apply({ origin: 1, sequence: 1, operation: { kind: "sessionOpen", sessionId: Buffer.from(session) } });
   });
   after(() => node.stop());

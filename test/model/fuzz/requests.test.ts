@@ -76,9 +76,7 @@ describe(`fuzzed requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
   let node: FakeNode;
 
   before(async () => {
-    node = await FakeNode.start({ defaultTimeoutMs: 200 }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 3 };
-    });
+    node = await FakeNode.start({ defaultTimeoutMs: 200 });
     for (const id of sessions)
       node.view.apply({ origin: 1, sequence: 1, operation: { kind: "sessionOpen", sessionId: Buffer.from(id) } });
   });

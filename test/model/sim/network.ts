@@ -13,7 +13,7 @@ import {
 } from "../../../src/actors/transport/wire/message-parser.ts";
 import { decodeUntrusted, encodePooled } from "../../../src/base/cbor/codec.ts";
 import { acceptsContact, contactTerm } from "../../../src/raft/election/contact.ts";
-import { clusterVersionOf } from "../../../src/raft/members/configuration.ts";
+import { requiredClusterVersion } from "../../../src/raft/members/cluster-version.ts";
 import { isRoutine } from "../../../src/raft/replication/routine.ts";
 import { emptyConfiguration } from "../../../src/raft/types.ts";
 import type { Machine, SimulatedProcess } from "./node/process.ts";
@@ -334,9 +334,11 @@ export class Network {
   }
 }
 
-/** Whether the node supports the cluster version of `by`. If not, both sides reject the handshake. */
+/** Whether the node supports the cluster version that `by` requires. If not, both sides reject the handshake. */
 export function canRead({ raft }: SimulatedProcess, by: SimulatedProcess): boolean {
-  return raft.config.options.clusterVersionMax >= clusterVersionOf(by.raft.core?.configuration ?? emptyConfiguration);
+  const [own, other] = [raft.config.options, by.raft.config.options];
+  const required = requiredClusterVersion(other, by.raft.core?.configuration ?? emptyConfiguration);
+  return own.clusterVersionMax >= required && other.clusterVersionMax >= (own.clusterVersionMin ?? 1);
 }
 
 function linkName(from: string, to: string): string {

@@ -25,6 +25,7 @@ export function resync(cluster: Cluster, requests: Requests, lost: Machine): voi
   const next = cluster.addMachine(`${nodeId}.${directories + 1}`, false);
   // Only its directory is new.
   next.clusterVersionMax = lost.clusterVersionMax;
+  next.clusterVersionMin = lost.clusterVersionMin;
   const requestChange = (change: MemberChange): void => {
     const leader = cluster.processes.find(({ raft }) => raft.core?.role === "leader");
     const request = { kind: "changeMembers", change, unreachableMsMax: timeoutMs } as const;

@@ -27,8 +27,7 @@ describe("a node that has moved", () => {
     ];
     const request = async (method: string, node: string) => {
       if (method === "GET") return { status: 200, body: { members, leader, ...(node === "n2:1" ? other : null) } };
-      // n2 is of a release that rejects an address at which another member is listed.
-      return node === "n2:1" ? { status: 409, body: {} } : ownResponse;
+      return node === "n2:1" ? { status: 503, body: {} } : ownResponse;
     };
     const stop = new AbortController();
     const lines: string[] = [];

@@ -13,7 +13,7 @@ import type { ConfigurationBarriers } from "../members/configuration-barriers.ts
 import type { Barrier } from "../read-index.ts";
 import { type Rejection, rejection } from "../request.ts";
 
-/** How long a leader has to raise the version. */
+/** How long a leader has to raise the version, once it has committed an entry. */
 const raiseMsMax = 1_000;
 /** A transfer that fails interrupts all writes, so it is repeated rarely. */
 const takeoverIntervalMs = 10_000;
@@ -38,6 +38,8 @@ export class Takeover {
   readonly #configurations: ConfigurationBarriers;
   #barrier: Barrier | null = null;
   #notBeforeMs = 0;
+  /** Whether this node has caught up with the current leader, and found the version too low. */
+  #isConfirmed = false;
 
   constructor(context: IngressContext, configurations: ConfigurationBarriers) {
     this.#context = context;
@@ -47,7 +49,7 @@ export class Takeover {
   onLeaderChanged(): void {
     this.#barrier?.cancel();
     this.#barrier = null;
-    this.#notBeforeMs = Math.max(this.#notBeforeMs, this.#context.node.nowMs + raiseMsMax);
+    this.#isConfirmed = false;
   }
 
   /** Call while a request waits to be proposed. */
@@ -58,8 +60,9 @@ export class Takeover {
     this.#barrier = this.#configurations.barrier(() => {
       this.#barrier = null;
       if (!this.#isNeeded()) return;
-      this.#notBeforeMs = node.nowMs + takeoverIntervalMs;
-      out.toRaft.push({ kind: "transferLeadership", transferee: limits.nodeId });
+      if (this.#isConfirmed) out.toRaft.push({ kind: "transferLeadership", transferee: limits.nodeId });
+      this.#notBeforeMs = node.nowMs + (this.#isConfirmed ? takeoverIntervalMs : raiseMsMax);
+      this.#isConfirmed = true;
     });
   }
 

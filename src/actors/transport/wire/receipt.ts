@@ -3,8 +3,7 @@
  * Receipts: the frames that a node writes back on a connection on which it receives messages. That direction carries
  * nothing else, so a receipt never waits behind a large message.
  *
- * A receipt is `[cause, term]`, or an empty list for a ping with term 0. It needs no cluster version: releases up to 0.9
- * write only the empty list, and treat any bytes as a ping response without parsing them.
+ * A receipt is `[cause, term]`, or an empty list for a ping with term 0.
  */
 
 import { decodeUntrusted } from "../../../base/cbor/codec.ts";

@@ -4,8 +4,7 @@
  *
  * A follower also reports a small disk before it is short.
  *
- * On the wire both are unsolicited inspect responses, with the ids 0 and -1; real ids start at 1. So older nodes ignore
- * them, and they need no new cluster version.
+ * On the wire both are unsolicited inspect responses, with the ids 0 and -1; real ids start at 1.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";

@@ -8,8 +8,7 @@
  * each).
  *
  * Each value has one *owner row*, with the key of the stub that points to it. Its own key is `n`, 255, file (4) and
- * offset (4). That is among the numbered batch rows on purpose: snapshots leave these out, and releases before 0.5 take
- * an unexpected number for damage. So they rebuild a state that has stubs, and open one that has none.
+ * offset (4). That is among the numbered batch rows on purpose: snapshots leave these out.
  */
 
 import { crc32 } from "node:zlib";

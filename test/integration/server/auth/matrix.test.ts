@@ -227,9 +227,7 @@ describe("the permission matrix", () => {
   const requests = new Map<Sender, SendOptions>();
 
   before(async () => {
-    node = await FakeNode.start({ tokens: "required" }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 4 };
-    });
+    node = await FakeNode.start({ tokens: "required" });
     node.markFresh(-3_600_000);
     for (const [name, rights] of Object.entries(senders)) requests.set(name as Sender, addToken(node, name, rights));
     const value = Buffer.from('{"source":{"store":{"prefix":"a/"}}}');

@@ -17,9 +17,7 @@ describe("whoami", () => {
   let node: FakeNode;
 
   async function start(tokens: Identity["tokens"]): Promise<void> {
-    node = await FakeNode.start({ tokens }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 4 };
-    });
+    node = await FakeNode.start({ tokens });
   }
 
   async function whoami(authorization?: unknown): Promise<Identity> {

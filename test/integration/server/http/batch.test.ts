@@ -26,9 +26,7 @@ describe("POST /batch", () => {
   let client: BalsaClient | undefined;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ tokens: "accepted" }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 7 };
-    });
+    node = await FakeNode.start({ tokens: "accepted" });
     node.markFresh(-3_600_000);
   });
 

@@ -5,7 +5,6 @@
 
 import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
 import type { RaftActorEffects } from "../../../../src/actors/raft/input.ts";
-import { clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
 import { rightClockMsMax, trueWallMs } from "../node/machine.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
@@ -27,7 +26,7 @@ export class ExpiryChecker {
     this.#ledger = ledger;
   }
 
-  after(process: SimulatedProcess, { toIngress, serviceToPeers }: RaftActorEffects): void {
+  after(process: SimulatedProcess, { toIngress }: RaftActorEffects): void {
     const { core } = process.raft;
     const seen = this.#processes.get(process) ?? { startRevision: this.#ledger.model.revision, declines: 0 };
     this.#processes.set(process, seen);
@@ -40,10 +39,6 @@ export class ExpiryChecker {
         message.index === 0 ? "a leader declined to delete a key" : "an overdue key was deleted for a call",
       );
     }
-    const isTooNew =
-      serviceToPeers.some(({ message }) => message.kind === "expireRequest") &&
-      clusterVersionOf(this.#ledger.configuration) < 14;
-    this.#world.check(!isTooNew, "Every member can read each message", () => `${process.id} sends an expireRequest`);
     const earlyMs = this.#ledger.model.expiredToMs - trueWallMs(this.#world);
     this.#world.check(
       this.#wasUnchecked || earlyMs <= rightClockMsMax,
@@ -56,8 +51,7 @@ export class ExpiryChecker {
   onRequest(process: SimulatedProcess, { kind }: IngressRequest): CheckKey {
     const { model } = this.#ledger;
     const seen = this.#processes.get(process);
-    if (seen === undefined || clusterVersionOf(process.ingress.node.leadership.configuration) < 14)
-      return () => undefined;
+    if (seen === undefined) return () => undefined;
     const { declines, startRevision } = seen;
     const known = Math.max(process.view?.revision() ?? 0, startRevision);
     const overdueBefore = Math.min(process.machine.wallMs(), trueWallMs(this.#world) - rightClockMsMax);

@@ -7,8 +7,11 @@ import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/req
 import { NumberedTicket } from "../../../support/numbered-tickets.ts";
 import type { SentRequest } from "../checkers/client-checker.ts";
 import { type Cluster, originOf } from "../cluster.ts";
+import { oldIngressRejection } from "../node/old-ingress.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
+
+const rejectionUs = 1_000;
 
 interface Pending {
   readonly ticket: NumberedTicket;
@@ -85,7 +88,13 @@ export class Requests {
     const deadlineMs = machine.nowMs() + timeoutMs;
     const ticket = new NumberedTicket(requestId);
     requests.set(requestId, { ticket, sent, onSettled, deadlineMs });
-    process.ingressMailbox.push({ kind: "request", ticket, request, deadlineMs });
+    const tooNew = oldIngressRejection(process, request);
+    if (tooNew === null) process.ingressMailbox.push({ kind: "request", ticket, request, deadlineMs });
+    else {
+      this.#world.schedule.after(rejectionUs, () => {
+        if (this.#pending.get(process)?.has(requestId) === true) this.#onResponse(process, requestId, tooNew);
+      });
+    }
     return requestId;
   }
 

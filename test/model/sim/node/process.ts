@@ -101,6 +101,7 @@ export class SimulatedProcess implements Lifecycle {
       // A simulation has few clients, so two are enough for a group commit.
       groupCommit: { ...ingressDefaults.groupCommit, writersMin: 2 },
       leaseReads: world.swarm.leaseReads,
+      clusterVersionMin: machine.clusterVersionMin,
     };
     this.ingress = createIngress(limits, { view: () => this.view ?? undefined, now: () => machine.wallMs() });
     const fail = (cause: unknown): void => this.fail(cause);

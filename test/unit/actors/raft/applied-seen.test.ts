@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import type { Apply } from "../../../../src/actors/protocol/raft-store.ts";
 import type { Message } from "../../../../src/raft/message.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
-import { configuration, SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
+import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 
 function command(index: number): Entry {
   return { kind: "command", term: 1, index, time: 0, command: new Uint8Array(4) };
@@ -106,20 +106,15 @@ describe("a raft actor and the applied index in the shared counters", () => {
     expect(appliesOf(raft).map(({ firstIndex }) => firstIndex)).to.deep.equal([6, 7, 9]);
   });
 
-  for (const [level, expected] of [
-    [6, []],
-    [7, ["n2"]],
-  ] as const) {
-    it(`sends the leader ${expected.length} await notices in quick succession at cluster version ${level}`, async () => {
-      const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration: { ...configuration, level } });
-      const notified = () => raft.serviceToPeers.filter(({ message }) => message.kind === "awaitNotice");
-      await raft.receive(appendOf([command(6)], 5));
-      expect(notified()).to.deep.equal([]);
-      raft.stateAwaited = true;
-      for (const index of [7, 8]) await raft.receive(appendOf([command(index)], 6));
-      expect(notified().map(({ to }) => to)).to.deep.equal(expected);
-    });
-  }
+  it("sends the leader one await notice for appends in quick succession", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    const notified = () => raft.serviceToPeers.filter(({ message }) => message.kind === "awaitNotice");
+    await raft.receive(appendOf([command(6)], 5));
+    expect(notified()).to.deep.equal([]);
+    raft.stateAwaited = true;
+    for (const index of [7, 8]) await raft.receive(appendOf([command(index)], 6));
+    expect(notified().map(({ to }) => to)).to.deep.equal(["n2"]);
+  });
 
   it("holds back a bounded number", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));

@@ -1,12 +1,10 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
-import { clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
-import { configOf, SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
+import { SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
 import { SteppedNode } from "../../../support/actors/stepped-node.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
-import { joining, outcomeOf, put, threeVoters } from "../../../support/actors/three-voters.ts";
-import { MemoryLogFiles } from "../../storage/log/memory-log-files.ts";
+import { outcomeOf, put, threeVoters } from "../../../support/actors/three-voters.ts";
 
 const removal = (nodeId: string): IngressRequest => ({
   kind: "changeMembers",
@@ -117,45 +115,6 @@ describe("the health of members, as the leader sees it", () => {
     await cluster.until("next leader", () => cluster.leader() !== undefined && faults(cluster.leader()).length > 0);
     expect(faults(cluster.leader())).to.deep.equal(["n1 unreachable"]);
     expect(leader.health).to.deep.equal([]);
-  });
-});
-
-describe("the silence of members below cluster version 14", () => {
-  it("is not sent, because an older follower cannot parse it", async () => {
-    const cluster = new SteppedCluster();
-    const config = configOf("n1", true);
-    const older = { ...config, options: { ...config.options, clusterVersionMax: 13 } };
-    const leader = await SteppedNode.start(older, { log: new MemoryLogFiles() });
-    cluster.nodes.set("n1", leader);
-    const follower = await cluster.start("n2", false);
-    await cluster.until("leader", () => cluster.leader() !== undefined);
-    await outcomeOf(cluster, leader, joining("n2"));
-    const rows: object[] = [];
-    const receive = follower.receive.bind(follower);
-    follower.receive = (sent) => {
-      const { message } = sent.message;
-      if (message.kind === "inspectResponse") rows.push(...message.progress);
-      receive(sent);
-    };
-    expect(await outcomeOf(cluster, follower, removal("n1"))).to.include({ kind: "done" });
-    expect(rows[1]).to.have.all.keys("id", "matchIndex", "healthy");
-  });
-});
-
-describe("the health of members below cluster version 5", () => {
-  it("is not reported, because an older leader cannot parse the report", async () => {
-    const cluster = new SteppedCluster();
-    const config = configOf("n1", true);
-    const older = { ...config, options: { ...config.options, clusterVersionMax: 4 } };
-    const leader = await SteppedNode.start(older, { log: new MemoryLogFiles() });
-    cluster.nodes.set("n1", leader);
-    const follower = await cluster.start("n2", false);
-    await cluster.until("leader", () => cluster.leader() !== undefined);
-    await outcomeOf(cluster, leader, joining("n2"));
-    follower.setStalled(true);
-    await cluster.pass(50);
-    expect(clusterVersionOf(follower.members)).to.equal(4);
-    expect(leader.health.map(({ fault }) => fault)).to.deep.equal([null, null]);
   });
 });
 

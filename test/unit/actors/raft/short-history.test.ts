@@ -276,13 +276,6 @@ describe("a long history before a newcomer's copy", () => {
     expect(deferrals(small)).to.deep.equal([true, false]);
   });
 
-  it("causes no report below cluster version 11", async () => {
-    const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration: { ...configuration, level: 10 } });
-    raft.history = { bytes: longBytes, neededRevision: 900 };
-    for (let tick = 0; tick < 6; tick++) await raft.step({ kind: "tick" });
-    expect(raft.serviceToPeers.map(({ message }) => message.kind)).not.to.include("readersReport");
-  });
-
   it("causes reports to all members, unlike a short one", async () => {
     const raft = await leader();
     const recipientsAt = async (bytes: number): Promise<string[]> => {

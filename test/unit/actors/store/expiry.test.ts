@@ -33,6 +33,10 @@ async function proposals(store: SteppedStore): Promise<number> {
   return toRaft.reduce((sum, message) => sum + (message.kind === "storeProposal" ? message.commands.length : 0), 0);
 }
 
+function leasesPerCommand({ proposed }: SteppedStore): number[] {
+  return proposed.map((operation) => (operation.kind === "leasesExpire" ? operation.leases.length : 0));
+}
+
 function holds(store: SteppedStore): boolean {
   return store.storage.get(leaseKey(128)) !== undefined;
 }
@@ -44,7 +48,7 @@ describe("the leader's store expires leases", () => {
     await at(store, 9_999);
     expect(store.proposed).to.deep.equal([]);
     await at(store, 10_000);
-    expect(store.proposed).to.deep.equal([{ kind: "leaseExpire", leaseId: 128, renewal: 0 }]);
+    expect(store.proposed).to.deep.equal([{ kind: "leasesExpire", leases: [{ leaseId: 128, renewal: 0 }] }]);
     expect(holds(store)).to.equal(false);
     expect(store.state.meta).to.include({ leases: 0, revision: 3 });
     for (const key of ["a", "b"]) expect(store.storage.get(currentKey(bytes(key)))?.[5]).to.equal(2);
@@ -157,7 +161,7 @@ describe("the leader's store expires leases", () => {
     store.lead(10_000);
     await store.settle({ time: 10_000 });
     expect(store.state.meta.leases).to.equal(0);
-    expect(store.proposedAtOnce).to.deep.equal([dueRowsMax, dueRowsMax, 5]);
+    expect(leasesPerCommand(store)).to.deep.equal([dueRowsMax, dueRowsMax, 5]);
   });
 
   it("as many at once as hold a bounded number of keys @slow", async () => {
@@ -178,10 +182,10 @@ describe("the leader's store expires leases", () => {
     store.lead(10_000);
     await store.settle({ time: 10_000 });
     expect(store.state.meta.leases).to.equal(0);
-    expect(store.proposedAtOnce).to.deep.equal([2, 1]);
+    expect(leasesPerCommand(store)).to.deep.equal([2, 1]);
   });
 
-  it("with one command for all, once every member supports it", async () => {
+  it("with one command for all", async () => {
     const store = new SteppedStore();
     const raised = { ...configuration, level: 3 };
     const grants = Array.from({ length: 3 }, (_, place) => command(grant, place + 2, 0));
@@ -256,7 +260,7 @@ describe("leases that an election has extended", () => {
         await at(store, startTime + 59_999 + ended, 2);
         expect(store.state.meta.leases).to.equal(count - ended);
       }
-      expect(store.proposed).to.have.lengthOf(count);
+      expect(leasesPerCommand(store).reduce((sum, leases) => sum + leases)).to.equal(count);
       expect(store.expiryReads).to.be.at.most((2 * count) / dueRowsMax + 2);
     });
   }

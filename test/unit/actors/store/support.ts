@@ -89,8 +89,6 @@ export class SteppedStore {
   stateAwaited = false;
   /** What the store has proposed so far, in `settle`. */
   readonly proposed: Operation[] = [];
-  /** The number of operations in each proposal. */
-  readonly proposedAtOnce: number[] = [];
   /** The number of reads of leases or expiring keys so far. */
   expiryReads = 0;
   /** That number at the time of each proposal. */
@@ -174,7 +172,6 @@ export class SteppedStore {
       });
       const last = entries.at(-1);
       if (last === undefined) continue;
-      this.proposedAtOnce.push(entries.length);
       this.readsBeforeProposal.push(this.expiryReads);
       const responses = toRaft.flatMap((message): RaftToStore[] => {
         const response = { kind: "storeProposalResponse", term, lastIndex: last.index } as const;

@@ -219,7 +219,7 @@ describe("the handshake", () => {
     const cases: readonly (readonly [unknown[], string])[] = [
       [["balsa-peer", 4, "what", "comes", "then"], "its version of the peer protocol is 4, here it is 3"],
       [["etcd", 1], "it does not speak Balsa's peer protocol"],
-      [["balsa-peer", 2, "c1"], "its first frame is invalid"],
+      [["balsa-peer", 3, "c1"], "its first frame is invalid"],
     ];
     for (const [fields, words] of cases) {
       const peer = new RawPeer(node.address);

@@ -12,9 +12,7 @@ describe("http: the audit log", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ tokens: "required" }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 4 };
-    });
+    node = await FakeNode.start({ tokens: "required" });
     node.markFresh();
   });
 

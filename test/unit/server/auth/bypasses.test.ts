@@ -19,9 +19,7 @@ describe("authorization bypasses", () => {
   let other: SendOptions;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ tokens: "required" }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 4 };
-    });
+    node = await FakeNode.start({ tokens: "required" });
     node.markFresh(-3_600_000);
     admin = addToken(node, "admin", { admin: true });
     mine = addToken(node, "mine", { read: ["a/"], write: ["a/"] });

@@ -16,9 +16,7 @@ describe("the owner of a lease", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ tokens: "required" }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 5 };
-    });
+    node = await FakeNode.start({ tokens: "required" });
     node.markFresh();
     for (const [name, rights] of Object.entries(tokens)) addToken(node, name, rights);
   });

@@ -7,10 +7,6 @@ import { FakeNode } from "../../../support/server/fake-node.ts";
 import { addToken, revokeToken } from "../../../support/server/tokens.ts";
 import { untilTrue } from "../../../support/until.ts";
 
-const level = (fake: FakeNode): void => {
-  fake.configuration = { ...fake.configuration, level: 4 };
-};
-
 function bodyOf(reply: Reply): Record<string, unknown> {
   return JSON.parse(String(reply.body));
 }
@@ -24,7 +20,7 @@ describe("http: tokens", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ tokens: "accepted" }, level);
+    node = await FakeNode.start({ tokens: "accepted" });
     node.markFresh(-3_600_000);
   });
 
@@ -180,12 +176,14 @@ describe("http: a cluster that has just been restored with its tokens", () => {
   it("accepts writes with a token once every member supports them", async () => {
     const node = await FakeNode.start({ tokens: "required" });
     try {
+      node.configuration = { ...node.configuration, level: 1 };
+      node.sendLeadership();
       const writer = addToken(node, "writer", { write: ["a/"] });
       const early = sendRequest(node.port, "PUT", "/key/a/1", { ...writer, body: "v" });
       // This completes after the write has started to wait.
       await sendRequest(node.port, "PUT", "/key/b/1", { ...writer, body: "v" });
       expect(node.sentToRaft.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
-      level(node);
+      node.configuration = { ...node.configuration, level: 15 };
       node.sendLeadership();
       expect((await early).status).to.equal(204);
     } finally {
@@ -196,7 +194,7 @@ describe("http: a cluster that has just been restored with its tokens", () => {
 
 describe("http: a node that requires tokens", () => {
   it("stops when there is no token, and starts when all admin tokens have expired", async () => {
-    const node = await FakeNode.start({ tokens: "required" }, level);
+    const node = await FakeNode.start({ tokens: "required" });
     try {
       node.markFresh();
       await sendRequest(node.port, "GET", "/readyz");
@@ -214,7 +212,7 @@ describe("http: a node that requires tokens", () => {
 
 describe("http: without tokens turned on", () => {
   it("Authorization is ignored", async () => {
-    const node = await FakeNode.start({}, level);
+    const node = await FakeNode.start({});
     try {
       expect((await sendRequest(node.port, "PUT", "/key/a", { ...bearer("anything"), body: "v" })).status).to.equal(
         204,

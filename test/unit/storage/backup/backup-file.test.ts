@@ -10,6 +10,7 @@ import { type BackupBlock, BackupFormatError, readBackup } from "../../../../src
 import { BackupEncoder } from "../../../../src/storage/backup/chunks.ts";
 import type { BackupKey } from "../../../../src/storage/backup/format.ts";
 import { withTrailer } from "../../../../src/storage/backup/trailer.ts";
+import { withFormatVersion } from "../../../support/backup-bytes.ts";
 
 const header = { clusterId: "c1", revision: 2 ** 40, time: "2026-01-02T03:04:05.678Z", appliedIndex: 2 ** 41 };
 
@@ -65,6 +66,11 @@ describe("a backup file", () => {
     writeFileSync(path, withRevoked(["n1", "n2"]));
     expect((await readBackup(path, () => undefined)).revoked).to.deep.equal(["n1", "n2"]);
     expect(await errorOf(withRevoked(["../n1"]))).to.include("holds an invalid node id");
+  });
+
+  it("is written in format 6, and read in every earlier one", async () => {
+    expect(whole.toString("latin1")).to.match(/^balsa backup 6\n/);
+    for (const version of [1, 2, 3, 4, 5]) expect(await errorOf(withFormatVersion(whole, version))).to.equal("none");
   });
 
   it("round-trips its contents", async () => {
@@ -143,7 +149,7 @@ describe("a backup file", () => {
 
   it("reports what a file is when it is not a backup", async () => {
     const text = whole.toString("latin1");
-    const newer = Buffer.from(text.replace("balsa backup 1\n", "balsa backup 12\n"), "latin1");
+    const newer = Buffer.from(text.replace("balsa backup 6\n", "balsa backup 12\n"), "latin1");
     expect(await errorOf(newer)).to.match(
       /^is a backup of format 12, and this version of Balsa reads formats up to 6:/,
     );

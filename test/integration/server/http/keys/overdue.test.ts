@@ -16,9 +16,7 @@ describe("an overdue key", () => {
   let client: BalsaClient;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ tokens: "accepted", leaseReads: true }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 14 };
-    });
+    node = await FakeNode.start({ tokens: "accepted", leaseReads: true });
     node.markFresh(-3_600_000);
     client = new BalsaClient({ endpoints: [`http://127.0.0.1:${node.port}`] });
     expect(await statusOf("PUT", "/key/a?expires=2001-01-01T00:00:00Z", { body: "5" })).to.equal(204);

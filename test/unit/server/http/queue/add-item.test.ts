@@ -2,7 +2,6 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { itemFolder, waitingFolder } from "../../../../../src/base/queue-format.ts";
 import { BalsaClient } from "../../../../../src/client/index.ts";
-import { linesClusterVersion } from "../../../../../src/kv/limits.ts";
 import { sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 import { addToken } from "../../../../support/server/tokens.ts";
@@ -13,9 +12,7 @@ describe("http: adding an item to a queue", () => {
   let client: BalsaClient;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ tokens: "required" }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: linesClusterVersion };
-    });
+    node = await FakeNode.start({ tokens: "required" });
     node.markFresh();
     for (const name of ["a", "b"]) addToken(node, name, { read: ["balsa/"], write: ["balsa/"] });
     client = new BalsaClient({ endpoints: [`http://127.0.0.1:${node.port}`], token: "secret-a" });

@@ -18,9 +18,7 @@ describe("http: write sessions", () => {
   let id: string;
 
   beforeEach(async () => {
-    node = await FakeNode.start({ corsOrigins: ["https://app.example"] }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: 3 };
-    });
+    node = await FakeNode.start({ corsOrigins: ["https://app.example"] });
     const opened = await sendRequest(node.port, "POST", "/session", inSession("new"));
     expect(opened.status).to.equal(201);
     id = JSON.parse(String(opened.body)).id;
@@ -138,20 +136,6 @@ describe("http: write sessions", () => {
     const headers = { origin: "https://app.example", "access-control-request-method": "PUT" };
     const { headers: allowed } = await sendRequest(node.port, "OPTIONS", "/key/a", { headers });
     expect(allowed["access-control-allow-headers"]).to.contain("Balsa-Session");
-  });
-
-  it("opens no session, and logs no entry, until all members support sessions", async () => {
-    node.configuration = { ...node.configuration, level: 2 };
-    node.sendLeadership();
-    const requested = node.sentToRaft.length;
-    expect(problemOf(await sendRequest(node.port, "POST", "/session", inSession("new")))).to.include({
-      code: "ROUTE_NOT_FOUND",
-      status: 404,
-    });
-    const write = await sendRequest(node.port, "PUT", "/key/a", inSession(`${id}; number=1; awaited=1`, { body: "1" }));
-    // As far as this node knows, the session may exist: another node may accept the write.
-    expect(problemOf(write)).to.include({ code: "TOO_STALE", status: 503 });
-    expect(node.sentToRaft).to.have.length(requested);
   });
 
   it("sends clients to another node while this one has yet to learn of the cluster", async () => {
