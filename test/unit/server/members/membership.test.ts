@@ -194,7 +194,7 @@ describe("ingress: a voter whose address is changed", () => {
 describe("ingress: a voter that is removed", () => {
   it("is removed when the remaining voters have a live quorum", () => {
     const decision = decide({ kind: "remove", nodeId: "n3" }, decisionInputs(["n1", "n2"]));
-    expect(decision).to.deep.equal({ kind: "propose", step: { kind: "remove", nodeId: "n3" } });
+    expect(decision).to.deep.equal({ kind: "propose", step: { kind: "remove", nodeId: "n3", revokes: true } });
   });
 
   it("stays for now when they do not, or liveness is unknown", () => {
