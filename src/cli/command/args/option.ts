@@ -39,8 +39,9 @@ function optionOf(setting: Setting): Option {
   const choices = setting.choices === undefined ? "" : `: ${setting.choices.join(", ")}`;
   const help = `${setting.help}${choices} (${variableOf(setting)}${byDefault === "" ? "" : `; default ${byDefault}`})`;
   if (setting.type === "boolean") {
-    // A switch that can be on by default also takes a value, as in --backup-restore=false.
-    const option = new Option(flagOf(setting) + (byDefault === "" ? "" : " [=false]"), help);
+    const mayBeOn = byDefault !== "";
+    const option = new Option(flagOf(setting), mayBeOn ? `${help}; ${flagOf(setting)}=false turns it off` : help);
+    option.optional = mayBeOn;
     option.negate = false; // Otherwise commander stores --no-heal as `heal: false`.
     return option;
   }
