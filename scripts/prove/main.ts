@@ -28,7 +28,6 @@ import { linearizable } from "./faults/linearizable.ts";
 import { membership } from "./faults/membership.ts";
 import { restart } from "./faults/restart.ts";
 import { stalls } from "./faults/stalls.ts";
-import { upgrade } from "./faults/upgrade.ts";
 import { cache } from "./features/cache.ts";
 import { leases } from "./features/leases.ts";
 import { quickstart } from "./features/quickstart.ts";
@@ -43,6 +42,7 @@ import { steady } from "./load/steady.ts";
 import { network } from "./network/network.ts";
 import { small } from "./small/small.ts";
 import { soak } from "./soak/soak.ts";
+import { upgrade } from "./upgrade/upgrade.ts";
 import { windows } from "./windows/windows.ts";
 
 export const experiments: readonly Experiment[] = [

@@ -8,10 +8,10 @@ import { isAtLeast } from "../../release/releases.ts";
 import { Load } from "../../stage/load/load.ts";
 import { eventually, leaderOf, newestCommit, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { type Check, check, same } from "../experiment.ts";
+import { lossChecks } from "../faults/load-checks.ts";
 import { storeItems } from "../features/stored-items.ts";
 import { type OldBuild, storeWith } from "../features/stored-upgrade.ts";
 import { LargeOverwrites } from "./large-overwrites.ts";
-import { lossChecks } from "./load-checks.ts";
 
 const writers = 4;
 const entriesUnderLoad = 200;
