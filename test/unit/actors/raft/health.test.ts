@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
-import { SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
-import { SteppedNode } from "../../../support/actors/stepped-node.ts";
+import type { SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
+import type { SteppedNode } from "../../../support/actors/stepped-node.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 import { outcomeOf, put, threeVoters } from "../../../support/actors/three-voters.ts";
 
