@@ -16,6 +16,7 @@ import type {
 } from "../../raft/rollback/record.ts";
 import { errorCode, writeFileDurably } from "../disk/files.ts";
 import { checksumOf, encodeWithChecksum } from "../log/checksum.ts";
+import { DirectoryWatch, type HeldDirectory } from "./directory-watch.ts";
 
 const formatVersion = 1;
 /**
@@ -37,13 +38,17 @@ export interface PeerRecordStorage {
 export class PeerRecordFile implements PeerRecordStorage {
   readonly #path: string;
   readonly #incarnation: string;
+  readonly #watch: DirectoryWatch;
 
-  constructor(path: string, incarnation: string) {
+  /** With `held`, a write fails once another directory has taken that one's path. */
+  constructor(path: string, incarnation: string, held?: HeldDirectory) {
+    this.#watch = new DirectoryWatch(held);
     this.#path = path;
     this.#incarnation = incarnation;
   }
 
   async write(record: PeerRecords): Promise<void> {
+    this.#watch.requireSame();
     const contents = { formatVersion, incarnation: this.#incarnation, ...toStored(record) };
     await writeFileDurably(this.#path, encodeWithChecksum(contents));
   }

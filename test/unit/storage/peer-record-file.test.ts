@@ -1,10 +1,13 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { PeerRecords } from "../../../src/raft/rollback/record.ts";
+import { DirectoryWatch } from "../../../src/storage/directory/directory-watch.ts";
 import { PeerRecordFile } from "../../../src/storage/directory/peer-record-file.ts";
+import { skipOnWindows } from "../../support/host/skip.ts";
+import { failureOf } from "../../support/until.ts";
 
 const record: PeerRecords = {
   start: { number: 7, token: 2 ** 46 },
@@ -34,6 +37,23 @@ describe("witness.json", () => {
     await file.write({ ...record, voteFloor: null });
     await file.write(record);
     expect(await new PeerRecordFile(path, "a").read()).to.deep.include(record);
+  });
+
+  it("is not written into a directory that has replaced its own", async function () {
+    skipOnWindows(this, "a directory with open files cannot be replaced");
+    const data = join(directory, "data");
+    await mkdir(data);
+    const watch = DirectoryWatch.open(data);
+    try {
+      const file = new PeerRecordFile(join(data, "witness.json"), "a", watch.held);
+      await file.write(record);
+      await rename(data, join(directory, "moved"));
+      await mkdir(data);
+      expect(String(await failureOf(file.write(record)))).to.include(data);
+      expect(await readdir(data)).to.deep.equal([]);
+    } finally {
+      watch.close();
+    }
   });
 
   it("has the keys that version 0.2 wrote and reads", async () => {
