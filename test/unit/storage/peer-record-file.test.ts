@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import type { PeerRecords } from "../../../src/raft/rollback/record.ts";
 import { DirectoryWatch } from "../../../src/storage/directory/directory-watch.ts";
 import { PeerRecordFile } from "../../../src/storage/directory/peer-record-file.ts";
-import { skipOnWindows } from "../../support/host/skip.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 import { failureOf } from "../../support/until.ts";
 
 const record: PeerRecords = {
@@ -40,7 +40,7 @@ describe("witness.json", () => {
   });
 
   it("is not written into a directory that has replaced its own", async function () {
-    skipOnWindows(this, "a directory with open files cannot be replaced");
+    skipOnWindows(this, "way to replace a directory with open files");
     const data = join(directory, "data");
     await mkdir(data);
     const watch = DirectoryWatch.open(data);
