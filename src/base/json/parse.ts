@@ -19,13 +19,13 @@ export type ParsedJson =
 
 /**
  * Never throws. It searches only the first `searchedMax` characters for an error, because jsonc-parser is far slower
- * than `JSON.parse`, and takes about 40 bytes for each space or escape in a token.
+ * than `JSON.parse`.
  */
 export function parseJsonText(text: string, searchedMax: number = 2 ** 20): ParsedJson {
   try {
     return { kind: "value", value: JSON.parse(text) };
   } catch {
-    const fault = findSyntaxError(text, searchedMax);
+    const fault = findSyntaxError(text, endOfSearch(text, searchedMax));
     return { kind: "fault", ...fault, why: `${formatPosition(text, fault.at)}: ${fault.reason}` };
   }
 }
@@ -62,6 +62,18 @@ const reasons: Readonly<Record<ReturnType<typeof printParseErrorCode>, string>> 
   InvalidCharacter: "the string has a tab or another control character; write it as an escape, such as \\t",
   "<unknown ParseErrorCode>": "it cannot be parsed",
 };
+
+const blockLength = 2 ** 20;
+
+/**
+ * jsonc-parser takes about 40 bytes for each space or escape in a token. So the search ends with the first block that
+ * has no unescaped quote, and may be part of one token.
+ */
+function endOfSearch(text: string, searchedMax: number): number {
+  let end = blockLength;
+  while (end < searchedMax && /[^\\]"/.test(text.slice(end - blockLength, end))) end += blockLength;
+  return Math.min(end, searchedMax);
+}
 
 /** The first error of a text that `JSON.parse` has rejected. */
 function findSyntaxError(text: string, searchedMax: number): JsonFault {

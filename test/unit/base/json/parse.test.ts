@@ -105,6 +105,15 @@ describe("JSON", () => {
     for (let cut = 0; cut < text.length; cut++) expect(whyOf(text, cut), `${cut}`).to.match(/here or later$/);
     expect(whyOf(`[x, ${text}`, 8)).to.equal(`line 1, column 2: ${word}`);
   });
+
+  it("is searched to its end on request, but not through a token of megabytes", () => {
+    const long = `[${`"${"a".repeat(1021)}",`.repeat(3 * 1024)}x]`;
+    expect(whyOf(long, long.length)).to.equal(`line 1, column ${3 * 2 ** 20 + 2}: ${word}`);
+    const spaces = `{"a":${" ".repeat(2 ** 22)}x`;
+    expect(whyOf(spaces, spaces.length)).to.equal(`line 1, column ${2 ** 21 + 1}: the error is here or later`);
+    const escapes = `{"a":"${'\\"'.repeat(2 ** 21)}`;
+    expect(whyOf(escapes, escapes.length)).to.equal("line 1, column 6: the error is here or later");
+  });
 });
 
 function isJson(text: string): boolean {
