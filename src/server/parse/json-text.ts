@@ -12,6 +12,8 @@ import { badRequest, quoteName } from "./fields.ts";
 
 /** Twice what the largest valid body of any route needs. */
 const bounds: JsonBounds = { marksMax: 50_000, depthMax: 128 };
+/** The characters that are searched for a syntax error. A megabyte would block the thread for up to 100 ms. */
+const searchedMax = 2 ** 16;
 
 /**
  * Throws BAD_REQUEST for text that is not a JSON object, or has a duplicate field in any object. Also throws for text
@@ -22,7 +24,7 @@ export function parseJsonObject(body: Uint8Array): object {
   const names = inspectNames(text, bounds);
   if (names.kind === "tooDeep") throw badRequest(`the body nests objects and lists more than ${bounds.depthMax} deep`);
   if (names.kind === "tooMany") throw badRequest("the body has more fields and values than any request takes");
-  const parsed = parseJsonText(text);
+  const parsed = parseJsonText(text, searchedMax);
   if (parsed.kind === "fault") throw badRequest(`the body is not JSON: ${parsed.why}`);
   const { value } = parsed;
   if (typeof value !== "object" || value === null || Array.isArray(value))
@@ -42,7 +44,7 @@ export function checkedJsonText(body: Uint8Array, depthMax: number): string {
   const text = textOf(body);
   if (nestsDeeperThan(depthMax, body)) throw badRequest(`the body nests objects and lists more than ${depthMax} deep`);
   if (text === "") throw badRequest("the body is not JSON: it is empty");
-  const parsed = parseJsonText(text);
+  const parsed = parseJsonText(text, searchedMax);
   if (parsed.kind === "fault") throw badRequest(`the body is not JSON: ${parsed.why}`);
   return text;
 }
