@@ -26,10 +26,14 @@ export function isVersionRaised({ limits, node }: View): boolean {
 
 /** The error for a request that was never proposed, although a leader is known. */
 export function notRaised({ limits, node }: View): Rejection {
+  const { configuration, leaderId } = node.leadership;
+  // A newcomer has no configuration until its copy of the data is complete, whatever the cluster's version.
+  if (configuration.voters.length === 0)
+    return rejection("NO_LEADER", `this node has not caught up with ${leaderId}, which leads. Try another node`);
   return rejection(
     "NO_LEADER",
-    `this node has applied cluster version ${clusterVersionOf(node.leadership.configuration)}, and needs version ` +
-      `${limits.clusterVersionMin}. If this lasts, upgrade ${node.leadership.leaderId}, which leads`,
+    `this node has applied cluster version ${clusterVersionOf(configuration)}, and needs version ` +
+      `${limits.clusterVersionMin}. If this lasts, upgrade ${leaderId}, which leads`,
   );
 }
 

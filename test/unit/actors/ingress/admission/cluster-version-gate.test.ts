@@ -3,6 +3,7 @@ import { describe, it } from "mocha";
 import type { Effects } from "../../../../../src/actors/ingress/outbox.ts";
 import type { MemberChange } from "../../../../../src/actors/ingress/request.ts";
 import type { IngressInput } from "../../../../../src/actors/ingress/step.ts";
+import { emptyConfiguration } from "../../../../../src/raft/types.ts";
 import { version1ConfigurationOf } from "../../../../support/core-node.ts";
 import { leadership, proposals, raft, responsesOf, Stepper, sequencesOf } from "../../../../support/server/stepper.ts";
 
@@ -49,6 +50,15 @@ describe("ingress below the minimum cluster version", () => {
       detail: "this node has applied cluster version 6, and needs version 15. If this lasts, upgrade n2, which leads",
     });
     expect(proposals(stepper.step(ledAt(15)))).to.deep.equal([]);
+  });
+
+  it("advises no upgrade at a newcomer that has no configuration yet", () => {
+    const stepper = start(ledAt(1, "n2", emptyConfiguration));
+    stepper.step(stepper.put(500));
+    expect(stepper.tickAt(500).responses[0]?.outcome).to.include({
+      code: "NO_LEADER",
+      detail: "this node has not caught up with n2, which leads. Try another node",
+    });
   });
 
   it("rejects a write at once when the node is removed", () => {
