@@ -30,7 +30,7 @@ export function urgentPolls(polls: readonly Poll[], { hasNode, isSeeking }: Poll
   const needsStandbys = mayJoin || new Set(voters.map(({ raftAddr }) => raftAddr)).size < votersMax;
   return (poll) => {
     const status = latestStatus(poll);
-    // An address that has never responded may bring a copy of this directory, or an instance that holds the cluster version back.
+    // An address that has never responded may bring a copy of this directory, or hold the cluster version back.
     if (status === undefined) return true;
     if (status.node === null) return false;
     return needsStandbys || !("status" in poll) || status.node.state !== "standby" || !status.node.isCaughtUp;

@@ -23,7 +23,7 @@ import { updateHealingRecord } from "./record.ts";
 import { putLogAside } from "./set-aside.ts";
 
 /** From this cluster version on, the other members record this node's durable position. */
-const clusterVersionMin = 2;
+const peerRecordsClusterVersion = 2;
 
 /**
  * Returns false and leaves the log alone if the state is lost too, there is no other voter, or an earlier rollback is
@@ -64,7 +64,10 @@ async function snapshotOfState(
     };
     const opened = await withInlineStore(directory, identity, takeSnapshot, { jobs: openJobPool(preloads) });
     const { configuration, appliedIndex } = opened;
-    if ((configuration.level ?? 1) < clusterVersionMin || configuration.voters.every((id) => id === identity.nodeId))
+    if (
+      (configuration.level ?? 1) < peerRecordsClusterVersion ||
+      configuration.voters.every((id) => id === identity.nodeId)
+    )
       return null;
     const snapshots = await SnapshotDirectory.open(directory.snapshotDirectory);
     const { newest } = await snapshots.newestValid(jobs, (found) => listsOwner(found.configuration, identity));

@@ -6,8 +6,8 @@
  * of `from` (2), `from`, `to`, digest of all that (8). No node stores cursors, so any node accepts one. The last digest
  * detects accidental changes, not forged cursors.
  *
- * A listing with a delimiter has version 2. Between `to` and the last digest, it has the
- * delimiter, its length (1) and the length of the prefix (2).
+ * A listing with a delimiter has version 2. Between `to` and the last digest, it has the delimiter, its length (1) and
+ * the length of the prefix (2).
  *
  * The cursor of a history has the three revisions of its position (8 each), and a digest of those and its key (8).
  */
