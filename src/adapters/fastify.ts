@@ -129,7 +129,9 @@ class Limiter implements RateLimitStore {
     const id = JSON.stringify([registration.prefix, isShared ? "" : registration.limit, name]);
     this.#window =
       typeof timeWindow === "function" ? new WindowFunction(stores.client, id, timeWindow) : checkWindow(timeWindow);
-    this.#scope = isShared ? () => name : registration.claim(name, settings);
+    if (!isShared) this.#scope = registration.claim(name, settings);
+    else if (typeof settings.max === "function" && !settings.groupId) this.#scope = registration.share(name, settings);
+    else this.#scope = () => name;
   }
 
   incr(key: string, callback: CountCallback, timeWindow: number): void {
@@ -180,7 +182,7 @@ function nameOf({ groupId, routeInfo, max, timeWindow }: Settings): { name: stri
   if (routeInfo === undefined) return { name: "global", isShared: false };
   if (routeInfo.url !== undefined)
     return { name: `${String(routeInfo.method)}:${routeInfo.url.replaceAll(" ", "%20")}`, isShared: false };
-  const name = `limiter:${labelOf(max)}`;
+  const name = typeof max === "number" ? `limiter:${max}` : "limiter";
   return { name: typeof timeWindow === "function" ? `${name}:${labelOf(timeWindow)}` : name, isShared: true };
 }
 

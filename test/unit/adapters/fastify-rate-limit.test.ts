@@ -84,6 +84,13 @@ describe("rateLimitStore under @fastify/rate-limit", () => {
     expect(await statusesOf(app, "/api", "/api", "/login", "/login")).to.eql([200, 200, 200, 429]);
   });
 
+  it("continues the stored count of the only limiter whose max is a function", async () => {
+    await cluster.client.put(`rate-limits/60000/${Date.parse("2030-01-01T00:01Z")}:limiter 127.0.0.1`, "1");
+    const { app } = await start({ global: false });
+    app.get("/login", { preHandler: app.rateLimit({ max: () => 2 }) }, () => "ok");
+    expect(await statusesOf(app, "/login", "/login")).to.eql([200, 429]);
+  });
+
   it("warns that registrations with equal limits share their counts", async () => {
     const { app } = startParts({ "/a": 1, "/b": 1 }, "equal/");
     const warnings = await warningsDuring(async () => expect(await statusesOf(app, "/a", "/b")).to.eql([200, 429]));
