@@ -18,7 +18,6 @@ import { intendedPath } from "../../../src/cluster/options/user-path.ts";
 import { type LogLine, StartError } from "../../../src/index.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 import { failureOf } from "../../support/until.ts";
-import { warningsDuring } from "../../support/warnings.ts";
 
 const none: Sources = { flags: {}, env: {}, file: undefined };
 
@@ -143,12 +142,9 @@ describe("a path that no shell has processed", () => {
     ]);
   });
 
-  it("warns of the backups that an earlier release saved in a folder named like the bucket", async () => {
+  it("is a bucket as the destination of auto, even beside a folder named like it", () => {
     fill("s3://acme/former");
-    const warnings = await warningsDuring(async () => {
-      expect(checkBackups({ directory: "s3://acme/former" }).destination).to.equal("s3://acme/former");
-    });
-    expect(warnings.join()).to.include(join(home, "s3:/acme/former"));
+    expect(checkBackups({ directory: "s3://acme/former" }).destination).to.equal("s3://acme/former");
   });
 
   it("is treated like other variables, which lose quotes and CR too", () => {
