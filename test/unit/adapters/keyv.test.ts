@@ -137,15 +137,15 @@ describe("keyvStore", () => {
     for (const [at, other] of others.entries()) expect(await other.get("c")).to.equal(at);
   });
 
-  it("rejects a second namespace on one store, which clear could not tell from the first", async () => {
+  it("rejects clear on a store that two namespaces share, and empties neither", async () => {
     const store = keyvStore(cluster.client);
-    const [pages, alike] = [keyvOf({ store, namespace: "pages" }), keyvOf({ store, namespace: "pages" })];
-    const codes = keyvOf({ namespace: "codes" });
-    expect(() => keyvOf({ store, namespace: "codes" })).to.throw("Call keyvStore(client) for each Keyv");
-    expect(() => Object.assign(alike, { namespace: "codes" })).to.throw('serves the namespace "pages"');
+    const [pages, codes] = [keyvOf({ store, namespace: "pages" }), keyvOf({ store, namespace: "codes" })];
     await Promise.all([pages.set("home", "<p>"), codes.set("ann", "4711")]);
-    await pages.clear();
-    expect(await keysOf(cluster.client)).to.deep.equal(["keyv/codes/codes:ann"]);
+    const warnings = await warningsDuring(async () => {
+      expect(String(await failureOf(store.clear()))).to.include("give each Keyv its own store");
+    });
+    expect(warnings.join()).to.include("clear failed");
+    expect(await keysOf(cluster.client)).to.deep.equal(["keyv/codes/codes:ann", "keyv/pages/pages:home"]);
   });
 
   it("lets the only Keyv of a store change its namespace", async () => {
