@@ -113,7 +113,8 @@ describe("a response that is cut", function () {
     "queue ls mails": linesOf,
     "snapshot save -": ({ length }) => length,
     "snapshot save DIR/saved -o json": (stdout) => /"keys":\s*\d+/.exec(String(stdout))?.[0] ?? failed,
-    "snapshot restore DIR/backup --into URL --replace --only k/ --dry-run -o json": String,
+    "snapshot restore DIR/backup --into URL --replace --only k/ --dry-run -o json": (stdout) =>
+      String(stdout).replaceAll(/"time":\s*"[^"]*"/g, ""),
   };
   for (const [command, resultOf] of Object.entries(commands)) {
     it(`never shortens balsa ${command}`, async () => {
