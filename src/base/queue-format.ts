@@ -11,6 +11,7 @@
  * | due | `[<lane>-]<time>-<sequence>-<unique>[-postponed][-suspect]` |
  * | delayed | the same without a lane, and then `-delayed` |
  * | behind a front | `<behindPrefix><line>.<since>.<number>-delayed` |
+ * | waiting for a place | the same, with `@<group>` as its line |
  */
 
 /** The start of every queue's keys. The names below follow `<queuesPrefix><queue>/`. */
@@ -39,6 +40,14 @@ export const timerFolder = "timer/";
 export const lineFolder = "line/";
 /** The keys that are created when an item becomes a front, by id. */
 export const leadFolder = "lead/";
+/** The group and batch of an item, by id. It lasts as long as the item's value. */
+export const ticketFolder = "ticket/";
+/** The counters of the groups that are not idle, by group. */
+export const groupFolder = "group/";
+/** The keys of batches, below `<batch>/`. */
+export const batchFolder = "batch/";
+/** The values that batches add to this queue when they finish, by `<the batch's queue>/<batch>`. */
+export const finallyFolder = "finally/";
 /** The running items, by `<worker>/<slot>`. They outlive their worker. */
 export const runningFolder = "running/";
 /** The leased keys that `Job.held` compares, by `<worker>/<slot>`. */
@@ -68,6 +77,8 @@ export const repeatEntryFolder = "repeat/time/";
 export const repeatSignalKey = "index/repeats";
 
 export const priorityMax = 100;
+/** The highest limit on a group's running items. */
+export const groupConcurrencyMax = 100;
 /** Starts the positions with a negative priority. They sort behind any number of delayed items. */
 export const loweredPrefix = "~";
 /** Starts the position of an item behind the front of its line. As a time, it is never due. */
@@ -206,4 +217,24 @@ export function lineKeyOf(name: string): LineKey | undefined {
   if (start === undefined) return undefined;
   const [, line, since, number] = /^([\w-]+)(?:\.(\d+)\.(\d+)-delayed)?$/.exec(name.slice(start.length)) ?? [];
   return line === undefined ? undefined : { line, since, number };
+}
+
+/** The name under which a group's items wait for a place, as if behind the front of a line. No line has such a name. */
+export function lineOfGroup(group: string): string {
+  return `@${group}`;
+}
+
+/** The key of a batch's record. */
+export function countsKeyOf(batch: string): string {
+  return `${batchFolder}${batch}/counts`;
+}
+
+/** The key that says how many of a batch's items are added, until all are. */
+export function addedKeyOf(batch: string): string {
+  return `${batchFolder}${batch}/added`;
+}
+
+/** The key of a batch's last step, in the queue that gets it. `queue` is the batch's own, as it appears in keys. */
+export function finallyKeyOf(queue: string, batch: string): string {
+  return `${finallyFolder}${queue}/${batch}`;
 }
