@@ -109,7 +109,7 @@ function mayOperate(operation: Operation | TransactionOperation, permissions: Pe
   const { write } = permissions;
   switch (operation.kind) {
     case "put":
-      return "joinsLine" in operation ? covers(write, rangeOfJoin(operation.key)) : isCovered(write, operation.key);
+      return changesQueue(operation) ? covers(write, rangeOfQueue(operation.key)) : isCovered(write, operation.key);
     case "delete":
       return isCovered(write, operation.key);
     case "increment":
@@ -193,8 +193,13 @@ export function mayRunRangePart(operation: RangeOperation, permissions: Permissi
   }
 }
 
-/** The keys that a put with `joinsLine` may change: those of its queue. */
-export function rangeOfJoin(key: Uint8Array): KeyRange {
+/** Whether the put may change other keys of its queue. */
+export function changesQueue(put: object): boolean {
+  return "joinsLine" in put || "track" in put;
+}
+
+/** The keys of the queue that has this key. */
+export function rangeOfQueue(key: Uint8Array): KeyRange {
   return rangeOfPrefix(queuePrefixOfKey(key) ?? key);
 }
 

@@ -21,7 +21,7 @@ import { checkBytes, checkFlag, checkKey } from "./value.ts";
 type Fields = Readonly<Record<string, unknown>>;
 
 const kinds = ["put", "get", "range", "delete", "txn"] as const;
-const putFields = ["key", "value", "ttl", "ttlMs", "lease", "expires", "joinsLine"];
+const putFields = ["key", "value", "ttl", "ttlMs", "lease", "expires", "joinsLine", "track"];
 const targets = ["value", "version", "createRevision", "modRevision"];
 const operators = ["=", "!=", "<", ">"];
 
@@ -82,11 +82,12 @@ function checkOperation(operation: unknown, where: string): void {
   }
 }
 
-function checkPut({ key, value, joinsLine, ...ttlOptions }: Fields, where: string): void {
+function checkPut({ key, value, joinsLine, track, ...ttlOptions }: Fields, where: string): void {
   at(where, () => {
     checkKey(key);
     checkBytes("the value", value);
     checkFlag("joinsLine", joinsLine);
+    checkFlag("track", track);
     checkTtlOrLease(ttlOptions);
   });
 }

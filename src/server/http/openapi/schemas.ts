@@ -106,6 +106,7 @@ export const schemas: Readonly<Record<string, Schema>> = {
           "lease?": text,
           "expires?": time,
           "joinsLine?": flag,
+          "track?": flag,
         }),
       }),
       object({ get: object(bytes("key")) }),

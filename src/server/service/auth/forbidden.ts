@@ -9,12 +9,13 @@ import { quoted } from "../../../base/errors/secret.ts";
 import type { Operation } from "../../../kv/command.ts";
 import {
   type AccessRequest,
+  changesQueue,
   isAllowed,
   mayCompareRange,
   mayRunRangePart,
   type Permissions,
-  rangeOfJoin,
   rangeOfKey,
+  rangeOfQueue,
 } from "../../../kv/permission.ts";
 import { prefixOfQueue } from "../../../kv/queue/take.ts";
 import type { RangeTransaction } from "../../../kv/ranges/transaction.ts";
@@ -51,7 +52,7 @@ function missingForOperation(operation: Operation | TransactionOperation, permis
       return on("read", operation.range);
     case "put":
     case "delete":
-      return on("write", "joinsLine" in operation ? rangeOfJoin(operation.key) : rangeOfKey(operation.key));
+      return on("write", changesQueue(operation) ? rangeOfQueue(operation.key) : rangeOfKey(operation.key));
     case "increment":
       return on("read and write", rangeOfKey(operation.key));
     case "deleteRange":
