@@ -22,7 +22,7 @@ import {
   waitingOf,
   writtenAt,
 } from "./layout.ts";
-import { orderingKeyIn } from "./options/ordering-key.ts";
+import { groupIn, orderingKeyIn } from "./options/ordering-key.ts";
 import {
   despiteCompaction,
   type Orphan,
@@ -43,6 +43,8 @@ export interface QueueItem<T> {
   readonly result?: unknown;
   /** Present if the item was added with one. */
   readonly orderingKey?: string;
+  /** The id of its group, if it was added with one. */
+  readonly group?: string;
 }
 
 /** `item` is the key with the value. */
@@ -230,6 +232,7 @@ export function itemOf<T>({ found, pending }: View): QueueItem<T> | undefined {
         attempts,
         ...(typeof error === "string" ? { error } : null),
         ...orderingKeyIn(own),
+        ...groupIn(own),
       };
     }
     case "running":
@@ -238,11 +241,19 @@ export function itemOf<T>({ found, pending }: View): QueueItem<T> | undefined {
         value,
         attempts: found.slot.running.attempt,
         ...orderingKeyIn(found.slot.running.own),
+        ...groupIn(found.slot.running.own),
       };
     case "orphan": {
       const { running } = found.slot;
       const state = isLastAttempt(running) ? "dead" : "waiting";
-      return { state, value, attempts: running.attempt, error: silenceError, ...orderingKeyIn(running.own) };
+      return {
+        state,
+        value,
+        attempts: running.attempt,
+        error: silenceError,
+        ...orderingKeyIn(running.own),
+        ...groupIn(running.own),
+      };
     }
     case "dead":
     case "done": {
@@ -257,15 +268,16 @@ export function outcomeOf(state: "dead" | "done", record: Item): Omit<QueueItem<
   if (state === "dead") {
     // Release 0.3 does not record the number.
     const { attempts = 1, error, own } = deadOf(record.value);
-    return { state, attempts, error, ...orderingKeyIn(own) };
+    return { state, attempts, error, ...orderingKeyIn(own), ...groupIn(own) };
   }
   const fields = parseJson(record.value);
-  const { attempts, result, line } = isObject(fields) ? fields : {};
+  const { attempts, result, line, group } = isObject(fields) ? fields : {};
   return {
     state,
     attempts: Number(attempts ?? 1),
     ...(result === undefined ? null : { result }),
     ...orderingKeyIn({ line }),
+    ...groupIn({ group }),
   };
 }
 

@@ -17,12 +17,11 @@ export function isGiven(value: unknown): boolean {
 /** BullMQ's options for what it retains of a job. They do not change whether, when or how often an item runs. */
 export const harmlessNames: readonly string[] = ["removeOnComplete", "removeOnFail", "keepLogs", "stackTraceLimit"];
 
-const oneAtATime = "use orderingKey to run the items of one key one at a time, in order";
-
 /** What to use in place of an option of `add`, by its name in lower case. */
 export const addAdvice: Readonly<Record<string, string>> = {
-  group: oneAtATime,
-  queuename: oneAtATime,
+  queuename: "use orderingKey to run the items of one key one at a time, in order",
+  groupconcurrency: "use group: { id, concurrency }",
+  singletonseconds: 'use { id, uniqueFor: "60s" }',
   repeat: "an item does not repeat; use the queue's repeat(id, cron, value), with a cron expression",
   opts: 'use add(value, { delay: "10m" }) or addMany([{ value, delay }])',
   maxattempts: "use attempts",
@@ -54,7 +53,7 @@ export function replacesByJobKey(options: GivenOptions, id: string | undefined):
 
 /** What to use in place of each field of BullMQ's `deduplication`, other than its id. */
 const deduplicationAdvice = {
-  ttl: "to run one item for each period, use { id, delay }; to debounce, use { id, replace: true, delay }",
+  ttl: "to run one item for each period, use { id, uniqueFor }; to debounce, use { id, replace: true, delay }",
   extend: "to debounce, use { id, replace: true, delay }",
   replace: "use { id, replace: true }",
   keepLastIfActive: "use { id, replace: true }",

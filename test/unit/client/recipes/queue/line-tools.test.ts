@@ -105,12 +105,12 @@ describe("retrying all items of lines", () => {
   });
 });
 
-describe("another queue's option for a group", () => {
+describe("another queue's option for a line", () => {
   const stage = queueStage();
 
   it("is rejected with an error that names orderingKey", async () => {
-    for (const options of [{ group: { id: "a" } }, { queueName: "a" }])
-      expect(String(await failureOf(stage.queue.add("text", options as never)))).to.include("use orderingKey");
+    const options = { queueName: "a" } as never;
+    expect(String(await failureOf(stage.queue.add("text", options)))).to.include("use orderingKey");
     expect(await queueOf(stage).count("waiting")).to.equal(0);
   });
 });

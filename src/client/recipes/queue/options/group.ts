@@ -1,0 +1,47 @@
+/**
+ * @module
+ * An item's option `group`.
+ */
+
+import { groupConcurrencyMax } from "../../../../base/queue-format.ts";
+import { checkOptions } from "../../../check/options.ts";
+import { badRequest, formatValue, isPlain } from "../../../support/call-error.ts";
+import { encodeName } from "./ordering-key.ts";
+import { isGiven } from "./other-queues.ts";
+import { countOf } from "./own-options.ts";
+
+export interface Group {
+  /** From `groupNameOf`. */
+  readonly name: string;
+  readonly concurrency: number;
+}
+
+/** The form that errors suggest. */
+export const groupUsage = "group: { id, concurrency: 3 }";
+
+/** The fields that BullMQ Pro and pg-boss have in a job's `group`. */
+const rejected = {
+  priority: "a group's items start in the order in which they were added",
+  maxsize: "a group holds any number of items",
+  tier: "give each item the concurrency of its tier",
+};
+
+/** Throws `BAD_REQUEST` for an unusable value. Null means none. */
+export function groupOf(group: unknown): Group | undefined {
+  if (!isGiven(group)) return undefined;
+  if (!isPlain(group)) throw badRequest(`group is ${formatValue(group)}; use ${groupUsage}`);
+  checkOptions("group", group, { known: ["id", "concurrency"], rejected });
+  const { id, concurrency } = group;
+  if (!isGiven(concurrency))
+    throw badRequest(`group needs concurrency, the number of its items that may run at once; use ${groupUsage}`);
+  return {
+    name: groupNameOf("group.id", id),
+    concurrency: countOf("group.concurrency", concurrency, groupConcurrencyMax),
+  };
+}
+
+/** An empty id is rejected: a tenant whose id is missing must not escape its limit. */
+export function groupNameOf(what: string, id: unknown): string {
+  if (id === "") throw badRequest(`${what} is empty`);
+  return encodeName(what, id);
+}
