@@ -11,7 +11,7 @@ import { decodeCount, encodeCount } from "../count.ts";
 import { linesClusterVersion, operationsMax } from "../limits.ts";
 import type { MetadataChange } from "../metadata.ts";
 import { draftTake } from "../queue/draft.ts";
-import { draftLineChanges } from "../queue/line-steps.ts";
+import { withQueueChanges } from "../queue/line-steps.ts";
 import { draftRangeTransaction } from "../ranges/draft.ts";
 import type { Rejection, Result } from "../result.ts";
 import { attachmentScan, currentScan, type KeyRange } from "../rows/keys.ts";
@@ -275,9 +275,8 @@ function* prepareTransaction(execution: Execution, transaction: Transaction, now
   const draft = yield* draftTransaction(transaction, batch, options);
   if (draft.kind !== "draft") return unchanged(draft);
   const hasLines = execution.clusterVersion >= linesClusterVersion;
-  const moves = hasLines ? yield* draftLineChanges(execution, transaction, draft, now) : [];
-  if (moves === null) return unchanged({ kind: "keyChangedTwice" });
-  const whole = { changes: [...draft.changes, ...moves], changedKeys: draft.changedKeys + moves.length };
+  const whole = hasLines ? yield* withQueueChanges(execution, transaction, draft, now) : draft;
+  if (whole === null) return unchanged({ kind: "keyChangedTwice" });
   return stagingOf(execution, whole, { kind: "txn", succeeded: draft.succeeded, results: draft.results });
 }
 

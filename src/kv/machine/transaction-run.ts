@@ -130,7 +130,7 @@ class DraftBuilder implements DraftedState {
   *#execute(operation: TransactionOperation): Steps<TransactionResult> {
     switch (operation.kind) {
       case "put":
-        // `draftLineChanges` chooses the key of an item that joins a line.
+        // `withQueueChanges` chooses the key of an item that joins a line.
         if (operation.joinsLine) return { kind: "put", modRevision: this.#options.revision, leaseId: 0 };
         return this.#put(operation);
       case "get": {

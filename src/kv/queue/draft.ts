@@ -1,6 +1,6 @@
 /**
  * @module
- * Evaluates a take without modifying the state. Every bound here is part of cluster version 10.
+ * Evaluates a take without modifying the state. Every bound here is part of a cluster version.
  *
  * The waiting keys sort in the order in which they are taken: raised priorities, the default one by time, and then
  * lowered ones. A delayed item waits among those of the default priority. If it has another, a key below `timer/` holds
@@ -24,17 +24,20 @@ import {
   waitingFolder,
   workerFolder,
 } from "../../base/queue-format.ts";
-import { linesClusterVersion, queueOptionsClusterVersion } from "../limits.ts";
+import { groupsClusterVersion, linesClusterVersion, queueOptionsClusterVersion } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
 import type { DraftedChange } from "../machine/transaction-run.ts";
 import type { Rejection } from "../result.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
+import type { PositionedItem } from "./groups.ts";
 import type { NameRange } from "./heads.ts";
-import { itemRecordOf, ownFieldsOf, QueueKeys } from "./keys.ts";
+import { type ItemRecord, itemRecordOf, ownFieldsOf, type QueueKeys } from "./keys.ts";
 import { Lines } from "./lines.ts";
+import { type QueueDraft, QueueDrafts } from "./queue-drafts.ts";
 import { RateWindow } from "./rate.ts";
 import { prefixOfQueue, type Take, type TakenItem, type TakeResult } from "./take.ts";
+import { hasTickets, Tracker } from "./tracker.ts";
 
 const waitingRanges: readonly NameRange[] = [
   [waitingFolder, waitingFolder + loweredPrefix],
@@ -55,6 +58,8 @@ const heldRange: NameRange = [heldFolder, endOfFolder(heldFolder)];
 const skippedKeysMax = 1024;
 /** The most keys that one command moves by their timers. */
 const renamedKeysMax = 256;
+/** The most due items that one command moves behind in their groups. */
+const heldBackMax = 256;
 const nameBytesMax = 256;
 /** The command takes no further item once its result has this size. */
 const resultBytesMax = 4 * 1024 * 1024;
@@ -70,11 +75,20 @@ export interface TakeDraft {
 }
 
 export function* draftTake(execution: Execution, take: Take): Steps<TakeDraft | Rejection> {
-  const keys = new QueueKeys(execution, prefixOfQueue(take));
+  const queues = new QueueDrafts(execution, take.now);
+  const prefix = keyName(prefixOfQueue(take));
+  const { keys } = queues.of(prefix);
   if (keys.get(workerFolder + keyName(take.worker))?.leaseId !== take.leaseId)
     return { kind: "leaseNotFound", leaseId: take.leaseId };
-  const result = yield* new TakeRun(keys, take, execution).run();
-  return { kind: "draft", result, changes: keys.changes() };
+  const isTracked = execution.clusterVersion >= groupsClusterVersion && (yield* hasTickets(keys));
+  const tracker = isTracked ? new Tracker(queues, prefix) : undefined;
+  const result = yield* new TakeRun(queues.of(prefix), tracker, take, execution).run();
+  return { kind: "draft", result, changes: queues.changes() };
+}
+
+interface DueItem extends PositionedItem {
+  readonly fields: ItemRecord;
+  readonly attempts: number;
 }
 
 class TakeRun {
@@ -84,6 +98,9 @@ class TakeRun {
   readonly #copiesOwn: boolean;
   readonly #window: RateWindow | undefined;
   readonly #lines: Lines | undefined;
+  readonly #tracker: Tracker | undefined;
+  /** The keys that this command has made due, until they are moved to `#renamed`. */
+  readonly #advanced: string[];
   readonly #worker: string;
   readonly #items: TakenItem[] = [];
   /** The empty slots, the next one last. */
@@ -91,19 +108,23 @@ class TakeRun {
   /** The names of the waiting keys that this command has renamed, sorted. The heads lack them. */
   readonly #renamed: string[] = [];
   #released = 0;
+  #heldBack = 0;
   #resultBytes = 0;
   #deletedBytes = 0;
   #acceptsSuspect: boolean;
   #nextTime = Number.POSITIVE_INFINITY;
 
-  constructor(keys: QueueKeys, take: Take, execution: Execution) {
+  constructor(queue: QueueDraft, tracker: Tracker | undefined, take: Take, execution: Execution) {
+    const { keys } = queue;
     this.#keys = keys;
+    this.#tracker = tracker;
+    this.#advanced = queue.waiting.advanced;
     this.#take = take;
     this.#revision = execution.revision;
     this.#copiesOwn = execution.clusterVersion >= queueOptionsClusterVersion;
     this.#window = take.rate && new RateWindow(keys, take.rate, execution);
     const hasLines = execution.clusterVersion >= linesClusterVersion;
-    this.#lines = hasLines ? new Lines(keys, take.now, execution.revision) : undefined;
+    this.#lines = hasLines ? new Lines(queue) : undefined;
     this.#worker = keyName(take.worker);
     this.#acceptsSuspect = take.acceptsSuspect;
   }
@@ -113,7 +134,7 @@ class TakeRun {
       if (this.#deletedBytes >= deletedBytesMax) return { end: "bound", nextTime: 0, items: this.#items };
       yield* this.#vacate(slot, finished);
     }
-    this.#renamed.push(...(this.#lines?.advanced ?? []));
+    this.#renamed.push(...this.#advanced.splice(0));
     this.#free.reverse();
     // The items so far are those of an earlier command, which has counted them.
     const repeated = this.#items.length;
@@ -143,6 +164,7 @@ class TakeRun {
       keys.delete(runningFolder + name);
       if (keys.delete(heldFolder + name)) this.#released++;
       if (this.#lines !== undefined) yield* this.#lines.leave(running.id);
+      if (this.#tracker !== undefined) yield* this.#tracker.end(running.id, "done");
     }
     this.#free.push(slot);
   }
@@ -159,9 +181,14 @@ class TakeRun {
     for (const range of this.#lines === undefined ? waitingRanges : rangesAroundLines) {
       yield* this.#fillFrom(range);
       if (this.#free.length === 0) return isLimited ? "limit" : "full";
-      if (this.#isResultFull) return "bound";
+      if (this.#isAtBound) return "bound";
     }
-    return "empty";
+    // A raised limit has given places to items that this command has not seen.
+    return this.#advanced.length > 0 ? "bound" : "empty";
+  }
+
+  get #isAtBound(): boolean {
+    return this.#isResultFull || this.#heldBack >= heldBackMax;
   }
 
   get #isResultFull(): boolean {
@@ -206,7 +233,7 @@ class TakeRun {
   *#fillFrom(range: NameRange): Steps<void> {
     const head = this.#keys.headOf(range);
     const renamed = this.#renamed.filter((name) => name >= range[0] && name < range[1]).reverse();
-    for (let at = 0, skipped = 0; this.#free.length > 0 && !this.#isResultFull; ) {
+    for (let at = 0, skipped = 0; this.#free.length > 0 && !this.#isAtBound; ) {
       if (at === head.names.length) yield* this.#keys.load(head, at + 1);
       const stored = skipped < skippedKeysMax ? head.names[at] : undefined;
       const moved = renamed.at(-1);
@@ -214,32 +241,40 @@ class TakeRun {
       const name = isStored ? stored : renamed.pop();
       if (name === undefined) return;
       if (isStored) at++;
-      if (!this.#tryTake(name)) skipped++;
+      const item = this.#dueItemAt(name);
+      if (item === undefined) skipped++;
+      else if (this.#tracker === undefined || (yield* this.#tracker.start(item))) this.#start(item);
+      else this.#heldBack++;
     }
   }
 
-  #tryTake(waitingName: string): boolean {
-    const keys = this.#keys;
-    const from = waitingName.slice(waitingFolder.length);
-    if (!this.#isDue(from) || (isSuspect(from) && !this.#acceptsSuspect)) return false;
-    const record = itemRecordOf(keys.get(waitingName));
-    if (record === undefined) return false;
-    const { id, attempts, priority } = record;
-    if (typeof attempts !== "number" || !Number.isSafeInteger(attempts)) return false;
+  /** Undefined unless the key has an item that this worker may start now. */
+  #dueItemAt(waitingName: string): DueItem | undefined {
+    const position = waitingName.slice(waitingFolder.length);
+    if (!this.#isDue(position) || (isSuspect(position) && !this.#acceptsSuspect)) return undefined;
+    const stored = this.#keys.get(waitingName);
+    const fields = itemRecordOf(stored);
+    if (stored === undefined || fields === undefined) return undefined;
+    const { id, attempts } = fields;
+    if (typeof attempts !== "number" || !Number.isSafeInteger(attempts)) return undefined;
+    return { id, record: stored.value, position, fields, attempts };
+  }
 
+  #start({ id, position: from, fields: record, attempts }: DueItem): void {
+    const keys = this.#keys;
+    const { priority } = record;
     const { attemptsMax, backoffMs, leaseId } = this.#take;
     const slot = this.#free.pop() ?? 0;
     const fields = { id, attempt: attempts + 1, attemptsMax, backoffMs, from };
     if (typeof priority === "number") Object.assign(fields, { priority });
     if (this.#copiesOwn) Object.assign(fields, ownFieldsOf(record));
     const running = bytesOfName(JSON.stringify(fields));
-    keys.delete(waitingName);
+    keys.delete(waitingFolder + from);
     if (from !== id) keys.delete(pointerFolder + id);
     keys.put(`${runningFolder}${this.#worker}/${slot}`, running);
     keys.put(`${heldFolder}${this.#worker}/${slot}`, noBytes, leaseId);
     if (isSuspect(from)) this.#acceptsSuspect = false;
     this.#addItem(slot, this.#revision, running, id);
-    return true;
   }
 
   /** An item without a delay is always due, whatever its adder's clock. Notes the time of one that is not. */

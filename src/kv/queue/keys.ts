@@ -18,18 +18,21 @@ import type { Head, NameRange } from "./heads.ts";
 const loadedKeys = 500;
 
 export class QueueKeys {
+  readonly prefix: string;
+  /** The revision that the command's changes get. */
+  readonly revision: number;
   readonly #execution: Execution;
-  readonly #prefix: string;
   readonly #state: Pick<DraftedState, "present">;
   readonly #keys = new Map<string, Uint8Array>();
   /** The last change of each key, so that the command changes none twice. Null deletes it. */
   readonly #drafted = new Map<string, KeyRecord | null>();
 
   /** `state` includes the changes that the command has drafted elsewhere. */
-  constructor(execution: Execution, prefix: Uint8Array, state: Pick<DraftedState, "present"> = execution.batch) {
+  constructor(execution: Execution, prefix: string, state: Pick<DraftedState, "present">) {
     this.#state = state;
     this.#execution = execution;
-    this.#prefix = keyName(prefix);
+    this.prefix = prefix;
+    this.revision = execution.revision;
   }
 
   get(name: string): KeyRecord | undefined {
@@ -37,29 +40,34 @@ export class QueueKeys {
     return drafted === undefined ? this.#state.present(this.#keyOf(name)) : (drafted ?? undefined);
   }
 
+  has(name: string): boolean {
+    return this.get(name) !== undefined;
+  }
+
   /** Creates the key again if it exists, so that its `createRevision` is the command's. */
   put(name: string, value: Uint8Array, leaseId: LeaseId = 0): void {
-    const { revision } = this.#execution;
+    const { revision } = this;
     this.#drafted.set(name, { value, createRevision: revision, modRevision: revision, version: 1, leaseId });
   }
 
   /** Keeps the `createRevision` that the key had before the command. */
-  update(name: string, value: Uint8Array): void {
-    const { revision } = this.#execution;
+  update(name: string, value: Uint8Array, expiresAt?: number): void {
+    const { revision } = this;
     const { createRevision = revision, version = 0 } = this.#state.present(this.#keyOf(name)) ?? {};
-    this.#drafted.set(name, { value, createRevision, modRevision: revision, version: version + 1, leaseId: 0 });
+    const record = { value, createRevision, modRevision: revision, version: version + 1, leaseId: 0, expiresAt };
+    this.#drafted.set(name, record);
   }
 
   /** Returns whether the key existed. */
   delete(name: string): boolean {
-    if (this.get(name) === undefined) return false;
+    if (!this.has(name)) return false;
     this.#drafted.set(name, null);
     return true;
   }
 
   /** The first keys of the range, without the drafted changes. */
   headOf(range: NameRange): Head {
-    return this.#execution.batch.queueHeads.headOf(this.#prefix, range);
+    return this.#execution.batch.queueHeads.headOf(this.prefix, range);
   }
 
   /** Extends the head until it has `count` names, or all of its range. */
@@ -77,7 +85,7 @@ export class QueueKeys {
   *find<Found>([from, to]: NameRange, select: (name: string) => Found | undefined): Steps<Found | undefined> {
     let found: Found | undefined;
     yield* this.#scan({ from: this.#keyOf(from), to: this.#keyOf(to) }, (key) => {
-      found = select(keyName(key.subarray(this.#prefix.length)));
+      found = select(keyName(key.subarray(this.prefix.length)));
       return found === undefined;
     });
     return found;
@@ -107,7 +115,7 @@ export class QueueKeys {
   #keyOf(name: string): Uint8Array {
     let key = this.#keys.get(name);
     if (key === undefined) {
-      key = bytesOfName(this.#prefix + name);
+      key = bytesOfName(this.prefix + name);
       this.#keys.set(name, key);
     }
     return key;
@@ -133,6 +141,28 @@ export function itemRecordOf(record: Pick<KeyRecord, "value"> | undefined): Item
   } catch {
     return undefined;
   }
+}
+
+const flatRecordBytesMax = 4096;
+/** An object in ASCII, without escapes, arrays or other objects. */
+const flatRecordPattern = /^\{[ -Z^-z|~]*\}$/;
+
+/** The fields of a ticket or of a batch's record, which survive being encoded again. Undefined for any other value. */
+export function flatRecordOf(
+  record: Pick<KeyRecord, "value"> | undefined,
+): Readonly<Record<string, unknown>> | undefined {
+  if (record === undefined || record.value.length > flatRecordBytesMax) return undefined;
+  const text = keyName(record.value);
+  try {
+    return flatRecordPattern.test(text) ? (JSON.parse(text) as Record<string, unknown>) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Leaves room to count on without a loss of precision. */
+export function isCount(value: unknown): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value < 2 ** 52;
 }
 
 const ownBytesMax = 1024;

@@ -1,76 +1,163 @@
 /**
  * @module
- * What a transaction does to lines, since cluster version 15. A put with `joinsLine` appends an item. The deletion of an
- * item's value, or the put of its dead key, ends the item. Every release ends items that way, so all advance lines.
+ * What a transaction does to lines, since cluster version 15, and to groups and batches, since 16.
+ *
+ * A put with `joinsLine` or `track` announces a new item. All other events are read from the writes by which every
+ * release moves and ends items, so the clients of all releases keep lines, groups and batches going.
  */
 
-import { deadFolder, itemFolder, waitingFolder } from "../../base/queue-format.ts";
+import { deadFolder, itemFolder, runningFolder, waitingFolder } from "../../base/queue-format.ts";
+import { groupsClusterVersion } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
-import type { Draft, DraftedChange } from "../machine/transaction-run.ts";
+import type { Draft } from "../machine/transaction-run.ts";
 import type { TransactionResult } from "../result.ts";
-import { bytesOfName, keyName } from "../rows/keys.ts";
+import { keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Transaction, TransactionOperation } from "../transaction.ts";
-import { QueueKeys } from "./keys.ts";
+import { itemRecordOf } from "./keys.ts";
 import { type LineItem, Lines, lineItemOf } from "./lines.ts";
+import { QueueDrafts } from "./queue-drafts.ts";
 import { queuePrefixOfKey } from "./take.ts";
+import { hasTickets, Tracker } from "./tracker.ts";
+
+/** A put or a deletion of one of a queue's keys. */
+interface QueueWrite {
+  readonly prefix: string;
+  readonly name: string;
+  readonly operation: Extract<TransactionOperation, { kind: "put" | "delete" }>;
+}
 
 type LineStep = { readonly prefix: string } & (
   | { readonly kind: "join"; readonly item: LineItem; readonly position: string }
   | { readonly kind: "leave"; readonly id: string }
 );
 
+type Changes = Pick<Draft, "changes" | "changedKeys">;
+
 /** Undefined for an operation that cannot change a line, and for a malformed join. */
 export function lineStepOf(operation: TransactionOperation): LineStep | undefined {
-  if (operation.kind !== "put" && operation.kind !== "delete") return undefined;
-  const queue = queuePrefixOfKey(operation.key);
-  if (queue === undefined) return undefined;
-  const key = keyName(operation.key);
-  const [prefix, name] = [key.slice(0, queue.length), key.slice(queue.length)];
-  if (operation.kind === "put" && operation.joinsLine === true) {
-    const item = name.startsWith(waitingFolder) ? lineItemOf(operation.value) : undefined;
-    return item && { kind: "join", prefix, item, position: name.slice(waitingFolder.length) };
-  }
-  const folder = operation.kind === "put" ? deadFolder : itemFolder;
-  return name.startsWith(folder) ? { kind: "leave", prefix, id: name.slice(folder.length) } : undefined;
+  const write = queueWriteOf(operation);
+  return write && lineStepOfWrite(write);
 }
 
-/** Whether some path through the transaction may change a line. */
-export function mayChangeLines({ success, failure }: Transaction): boolean {
-  const isStep = (operation: TransactionOperation): boolean =>
-    operation.kind === "txn" ? mayChangeLines(operation.transaction) : lineStepOf(operation) !== undefined;
+/** Whether some path through the transaction may change a line, a group or a batch. It then needs a time. */
+export function mayChangeQueues({ success, failure }: Transaction): boolean {
+  const isStep = (operation: TransactionOperation): boolean => {
+    if (operation.kind === "txn") return mayChangeQueues(operation.transaction);
+    const write = queueWriteOf(operation);
+    return write !== undefined && (isTracked(write) || vacates(write) || lineStepOfWrite(write) !== undefined);
+  };
   return success.some(isStep) || failure.some(isStep);
 }
 
-/** The changes that follow those of the draft. Null if both would change the same key. */
-export function* draftLineChanges(
+/** The draft's changes, and those that follow from them. Null if both would change the same key. */
+export function* withQueueChanges(
   execution: Execution,
   transaction: Transaction,
   draft: Draft,
   now: number,
-): Steps<DraftedChange[] | null> {
-  const steps = executedSteps(transaction, draft);
-  const changes: DraftedChange[] = [];
-  for (const prefix of new Set(steps.map((step) => step.prefix))) {
-    const keys = new QueueKeys(execution, bytesOfName(prefix), draft.state);
-    const lines = new Lines(keys, now, execution.revision);
-    const own = steps.filter((step) => step.prefix === prefix);
+): Steps<Changes | null> {
+  const writes = executedWrites(transaction, draft);
+  if (writes.length === 0) return draft;
+  const queues = new QueueDrafts(execution, now, draft.state);
+  for (const [prefix, steps] of byQueue(writes.flatMap((write) => lineStepOfWrite(write) ?? []))) {
+    const lines = new Lines(queues.of(prefix));
     // Items leave first, since the scan for a line's next item sees none that this command has added.
-    for (const step of own) if (step.kind === "leave") yield* lines.leave(step.id);
-    for (const step of own) if (step.kind === "join") yield* lines.join(step.item, step.position);
-    if (keys.changedKeys().some((key) => draft.state.hasChanged(key))) return null;
-    changes.push(...keys.changes());
+    for (const step of steps) if (step.kind === "leave") yield* lines.leave(step.id);
+    for (const step of steps) if (step.kind === "join") yield* lines.join(step.item, step.position);
   }
-  return changes;
+  if (queues.changedKeys().some((key) => draft.state.hasChanged(key))) return null;
+  if (execution.clusterVersion >= groupsClusterVersion)
+    for (const [prefix, own] of byQueue(writes.filter((write) => isTracked(write) || movesItem(write))))
+      yield* track(execution, queues, prefix, own);
+  return merged(draft, queues);
 }
 
-function executedSteps(
+function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, writes: readonly QueueWrite[]): Steps<void> {
+  const tracker = new Tracker(queues, prefix);
+  if (writes.some(movesItem) && (yield* hasTickets(queues.of(prefix).keys))) {
+    const ran = new Set<string>();
+    for (const { name, operation } of writes.filter(vacates)) {
+      const id = itemRecordOf(batch.present(operation.key))?.id;
+      if (id === undefined) continue;
+      if (name.startsWith(runningFolder)) ran.add(id);
+      yield* tracker.vacate(id, ran.has(id));
+    }
+    // `cancel` also deletes an item's value and running key, but it deletes the dead key too.
+    const names = new Set(writes.map(({ name }) => name));
+    for (const write of writes) {
+      const id = endedIdOf(write);
+      if (id === undefined) continue;
+      const isDone = ran.has(id) && !names.has(deadFolder + id);
+      yield* tracker.end(id, write.operation.kind === "put" ? "dead" : isDone ? "done" : "removed");
+    }
+  }
+  for (const write of writes) if (isTracked(write)) yield* tracker.track(write.name);
+}
+
+/** The node's change of a key replaces a put without a lease, as when a new item goes behind in its group. */
+function merged(draft: Draft, queues: QueueDrafts): Changes | null {
+  const shared = new Set(queues.changedKeys().flatMap((key) => (draft.state.hasChanged(key) ? [keyName(key)] : [])));
+  const kept = draft.changes.filter(
+    (change) =>
+      shared.size === 0 || change.kind !== "put" || change.record.leaseId !== 0 || !shared.has(keyName(change.key)),
+  );
+  if (draft.changes.length - kept.length < shared.size) return null;
+  const moves = queues.changes();
+  return { changes: [...kept, ...moves], changedKeys: draft.changedKeys - shared.size + moves.length };
+}
+
+function queueWriteOf(operation: TransactionOperation): QueueWrite | undefined {
+  if (operation.kind !== "put" && operation.kind !== "delete") return undefined;
+  const queue = queuePrefixOfKey(operation.key);
+  if (queue === undefined) return undefined;
+  const key = keyName(operation.key);
+  return { prefix: key.slice(0, queue.length), name: key.slice(queue.length), operation };
+}
+
+function lineStepOfWrite(write: QueueWrite): LineStep | undefined {
+  const { prefix, name, operation } = write;
+  if (operation.kind === "put" && operation.joinsLine === true) {
+    const item = name.startsWith(waitingFolder) ? lineItemOf(operation.value) : undefined;
+    return item && { kind: "join", prefix, item, position: name.slice(waitingFolder.length) };
+  }
+  const id = endedIdOf(write);
+  return id === undefined ? undefined : { kind: "leave", prefix, id };
+}
+
+/** An item ends when its dead key is put, or its value is deleted. */
+function endedIdOf({ name, operation }: QueueWrite): string | undefined {
+  const folder = operation.kind === "put" ? deadFolder : itemFolder;
+  return name.startsWith(folder) ? name.slice(folder.length) : undefined;
+}
+
+function vacates({ name, operation }: QueueWrite): boolean {
+  return operation.kind === "delete" && (name.startsWith(waitingFolder) || name.startsWith(runningFolder));
+}
+
+/** Whether the write bears on the place or the outcome of an existing item. */
+function movesItem(write: QueueWrite): boolean {
+  return vacates(write) || write.name.startsWith(deadFolder) || endedIdOf(write) !== undefined;
+}
+
+function isTracked({ operation }: QueueWrite): boolean {
+  return operation.kind === "put" && operation.track === true;
+}
+
+function executedWrites(
   { success, failure }: Transaction,
   { succeeded, results }: { readonly succeeded: boolean; readonly results: readonly TransactionResult[] },
-): LineStep[] {
+): QueueWrite[] {
   return (succeeded ? success : failure).flatMap((operation, at) => {
     const result = results[at];
-    if (operation.kind === "txn" && result?.kind === "txn") return executedSteps(operation.transaction, result);
-    return lineStepOf(operation) ?? [];
+    if (operation.kind === "txn" && result?.kind === "txn") return executedWrites(operation.transaction, result);
+    return queueWriteOf(operation) ?? [];
   });
+}
+
+/** In the order in which the queues first appear. */
+function byQueue<Each extends { readonly prefix: string }>(all: readonly Each[]): Map<string, Each[]> {
+  const queues = new Map<string, Each[]>();
+  for (const each of all) if (queues.get(each.prefix)?.push(each) === undefined) queues.set(each.prefix, [each]);
+  return queues;
 }

@@ -9,18 +9,19 @@
 
 import {
   deadFolder,
-  frontPosition,
   itemFolder,
   leadFolder,
   lineFolder,
   numberBehind,
-  pointerFolder,
   positionBehind,
   waitingFolder,
 } from "../../base/queue-format.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
-import { itemRecordOf, type QueueKeys } from "./keys.ts";
+import { isCount, itemRecordOf, type QueueKeys } from "./keys.ts";
+import type { QueueDraft } from "./queue-drafts.ts";
+import { namePattern } from "./tickets.ts";
+import type { WaitingItem, WaitingKeys } from "./waiting.ts";
 
 /** The value of `line/<line>`: the front's id and number, and the highest number in the line. */
 interface Line {
@@ -31,21 +32,15 @@ interface Line {
   readonly last: number;
 }
 
-/** An item of a line, with the value of its waiting key. */
-export interface LineItem {
-  readonly id: string;
+export interface LineItem extends WaitingItem {
   readonly line: string;
-  readonly record: Uint8Array;
 }
-
-/** An ordering key of up to 256 bytes, in base64url. */
-const linePattern = /^[\w-]{1,342}$/;
 
 /** Undefined unless `record` is the value of a waiting key, and names a line. */
 export function lineItemOf(record: Uint8Array): LineItem | undefined {
   const fields = itemRecordOf({ value: record });
   const line = (fields?.["own"] as { readonly line?: unknown } | null | undefined)?.line;
-  if (fields === undefined || typeof line !== "string" || !linePattern.test(line)) return undefined;
+  if (fields === undefined || typeof line !== "string" || !namePattern.test(line)) return undefined;
   return Number.isSafeInteger(fields["attempts"]) ? { id: fields.id, line, record } : undefined;
 }
 
@@ -55,18 +50,12 @@ export function nameBytesOf({ id, line }: LineItem): number {
 }
 
 export class Lines {
-  /** The waiting keys of the items that this command has moved to the front. */
-  readonly advanced: string[] = [];
   readonly #keys: QueueKeys;
-  readonly #now: number;
-  readonly #revision: number;
-  #positions = 0;
+  readonly #waiting: WaitingKeys;
 
-  /** `now` is in milliseconds since 1970. It places a new front among the due items, and never affects a line's order. */
-  constructor(keys: QueueKeys, now: number, revision: number) {
+  constructor({ keys, waiting }: QueueDraft) {
     this.#keys = keys;
-    this.#now = now;
-    this.#revision = revision;
+    this.#waiting = waiting;
   }
 
   /** Appends an item to its line. In an empty line, the item gets `position`. */
@@ -75,12 +64,14 @@ export class Lines {
     let line = this.#read(name);
     // The front has ended unseen: its keys were deleted from outside, or an earlier release has run a copy of the queue.
     if (line !== undefined && (line.id === id || this.#hasEnded(line.id))) line = yield* this.#advance(name, line);
-    if (line === undefined)
-      return void this.#putFront(item, position, { id, since: this.#revision, first: 1, last: 1 });
+    if (line === undefined) {
+      this.#waiting.put(item, position);
+      return void this.#lead(item, { id, since: this.#keys.revision, first: 1, last: 1 });
+    }
     let last = line.last + 1;
     // A restore may have set the counter back.
     while (this.#keys.get(waitingFolder + positionBehind(name, line.since, last)) !== undefined) last++;
-    this.#putWaiting(item, positionBehind(name, line.since, last));
+    this.#waiting.put(item, positionBehind(name, line.since, last));
     this.#write(name, { ...line, last });
   }
 
@@ -106,10 +97,9 @@ export class Lines {
     if (lead !== undefined && keyName(lead.value) === name) keys.delete(leadFolder + line.id);
     const next = yield* this.#nextOf(name, line);
     if (next === undefined) return void keys.delete(lineFolder + name);
-    const position = this.#newPosition();
     keys.delete(waitingFolder + positionBehind(name, line.since, next.number));
-    this.advanced.push(waitingFolder + position);
-    return this.#putFront(next, position, { ...line, id: next.id, first: next.number });
+    this.#waiting.advance(next, this.#waiting.newPosition());
+    return this.#lead(next, { ...line, id: next.id, first: next.number });
   }
 
   /** Scans only over the gap that removed items have left. */
@@ -127,25 +117,10 @@ export class Lines {
     );
   }
 
-  #newPosition(): string {
-    for (;;) {
-      const position = frontPosition(this.#now, this.#revision, this.#positions++);
-      // An imported position may be from the same revision of another cluster.
-      if (this.#keys.get(waitingFolder + position) === undefined) return position;
-    }
-  }
-
-  #putFront(item: LineItem, position: string, line: Line): Line {
-    this.#putWaiting(item, position);
+  #lead(item: LineItem, line: Line): Line {
     this.#keys.put(leadFolder + item.id, bytesOfName(item.line));
     this.#write(item.line, line);
     return line;
-  }
-
-  /** The pointer keeps its `createRevision`, by which `clear` knows since when the item has waited. */
-  #putWaiting({ id, record }: LineItem, position: string): void {
-    this.#keys.put(waitingFolder + position, record);
-    if (position !== id) this.#keys.update(pointerFolder + id, bytesOfName(position));
   }
 
   #read(name: string): Line | undefined {
@@ -160,7 +135,6 @@ export class Lines {
   }
 }
 
-/** Leaves room to count on without a loss of precision. */
 function isNumber(value: unknown): value is number {
-  return typeof value === "number" && Number.isInteger(value) && value >= 1 && value < 2 ** 52;
+  return isCount(value) && value >= 1;
 }

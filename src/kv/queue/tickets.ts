@@ -1,0 +1,63 @@
+/**
+ * @module
+ * An item's ticket names its group and its batch, since cluster version 16. It is found by the item's id, so it holds
+ * through every step that a client of any release takes.
+ */
+
+import { groupConcurrencyMax, itemFolder, ticketFolder } from "../../base/queue-format.ts";
+import { bytesOfName } from "../rows/keys.ts";
+import type { KeyRecord } from "../rows/record.ts";
+import { flatRecordOf, isCount, type QueueKeys } from "./keys.ts";
+
+/** The value of `ticket/<id>`. */
+export interface Ticket {
+  /** Comes with `concurrency`, the limit that the item was added with. */
+  readonly group?: string | undefined;
+  readonly concurrency?: number | undefined;
+  /** The item's number in its group, while it has a place. */
+  readonly place?: number | undefined;
+  /** The marks of the position that the item had before it went behind. */
+  readonly marks?: string | undefined;
+  readonly batch?: string | undefined;
+  /** Tells the batch from a later one of the same id. It is dropped once the item has counted. */
+  readonly token?: string | undefined;
+}
+
+/** An id of up to 256 bytes, in base64url. */
+export const namePattern: RegExp = /^[\w-]{1,342}$/;
+
+/** Undefined for a value that no queue wrote. */
+export function ticketOf(record: Pick<KeyRecord, "value"> | undefined): Ticket | undefined {
+  const fields = flatRecordOf(record);
+  if (fields === undefined) return undefined;
+  const { group, concurrency, place, marks, batch, token } = fields;
+  const isValid =
+    (group === undefined || (matches(group, namePattern) && isConcurrency(concurrency))) &&
+    (place === undefined || isCount(place)) &&
+    (marks === undefined || matches(marks, /^(-postponed)?(-suspect)?$/)) &&
+    (batch === undefined || matches(batch, namePattern)) &&
+    (token === undefined || typeof token === "string");
+  return isValid ? fields : undefined;
+}
+
+export function readTicket(keys: QueueKeys, id: string): Ticket | undefined {
+  return ticketOf(keys.get(ticketFolder + id));
+}
+
+export function writeTicket(keys: QueueKeys, id: string, ticket: Ticket): void {
+  keys.update(ticketFolder + id, bytesOfName(JSON.stringify(ticket)));
+}
+
+/** Whether the item exists, and has a place in this group. */
+export function hasPlace(keys: QueueKeys, id: string, group: string): boolean {
+  const ticket = readTicket(keys, id);
+  return ticket?.group === group && ticket.place !== undefined && keys.has(itemFolder + id);
+}
+
+export function isConcurrency(value: unknown): value is number {
+  return isCount(value) && value >= 1 && value <= groupConcurrencyMax;
+}
+
+function matches(value: unknown, pattern: RegExp): boolean {
+  return typeof value === "string" && pattern.test(value);
+}

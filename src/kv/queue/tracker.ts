@@ -1,0 +1,89 @@
+/**
+ * @module
+ * Passes the events of one queue's items to their groups and batches, and keeps their tickets. Every rule here is part
+ * of cluster version 16.
+ */
+
+import { batchFolder, countsKeyOf, endOfFolder, queuesPrefix, ticketFolder } from "../../base/queue-format.ts";
+import { keyName } from "../rows/keys.ts";
+import type { Steps } from "../rows/steps.ts";
+import { Batches, countsOf, type Outcome, queueNameBytesMax } from "./batches.ts";
+import { Groups, type PositionedItem } from "./groups.ts";
+import type { NameRange } from "./heads.ts";
+import type { QueueKeys } from "./keys.ts";
+import type { QueueDrafts } from "./queue-drafts.ts";
+import { queuePrefixOfKey } from "./take.ts";
+import { namePattern, readTicket, ticketOf, writeTicket } from "./tickets.ts";
+
+const ticketRange: NameRange = [ticketFolder, endOfFolder(ticketFolder)];
+/** With a longer prefix, a group's keys could exceed the limit on keys. */
+const prefixBytesMax = queuesPrefix.length + queueNameBytesMax + 1;
+
+/** Whether a put of this key and value may have `track`: it is a new ticket, or a batch's record. */
+export function isTrackable(key: Uint8Array, value: Uint8Array): boolean {
+  const prefixBytes = queuePrefixOfKey(key)?.length;
+  if (prefixBytes === undefined || prefixBytes > prefixBytesMax) return false;
+  const name = keyName(key).slice(prefixBytes);
+  if (!name.startsWith(ticketFolder)) return batchOfKey(name) !== undefined && countsOf({ value }) !== undefined;
+  const ticket = ticketOf({ value });
+  return ticket !== undefined && ticket.place === undefined;
+}
+
+/** Whether the queue had tickets before the command. The result is cached, so other queues read no key for an item. */
+export function* hasTickets(keys: QueueKeys): Steps<boolean> {
+  if (keys.prefix.length > prefixBytesMax) return false;
+  const head = keys.headOf(ticketRange);
+  yield* keys.load(head, 1);
+  return head.names.length > 0;
+}
+
+export class Tracker {
+  readonly #keys: QueueKeys;
+  readonly #groups: Groups;
+  readonly #batches: Batches;
+
+  constructor(queues: QueueDrafts, prefix: string) {
+    this.#keys = queues.of(prefix).keys;
+    this.#groups = new Groups(queues.of(prefix));
+    this.#batches = new Batches(queues, prefix);
+  }
+
+  /** For the key of a put with `track`. */
+  *track(name: string): Steps<void> {
+    const batch = batchOfKey(name);
+    if (batch !== undefined) return this.#batches.open(batch);
+    const ticket = name.startsWith(ticketFolder) ? ticketOf(this.#keys.get(name)) : undefined;
+    if (ticket !== undefined) yield* this.#groups.add(name.slice(ticketFolder.length), ticket);
+  }
+
+  /** Returns whether a take may start this due item. Otherwise the item now waits for a place. */
+  *start(item: PositionedItem): Steps<boolean> {
+    const ticket = readTicket(this.#keys, item.id);
+    return ticket === undefined || (yield* this.#groups.start(item, ticket));
+  }
+
+  /** For an item whose waiting or running key is deleted. */
+  *vacate(id: string, wasRunning: boolean): Steps<void> {
+    const ticket = readTicket(this.#keys, id);
+    if (ticket?.place === undefined) return;
+    writeTicket(this.#keys, id, { ...ticket, place: undefined });
+    yield* this.#groups.leave(id, ticket, wasRunning);
+  }
+
+  /** For an item that is dead, or whose value is deleted. A dead item keeps its group for a `retry`. */
+  *end(id: string, outcome: Outcome): Steps<void> {
+    const ticket = readTicket(this.#keys, id);
+    if (ticket === undefined) return;
+    this.#batches.count(ticket, outcome);
+    if (outcome !== "dead") {
+      this.#keys.delete(ticketFolder + id);
+      yield* this.#groups.leave(id, ticket, outcome === "done");
+    } else if (ticket.token !== undefined) writeTicket(this.#keys, id, { ...ticket, token: undefined });
+  }
+}
+
+/** Undefined unless `name` is the key of a batch's record. */
+function batchOfKey(name: string): string | undefined {
+  const batch = name.slice(batchFolder.length, name.lastIndexOf("/"));
+  return namePattern.test(batch) && name === countsKeyOf(batch) ? batch : undefined;
+}

@@ -1,0 +1,222 @@
+import { expect } from "chai";
+import fc from "fast-check";
+import { describe, it } from "mocha";
+import type { Operation } from "../../../../src/kv/command.ts";
+import type { TransactionOperation } from "../../../../src/kv/transaction.ts";
+import { bytes, command, Rows, text } from "../support.ts";
+
+const prefix = "balsa/queue/q/";
+const recordOf = (id: string): string => `{"id":"${id}","attempts":0}`;
+const behind = (number: number): string => `999999999999999-@Zw.2.${String(number).padStart(16, "0")}-delayed`;
+
+const put = (name: string, value = "", start = prefix) =>
+  ({ kind: "put", key: bytes(start + name), value: bytes(value), leaseId: 0, ttlMs: 0 }) as const;
+const remove = (name: string) => ({ kind: "delete", key: bytes(prefix + name) }) as const;
+const tracked = (name: string, fields: object) => ({ ...put(name, JSON.stringify(fields)), track: true }) as const;
+const add = (id: string, ticket: object, position = id) => [
+  put(`item/${id}`),
+  put(`index/waiting/${position}`, recordOf(id)),
+  ...(position === id ? [] : [put(`at/${id}`, position)]),
+  tracked(`ticket/${id}`, ticket),
+];
+const inGroup = (concurrency: number) => ({ group: "Zw", concurrency });
+const txn = (...success: TransactionOperation[]) =>
+  ({ kind: "txn", transaction: { compares: [], success, failure: [] }, now: 5 }) as const;
+const entryOf = (operation: Operation) => ({ ...command(operation), clusterVersion: 16 });
+
+const leaseId = 9;
+const startOfWorker = [
+  { kind: "leaseGrant", ttlMs: 60_000, leaseId },
+  txn({ ...put("index/worker/w"), leaseId }),
+] as const;
+const takeOf = (slots: readonly { slot: number; finished: number }[]): Operation => {
+  const settings = { fills: true, acceptsSuspect: true, runningMax: 0, attemptsMax: 3, backoffMs: 0 };
+  return { kind: "take", take: { queue: bytes("q"), worker: bytes("w"), leaseId, now: 5, slots, ...settings } };
+};
+
+/** A queue with one worker. */
+class Stage {
+  readonly rows = new Rows();
+
+  constructor() {
+    this.apply(...startOfWorker);
+  }
+
+  apply(...operations: Operation[]): void {
+    this.rows.apply(operations.map(entryOf));
+  }
+
+  /** Without the worker's key. */
+  keys(start = prefix): Record<string, string> {
+    const pairs = [...this.rows.current()].flatMap(([key, record]) =>
+      record.kind === "value" && record.leaseId === 0 && key.startsWith(start)
+        ? [[key.slice(start.length), text(record.value)] as const]
+        : [],
+    );
+    return Object.fromEntries(pairs);
+  }
+
+  /** Acknowledges these items, fills the slots, and returns the ids of all running items. */
+  take(finished: readonly string[] = [], slots = 8): string[] {
+    const running = () =>
+      Array.from({ length: slots }, (_, slot) => {
+        const record = this.rows.current().get(`${prefix}running/w/${slot}`);
+        return record?.kind === "value" ? { id: JSON.parse(text(record.value)).id, fence: record.modRevision } : null;
+      });
+    this.apply(
+      takeOf(running().map((item, slot) => ({ slot, finished: finished.includes(item?.id) ? (item?.fence ?? 0) : 0 }))),
+    );
+    return running()
+      .flatMap((item) => item?.id ?? [])
+      .sort();
+  }
+}
+
+describe("groups in the state machine", () => {
+  const addAll = (ids: string, concurrency: number) => txn(...[...ids].flatMap((id) => add(id, inGroup(concurrency))));
+
+  it("store the documented keys, and none once they are idle", () => {
+    const stage = new Stage();
+    stage.apply(addAll("12", 1));
+    expect(stage.keys()).to.deep.equal({
+      "at/2": behind(2),
+      "group/Zw": '{"id":"1","concurrency":1,"places":1,"running":0,"since":2,"first":2,"last":2}',
+      "index/waiting/1": recordOf("1"),
+      [`index/waiting/${behind(2)}`]: recordOf("2"),
+      "item/1": "",
+      "item/2": "",
+      "ticket/1": '{"group":"Zw","concurrency":1,"place":1}',
+      "ticket/2": '{"group":"Zw","concurrency":1}',
+    });
+    expect([stage.take(), stage.take(["1"]), stage.take(["2"])]).to.deep.equal([["1"], ["2"], []]);
+    expect(stage.keys()).to.deep.equal({});
+  });
+
+  it("keep the order of items that lose their places to a lowered limit", () => {
+    const stage = new Stage();
+    stage.apply(addAll("1234", 3), addAll("5", 1));
+    const started = ["", "1", "2", "3", "4", "5"].map((id) => stage.take([id]).join(""));
+    expect(started).to.deep.equal(["1", "2", "3", "4", "5", ""]);
+  });
+
+  it("reach a raised limit although no item ends", () => {
+    const stage = new Stage();
+    stage.apply(addAll("12345678", 1));
+    stage.take();
+    stage.apply(txn(...add("9", inGroup(7), "000000000000099-delayed")));
+    stage.take();
+    expect(stage.take().join("")).to.equal("1234567");
+  });
+
+  it("pass a gap to an item of the same transaction", () => {
+    const stage = new Stage();
+    stage.apply(addAll("123", 1));
+    stage.apply(txn(...[2, 3].flatMap((id) => [`item/${id}`, `at/${id}`, `index/waiting/${behind(id)}`].map(remove))));
+    stage.apply(txn(...add("4", inGroup(1)), ...add("5", inGroup(2))));
+    expect([stage.take(), stage.take(["1"])]).to.deep.equal([
+      ["1", "4"],
+      ["4", "5"],
+    ]);
+  });
+
+  it("keep the marks of an item that goes behind", () => {
+    const stage = new Stage();
+    stage.apply(txn(...add("1", inGroup(1)), ...add("2", inGroup(1), "2-postponed-suspect-delayed")));
+    expect([stage.take(), stage.take(["1"])]).to.deep.equal([["1"], ["2"]]);
+    expect(JSON.parse(stage.keys()["running/w/0"] ?? "").from).to.match(/\d-postponed-suspect$/);
+  });
+
+  it("move at most 256 due items behind in one take", () => {
+    const stage = new Stage();
+    for (let id = 100; id < 400; id++) stage.apply(txn(...add(`${id}`, inGroup(1), `000000000000001-${id}-delayed`)));
+    const countBehind = () => Object.keys(stage.keys()).filter((key) => key.includes("@Zw")).length;
+    stage.take();
+    expect(countBehind()).to.equal(256);
+    stage.take();
+    expect(countBehind()).to.equal(299);
+  });
+
+  it("continue at the next add if the items with places were deleted from outside", () => {
+    const stage = new Stage();
+    stage.apply(addAll("12", 1));
+    for (const name of ["item/1", "index/waiting/1"]) stage.apply({ ...remove(name), condition: { kind: "none" } });
+    stage.apply(addAll("3", 1));
+    expect([stage.take(), stage.take(["2"])]).to.deep.equal([["2"], ["3"]]);
+  });
+});
+
+describe("batches in the state machine", () => {
+  const other = "balsa/queue/other/";
+  const counts = { token: "t", total: 4, done: 0, dead: 0, removed: 0, keepMs: 60, createdAt: 1, finally: "other" };
+  const open = (total: number) => [tracked("batch/Yg/counts", { ...counts, total }), put("finally/q/Yg", "7", other)];
+  const item = (id: string, token = "t") => add(id, { batch: "Yg", token });
+  const lastStep = (stage: Stage) =>
+    Object.values(stage.keys(`${other}index/waiting/`)).map((json) => JSON.parse(json).own);
+
+  it("count each item once, and add the last step with the last one", () => {
+    const stage = new Stage();
+    stage.apply(txn(...open(4), ...[..."1234"].flatMap((id) => item(id)), ...item("5", "earlier")));
+    stage.take();
+    stage.apply(txn(remove("running/w/0"), put("dead/1")), txn(remove("dead/1"), remove("item/1")));
+    stage.apply(txn(remove("running/w/1"), remove("item/2")));
+    stage.apply(txn(remove("running/w/2"), remove("item/3"), remove("dead/3")));
+    stage.take(["5"]);
+    expect(lastStep(stage)).to.deep.equal([]);
+    stage.take(["4"]);
+    expect(lastStep(stage)).to.deep.equal([{ batch: "Yg", total: 4, done: 2, dead: 1, removed: 1 }]);
+    expect(Object.values(stage.keys(`${other}item/`))).to.deep.equal(["7"]);
+    expect(stage.keys(`${other}finally/`)).to.deep.equal({});
+    expect(Object.keys(stage.keys())).to.deep.equal(["batch/Yg/counts"]);
+    expect(stage.rows.current().get(`${prefix}batch/Yg/counts`)).to.include({ expiresAt: 65 });
+  });
+
+  it("add the last step of an empty batch at once", () => {
+    const stage = new Stage();
+    stage.apply(txn(...open(0)));
+    expect(lastStep(stage)).to.deep.equal([{ batch: "Yg", total: 0, done: 0, dead: 0, removed: 0 }]);
+  });
+
+  it("release no value that the other queue holds for a third one", () => {
+    const stage = new Stage();
+    stage.apply(txn(put("finally/third/Yg", "7", other), tracked("batch/Yg/counts", { ...counts, total: 0 })));
+    expect(stage.keys(other)).to.deep.equal({ "finally/third/Yg": "7" });
+  });
+
+  it("reach one state with groups however the log is batched, even with keys that no queue wrote", () => {
+    const id = fc.constantFrom("1", "2", "3", "4", "5", "6");
+    const name = fc.oneof(
+      fc
+        .tuple(fc.constantFrom("item/", "dead/", "ticket/", "at/", "index/waiting/"), id)
+        .map((parts) => parts.join("")),
+      id.map((each) => `index/waiting/${behind(Number(each))}`),
+      fc.constantFrom("group/Zw", "batch/Yg/counts", "running/w/0", "running/w/1"),
+    );
+    const junk = fc.constantFrom(
+      "",
+      "null",
+      recordOf("1"),
+      '{"group":"Zw","concurrency":1,"place":4e15}',
+      '{"id":"2","concurrency":2,"places":1,"running":9,"since":2,"first":0,"last":4e15}',
+    );
+    const ticket = fc.constantFrom(1, 2).map((limit) => ({ ...inGroup(limit), batch: "Yg", token: "t" }));
+    const writes = fc.oneof(
+      fc.tuple(id, ticket).map(([each, fields]) => add(each, fields)),
+      name.map((each) => [remove(each)]),
+      fc.tuple(name, junk).map(([each, value]) => [put(each, value)]),
+      fc.constant(open(2)),
+    );
+    const step = fc.oneof(
+      { weight: 3, arbitrary: fc.array(writes, { maxLength: 3 }).map((each): Operation => txn(...each.flat())) },
+      fc.nat(30).map((finished) => takeOf([0, 1].map((slot) => ({ slot, finished })))),
+    );
+    fc.assert(
+      fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (operations) => {
+        const [single, batched] = [new Stage(), new Stage()];
+        for (const operation of operations) single.apply(operation);
+        batched.apply(...operations);
+        expect(batched.rows.current()).to.deep.equal(single.rows.current());
+      }),
+      { numRuns: 60 },
+    );
+  });
+});
