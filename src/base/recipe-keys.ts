@@ -6,11 +6,14 @@
  */
 
 import {
+  batchFolder,
   cancelledFolder,
   changedKey,
   deadFolder,
   doneFolder,
+  finallyFolder,
   gateKey,
+  groupFolder,
   heldFolder,
   indexFolder,
   itemFolder,
@@ -28,6 +31,7 @@ import {
   repeatSignalKey,
   repeatValueFolder,
   runningFolder,
+  ticketFolder,
   timerFolder,
 } from "./queue-format.ts";
 
@@ -37,6 +41,10 @@ export const reservedPrefix = "balsa/";
 export const cronPrefix = "cron/";
 /** Follows the key of a job's last tick, for the hash of the job. No encoded name ends with a bracket. */
 export const cronJobSuffix = "[job]";
+/** A queue's ids that were added with `uniqueFor`. They expire, and are ordinary keys to the node. */
+export const uniqueFolder = "unique/";
+/** The folders of a queue that only groups and batches use. */
+export const groupAndBatchFolders: readonly string[] = [batchFolder, finallyFolder, groupFolder, ticketFolder];
 
 /**
  * | kind | on a nearly full disk | a restore into a cluster that has the key |
@@ -67,6 +75,9 @@ const queueKeyKinds = new Map<string, QueueKeyKind>([
   [planFolder, "data"],
   [doneFolder, "data"],
   [keptFolder, "data"],
+  [uniqueFolder, "data"],
+  [batchFolder, "data"],
+  [finallyFolder, "data"],
   [indexFolder, "record"],
   [runningFolder, "record"],
   [heldFolder, "record"],
@@ -74,6 +85,8 @@ const queueKeyKinds = new Map<string, QueueKeyKind>([
   [timerFolder, "record"],
   [lineFolder, "record"],
   [leadFolder, "record"],
+  [ticketFolder, "record"],
+  [groupFolder, "record"],
   [deadFolder, "record"],
   [cancelledFolder, "record"],
   [gateKey, "record"],
@@ -151,6 +164,10 @@ export function signalKeyOf(key: string): string | undefined {
 /** The key that a queue has for each line that is not empty. */
 export function isLineKey(key: string): boolean {
   return queueAbove(lineFolder, key) !== undefined;
+}
+
+export function isGroupOrBatchKey(key: string): boolean {
+  return groupAndBatchFolders.some((folder) => queueAbove(folder, key) !== undefined);
 }
 
 /** The key in which a change of this item waits for the running attempt. Undefined unless `key` is an item's value. */

@@ -12,7 +12,7 @@ describe("the keys of recipes", () => {
     const ofKind = (kind: string | undefined): string[] =>
       names.filter(([, key]) => queueKeyKindOf(key.endsWith("/") ? `${key}a/b` : key) === kind).map(([name]) => name);
     expect(ofKind(undefined), "add these to src/base/recipe-keys.ts").to.eql([]);
-    expect(ofKind("data")).to.have.members(["items", "next", "plans", "done", "kept"]);
+    expect(ofKind("data")).to.have.members(["items", "next", "plans", "done", "kept", "unique"]);
     expect(layout.prefix.startsWith(reservedPrefix)).to.equal(true);
   });
 
