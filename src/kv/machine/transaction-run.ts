@@ -10,11 +10,13 @@ import type { Rejection, TransactionResult } from "../result.ts";
 import { compareBytes, type KeyRange, keyName, keyOfCurrent, rowPrefixes } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
+import { isBelow, RangeSet } from "../rows/range-set.ts";
 import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
 import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
 import type { Order, RowChange } from "../rows/row.ts";
+import { countBefore } from "../rows/sorted.ts";
 import type { Steps } from "../rows/steps.ts";
-import { isInRange, rangeLimitDefault, type Transaction, type TransactionOperation } from "../transaction.ts";
+import { rangeLimitDefault, type Transaction, type TransactionOperation } from "../transaction.ts";
 
 export interface Keyed<Value> {
   readonly key: Uint8Array;
@@ -75,6 +77,8 @@ export interface DraftOptions {
 
 /** The size that a result item counts in addition to its key and value. */
 const itemOverheadBytes = 64;
+/** Compares and operations between two yields. Each may read a large value. */
+const partsPerStep = 256;
 
 /** The transaction must not change a key twice (`changesKeyTwice`). */
 export function* draftTransaction(
@@ -104,8 +108,12 @@ class DraftBuilder implements DraftedState {
   readonly #source: RecordSource;
   readonly #options: DraftOptions;
   readonly #drafted = new Map<string, Keyed<KeyRecord | null>>();
+  /** The drafted keys in order, and those that are added to them when a range is read. */
+  readonly #sorted: Keyed<KeyRecord | null>[] = [];
+  readonly #unsorted: Keyed<KeyRecord | null>[] = [];
   /** Ranges deleted so far. A transaction never puts a key that it deletes, so the order does not matter. */
-  readonly #deletedRanges: KeyRange[] = [];
+  readonly #deletedRanges = new RangeSet();
+  #parts = 0;
   #grantedLeases = 0;
   #resultBytes = 0;
   #resultKeys = 0;
@@ -118,9 +126,15 @@ class DraftBuilder implements DraftedState {
   }
 
   *run({ compares, success, failure }: Transaction): Steps<{ succeeded: boolean; results: TransactionResult[] }> {
-    const succeeded = compares.every((compare) => holdsFor(compare, this.present(compare.key)));
+    let succeeded = true;
+    for (const compare of compares) {
+      if (++this.#parts % partsPerStep === 0) yield null;
+      succeeded = holdsFor(compare, this.present(compare.key));
+      if (!succeeded) break;
+    }
     const results: TransactionResult[] = [];
     for (const operation of succeeded ? success : failure) {
+      if (++this.#parts % partsPerStep === 0) yield null;
       results.push(yield* this.#execute(operation));
       if (this.tooLarge !== null) break;
     }
@@ -160,19 +174,29 @@ class DraftBuilder implements DraftedState {
       leaseId: granted === 0 ? leaseId : granted,
       expiresAt,
     };
-    this.#drafted.set(keyName(key), { key, value: record });
+    this.#draft({ key, value: record });
     this.changes.push({ kind: "put", key, record, ttlMs });
     this.changedKeys++;
     return { kind: "put", modRevision: revision, leaseId: granted };
+  }
+
+  #draft(change: Keyed<KeyRecord | null>): void {
+    this.#drafted.set(keyName(change.key), change);
+    this.#unsorted.push(change);
+  }
+
+  #draftedIn({ from, to }: KeyRange): Keyed<KeyRecord | null>[] {
+    const countBelow = (end: Uint8Array | null): number => countBefore(this.#sorted, ({ key }) => isBelow(key, end));
+    for (const change of this.#unsorted.splice(0)) this.#sorted.splice(countBelow(change.key), 0, change);
+    return this.#sorted.slice(countBelow(from), countBelow(to));
   }
 
   *#range({ range, order, limit, values }: Extract<TransactionOperation, { kind: "range" }>): Steps<TransactionResult> {
     const { itemsPerStep } = this.#options;
     const items: KeyItem[] = [];
     const before = isBefore(order);
-    const drafted = [...this.#drafted.values()]
-      .filter(({ key }) => isInRange(key, range))
-      .sort((one, other) => (before(one.key, other.key) ? -1 : 1));
+    const drafted = this.#draftedIn(range);
+    if (order === "desc") drafted.reverse();
     // One key beyond the limit shows that the range is cut.
     const foundMax = limit < rangeLimitDefault ? limit : limit + 1;
     let foundKeys = 0;
@@ -192,7 +216,7 @@ class DraftBuilder implements DraftedState {
       }
       return this.#isDeleted(found.key) || visit(found);
     });
-    for (const change of drafted.slice(next)) visit(change);
+    for (const change of drafted.slice(next)) if (!visit(change)) break;
     return foundKeys > limit ? { kind: "range", items, isCut: true } : { kind: "range", items };
   }
 
@@ -214,14 +238,14 @@ class DraftBuilder implements DraftedState {
     });
     if (this.tooLarge !== null) rows.release();
     else if (rows.length > 0) this.changes.push({ kind: "delete", rows: rows.drain() });
-    this.#deletedRanges.push(range);
+    this.#deletedRanges.add(range);
     return rows.length;
   }
 
   #delete(key: Uint8Array): number {
     const record = this.#source.present(key);
     if (record === undefined) return 0;
-    this.#drafted.set(keyName(key), { key, value: null });
+    this.#draft({ key, value: null });
     this.changes.push({ kind: "delete", rows: [{ key, value: this.#countDeleted(key, record) }] });
     return 1;
   }
@@ -247,7 +271,7 @@ class DraftBuilder implements DraftedState {
   }
 
   #isDeleted(key: Uint8Array): boolean {
-    return this.#deletedRanges.some((range) => isInRange(key, range));
+    return this.#deletedRanges.has(key);
   }
 }
 

@@ -33,6 +33,9 @@ export class CommandReader extends CborReader {
   /** The first limit that the command exceeds. It is reported only after the whole command has proved well-formed. */
   exceededLimit: string | null = null;
 
+  /** Whether the command's cluster version allows wide transactions. */
+  allowsWide = true;
+
   /** Records `what` as exceeded if `count` is above `max`. */
   checkLimit(what: string, count: number, max: number): void {
     if (count > max) this.exceededLimit ??= `${what}: ${count}, and the limit is ${max}`;

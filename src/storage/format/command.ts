@@ -12,7 +12,14 @@ import { CborWriter } from "../../base/cbor/cbor-writer.ts";
 import { asPlain } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import type { Command, Idempotency, Operation, Principal, SessionPosition } from "../../kv/command.ts";
-import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumbersMax } from "../../kv/limits.ts";
+import {
+  groupsClusterVersion,
+  idempotencyKeyBytesMax,
+  requestHashBytes,
+  sessionNumberMax,
+  sessionNumbersMax,
+} from "../../kv/limits.ts";
+import { clusterVersionMax } from "./cluster-version.ts";
 import { CommandFormatError, CommandLimitError, CommandReader, expectLength } from "./command-reader.ts";
 import { readMetadataName } from "./metadata.ts";
 import { formatOf, formatOfOpcode, readSessionId } from "./operation.ts";
@@ -83,10 +90,11 @@ function writeIdempotency({ key, requestHash, position }: Idempotency): void {
  * `Buffer`. Throws `CommandLimitError` for a well-formed command beyond a limit, and `CommandFormatError` for anything
  * else. The only deviation from `encodeCommand` that it accepts is a longer CBOR head.
  *
- * The limits are checked only here: ingress decodes each command before it proposes it.
+ * The limits are those of `clusterVersion`, and are checked only here: ingress decodes each command before it proposes it.
  */
-export function decodeCommand(bytes: Uint8Array): Command {
+export function decodeCommand(bytes: Uint8Array, clusterVersion: number = clusterVersionMax): Command {
   const items = new CommandReader(asPlain(bytes));
+  items.allowsWide = clusterVersion >= groupsClusterVersion;
   try {
     const command = readCommand(items);
     items.readEnd();

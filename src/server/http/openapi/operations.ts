@@ -118,6 +118,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   "POST /txn": {
     summary: "Execute a transaction",
     parameters: [...read, ...write],
+    headers: ["Balsa-Revision", "Balsa-Cluster-Version"],
     body: json(ref("Transaction")),
     responses: { 200: json(ref("TransactionResult")) },
   },

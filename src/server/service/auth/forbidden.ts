@@ -120,7 +120,7 @@ function describeRange({ from, to }: KeyRange): string {
 }
 
 /** Escapes the control characters that JSON leaves as they are: the detail is printed on terminals. */
-function describeKey(key: Uint8Array): string {
+export function describeKey(key: Uint8Array): string {
   const bytes = Buffer.from(key);
   if (!isUtf8(bytes)) return `${quoted(bytes.toString("base64"), keyCharsMax)} (base64)`;
   const escaped = (character: string): string => `\\u{${character.codePointAt(0)?.toString(16)}}`;
