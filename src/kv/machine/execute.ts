@@ -11,7 +11,7 @@ import { decodeCount, encodeCount } from "../count.ts";
 import { linesClusterVersion, operationsMax } from "../limits.ts";
 import type { MetadataChange } from "../metadata.ts";
 import { draftTake } from "../queue/draft.ts";
-import { withQueueChanges } from "../queue/line-steps.ts";
+import { withQueueChanges } from "../queue/transaction-steps.ts";
 import { draftRangeTransaction } from "../ranges/draft.ts";
 import type { Rejection, Result } from "../result.ts";
 import { attachmentScan, currentScan, type KeyRange } from "../rows/keys.ts";

@@ -169,6 +169,7 @@ export const operations: Readonly<Record<string, Operation>> = {
         "error?": text,
         "result?": anyValue,
         "orderingKey?": text,
+        "group?": text,
       }),
     },
   },
