@@ -22,6 +22,8 @@ import { checkName } from "./check/value.ts";
 import { RecipeClient } from "./recipe-client.ts";
 import { untraced } from "./support/async-context.ts";
 import { isPlain, runCall } from "./support/call-error.ts";
+import type { OpenTransaction } from "./transact/open-transaction.ts";
+import { transact } from "./transact/transact.ts";
 import type { Transport } from "./transport/transport.ts";
 
 /**
@@ -82,6 +84,22 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
    */
   get revision(): number {
     return this.#link.cluster.revision;
+  }
+
+  /**
+   * Calls `run`, commits its writes in one transaction, and returns its result. If a key that it has read has changed,
+   * `run` is called again, until `timeoutMs`. If it throws, nothing is written.
+   *
+   * @example
+   * await client.transact(async (tx) => {
+   *   if (await tx.get("emails/ada@example.com")) throw new Error("the address is taken");
+   *   tx.put("emails/ada@example.com", "ada");
+   *   tx.putJson("users/ada", { name: "Ada" });
+   * });
+   */
+  async transact<T>(run: (tx: OpenTransaction) => T, options: CallOptions = {}): Promise<Awaited<T>> {
+    checkArguments(arguments, 2, "transact(run, options)");
+    return await transact(this.#link, run, options);
   }
 
   /**

@@ -67,6 +67,21 @@ function testKeys(): void {
     expect(winners).to.deep.equal([await second.getText("txn")]);
   });
 
+  it("transact: of three that claim an address, one writes its user and adds its job", async () => {
+    const claims = cluster.nodes.map(({ client, id }) =>
+      client.transact(async (tx) => {
+        if (await tx.get("transact/address")) return [];
+        tx.put("transact/address", id);
+        tx.put(`transact/users/${id}`, "");
+        tx.add(client.queue("transact"), id);
+        return [id];
+      }),
+    );
+    expect((await Promise.all(claims)).flat()).to.deep.equal([await second.getText("transact/address")]);
+    expect(await third.count({ prefix: "transact/users/" })).to.equal(1);
+    expect(await first.queue("transact").count("waiting")).to.equal(1);
+  });
+
   it("ranges: a listing is sorted, and a deletion removes only its range", async () => {
     await first.putAll({ "range/b": "2", "range/a": "1", ranger: "3" });
     const { items } = await second.listPage({ prefix: "range/" });

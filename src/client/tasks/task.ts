@@ -12,10 +12,10 @@ import type { ClusterLink } from "../call/cluster-link.ts";
 import { captureContext, type RunInContext } from "../support/async-context.ts";
 import { refreshBeforeReads } from "../support/awaited-signal.ts";
 import { FailureLog, type Occasion } from "../support/failure-log.ts";
+import { RunScopes } from "../support/run-scope.ts";
 import { abortError, isAbortOf } from "./abort-error.ts";
 import type { Pacer } from "./pacer.ts";
 import { retryPauseMs } from "./requests.ts";
-import { isCalledBy, runAs } from "./run-scope.ts";
 import type { LeaseShare } from "./shared-lease.ts";
 
 export interface Task {
@@ -61,6 +61,8 @@ export interface Failure {
 
 const hangMinutes = 15;
 
+const scopes = new RunScopes<object>();
+
 /** What a recipe sees of its task. */
 export class TaskContext {
   /** Fires on `stop`, and when the client closes. */
@@ -105,7 +107,7 @@ export class TaskContext {
     this.#failures.flush();
     this.#stopping.abort(reason);
     // The task waits for `run`, so `run` cannot wait for the task.
-    if (!isCalledBy(this)) await this.#ended;
+    if (scopes.current !== this) await this.#ended;
   }
 
   /**
@@ -153,7 +155,7 @@ export class TaskContext {
   /** Calls the user's function. Returns what it threw, and reports that unless it is just the abort of `signal`. */
   async run(callback: () => unknown, signal: AbortSignal, occasion: Occasion = {}): Promise<Failure | undefined> {
     try {
-      await this.inContext(() => runAs(this, callback));
+      await this.inContext(() => scopes.runAs(this, callback));
       return undefined;
     } catch (cause) {
       if (!isAbortOf(signal, cause)) this.report(cause, occasion);

@@ -66,6 +66,14 @@ const uses: Readonly<Record<string, Use>> = {
     await client.txn({ then: [{ put: { key: name, value: "3" } }] });
     equal((await client.getItem(name))?.version, 3);
   },
+  async transact(client, name) {
+    const [from, to] = [`${name}/from`, `${name}/to`];
+    await client.transact(async (tx) => {
+      tx.putJson(from, ((await tx.getJson<number>(from)) ?? 0) - 1);
+      tx.putJson(to, ((await tx.getJson<number>(to)) ?? 0) + 1);
+    });
+    equal(await client.transact((tx) => Promise.all([tx.getJson(from), tx.getJson(to)])), [-1, 1]);
+  },
   async range(client, name) {
     const prefix = `${name}/`;
     await client.putAll({ [`${prefix}a`]: "1", [`${prefix}b`]: "2" });

@@ -56,6 +56,11 @@ export const everyCall: Readonly<Record<string, (setup: CallSetup) => Promise<un
     all([client.get(`${name}/a`), client.get(`${name}/c`), client.put(`${name}/c`, "1", options)]),
   batch: ({ client, name, options }) => all(["d", "e", "f"].map((key) => client.put(`${name}/${key}`, "1", options))),
   txn: ({ client, name, options }) => client.txn({ then: [{ put: { key: `${name}/g`, value: "1" } }] }, options),
+  transact: ({ client, name, options }) =>
+    client.transact(async (tx) => {
+      const [small] = await Promise.all([tx.getText("small"), tx.get(`${name}/j`)]);
+      tx.put(`${name}/j`, small ?? "");
+    }, options),
   increment: ({ client, name, options }) => client.increment(`${name}/count`, 1, options),
   list: async ({ client, options }) =>
     strictEqual(await countOf(client.list({ prefix: large.prefix }, options)), large.count),

@@ -1,0 +1,180 @@
+/**
+ * @module
+ * What `update` and `transact` share: attempts that are repeated after conflicts, one deadline, and a queue for each
+ * contended key. The queue only avoids conflicts. Correctness rests on the conditions of each write.
+ */
+
+import { type JoinedSignal, joinSignals, unlessAborted } from "../../base/async/abort.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Call, CallOptions } from "../call/call.ts";
+import type { ClusterLink } from "../call/cluster-link.ts";
+import { type KeyLike, keyPath } from "../support/bytes.ts";
+import { badRequest, formatValue, withCallName, withoutCall } from "../support/call-error.ts";
+import { RunScopes } from "../support/run-scope.ts";
+import type { BufferedResponse } from "../transport/exchange.ts";
+
+interface ContenderOptions {
+  /** The call and its key, for messages. */
+  readonly call: "update" | "transact";
+  readonly key?: KeyLike;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** A position in a key's queue. */
+interface Position {
+  readonly path: string;
+  readonly leave: () => void;
+  isFirst: boolean;
+}
+
+const pauseMsMax = 100;
+const scopes = new RunScopes<Contender>();
+
+/** One call of `update` or `transact`. */
+export class Contender {
+  readonly link: ClusterLink;
+  readonly #options: ContenderOptions;
+  /** In the clock's monotonic time. */
+  readonly #deadline: number;
+  readonly #timeout = new AbortController();
+  /** Fires at the deadline, or with the caller's signal. It never cancels a request, whose own error has the outcome. */
+  readonly #ended: JoinedSignal;
+  /** The call from whose callback this one was made. */
+  readonly #parent = scopes.current;
+  /** The paths of the keys that the current attempt has read. */
+  readonly #readPaths = new Set<string>();
+  #position: Position | undefined;
+  #isInCallback = false;
+  #conflicts = 0;
+  /** How long the last write took. */
+  #writeMs = 0;
+
+  constructor(link: ClusterLink, options: ContenderOptions) {
+    this.link = link;
+    this.#options = options;
+    this.#deadline = link.clock.monotonic() + options.timeoutMs;
+    this.#ended = joinSignals([options.signal, this.#timeout.signal]);
+  }
+
+  /** Calls `attempt` until it returns a result. Undefined means a conflict, in which nothing was written. */
+  async repeat<T>(attempt: () => Promise<{ readonly value: T } | undefined>): Promise<T> {
+    const { clock } = this.link;
+    const timer = clock.setTimer(this.#options.timeoutMs, () => this.#timeout.abort(this.#timeoutError()));
+    try {
+      for (;;) {
+        this.#ended.signal.throwIfAborted();
+        const result = await attempt();
+        if (result !== undefined) return result.value;
+        this.#conflicts++;
+        this.#readPaths.clear();
+        // The random pause spreads the competitors. It shrinks with each conflict, so that the oldest tends to win.
+        const pauseMs = Math.random() * Math.min(pauseMsMax, (8 * this.#writeMs) / this.#conflicts);
+        const hasQueued = this.#position !== undefined || this.#conflicts > 1;
+        if (hasQueued && pauseMs >= 1) await sleep(pauseMs, this.#ended.signal, { clock });
+      }
+    } finally {
+      timer.cancel();
+      this.#ended.release();
+      this.#position?.leave();
+    }
+  }
+
+  /** Records the read. For an attempt's first key, it waits for the earlier calls of this client that contend for it. */
+  async beforeRead(key: KeyLike): Promise<void> {
+    const path = keyPath(key);
+    const isFirstRead = this.#readPaths.size === 0;
+    this.#readPaths.add(path);
+    if (!isFirstRead || this.#position?.path === path) return;
+    this.#position?.leave();
+    // Calls queue only after a conflict, so that a slow callback delays no other call without need.
+    if (this.#conflicts === 0 && !this.link.contendedKeys.has(path)) return;
+    // A call that others wait for must not wait for them in turn, through its callback.
+    if (this.#enclosing().every((outer) => outer.#position === undefined)) await this.#queueFor(path);
+  }
+
+  /** Awaits the program's callback until the call ends. What it throws is passed on unchanged. */
+  async callBack<T>(callback: () => T, { mayRead }: { readonly mayRead: boolean }): Promise<Awaited<T>> {
+    const run = (): Promise<Awaited<T>> => unlessAborted(Promise.resolve(callback()), this.#ended.signal);
+    // A scope has a cost, and nested calls need it only under contention.
+    const needsScope = mayRead || this.#position !== undefined || this.#conflicts > 0;
+    this.#isInCallback = true;
+    try {
+      return await (needsScope ? scopes.runAs(this, run) : run());
+    } finally {
+      this.#isInCallback = false;
+    }
+  }
+
+  /** Sends a read within the call's time. Its failure has written nothing. */
+  async read<T>(send: (limits: CallOptions) => Promise<T>): Promise<T> {
+    return await send(await this.#limits()).catch((cause: unknown) => {
+      if (!(cause instanceof BalsaError) || cause.outcome === "not-applied") throw cause;
+      throw new BalsaError(cause.code, withoutCall(cause), "not-applied");
+    });
+  }
+
+  /** Sends the attempt's conditional write, which changes `keys`. */
+  async write(keys: readonly KeyLike[], call: Omit<Call, "retryPolicy">): Promise<BufferedResponse> {
+    for (const outer of this.#enclosing()) outer.#checkNestedWrite(keys);
+    const limits = await this.#limits();
+    const startedMs = this.link.clock.monotonic();
+    const response = await this.link.write(call, limits);
+    this.#writeMs = this.link.clock.monotonic() - startedMs;
+    return response;
+  }
+
+  async #queueFor(path: string): Promise<void> {
+    const queues = this.link.contendedKeys;
+    const earlier = queues.get(path) ?? Promise.resolve();
+    let onLeft = (): void => undefined;
+    const all = Promise.all([earlier, new Promise<void>((resolve) => (onLeft = resolve))]).then(() => {
+      if (queues.get(path) === all) queues.delete(path);
+    });
+    queues.set(path, all);
+    const leave = (): void => {
+      this.#position = undefined;
+      onLeft();
+    };
+    const position = { path, leave, isFirst: false };
+    this.#position = position;
+    await unlessAborted(earlier, this.#ended.signal);
+    position.isFirst = true;
+  }
+
+  /** The calls of this client whose callbacks led to this call, and are still running. */
+  #enclosing(): Contender[] {
+    const parent = this.#parent;
+    if (parent === undefined || !parent.#isInCallback) return [];
+    return parent.link === this.link ? [parent, ...parent.#enclosing()] : parent.#enclosing();
+  }
+
+  /** A callback that changes, in every attempt, what this call has read would never let it finish. */
+  #checkNestedWrite(keys: readonly KeyLike[]): void {
+    const key = this.#conflicts > 0 ? keys.find((one) => this.#readPaths.has(keyPath(one))) : undefined;
+    if (key === undefined) return;
+    const { call } = this.#options;
+    const advice = call === "transact" ? "write it with that call's tx" : "return the new value";
+    throw badRequest(`the enclosing ${call} has read ${formatValue(key)}, and would conflict again; ${advice}`);
+  }
+
+  /** Throws TIMEOUT at the deadline if too little time remains: a write that is cut short has an unknown outcome. */
+  async #limits(): Promise<CallOptions> {
+    const { clock } = this.link;
+    const remainingMs = this.#deadline - clock.monotonic();
+    const isEnough = remainingMs > Math.min(pauseMsMax, 4 * this.#writeMs);
+    if (!isEnough && remainingMs > 0) await sleep(remainingMs, this.#ended.signal, { clock });
+    this.#ended.signal.throwIfAborted();
+    if (isEnough) return { signal: this.#options.signal, timeoutMs: Math.max(1, Math.floor(remainingMs)) };
+    throw this.#timeoutError();
+  }
+
+  #timeoutError(): unknown {
+    const { call, key } = this.#options;
+    const running = this.#isInCallback ? ", before its callback returned" : "";
+    const when = this.#position?.isFirst === false ? ", behind this client's other calls on the key" : running;
+    const detail = `timed out with nothing written${when}; conflicts with other writes: ${this.#conflicts}`;
+    return withCallName(new BalsaError("TIMEOUT", detail, "not-applied"), call, key);
+  }
+}

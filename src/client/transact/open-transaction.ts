@@ -1,0 +1,187 @@
+/**
+ * @module
+ * The `tx` that `transact` passes to `run`: its type, and the checks of its arguments.
+ */
+
+import type { Clock } from "../../base/async/clock.ts";
+import { valueTextOf } from "../api/key-values.ts";
+import type { PutOptions } from "../api/put.ts";
+import { checkArguments } from "../check/arguments.ts";
+import { checkLifetimeOptions } from "../check/call-options.ts";
+import { checkBytes, checkKey, withExpiryTime } from "../check/value.ts";
+import { addOperation, contextOfQueue } from "../recipes/queue/adding/add-operation.ts";
+import { type AddOptions, addSettingsOf } from "../recipes/queue/options.ts";
+import type { Queue } from "../recipes/queue/queue-types.ts";
+import { bytesOf, type KeyLike } from "../support/bytes.ts";
+import { badRequest, runCall, runCallSync, withCallName } from "../support/call-error.ts";
+import { decodeJson, encodeJson } from "../support/json-value.ts";
+import type { ReadSet } from "./read-set.ts";
+import { WriteSet } from "./write-set.ts";
+
+/** The options of a put in `transact`. */
+export type LifetimeOptions = Pick<PutOptions, "expires" | "lease" | "keepExpiry">;
+
+/**
+ * The reads and writes of one run of `transact`. Reads see one revision, and the earlier writes of this run. Writes are
+ * sent when `run` has returned, and the last write of a key wins.
+ */
+export interface OpenTransaction {
+  /**
+   * Returns the key's value, or undefined if the key does not exist.
+   *
+   * @example
+   * await client.transact(async (tx) => (await tx.get("greeting"))?.value);
+   */
+  get(key: KeyLike): Promise<{ readonly value: Uint8Array } | undefined>;
+  /**
+   * Returns the value as text, or undefined. Throws a TypeError if it is not UTF-8.
+   *
+   * @example
+   * await client.transact((tx) => Promise.all([tx.getText("a"), tx.getText("b")]));
+   */
+  getText(key: KeyLike): Promise<string | undefined>;
+  /**
+   * Returns the value parsed as JSON, or undefined. Fails with `BAD_REQUEST` if it is not JSON. `T` is not checked.
+   *
+   * @example
+   * await client.transact((tx) => tx.getJson<{ theme: string }>("settings"));
+   */
+  getJson<T = unknown>(key: KeyLike): Promise<T | undefined>;
+  /**
+   * Writes a key. `keepExpiry` counts as a read of it.
+   *
+   * @example
+   * await client.transact((tx) => tx.put("greeting", "hello", { expires: "30s" }));
+   */
+  put(key: KeyLike, value: KeyLike, options?: LifetimeOptions): void;
+  /**
+   * Like `put`, with the value as JSON.
+   *
+   * @example
+   * await client.transact((tx) => tx.putJson("settings", { theme: "dark" }));
+   */
+  putJson(key: KeyLike, value: unknown, options?: LifetimeOptions): void;
+  /**
+   * Deletes a key, if it exists.
+   *
+   * @example
+   * await client.transact((tx) => tx.delete("greeting"));
+   */
+  delete(key: KeyLike): void;
+  /**
+   * Adds an item to a queue, with the options of `addOperation`. Of two items with one id, the first counts.
+   *
+   * @example
+   * await client.transact((tx) => tx.add(client.queue("mails"), "ada@example.com"));
+   */
+  add<T, Value extends T = T>(queue: Queue<T>, value: Value, options?: AddOptions): void;
+}
+
+/** One run: its `tx`, and what that has collected. */
+export class Run {
+  readonly writes: WriteSet = new WriteSet();
+  /** The methods do not use `this`, so `run` may destructure them. */
+  readonly tx: OpenTransaction = txOf(this);
+  readonly #reads: ReadSet;
+  readonly #clock: Clock;
+  readonly #results: Promise<unknown>[] = [];
+  #isOpen = true;
+  #lateUse: unknown;
+
+  constructor(reads: ReadSet, clock: Clock) {
+    this.#reads = reads;
+    this.#clock = clock;
+  }
+
+  close(): void {
+    this.#isOpen = false;
+  }
+
+  /** Awaits the reads that `run` has left behind. Throws if code has used `tx` since: the writes may be incomplete. */
+  async complete(): Promise<void> {
+    await Promise.allSettled(this.#results);
+    await this.#reads.complete();
+    if (this.#lateUse !== undefined) throw this.#lateUse;
+  }
+
+  read<T>(method: string, given: IArguments, parse: (value: Uint8Array) => T): Promise<T | undefined> {
+    const result = runCall(`tx.${method}`, given[0], async () => {
+      this.#checkOpen(method, given[0]);
+      checkArguments(given, 1, `tx.${method}(key)`);
+      const key = keyOf(given[0]);
+      const value = (this.writes.get(key) ?? (await this.#reads.get(key)))?.value;
+      return value && parse(value);
+    });
+    // The call reports the failure of a read, whether or not `run` awaits it.
+    if (this.#isOpen) this.#results.push(result.catch(() => undefined));
+    return result;
+  }
+
+  write(method: string, key: unknown, record: () => void): void {
+    runCallSync(`tx.${method}`, key, () => {
+      this.#checkOpen(method, key);
+      record();
+    });
+  }
+
+  put(method: string, given: KeyLike, value: KeyLike, options: LifetimeOptions): void {
+    const key = keyOf(given);
+    checkBytes("the value", value);
+    checkLifetimeOptions(`tx.${method}`, options);
+    const { expires, lease, keepExpiry } = withExpiryTime(options, this.#clock.now());
+    const own = { expires: expires === undefined ? undefined : new Date(expires), lease };
+    const lifetime = keepExpiry === true ? (this.writes.get(key)?.lifetime ?? "stored") : own;
+    this.writes.set({ key, value: copyOf(value), lifetime });
+  }
+
+  #checkOpen(method: string, key: unknown): void {
+    if (this.#isOpen) return;
+    const error = badRequest("this run of transact has ended; run has to await everything that uses tx");
+    this.#lateUse ??= withCallName(error, `tx.${method}`, key);
+    throw error;
+  }
+}
+
+function txOf(run: Run): OpenTransaction {
+  return {
+    get() {
+      return run.read("get", arguments, (value) => ({ value: copyOf(value) }));
+    },
+    getText(key) {
+      return run.read("getText", arguments, (value) => valueTextOf(key, value));
+    },
+    getJson<T>() {
+      return run.read("getJson", arguments, (value) => decodeJson<T>(value));
+    },
+    put(key, value, options = {}) {
+      checkArguments(arguments, 3, "tx.put(key, value, options)");
+      run.write("put", key, () => run.put("put", key, value, options));
+    },
+    putJson(key, value, options = {}) {
+      checkArguments(arguments, 3, "tx.putJson(key, value, options)");
+      run.write("putJson", key, () => run.put("putJson", key, encodeJson(value), options));
+    },
+    delete(key) {
+      checkArguments(arguments, 1, "tx.delete(key)");
+      run.write("delete", key, () => run.writes.set({ key: keyOf(key), value: undefined, lifetime: {} }));
+    },
+    add(queue, value, options = {}) {
+      checkArguments(arguments, 3, "tx.add(queue, value, options)");
+      run.write("add", undefined, () => {
+        const operation = addOperation(queue, value, options);
+        const { id } = addSettingsOf("tx.add", options, 0);
+        run.writes.add(operation, id && `${contextOfQueue.get(queue)?.layout.items}${id}`);
+      });
+    },
+  };
+}
+
+function keyOf(key: unknown): Uint8Array {
+  checkKey(key);
+  return copyOf(key);
+}
+
+/** The program may reuse its buffers before the commit. */
+function copyOf(value: KeyLike): Uint8Array {
+  return typeof value === "string" ? bytesOf(value) : new Uint8Array(value);
+}

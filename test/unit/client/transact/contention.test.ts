@@ -1,0 +1,149 @@
+/**
+ * @module
+ * Calls of `transact` and `update` that compete for a key, hang, or are nested.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { OpenTransaction } from "../../../../src/client/index.ts";
+import { internalsOf } from "../../../../src/client/internals.ts";
+import { failureOf } from "../../../support/until.ts";
+import { gate, useStage } from "./support.ts";
+
+async function count(tx: OpenTransaction, key = "a"): Promise<void> {
+  tx.putJson(key, ((await tx.getJson<number>(key)) ?? 0) + 1);
+}
+
+describe("transact on a busy key", () => {
+  const stage = useStage();
+
+  it("lets fifty callers finish in two runs each, in one queue with update", async () => {
+    const { client } = stage;
+    let runs = 0;
+    const calls = Array.from({ length: 50 }, () => [
+      client.transact((tx) => count(tx).then(() => runs++)),
+      client.update<number>("a", (sum = 0) => {
+        runs++;
+        return sum + 1;
+      }),
+    ]);
+    await Promise.all(calls.flat());
+    await stage.cluster.advance(0);
+    expect(await client.getJson("a")).to.equal(100);
+    expect(runs).to.be.below(200);
+    expect(internalsOf(client).link.contendedKeys.size).to.equal(0);
+  });
+
+  it("queues a new caller behind one that has had a conflict, and tells it so when it times out", async () => {
+    const { client, other, cluster } = stage;
+    const [repeated, resumed] = [gate(), gate()];
+    let runs = 0;
+    const slow = client.transact(async (tx) => {
+      await count(tx);
+      if (++runs === 1) return void (await other.increment("a"));
+      repeated.open();
+      await resumed.opened;
+    });
+    await repeated.opened;
+    const impatient = failureOf(client.transact(count, { timeoutMs: 1_000 }));
+    const abandoned = client.transact((tx) => {
+      void tx.get("a");
+      throw new Error("no");
+    });
+    expect(String(await failureOf(abandoned))).to.equal("Error: no");
+    const patient = client.transact(count);
+    await client.transact((tx) => count(tx, "b"));
+    await cluster.advance("1s");
+    expect(String(await impatient)).to.contain("with nothing written, behind this client's other calls on the key");
+    resumed.open();
+    await Promise.all([slow, patient]);
+    expect([runs, await client.getJson("a")]).to.deep.equal([2, 3]);
+  });
+
+  it("repeats until timeoutMs", async () => {
+    const { client, other, cluster } = stage;
+    const run = async (tx: OpenTransaction): Promise<void> => {
+      await tx.get("a");
+      await other.increment("a");
+      await cluster.advance(400);
+      tx.put("b", "1");
+    };
+    const error = await failureOf(client.transact(run, { timeoutMs: 1_000 }));
+    expect(error).to.include({ code: "TIMEOUT", outcome: "not-applied" });
+    expect(String(error)).to.contain("conflicts with other writes: 2");
+    expect(await client.get("b")).to.equal(undefined);
+  });
+});
+
+describe("transact with a run that hangs", () => {
+  const stage = useStage();
+
+  for (const cause of ["timeoutMs", "signal"]) {
+    it(`ends by its ${cause}, frees the key, and writes nothing later`, async () => {
+      const { client, other, cluster } = stage;
+      const [hanging, resumed, stop] = [gate(), gate(), new AbortController()];
+      let runs = 0;
+      const run = async (tx: OpenTransaction): Promise<void> => {
+        await count(tx);
+        if (++runs === 1) return void (await other.increment("a"));
+        hanging.open();
+        await resumed.opened;
+        tx.put("late", "1");
+      };
+      const error = failureOf(client.transact(run, { timeoutMs: 1_000, signal: stop.signal }));
+      await hanging.opened;
+      if (cause === "signal") stop.abort("stopped");
+      else await cluster.advance("1s");
+      expect(String(await error)).to.match(cause === "signal" ? /^stopped$/ : /before its callback returned/);
+      await client.transact(count);
+      resumed.open();
+      await cluster.advance(0);
+      expect([await client.getJson("a"), await client.get("late")]).to.deep.equal([2, undefined]);
+    });
+  }
+
+  it("is not started if the signal has fired", async () => {
+    const call = stage.client.transact(() => expect.fail("run was called"), { signal: AbortSignal.abort("stopped") });
+    expect(await failureOf(call)).to.equal("stopped");
+  });
+});
+
+describe("a call inside the callback of transact or update", () => {
+  const stage = useStage();
+  const calls = {
+    transact: (inside?: () => Promise<unknown>) => stage.client.transact((tx) => count(tx).then(inside)),
+    update: (inside?: () => Promise<unknown>) =>
+      stage.client.update<number>("a", async (sum = 0) => {
+        await inside?.();
+        return sum + 1;
+      }),
+  };
+
+  for (const [outerName, outer] of Object.entries(calls)) {
+    for (const [innerName, inner] of Object.entries(calls)) {
+      it(`is rejected if it changes the key again and again: ${innerName} in ${outerName}`, async () => {
+        const error = await failureOf(outer(() => inner()));
+        expect(String(error)).to.contain(`the enclosing ${outerName} has read "a", and would conflict again`);
+        expect(await stage.client.getJson("a")).to.equal(1);
+      });
+    }
+
+    it(`does not wait for the enclosing ${outerName}, if it reads the key or changes another`, async () => {
+      const { client, other } = stage;
+      let runs = 0;
+      await outer(async () => {
+        if (++runs === 1) await other.increment("a");
+        await client.transact(async (tx) => tx.putJson("copy", await tx.getJson("a")));
+      });
+      expect([runs, await client.getJson("a"), await client.getJson("copy")]).to.deep.equal([2, 2, 1]);
+    });
+  }
+
+  it("may stop the task that has called transact", async () => {
+    const stopped = gate();
+    const task = stage.client.singleton("a", () => stage.client.transact(() => task.stop().then(stopped.open)));
+    await stopped.opened;
+    await task.stop();
+    expect(await stage.client.count({ prefix: "" })).to.equal(0);
+  });
+});

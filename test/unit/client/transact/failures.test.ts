@@ -1,0 +1,76 @@
+/**
+ * @module
+ * `transact` at a fake node, which loses responses, or becomes another cluster.
+ */
+
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { BalsaClient } from "../../../../src/client/balsa-client.ts";
+import { BalsaClient as FetchClient } from "../../../../src/client/fetch-client.ts";
+import type { StoreClient } from "../../../../src/client/store-client.ts";
+import { type FakeNode, problem, type Respond, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
+import { failureOf } from "../../../support/until.ts";
+
+for (const [name, Client] of Object.entries({ "node:http": BalsaClient, fetch: FetchClient })) {
+  describe(`transact over ${name}`, () => {
+    let node: FakeNode;
+    let client: StoreClient;
+    let clusterId: string;
+
+    /** Every key has the cluster's id as its value, at the same revision in each cluster. */
+    async function start(onCommit: Respond): Promise<void> {
+      clusterId = "old";
+      node = await startFakeNode((request, response) => {
+        response.setHeader("balsa-cluster-id", clusterId);
+        const isForeign = (request.headers["balsa-cluster-id"] ?? clusterId) !== clusterId;
+        if (isForeign) return problem(response, 410, "COMPACTED", "not-applied");
+        if (request.method !== "GET") return onCommit(request, response);
+        respondJson(response, 200, { key: "a", value: clusterId, createRevision: 2, modRevision: 7, version: 1 });
+      });
+      client = new Client({ endpoints: [node.endpoint], repeatWrites: false });
+    }
+
+    afterEach(async () => {
+      client.close();
+      await node.close();
+    });
+
+    it("does not run again after an unknown outcome", async () => {
+      await start((_, response) => response.destroy());
+      let runs = 0;
+      const error = await failureOf(client.transact((tx) => tx.putJson("a", ++runs)));
+      expect(error).to.include({ outcome: "unknown" });
+      expect([runs, node.requests.length]).to.deep.equal([1, 1]);
+    });
+
+    it("reads each key once, at the first read's revision, and sends no commit without writes", async () => {
+      await start(() => undefined);
+      await client.transact((tx) => Promise.all([tx.get("a"), tx.get("b"), tx.get("a")]));
+      const paths = node.requests.map(({ path }) => path);
+      expect(paths).to.deep.equal(["/key/a?level=linearizable", "/key/b?level=linearizable&revision=9"]);
+    });
+
+    it("runs again if the cluster is replaced between two reads", async () => {
+      await start(() => undefined);
+      const seen = await client.transact(async (tx) => {
+        const first = await tx.getText("a");
+        clusterId = "new";
+        return [first, await tx.getText("b")];
+      });
+      expect(seen).to.deep.equal(["new", "new"]);
+    });
+
+    it("runs again if the cluster is replaced before the commit", async () => {
+      const copies: unknown[] = [];
+      await start(({ body }, response) => {
+        copies.push(JSON.parse(String(body)).then);
+        respondJson(response, 200, { succeeded: true, revision: 10, results: null });
+      });
+      await client.transact(async (tx) => {
+        tx.put("copy", (await tx.getText("a")) ?? "");
+        clusterId = "new";
+      });
+      expect(copies).to.deep.equal([[{ put: { key: "copy", value: "new" } }]]);
+    });
+  });
+}
