@@ -22,7 +22,12 @@ export function segmentOf(text: string): string {
   if (typeof text !== "string") throw badRequest(`the key is ${formatValue(text)}, and has to be a string`);
   const escaped = text.replace(/[%/]|^\.(?=\.?$)/g, (found) => `%${found.charCodeAt(0).toString(16).toUpperCase()}`);
   if (bytesOf(escaped).length <= segmentBytesMax && !/\p{Surrogate}/u.test(text)) return escaped;
-  return `%%${createHash("sha256").update(text, "utf16le").digest("hex")}`;
+  return `%%${hashOf(text)}`;
+}
+
+/** In hexadecimal. UTF-16 keeps texts with different lone surrogates apart. */
+export function hashOf(text: string): string {
+  return createHash("sha256").update(text, "utf16le").digest("hex");
 }
 
 /** Whether a key that starts with the prefix has no further `/`. If it has, it belongs to a longer prefix. */

@@ -94,11 +94,15 @@ export class WindowCounters {
     if (item === undefined) return undefined;
     const count = Number(textOf(item.value));
     if (!Number.isInteger(count)) throw badRequest(`the value of ${formatValue(key)} is not a count`);
-    const end = (item.expires?.getTime() ?? Number.POSITIVE_INFINITY) - graceMs;
-    return { count, end, modRevision: item.modRevision };
+    return { count, end: endOf(item.expires), modRevision: item.modRevision };
   }
 }
 
-function expiryOf(end: number): Date | undefined {
+/** The end of the window that a key's `expires` records. */
+export function endOf(expires: Date | undefined): number {
+  return (expires?.getTime() ?? Number.POSITIVE_INFINITY) - graceMs;
+}
+
+export function expiryOf(end: number): Date | undefined {
   return Number.isFinite(end) ? new Date(Math.min(end + graceMs, timeMax)) : undefined;
 }

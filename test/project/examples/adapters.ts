@@ -14,11 +14,18 @@ const app = express();
 let showOrder = (_id: number): void => undefined;
 const shown = new Promise<number>((resolve) => (showOrder = resolve));
 const secret = "of this example";
+const authOptions = { baseURL: "http://localhost", secret, telemetry: { enabled: false }, logger: { disabled: true } };
 
 import { sessionStore } from "balsa/express-session";
 import session from "express-session";
 
 app.use(session({ store: sessionStore(client), secret, resave: false, saveUninitialized: false }));
+
+import { secondaryStorage } from "balsa/better-auth";
+import { betterAuth } from "better-auth";
+
+const auth = betterAuth({ ...authOptions, secondaryStorage: secondaryStorage(client) });
+await auth.api.getSession({ headers: new Headers() });
 
 import { rateLimitStore } from "balsa/express-rate-limit";
 import { rateLimit } from "express-rate-limit";

@@ -2,6 +2,7 @@ import { promisify } from "node:util";
 import { expect } from "chai";
 import session from "express-session";
 import { describe, it } from "mocha";
+import { secondaryStorage } from "../../../src/adapters/better-auth.ts";
 import { rateLimitStore } from "../../../src/adapters/express-rate-limit.ts";
 import { sessionStore } from "../../../src/adapters/express-session.ts";
 import { keyvStore } from "../../../src/adapters/keyv.ts";
@@ -11,7 +12,7 @@ import { memoryCluster } from "../../../src/testing/index.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("the arguments of an adapter", () => {
-  for (const adapter of [sessionStore, rateLimitStore, keyvStore, flagProvider]) {
+  for (const adapter of [sessionStore, rateLimitStore, keyvStore, flagProvider, secondaryStorage]) {
     it(`are validated by ${adapter.name}`, () => {
       const client = new BalsaClient({ endpoints: ["127.0.0.1:8091"] });
       client.close();
