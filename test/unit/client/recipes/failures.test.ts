@@ -5,11 +5,13 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 import { firstDataKey, resolveConflicts } from "../../../../src/cli/command/backup/existing-keys.ts";
 import { PermanentError } from "../../../../src/client/index.ts";
 import { decodeFailedRun } from "../../../../src/client/recipes/schedule/record.ts";
-import { describeStack } from "../../../../src/client/support/thrown.ts";
+import { describeFailure, describeStack, hasCode } from "../../../../src/client/support/thrown.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";
+import { suppressedError } from "../../../support/client/suppressed-error.ts";
 import { printedDuring } from "../../../support/warnings.ts";
 
 function renderMail(): never {
@@ -156,6 +158,55 @@ describe("a failed attempt", () => {
     stage.work(() => Promise.reject(error), { attempts: 2 });
     await stage.cluster.advance("5s");
     expect(stage.errors).to.deep.equal([error, error]);
+  });
+});
+
+describe("a SuppressedError", () => {
+  const stage = queueStage();
+  const both = "the query failed; followed by: the rollback failed";
+  const stacks = /^TypeError: the query failed\n +at .*\nFollowed by: Error: the rollback failed\n +at /ms;
+  const run = (): never => {
+    throw suppressedError(new TypeError("the query failed"), new Error("the rollback failed"));
+  };
+
+  it("is printed and stored with both errors, by a job and by a schedule", async () => {
+    const { client } = stage.cluster;
+    await stage.queue.add(1, { id: "a" });
+    const printed = await printedDuring(async () => {
+      stage.queue.work(run, { attempts: 1 });
+      client.schedule("s", "* * * * *", run);
+      await stage.cluster.advance("70s");
+    });
+    expect(printed).to.have.length(2);
+    for (const text of printed) expect(text).to.include(`: ${both}\n`).and.to.match(stacks);
+    const stored = await client.getItem("balsa/schedule/s/error");
+    const records = [stored && decodeFailedRun(stored.value), await client.getJson("balsa/queue/q/dead/a")];
+    for (const record of records)
+      expect(record).to.include({ error: both }).and.to.have.property("stack").match(stacks);
+  });
+
+  it("keeps the first error, however many disposals fail", () => {
+    let error = new Error("0");
+    for (let count = 1; count < 50; count++) error = suppressedError(error, new Error(String(count).repeat(5_000)));
+    expect(describeFailure(error)).to.match(/^0; followed by: 1+; followed by: 2+; followed by: 3+$/);
+    expect(describeStack(error))
+      .to.match(/^Error: 0\n/)
+      .and.to.have.length.at.most(4_096);
+  });
+
+  it("keeps each cause with its error, also inside another error", () => {
+    const rollback = new Error("rollback", { cause: new BalsaError("TIMEOUT", "late") });
+    const cause = suppressedError(new Error("query", { cause: "reset" }), suppressedError(rollback, "unlock"));
+    const error = new Error("import", { cause });
+    expect(describeFailure(error)).to.equal("import: query: reset; followed by: rollback: late; followed by: unlock");
+    expect(hasCode(error, "TIMEOUT")).to.equal(true);
+  });
+
+  it("keeps a message of the program, and may contain itself", () => {
+    const own = Object.assign(suppressedError("a", "b"), { message: "c" });
+    expect(describeFailure(own)).to.equal("a; followed by: b; followed by: c");
+    const cycle = suppressedError("a", "b");
+    expect(describeFailure(Object.assign(cycle, { suppressed: cycle }))).to.equal(cycle.message);
   });
 });
 

@@ -200,11 +200,33 @@ describe("a followed map with parse", () => {
     expect(warnings).to.have.length(2);
     expect(warnings[0]).to.contain('parse threw for the value of "f/port", so the map keeps its last value');
     expect(warnings[1]).to.contain("so it counts as absent");
-    expect(warnings.join()).not.to.match(/secret|no port/);
+    for (const warning of warnings) expect(warning).to.match(/: … is no port$/);
+    expect(warnings.join()).not.to.contain("secret");
     await client.delete("f/port");
     await cluster.advance(0);
     await put("f/port", "81");
     expect(seen).to.deep.equal([undefined, 81]);
+  });
+
+  it("masks the strings of a JSON value in the error of parse, and what JSON.parse quotes", async () => {
+    await client.putAll({
+      "f/a": '{"port":"secret"}',
+      "f/b": '{"user":"ada","password":secret,"host":"db1.example"}',
+      "f/c": JSON.stringify({ port: "secret".repeat(500) }),
+    });
+    const parse = (text: string): number => {
+      try {
+        return parsePort((JSON.parse(text) as { port: string }).port);
+      } catch (cause) {
+        throw new Error("bad port", { cause });
+      }
+    };
+    const warnings = await warningsDuring(() => client.follow("f/", { parse }));
+    expect(warnings.map((warning) => warning.split("absent: ")[1])).to.deep.equal([
+      "bad port: … is no port",
+      "bad port: the text is not valid JSON",
+      "bad port: …",
+    ]);
   });
 
   it("causes no unhandled rejection if parse is async", async () => {

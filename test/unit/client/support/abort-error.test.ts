@@ -8,6 +8,7 @@ import axios from "axios";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { isAbortOf } from "../../../../src/client/tasks/abort-error.ts";
+import { suppressedError } from "../../../support/client/suppressed-error.ts";
 
 describe("isAbortOf", () => {
   const signal = AbortSignal.abort(new Error("the lease is lost"));
@@ -30,6 +31,13 @@ describe("isAbortOf", () => {
       ]);
       expect(isAbortOf(new AbortController().signal, error)).to.equal(false);
     }
+  });
+
+  it("accepts a SuppressedError only if both of its errors are aborts", () => {
+    const [abort, real] = [signal.reason, new Error("disk full")];
+    const errors = [suppressedError(abort, wrap(abort)), suppressedError(abort, real), suppressedError(real, abort)];
+    for (const each of [errors, errors.map(wrap)])
+      expect(each.map((error) => isAbortOf(signal, error))).to.deep.equal([true, false, false]);
   });
 
   it("does not hide a real failure", () => {

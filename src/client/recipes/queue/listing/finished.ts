@@ -6,14 +6,16 @@
 import { joinSignals, onAbort, unlessAborted } from "../../../../base/async/abort.ts";
 import { holdProcess, sleep } from "../../../../base/async/timer.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import type { Item } from "../../../api/item.ts";
 import { isTransient } from "../../../call/call.ts";
 import { checkOptions, namesOf } from "../../../check/options.ts";
 import { numeric } from "../../../check/value.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
-import { hasCode } from "../../../support/thrown.ts";
+import { hasCode, restoreFailure } from "../../../support/thrown.ts";
 import { warnOnce } from "../../../support/warn.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
-import { find, itemOf, outcomeOf, type QueueItem, stateOf } from "../find.ts";
+import { find, itemOf, outcomeOf, type QueueItem, stateOf, type View } from "../find.ts";
+import { deadOf } from "../layout.ts";
 import type { FullQueueContext } from "../orphans.ts";
 import { ItemWatch, type Waiter } from "./item-watch.ts";
 
@@ -25,7 +27,7 @@ export interface FinishedOptions {
 }
 
 /** How an item has ended. Undefined if no record remains. */
-type Outcome = Omit<QueueItem<unknown>, "value"> | undefined;
+type Outcome = (Omit<QueueItem<unknown>, "value"> & { readonly record?: Item | undefined }) | undefined;
 
 const known = namesOf<FinishedOptions>({ waitMs: true, signal: true });
 
@@ -37,15 +39,21 @@ export async function finished(context: FullQueueContext, id: string, options: F
   const signal = options.signal ?? undefined;
   signal?.throwIfAborted();
   const outcome =
-    waitMs > 0 ? await waitFor(context, id, waitMs, signal) : itemOf(await unlessAborted(find(context, id), signal));
+    waitMs > 0 ? await waitFor(context, id, waitMs, signal) : outcomeIn(await unlessAborted(find(context, id), signal));
   if (outcome === undefined)
     throw new BalsaError(
       "KEY_NOT_FOUND",
       "the queue has no record of this item; it may have succeeded, since only a worker with keep leaves one",
     );
-  if (outcome.state === "dead") throw new Error(outcome.error);
+  if (outcome.state === "dead")
+    throw restoreFailure(outcome.error ?? "", outcome.record && deadOf(outcome.record.value).stack);
   if (outcome.state !== "done") throw timedOut(0);
   return outcome.result;
+}
+
+function outcomeIn(view: View): Outcome {
+  const item = itemOf(view);
+  return item && { ...item, record: view.found?.state === "dead" ? view.found.record : undefined };
 }
 
 function timedOut(waitMs: number): BalsaError {
@@ -86,7 +94,7 @@ async function follow(
       if (reported !== undefined) return reported;
       if (reading === undefined) continue;
       const state = stateOf(reading);
-      if (state !== "waiting" && state !== "running") return itemOf(reading);
+      if (state !== "waiting" && state !== "running") return outcomeIn(reading);
       await watch.untilLeft(waiter, signal);
     } catch (cause) {
       if (signal.aborted || !(cause instanceof BalsaError && isTransient(cause))) throw cause;
@@ -107,7 +115,7 @@ async function reportedOutcome({ client, layout }: FullQueueContext, waiter: Wai
         (plan) => plan === undefined,
         (cause: unknown) => (hasCode(cause, "COMPACTED") ? false : Promise.reject(cause)),
       ));
-    if (isFinal) return outcomeOf(end.state, end.record);
+    if (isFinal) return { ...outcomeOf(end.state, end.record), record: end.record };
     waiter.ends.shift();
   }
   return undefined;

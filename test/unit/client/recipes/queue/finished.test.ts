@@ -14,6 +14,7 @@ import { QueueLayout } from "../../../../../src/client/recipes/queue/layout.ts";
 import { finished } from "../../../../../src/client/recipes/queue/listing/finished.ts";
 import { memoryCluster } from "../../../../../src/testing/index.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
+import { suppressedError } from "../../../../support/client/suppressed-error.ts";
 import { warningsDuring } from "../../../../support/warnings.ts";
 
 const isWatch = (request: string): boolean => /^\w+ \/watch/.test(request);
@@ -55,6 +56,24 @@ describe("waiting for an item of a work queue", () => {
       { result: 1 },
     ]);
     expect(stage.requests.filter(isWatch)).to.deep.equal([]);
+  });
+
+  it("gives its rejection the failure's name, if that was an Error", async () => {
+    const thrown = [
+      new TypeError("no"),
+      new RangeError("RangeError: no"),
+      Object.assign(new Error(), { name: "CardDeclined" }),
+      suppressedError(new SyntaxError("no"), new Error("rollback")),
+      "Label: no",
+    ];
+    const added = await queue().addMany(thrown.map((_, value) => ({ value })));
+    const waitForAll = (options?: FinishedOptions) => Promise.all(added.map(({ id }) => wait(id, options)));
+    const early = await waitForAll();
+    stage.work((at) => Promise.reject(thrown[Number(at)]), { attempts: 1 });
+    await stage.cluster.advance("1s");
+    const names = ["TypeError", "RangeError", "CardDeclined", "SyntaxError", "Error"];
+    for (const outcomes of [early, await waitForAll(), await waitForAll({ waitMs: 0 })])
+      expect(outcomes.map(({ error }) => (error as Error).name)).to.deep.equal(names);
   });
 
   it("rejects with the error of an item that is or becomes dead", async () => {
