@@ -26,6 +26,7 @@ interface Poll {
 
 export class ManualClock implements ServerClock {
   readonly isManual = true;
+  isClosed = false;
   readonly #wallOffsetMs: number;
   /** Starts above 0, which the service takes for "never". */
   #monotonicMs = 1;
@@ -100,6 +101,7 @@ export class ManualClock implements ServerClock {
 
   /** Fires the remaining timers early, without moving the time, so that no call sleeps forever. Drops the polls. */
   async close(): Promise<void> {
+    this.isClosed = true;
     this.#polls.clear();
     for (const timer of this.#timers.toReversed()) {
       if (!this.#remove(timer)) continue;

@@ -18,6 +18,8 @@ export interface ClockTimer {
 export interface Clock {
   /** Set by `memoryCluster`. Its streams never break unnoticed, so they need no timeout for silence. */
   readonly isManual?: boolean;
+  /** Set once `memoryCluster` closes. Its timers then fire early, so that no call waits forever. */
+  readonly isClosed?: boolean;
   /** The wall time in milliseconds since 1970. It can jump. */
   now(): number;
   /** Milliseconds since an arbitrary start, not negative. It never goes back. */

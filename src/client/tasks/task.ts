@@ -115,6 +115,8 @@ export class TaskContext {
    * for what the user's function threw.
    */
   report(cause: unknown, occasion?: Occasion, detail?: object): void {
+    // A closed clock fires its timers early, so no time limit has been exceeded.
+    if (this.#clock.isClosed === true && cause instanceof BalsaError && cause.code === "TIMEOUT") return;
     const onError: ((error: unknown, detail?: object) => unknown) | undefined = this.#options.onError;
     if (onError === undefined) return this.inContext(() => this.#failures.add(cause, occasion));
     const call = (): unknown => (detail === undefined ? onError(cause) : onError(cause, detail));
