@@ -18,22 +18,16 @@ assert.deepEqual(await Promise.all(["code", "none"].map((key) => client.getText(
 await cluster.advance("60s");
 assert.equal(await client.getText("code"), undefined);
 
-async function getDel(key: string): Promise<string | undefined> {
-  const { results } = await client.txn({ then: [{ get: { key } }, { delete: { key } }] });
-  if (results === null) throw new Error("the key is deleted, but the response with its value was lost");
-  const [read] = results;
-  return read && "get" in read && read.get ? textOf(read.get.value) : undefined;
+function getDel(key: string): Promise<string | undefined> {
+  return client.transact(async (tx) => {
+    const value = await tx.getText(key);
+    tx.delete(key);
+    return value;
+  });
 }
 
 await client.put("code", "4711");
 assert.deepEqual((await Promise.all([getDel("code"), getDel("code")])).filter(Boolean), ["4711"]);
-
-// The retry of a transaction may get no results.
-const txn = client.txn.bind(client);
-client.txn = async (transaction) => ({ ...(await txn(transaction)), results: null });
-await client.put("code", "4711");
-await assert.rejects(getDel("code"), /was lost/);
-client.txn = txn;
 
 // The longest key.
 assert.equal(await client.getText("k".repeat(4096)), undefined);

@@ -35,16 +35,14 @@ const left = await client.update<number>("stock/tea", (stock = 0) => {
 });
 console.log(`${left} left`);
 
-async function order(id: string, customer: string): Promise<string> {
-  const key = `orders/${id}`;
-  const { succeeded, results } = await client.txn({
-    if: [{ key, target: "version", op: "=", operand: 0 }],
-    then: [{ put: { key, value: customer } }, { put: { key: `customers/${customer}/${id}`, value: "open" } }],
-    else: [{ get: { key } }],
+function order(id: string, customer: string): Promise<string> {
+  return client.transact(async (tx) => {
+    const owner = await tx.getText(`orders/${id}`);
+    if (owner !== undefined) return `already placed by ${owner}`;
+    tx.put(`orders/${id}`, customer);
+    tx.put(`customers/${customer}/${id}`, "open");
+    return "placed";
   });
-  if (succeeded) return "placed";
-  const [read] = results ?? [];
-  return read && "get" in read && read.get ? `already placed by ${textOf(read.get.value)}` : "already placed";
 }
 
 console.log(await order("1001", "ada"));
