@@ -65,7 +65,7 @@ const operations: readonly Operation[] = [
     transaction: {
       compares: [],
       success: [{ kind: "put", key, value, leaseId: 0, ttlMs: 0, joinsLine: true }],
-      failure: [],
+      failure: [{ kind: "put", key, value, leaseId: 0, ttlMs: 0, track: true }],
     },
     now: 7,
   },

@@ -222,10 +222,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     readShare: random.next() * 0.8,
     leaseReads,
     isUpgraded: new Random(seed, "upgrade").chance(0.3),
-    oldClusterVersion: new Random(seed, "old release").pick([
-      1,
-      new Random(seed, "recent version").chance(0.25) ? 12 + (seed % 2) : 11,
-    ]),
+    oldClusterVersion: oldClusterVersionOf(seed),
     idempotentShare: own.next() * 0.3,
     leaseHolders: own.below(3),
     watches: own.below(3),
@@ -288,4 +285,10 @@ function limitClockFaults(faults: Map<FaultClass, number>): void {
   faults.delete("clockJump");
   const drift = faults.get("drift");
   if (drift !== undefined) faults.set("drift", Math.min(drift, driftOfLeasesMax));
+}
+
+function oldClusterVersionOf(seed: number): number {
+  if (new Random(seed, "previous release").chance(0.2)) return 15;
+  const recent = new Random(seed, "recent version").chance(0.25) ? 12 + (seed % 2) : 11;
+  return new Random(seed, "old release").pick([1, recent]);
 }

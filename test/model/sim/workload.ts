@@ -6,7 +6,7 @@
 
 import type { IngressRequest } from "../../../src/actors/ingress/request.ts";
 import type { Condition, Operation } from "../../../src/kv/command.ts";
-import { leaseTtlMsMin } from "../../../src/kv/limits.ts";
+import { comparesMax, leaseTtlMsMin } from "../../../src/kv/limits.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import type { LeaseId } from "../../../src/kv/rows/lease-id.ts";
 import {
@@ -152,6 +152,10 @@ export class Workload {
     const keys = [...others, ...extraKeys].filter((name) => name !== key.toString());
     const compared = random.some(keys, random.below(2)).map((name) => Buffer.from(name));
     const compares = [key, ...compared].map((each) => this.#compare(random, each));
+    const { isUpgraded, oldClusterVersion } = this.#world.swarm;
+    // Wide transactions race with the raise to version 16.
+    if (isUpgraded && oldClusterVersion === 15 && depth === 0 && random.chance(0.5))
+      compares.push(...Array<Compare>(comparesMax).fill({ key, target: "version", operator: "<", operand: 2 ** 20 }));
     const branch = (operations: number): TransactionOperation[] =>
       random.some(keys, operations).map((name) => this.#operation(random, Buffer.from(name), depth));
     const value = this.value(random);

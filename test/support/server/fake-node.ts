@@ -25,7 +25,7 @@ import { resultToWire } from "../../../src/kv/result.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../src/raft/types.ts";
 import { startIngressWith } from "../../../src/server/run-ingress.ts";
 import { decodeRelayFrame } from "../../../src/server/service/relay/frame.ts";
-import { clusterVersionMin } from "../../../src/storage/format/cluster-version.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { decodeCommand, encodeCommand } from "../../../src/storage/format/command.ts";
 import { currentTls } from "./connection-modes.ts";
 import { MemoryView } from "./memory-view.ts";
@@ -79,7 +79,7 @@ const threeVoters: Configuration = {
   learners: [],
   learnersNext: [],
   autoLeave: false,
-  level: clusterVersionMin,
+  level: clusterVersionMax,
   members: { n1: memberAt(8091), n2: memberAt(8092), n3: memberAt(8093) },
 };
 

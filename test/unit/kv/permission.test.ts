@@ -76,3 +76,14 @@ function isWithinPrefix(prefix: Uint8Array, { from, to }: KeyRange): boolean {
   const has = (bytes: Uint8Array): boolean => prefix.every((letter, at) => bytes[at] === letter);
   return prefix.length === 0 || (has(from) && to !== null && has(to));
 }
+
+describe("a tracked put", () => {
+  it("needs write permission for its whole queue", () => {
+    const key = Buffer.from("balsa/queue/q/ticket/1");
+    const success = [{ kind: "put", key, value: key, leaseId: 0, ttlMs: 0, track: true }] as const;
+    const operation = { kind: "txn", transaction: { compares: [], success, failure: [] } } as const;
+    const mayTrack = (prefix: string): boolean =>
+      isAllowed({ kind: "operation", operation }, { ...permissionsFor([]), write: [Buffer.from(prefix)] });
+    expect(["balsa/queue/q/", "balsa/queue/q/ticket/"].map(mayTrack)).to.deep.equal([true, false]);
+  });
+});

@@ -123,30 +123,30 @@ const transactions: readonly Case[] = [
   ["a key put twice", "POST", "/txn", txn({ then: [put("a"), put("a")] })],
   ["a key put and deleted", "POST", "/txn", txn({ else: [put("a"), { delete: { prefix: "a" } }] })],
   ["a key put twice by nesting", "POST", "/txn", txn({ then: [put("a"), { txn: { else: [put("a")] } }] })],
-  ["129 operations", "POST", "/txn", txn({ then: Array.from({ length: 129 }, (_, at) => put(`k${at}`)) })],
+  ["1025 operations", "POST", "/txn", txn({ then: Array.from({ length: 1025 }, (_, at) => put(`k${at}`)) })],
   [
-    "129 operations in both branches",
+    "1025 operations in both branches",
     "POST",
     "/txn",
     txn({
-      then: Array.from({ length: 65 }, (_, at) => put(`k${at}`)),
-      else: Array.from({ length: 64 }, (_, at) => put(`k${at}`)),
+      then: Array.from({ length: 513 }, (_, at) => put(`k${at}`)),
+      else: Array.from({ length: 512 }, (_, at) => put(`k${at}`)),
     }),
   ],
   [
-    "129 compares",
+    "1025 compares",
     "POST",
     "/txn",
     txn({
-      if: Array.from({ length: 129 }, () => ({ key: "a", target: "version", op: "=", operand: 0 })),
+      if: Array.from({ length: 1025 }, () => ({ key: "a", target: "version", op: "=", operand: 0 })),
       then: [put("a")],
     }),
   ],
   [
-    "129 operations, nested ones and what nests them counted",
+    "1025 operations, nested ones and what nests them counted",
     "POST",
     "/txn",
-    txn({ then: [{ txn: { then: Array.from({ length: 128 }, (_, at) => put(`k${at}`)) } }] }),
+    txn({ then: [{ txn: { then: Array.from({ length: 1024 }, (_, at) => put(`k${at}`)) } }] }),
   ],
   ["nesting too deep", "POST", "/txn", txn(nested(17))],
   ["a level for what changes something", "POST", "/txn?level=stale", txn({ then: [put("a")] })],
@@ -184,8 +184,8 @@ describeEachMode("http: invalid data requests", () => {
   it("accepts transactions at their limits", async () => {
     const body = JSON.stringify(nested(16));
     expect((await sendRequest(node.port, "POST", "/txn", { body })).status).to.equal(200);
-    const then = Array.from({ length: 128 }, (_, at) => put(`k${at}`));
-    const compares = Array.from({ length: 128 }, () => ({ key: "x", target: "version", op: "=", operand: 0 }));
+    const then = Array.from({ length: 1024 }, (_, at) => put(`k${at}`));
+    const compares = Array.from({ length: 1024 }, () => ({ key: "x", target: "version", op: "=", operand: 0 }));
     const reply = await sendRequest(node.port, "POST", "/txn", txn({ if: compares, then }));
     expect(JSON.parse(reply.body.toString())).to.include({ succeeded: true, revision: 2 });
   });

@@ -150,7 +150,8 @@ export class Model {
     const { kind, term, time } = entry;
     if (term !== this.#machine.term) this.#termStartUs = appendedUs;
     if (this.#machine.clusterVersion < 12) [this.#restartUs, this.#raisedUs] = [this.#termStartUs, appendedUs];
-    if (kind === "command") this.#execute(entry, decodeCommand(entry.command), appendedUs);
+    if (kind === "command")
+      this.#execute(entry, decodeCommand(entry.command, this.#machine.clusterVersion), appendedUs);
     else if (kind === "noop") this.#machine.apply({ kind, term, time });
     else this.#machine.apply({ kind, term, time, clusterVersion: entry.change.level ?? 1, configuration: noBytes });
     this.#revisions.push(this.revision);

@@ -8,7 +8,7 @@ import { type IngressRequest, type Rejection, rejection } from "../../../../src/
 import type { Operation } from "../../../../src/kv/command.ts";
 import { leasesUsed } from "../../../../src/kv/permission.ts";
 import { isWideLeaseId } from "../../../../src/kv/rows/lease-id.ts";
-import { type TransactionOperation, wholeRange } from "../../../../src/kv/transaction.ts";
+import { isWide, sizeOf, type TransactionOperation, wholeRange } from "../../../../src/kv/transaction.ts";
 import { clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
 import type { SimulatedProcess } from "./process.ts";
 
@@ -29,10 +29,12 @@ export function oldIngressRejection({ raft, ingress }: SimulatedProcess, request
 function versionOf(operation: Operation | TransactionOperation): number {
   switch (operation.kind) {
     case "txn": {
+      if (isWide(sizeOf(operation.transaction))) return 16;
       const { success, failure } = operation.transaction;
       return Math.max("now" in operation ? 15 : 1, ...[...success, ...failure].map(versionOf));
     }
     case "put":
+      if ("track" in operation) return 16;
       if ("joinsLine" in operation) return 15;
       return operation.expiresAt !== undefined || "keepsExpiry" in operation ? 7 : 1;
     case "range":

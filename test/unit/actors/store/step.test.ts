@@ -145,6 +145,23 @@ describe("the store's step", () => {
     expect(() => other.raft(applyMessage([put(1, "a", "1")]))).to.throw(AssertionError);
   });
 
+  it("applies a wide transaction as a no-op before the entry that raises the cluster version to 16", async () => {
+    const store = new SteppedStore();
+    const success = Array.from({ length: 129 }, (_, at) => bytes(`k${at}`)).map(
+      (key) => ({ kind: "put", key, value: key, leaseId: 0, ttlMs: 0 }) as const,
+    );
+    const wide = (index: number) =>
+      command({ kind: "txn", transaction: { compares: [], success, failure: [] } }, index);
+    const { term, time } = wide(1);
+    const change = { steps: [], transition: "auto", level: 16 } as const;
+    const raise = { kind: "configuration", index: 2, term, time, change } as const;
+    const { warnings } = store.raft(applyMessage([wide(1), raise, wide(3)], [{ ...configuration, level: 16 }]));
+    expect(warnings).to.deep.equal([
+      "log entry 1 is rejected and changes nothing (operations in the transaction: 129, and the limit is 128)",
+    ]);
+    expect((await store.finishWrite()).applied).to.include({ appliedIndex: 3, revision: 1 });
+  });
+
   it("applies a well-formed command beyond a limit as a no-op, warns, and goes on", async () => {
     const store = new SteppedStore();
     const name = new Uint8Array(258);

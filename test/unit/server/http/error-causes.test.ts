@@ -40,7 +40,20 @@ describe("http: errors name their cause", () => {
   it("says what counts towards the limits of a transaction", async () => {
     const compare = { key: "a", target: "version", op: "=", operand: 0 };
     for (const txn of [{ then: Array(5).fill({ get: { key: "a" } }) }, { if: Array(5).fill(compare) }])
-      expect(await detailOf("/txn", { then: Array(30).fill({ txn }) })).to.match(/more than 128.*nested.*addOperation/);
+      expect(await detailOf("/txn", { then: Array(205).fill({ txn }) })).to.match(
+        /more than 1024.*nested.*addOperation/,
+      );
+  });
+
+  it("names the key that a transaction changes twice", async () => {
+    const put = (key: string) => ({ put: { key, value: "" } });
+    for (const then of [
+      [put("a"), put("b/1"), put("c"), put("b/1")],
+      [put("a"), put("b/1"), { delete: { prefix: "b/" } }],
+      [{ delete: { prefix: "b/" } }, { txn: { then: [put("c")], else: [put("c"), put("b/1")] } }],
+      [{ txn: { else: [put("b/1"), { delete: { key: "b/1" } }] } }],
+    ])
+      expect(await detailOf("/txn", { then })).to.include('changes a key twice, "b/1":');
   });
 
   for (const [path, header, cause] of [

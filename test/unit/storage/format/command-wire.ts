@@ -134,6 +134,7 @@ function wireOfStep(operation: TransactionOperation): unknown[] {
   switch (operation.kind) {
     case "put":
       if (operation.joinsLine) return [9, operation.key, operation.value];
+      if (operation.track) return [10, operation.key, operation.value];
       if (operation.expiresAt !== undefined) return [7, operation.key, operation.value, operation.expiresAt];
       return [1, operation.key, operation.value, operation.leaseId, operation.ttlMs];
     case "get":
@@ -227,6 +228,9 @@ const { transaction } = fc.letrec<{ readonly transaction: Transaction; readonly 
       fc
         .record({ key, value: content })
         .map((pair): TransactionOperation => ({ kind: "put", ...pair, leaseId: 0, ttlMs: 0, joinsLine: true })),
+      fc
+        .record({ key, value: content })
+        .map((pair): TransactionOperation => ({ kind: "put", ...pair, leaseId: 0, ttlMs: 0, track: true })),
       fc.record({ kind: fc.constant("get" as const), key }),
       fc.record({
         kind: fc.constant("range" as const),

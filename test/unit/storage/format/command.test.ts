@@ -300,14 +300,19 @@ describe("bytes that are not a command", () => {
       why,
     ]),
     [
-      "a transaction of 129 operations",
-      [2, 5, 1, 6, [[], Array(129).fill([2, bytes("k")]), []]],
-      "limit: operations in the transaction: 129, and the limit is 128",
+      "a transaction of 1025 operations",
+      [2, 5, 1, 6, [[], Array(1025).fill([2, bytes("k")]), []]],
+      "limit: operations in the transaction: 1025, and the limit is 1024",
     ],
     [
-      "a transaction of 129 compares",
-      [2, 5, 1, 6, [Array(129).fill([bytes("k"), 1, 0, 1]), [], []]],
-      "limit: compares in the transaction: 129, and the limit is 128",
+      "a transaction of 1025 compares",
+      [2, 5, 1, 6, [Array(1025).fill([bytes("k"), 1, 0, 1]), [], []]],
+      "limit: compares in the transaction: 1025, and the limit is 1024",
+    ],
+    [
+      "a transaction that grants 129 leases",
+      [2, 5, 1, 6, [[], Array(129).fill([1, bytes("k"), bytes(""), 0, 1000]), []]],
+      "limit: puts with a ttl in the transaction: 129, and the limit is 128",
     ],
     ["a transaction of two branches", [2, 5, 1, 6, [[], []]], "it has 2 items instead of 3"],
     ["a compare of an unknown target", [2, 5, 1, 6, [[[bytes("k"), 4, 0, 1]], [], []]], "a compare of an unknown kind"],
@@ -323,13 +328,25 @@ describe("bytes that are not a command", () => {
     [
       "transactions nested without end",
       [2, 5, 1, 6, nested(140)],
-      "limit: operations in the transaction: 129, and the limit is 128",
+      "limit: levels of the transaction: 129, and the limit is 128",
     ],
   ];
   for (const [what, wrong, message] of rejected)
     it(`are rejected for ${what}`, () => {
       expect(errorOf(encode(wrong))).to.equal(message);
     });
+
+  it("have at most 128 operations and compares below cluster version 16", () => {
+    const ofOperations = (count: number) => [[], Array(count).fill([2, bytes("k")]), []];
+    const ofCompares = (count: number) => [Array(count).fill([bytes("k"), 1, 0, 1]), [], []];
+    for (const transactionOf of [ofOperations, ofCompares]) {
+      const decoding = (count: number, version: number) => () =>
+        decodeCommand(encode([2, 5, 1, 6, transactionOf(count)]), version);
+      expect(decoding(128, 15)).not.to.throw();
+      expect(decoding(129, 15)).to.throw(CommandLimitError, "129, and the limit is 128");
+      expect(decoding(1024, 16)).not.to.throw();
+    }
+  });
 });
 
 /** Transactions nested `depth` levels deep. */
