@@ -6,8 +6,8 @@
 
 const keyInPath = /(?<=\/(?:key|increment|_geecache)\/).*/s;
 const keyInQuery = /(?<=[?&](?:key|prefix|start|end)=)[^&]*/g;
-/** The id and the ordering key of a queue's item become parts of keys. */
-const encodedKeyInQuery = /(?<=[?&](?:\w+Base64|cursor|id|orderingKey)=)[^&]+/g;
+/** The id, the ordering key and the group of a queue's item become parts of keys. */
+const encodedKeyInQuery = /(?<=[?&](?:\w+Base64|cursor|id|orderingKey|group)=)[^&]+/g;
 
 /**
  * @example

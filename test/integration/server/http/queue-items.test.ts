@@ -79,6 +79,29 @@ describe("the items of a queue over HTTP", () => {
     });
   });
 
+  it("adds items to a group, and shows it", async () => {
+    const ids: unknown[] = [];
+    for (const id of ["", "&id=b", ""]) ids.push((await add("groups", `?group=%C3%A9&groupConcurrency=2${id}`))["id"]);
+    let finish = (): void => undefined;
+    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const worker = node.client.queue("groups").work(() => finished, { keep: "1h", concurrency: 3 });
+    expect(await untilState("groups", "b", "running")).to.include({ group: "é" });
+    expect(await get("groups", ids[2])).to.include({ state: "waiting", group: "é" });
+    finish();
+    expect(await untilState("groups", ids[2], "done")).to.include({ group: "é" });
+    await worker.stop();
+  });
+
+  it("adds no id that uniqueFor holds, whoever has added it", async () => {
+    const queue = node.client.queue("unique");
+    expect(await add("unique", "?id=a&uniqueFor=1h")).to.include({ added: true });
+    await queue.add(1, { id: "b", uniqueFor: "1h" });
+    await queue.clear("waiting");
+    for (const id of ["a", "b"])
+      expect(await add("unique", `?id=${id}&uniqueFor=1h`)).to.deep.equal({ status: 200, id, added: false });
+    expect(await queue.count("waiting")).to.equal(0);
+  });
+
   it("returns the first outcome to a retry, with a key or in a session", async () => {
     const { id } = await send("/session", { method: "POST", headers: { "balsa-session": "new" } });
     const inSession = (number: number, awaited: number): object => ({
@@ -149,6 +172,14 @@ describe("the items of a queue over HTTP", () => {
       "attempts=1.5": "attempts",
       "backoff=1000": "backoff",
       "orderingKey=k&delay=1s": "exclude",
+      "group=a": "group=acme&groupConcurrency=3",
+      "groupConcurrency=1": "need each other",
+      "group=&groupConcurrency=1": "group is empty",
+      "group=a&groupConcurrency=101": "groupConcurrency is",
+      "group=a&groupConcurrency=1&priority=1": "exclude",
+      "group=a&groupConcurrency=1&orderingKey=k": "exclude",
+      "uniqueFor=1h": "needs the id",
+      "id=a&uniqueFor=soon": "uniqueFor is",
       [`orderingKey=${"k".repeat(257)}`]: "orderingKey",
     };
     const expectRejected = async (response: Promise<Fields>, cause: string): Promise<void> => {

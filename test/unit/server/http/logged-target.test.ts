@@ -22,6 +22,7 @@ describe("a request's target in the log", () => {
       "/wrong-base/key/id": "/wrong-base/key/…",
       "/keys?prefix=sessions%2F&limit=5&cursor=aWQ": "/keys?prefix=sessions%2F&limit=5&cursor=…",
       "/watch?keyBase64=aW/Q&since=3": "/watch?keyBase64=…&since=3",
+      "/queue/q/items?group=a&groupConcurrency=2": "/queue/q/items?group=…&groupConcurrency=2",
       "/queue/q/items?id=a&orderingKey=k&attempts=2": "/queue/q/items?id=…&orderingKey=…&attempts=2",
       "/cluster/members/n1": "/cluster/members/n1",
     };

@@ -17,8 +17,11 @@ export interface Insertion {
   readonly size: number;
 }
 
-/** The size of a transaction's items. A larger item is sent alone. */
-const sizeMax = 128 * 1024;
+type Limits = Readonly<Record<"items" | "count" | "size", number>>;
+
+/** More items in one transaction would delay other clients' writes. A larger item is sent alone. */
+const runMax = { items: 146, size: 128 * 1024 };
+const flightMax: Limits = { items: 2 * runMax.items, count: Number.POSITIVE_INFINITY, size: 4 * runMax.size };
 
 export function insertionOf(layout: QueueLayout, item: NewItem): Insertion {
   const operations = item.settings.id === undefined ? putItem(layout, item) : [putIfNew(layout, item)];
@@ -44,21 +47,28 @@ function measure(operations: readonly Operation[], total: { count: number; size:
   }
 }
 
-/** Splits items, in order, into runs that have no id twice, and fill at most this many transactions of this width. */
-export function* runsOf<I extends Insertion>(
-  insertions: Iterable<I>,
-  operationsMax: number,
-  transactions = 1,
-): Generator<I[]> {
+/**
+ * Splits items, in order, into runs that fit a transaction of this width, and have no id twice. A function is called
+ * anew for each run, since a response may show that the cluster allows more.
+ */
+export function runsOf<I extends Insertion>(insertions: Iterable<I>, width: number | (() => number)): Generator<I[]> {
+  return split(insertions, () => ({ ...runMax, count: typeof width === "number" ? width : width() }));
+}
+
+/** Splits items, in order, into those that may be in flight together. */
+export function flightsOf(insertions: Iterable<Insertion>): Generator<Insertion[]> {
+  return split(insertions, () => flightMax);
+}
+
+function* split<I extends Insertion>(insertions: Iterable<I>, limitsOf: () => Limits): Generator<I[]> {
   const run = new Map<string, I>();
-  let [count, size] = [0, 0];
+  let [max, count, size] = [limitsOf(), 0, 0];
   for (const insertion of insertions) {
-    const isFull =
-      count + insertion.count > transactions * operationsMax || size + insertion.size > transactions * sizeMax;
+    const isFull = run.size === max.items || count + insertion.count > max.count || size + insertion.size > max.size;
     if (run.size > 0 && (isFull || run.has(insertion.item.id))) {
       yield [...run.values()];
       run.clear();
-      [count, size] = [0, 0];
+      [max, count, size] = [limitsOf(), 0, 0];
     }
     run.set(insertion.item.id, insertion);
     count += insertion.count;

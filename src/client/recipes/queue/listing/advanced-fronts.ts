@@ -21,7 +21,7 @@ export interface Front {
 }
 
 /** The waiting keys that one page covers. Undefined stands for no bound. */
-interface Span {
+export interface Span {
   readonly after: string | undefined;
   readonly last: string | undefined;
 }

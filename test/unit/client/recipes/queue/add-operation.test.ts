@@ -34,14 +34,16 @@ describe("addOperation", () => {
     });
   }
 
-  it("fixes the due time at the call, and fits 18 times into a transaction", async () => {
-    const operations = Array.from({ length: 18 }, () => addOperation(stage.queue, 1, { delay: "1m", priority: 1 }));
+  it("fixes the due time at the call, and fits 128 times into a transaction", async () => {
+    const operations = Array.from({ length: 128 }, (_, at) =>
+      addOperation(stage.queue, 1, { id: `${at}`, uniqueFor: "1h", delay: "1m", priority: 1 }),
+    );
     await stage.cluster.advance("50s");
     await commit(...operations);
     const ran = await drain();
     expect(ran).to.have.length(0);
     await stage.cluster.advance("10s");
-    expect(ran).to.have.length(18);
+    expect(ran).to.have.length(128);
   });
 
   it("lets done add to its own line, but not its own id", async () => {
