@@ -1,6 +1,6 @@
 /**
  * @module
- * A queue's `retry`: starts a dead item again, or ends the backoff of a waiting one.
+ * A queue's `retry`: starts a dead item again, or ends the delay or backoff of a waiting one.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
@@ -45,15 +45,19 @@ async function retryNow(context: QueueContext, id: string): Promise<void> {
     const found = await findSettled(context, id);
     if (found?.state === "dead") {
       if (await revive(context, id, found.record)) return;
-    } else if (found?.state === "waiting" && found.waiting.attempts > 0) {
-      if (await endBackoff(context, found)) return;
+    } else if (found?.state === "waiting" && (found.waiting.attempts > 0 || hasDelay(context, found.key))) {
+      if (await makeDue(context, found)) return;
     } else {
       throw new BalsaError(
         "KEY_NOT_FOUND",
-        "the queue has no item with this id that is dead, or waits after a failure",
+        "the queue has no item with this id that is dead, is delayed, or waits after a failure",
       );
     }
   }
+}
+
+function hasDelay({ layout }: QueueContext, waitingKey: string): boolean {
+  return layout.delayEndOf(waitingKey) !== Number.NEGATIVE_INFINITY;
 }
 
 /** False if the dead key has changed. */
@@ -65,13 +69,12 @@ async function revive({ client, clock, layout }: QueueContext, id: string, dead:
 }
 
 /** Moves only the waiting key, so the front of a line stays its front. False if the item has changed. */
-async function endBackoff(context: QueueContext, found: Extract<Found, { state: "waiting" }>): Promise<boolean> {
+async function makeDue(context: QueueContext, found: Extract<Found, { state: "waiting" }>): Promise<boolean> {
   const { client, clock, layout } = context;
   const { key, waiting } = found;
-  const end = layout.delayEndOf(key);
-  if (end === Number.NEGATIVE_INFINITY) return true;
-  // A backoff that has ended by this clock may not have by a worker's, so that key moves too, but keeps its time.
-  const name = uniqueName(Math.min(end, clock.now()));
+  if (!hasDelay(context, key)) return true;
+  // A delay that has ended by this clock may not have by a worker's, so that key moves too, but keeps its time.
+  const name = uniqueName(Math.min(layout.delayEndOf(key), clock.now()));
   const from = key.slice(layout.waiting.length);
   const position = { name, isSuspect: isSuspect(from), wasPostponed: wasPostponed(from) };
   const then = [...layout.dequeue(key), ...layout.enqueue(waiting, position)];
