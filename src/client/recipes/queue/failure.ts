@@ -3,8 +3,9 @@
  * Failed attempts: the error with which `run` ends an item at once, and what `onError` learns about the attempt.
  */
 
-import { isError } from "../../../base/errors/caught.ts";
+import { failuresIn, isError } from "../../../base/errors/caught.ts";
 import { decodeJson } from "../../support/json-value.ts";
+import { isRestored } from "../../support/thrown.ts";
 import type { FailedAttempt } from "./options.ts";
 
 /** A process may load several copies of this class, so it is not recognized by `instanceof`. */
@@ -29,7 +30,9 @@ export class PermanentError extends Error {
 /** BullMQ also knows its `UnrecoverableError` by the name. */
 export function isPermanent(cause: unknown): boolean {
   try {
-    return isError(cause) && (permanent in cause || cause.name === "UnrecoverableError");
+    return failuresIn(cause).some(
+      (each) => isError(each) && (permanent in each || (each.name === "UnrecoverableError" && !isRestored(each))),
+    );
   } catch {
     // The name may be a getter that throws.
     return false;
