@@ -41,7 +41,7 @@ describe("public methods", () => {
     await expectGuards(client, {
       ...{ get: 2, getText: 2, getJson: 2, getItem: 2, list: 2, keys: 2, listPage: 2, keysPage: 2, count: 2, watch: 2 },
       ...{ put: 3, putJson: 3, update: 3, increment: 3, putAll: 2, delete: 2, deleteRange: 2 },
-      ...{ txn: 2, txnJson: 2, compact: 2, cache: 1, snapshot: 1, status: 2 },
+      ...{ transact: 2, txn: 2, txnJson: 2, compact: 2, cache: 1, snapshot: 1, status: 2 },
       ...{ follow: 1, singleton: 3, schedule: 4, register: 3, discover: 1, queue: 1, channel: 2 },
       ...{ lock: 2, elect: 2, leaderOf: 1 },
       close: "ends",
@@ -53,6 +53,7 @@ describe("public methods", () => {
     await expectGuards(client.channel("a"), { publish: 1, subscribe: 2 });
     await expectGuards(client.queue("a"), {
       ...{ add: 2, addMany: 1, work: 2, get: 1, remove: 1, cancel: 1, clear: 1, retry: 1 },
+      ...{ addBatch: 3, batch: 1, watchBatch: 2, removeBatch: 1 },
       ...({ list: 1, count: 1, finished: 2, isPaused: "warns", repeat: 4, unrepeat: 1, repeats: "warns" } as const),
       ...({ counts: "warns", dead: "warns", pause: "warns", resume: "warns", oldestWaitMs: "warns" } as const),
     });

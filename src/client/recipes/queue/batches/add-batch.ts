@@ -1,0 +1,139 @@
+/**
+ * @module
+ * Adds a batch, one transaction at a time. Each compares and advances the stored number of added items, so any number
+ * of calls add every item once, and in order.
+ */
+
+import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import type { Compare, Operation } from "../../../api/transaction.ts";
+import { bytesOf } from "../../../support/bytes.ts";
+import { badRequest, withoutCall } from "../../../support/call-error.ts";
+import { hasCode } from "../../../support/thrown.ts";
+import { endAfter, type TraceFields } from "../../../tasks/tracer.ts";
+import { insertionsOf, runsOf } from "../adding/insertions.ts";
+import type { NewItem } from "../adding/new-item.ts";
+import { isAbsent, randomName, uniqueName } from "../layout.ts";
+import type { FullQueueContext } from "../orphans.ts";
+import type { NewBatch } from "./new-batch.ts";
+import { addedValueOf, type BatchRecord } from "./record.ts";
+import { finallyKeyIn, readBatch, writeFinally } from "./stored.ts";
+
+/** How far a batch is added. */
+interface Cursor {
+  readonly token: string;
+  readonly added: number;
+}
+
+export async function addBatch(context: FullQueueContext, batch: NewBatch): Promise<void> {
+  const traced = context.runtime.tracer?.addMany(context.layout.queueName, batch.items.length);
+  const adding = new BatchAdder(context, batch, traced?.fields()).add();
+  await (traced === undefined ? adding : endAfter(traced, adding));
+}
+
+class BatchAdder {
+  readonly #context: FullQueueContext;
+  readonly #batch: NewBatch;
+  readonly #trace: TraceFields | undefined;
+
+  constructor(context: FullQueueContext, batch: NewBatch, trace: TraceFields | undefined) {
+    this.#context = context;
+    this.#batch = batch;
+    this.#trace = trace;
+  }
+
+  async add(): Promise<void> {
+    await this.#checkLargestValue();
+    let cursor: Cursor | undefined;
+    // The record that has failed the compare may be gone when it is read.
+    while (cursor === undefined) cursor = (await this.#create()) ?? (await this.#findEarlier());
+    try {
+      while (cursor.added < this.#batch.items.length)
+        cursor = (await this.#addNext(cursor)) ?? (await this.#catchUp(cursor));
+    } catch (cause) {
+      throw partlyAdded(cause, cursor.added);
+    }
+  }
+
+  /** Only the nodes know their limit on a value. It also holds for a compare, and a transaction of compares writes nothing. */
+  async #checkLargestValue(): Promise<void> {
+    const { items, keys } = this.#batch;
+    if (items.length < 2) return;
+    let largest = { index: 0, bytes: 0, json: "" };
+    for (const [index, { json }] of items.entries()) {
+      // A character has at most three bytes.
+      const bytes = json.length * 3 > largest.bytes ? bytesOf(json).length : 0;
+      if (bytes > largest.bytes) largest = { index, bytes, json };
+    }
+    try {
+      await this.#context.client.txn({ if: [{ key: keys.counts, target: "value", op: "=", operand: largest.json }] });
+    } catch (cause) {
+      if (!hasCode(cause, "VALUE_TOO_LARGE")) throw cause;
+      const detail = `items[${largest.index}] has ${largest.bytes} bytes as JSON, which is more than the nodes accept`;
+      throw new BalsaError("VALUE_TOO_LARGE", detail);
+    }
+  }
+
+  /** Writes the record with the first items. Undefined if a record exists. */
+  #create(): Promise<Cursor | undefined> {
+    const { clock, layout } = this.#context;
+    const { keys, items, keepMs, finally: last } = this.#batch;
+    const token = randomName();
+    const counts = { total: items.length, done: 0, dead: 0, removed: 0 };
+    const record: BatchRecord = { token, ...counts, keepMs, createdAt: Math.floor(clock.now()), finally: last?.queue };
+    const operations = last === undefined ? [] : writeFinally(finallyKeyIn(last.queue, layout, keys), last.json);
+    operations.push({ put: { key: keys.counts, value: JSON.stringify(record), track: true } });
+    return this.#write(isAbsent(keys.counts), operations, { token, added: 0 });
+  }
+
+  /** Undefined if another call has added these items, or the record is gone. */
+  #addNext(cursor: Cursor): Promise<Cursor | undefined> {
+    const operand = addedValueOf(cursor.token, cursor.added);
+    return this.#write({ key: this.#batch.keys.added, target: "value", op: "=", operand }, [], cursor);
+  }
+
+  async #write(compare: Compare, first: readonly Operation[], from: Cursor): Promise<Cursor | undefined> {
+    const { client, layout, runtime } = this.#context;
+    const { keys, items } = this.#batch;
+    const width = runtime.link.cluster.transactionWidth - first.length - 1;
+    const [run = []] = runsOf(insertionsOf(layout, this.#itemsFrom(from)), width);
+    const to = { token: from.token, added: from.added + run.length };
+    const key = keys.added;
+    const advance =
+      to.added < items.length ? { put: { key, value: addedValueOf(to.token, to.added) } } : { delete: { key } };
+    const then = [...first, advance, ...run.flatMap(({ operations }) => operations)];
+    return (await client.txn({ if: [compare], then })).succeeded ? to : undefined;
+  }
+
+  /** An item is named when it is sent, so that it follows those that a concurrent call has added. */
+  *#itemsFrom({ token, added }: Cursor): Generator<NewItem> {
+    const { items, keys } = this.#batch;
+    const batch = { batch: keys.name, token };
+    const now = this.#context.clock.now();
+    for (let index = added, item = items[index]; item !== undefined; item = items[++index]) {
+      const name = uniqueName(Math.max(item.settings.time, now));
+      yield { ...item, id: name, name, batch, trace: this.#trace };
+    }
+  }
+
+  async #findEarlier(): Promise<Cursor | undefined> {
+    const { keys, items } = this.#batch;
+    const stored = await readBatch(this.#context, keys);
+    if (stored === undefined) return undefined;
+    const { total, added } = stored.progress;
+    if (total === items.length) return { token: stored.record.token, added };
+    throw badRequest(`a batch of this id has ${total} items, and this call has ${items.length}; use another id`);
+  }
+
+  async #catchUp({ token }: Cursor): Promise<Cursor> {
+    const stored = await readBatch(this.#context, this.#batch.keys);
+    if (stored?.record.token === token) return { token, added: stored.progress.added };
+    throw new BalsaError("KEY_NOT_FOUND", "the batch was removed or has expired during this call");
+  }
+}
+
+function partlyAdded(cause: unknown, count: number): unknown {
+  if (!(cause instanceof BalsaError)) return cause;
+  const advice = cause.code === "KEY_NOT_FOUND" ? "" : "; repeat the call to add the rest";
+  const detail = `${withoutCall(cause)}; the first ${count} items were added, and later ones may have been${advice}`;
+  return new BalsaError(cause.code, detail, "unknown");
+}

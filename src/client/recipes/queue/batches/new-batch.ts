@@ -1,0 +1,81 @@
+/**
+ * @module
+ * A batch that is about to be added: the checks of its items and options.
+ */
+
+import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { isObject } from "../../../call/response.ts";
+import { checkOptions, namesOf } from "../../../check/options.ts";
+import { durationMsOf } from "../../../check/value.ts";
+import { bytesOf } from "../../../support/bytes.ts";
+import { badRequest, formatValue, isPlain } from "../../../support/call-error.ts";
+import { encodeJson } from "../../../support/json-value.ts";
+import { contextOfQueue } from "../adding/add-operation.ts";
+import { type NewItem, newItem } from "../adding/new-item.ts";
+import type { QueueContext } from "../orphans.ts";
+import type { BatchOptions } from "../queue-types.ts";
+import { type BatchKeys, batchKeysOf } from "./record.ts";
+import { nameInKeys } from "./stored.ts";
+
+export interface NewBatch {
+  readonly keys: BatchKeys;
+  readonly items: readonly NewItem[];
+  readonly keepMs: number;
+  /** `queue` is a name as in keys. */
+  readonly finally: { readonly queue: string; readonly json: string } | undefined;
+}
+
+const itemsMax = 100_000;
+const finallyBytesMax = 8 * 1024;
+const keepMsMin = 60_000;
+const known = namesOf<BatchOptions>({ finally: true, keep: true });
+
+export function newBatch(context: QueueContext, id: unknown, entries: unknown, options: BatchOptions = {}): NewBatch {
+  const keys = batchKeysOf(context.layout, id);
+  if (!Array.isArray(entries)) throw badRequest(`the items are ${formatValue(entries)}, and have to be an array`);
+  if (entries.length > itemsMax)
+    throw badRequest(`the batch has ${entries.length} items, at most ${itemsMax} are allowed`);
+  checkOptions("addBatch", options, { known });
+  return {
+    keys,
+    keepMs: durationMsOf("keep", options.keep ?? "1d", keepMsMin),
+    finally: finallyOf(context, options.finally),
+    items: Array.from(entries, (entry, index) => at(`items[${index}]`, () => itemOf(context, entry))),
+  };
+}
+
+function itemOf(context: QueueContext, entry: unknown): NewItem {
+  if (!isObject(entry)) throw badRequest(`it is ${formatValue(entry)}, and has to be like { value }`);
+  const { value, ...options } = entry;
+  // Before the other checks, which would advise to give `replace` or `uniqueFor` an id.
+  const name = ["id", "replace", "uniqueFor"].find((each) => options[each] !== undefined && options[each] !== false);
+  const item = name === undefined ? newItem(context, "an item", value, options) : undefined;
+  if (item !== undefined && item.settings.id === undefined) return item;
+  throw badRequest(`an item of a batch takes no ${name ?? "id"}: its index identifies it, and the batch is added once`);
+}
+
+function finallyOf({ runtime }: QueueContext, given: unknown): NewBatch["finally"] {
+  if (given === undefined) return undefined;
+  if (!isPlain(given) || contextOfQueue.has(given)) throw badRequest("finally has to be like { queue, value }");
+  checkOptions("finally", given, { known: ["queue", "value"] });
+  const { queue, value } = given;
+  const target = isObject(queue) ? contextOfQueue.get(queue) : undefined;
+  if (target === undefined)
+    throw badRequest(`finally.queue is ${formatValue(queue)}, and has to be what client.queue(name) returns`);
+  // Another client may have another cluster, which would never get the item.
+  if (target.runtime !== runtime) throw badRequest("finally.queue belongs to another client; use the batch's client");
+  const json = at("finally.value", () => encodeJson(value));
+  const { length } = bytesOf(json);
+  if (length > finallyBytesMax)
+    throw badRequest(`finally.value has ${length} bytes as JSON, at most ${finallyBytesMax} are allowed`);
+  return { queue: nameInKeys(target.layout), json };
+}
+
+/** Starts the message of an error with the place of the invalid argument. */
+function at<T>(where: string, check: () => T): T {
+  try {
+    return check();
+  } catch (cause) {
+    throw cause instanceof BalsaError ? new BalsaError(cause.code, `${where}: ${cause.message}`) : cause;
+  }
+}
