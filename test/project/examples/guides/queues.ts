@@ -29,6 +29,13 @@ for (const text of ["H", "Hel", "Hello"]) await drafts.add(text, { id: "draft/7"
 const saver = drafts.work((text) => console.log(`saving ${text}`));
 await stopWhenEmpty("drafts", saver);
 
+const reports = client.queue<string>("reports");
+const acme = { id: "acme", concurrency: 1 };
+await reports.addMany(["May", "June"].map((value) => ({ value, group: acme })));
+await reports.add("July", { group: { id: "globex", concurrency: 3 } });
+const reporter = reports.work((month, job) => console.log(job.group, month));
+await stopWhenEmpty("reports", reporter);
+
 const invitations = client.queue<string>("invitations");
 await invitations.add("ada.example.com");
 const inviter = invitations.work(
