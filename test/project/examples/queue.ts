@@ -26,7 +26,7 @@ await mails.repeat("digest/ada", "0 6 * * MON", { to: "ada@example.com" }, { tim
 for await (const { id, cron } of mails.repeats()) console.log(id, cron);
 await mails.unrepeat("digest/ada");
 
-const squares = client.queue<number>("squares");
+const squares = client.queue<number, number>("squares"); // The types of the value and the result.
 const squarer = squares.work((value) => value * value, { keep: "1h" });
 const square = await squares.finished(await squares.add(7), { waitMs: 30_000 }); // 49
 

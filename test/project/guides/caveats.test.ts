@@ -1,6 +1,6 @@
 /**
  * @module
- * Checks what the guides say about `Retry-After`, outbox tables and large entries of keyv.
+ * Checks what the guides say about `Retry-After`, batches, outbox tables and large entries of keyv.
  */
 
 import { fileURLToPath } from "node:url";
@@ -14,11 +14,17 @@ import { Child } from "../../../scripts/stage/child.ts";
 import { warningsDuring } from "../../support/warnings.ts";
 
 describe("the guide to queues", () => {
-  it("follows Retry-After, with the caveats that it lists", async () => {
-    // The example asserts its own results.
-    const program = fileURLToPath(new URL("../examples/guides/retry-after.js", import.meta.url));
-    expect(await new Child(process.execPath, [program]).finish()).to.deep.equal({ code: 0, stdout: "", stderr: "" });
-  }).timeout(60_000);
+  const examples = {
+    "follows Retry-After, with the caveats that it lists": "retry-after.js",
+    "runs a batch and its finally once": "batches.js",
+  };
+  for (const [title, name] of Object.entries(examples)) {
+    it(title, async () => {
+      // The example asserts its own results.
+      const program = fileURLToPath(new URL(`../examples/guides/${name}`, import.meta.url));
+      expect(await new Child(process.execPath, [program]).finish()).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+    }).timeout(60_000);
+  }
 
   it("runs an outbox's row again only if it is added after its item is done", async () => {
     await using cluster = await memoryCluster();

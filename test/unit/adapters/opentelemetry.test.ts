@@ -151,6 +151,17 @@ describe("instrument", () => {
     expect(named("process q").map(parentOf)).to.deep.equal([first, one, many, many].map(idOf));
   });
 
+  it("gives a batch one span, which is the parent of its items' attempts", async () => {
+    await stage.queue.addBatch("b", [{ value: 1 }, { value: 2 }]);
+    await failureOf(stage.queue.addBatch("b", []));
+    stage.work(() => undefined);
+    await stage.settle();
+    const [added, rejected] = named("send q");
+    expect(added?.attributes).to.include({ "messaging.batch.message_count": 2 });
+    expect(rejected && errorOf(rejected)).to.equal("BAD_REQUEST");
+    expect(named("process q").map(parentOf)).to.deep.equal([added, added].map(idOf));
+  });
+
   it("continues after a failure and a dead item's retry", async () => {
     const warnings = await warningsDuring(() => stage.queue.add(1, { id: "a" }));
     expect([warnings, stage.requests.filter((each) => each.includes("/lease"))]).to.deep.equal([[], []]);

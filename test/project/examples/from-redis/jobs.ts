@@ -44,7 +44,7 @@ await mails.add({ to: "bob" }, { jobId: "bob", delayMs: 60_000 } as object);
 await mails.add({ to: "bob" }, { id: "bob", replace: true, delay: "2m" });
 await cluster.advance("90s");
 assert.equal(await mails.count("delayed"), 1);
-await mails.add({ to: "bob" }, { id: "bob", replace: true });
+await mails.retry("bob", { now: true });
 await cluster.advance("1s");
 await worker.stop();
 
