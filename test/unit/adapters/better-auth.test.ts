@@ -2,7 +2,7 @@ import { type BetterAuthOptions, betterAuth } from "better-auth";
 import { memoryAdapter } from "better-auth/adapters/memory";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { type SecondaryStorage, secondaryStorage } from "../../../src/adapters/better-auth.ts";
+import { type SecondaryStorage, secondaryStorage } from "../../../src/adapters/better-auth/index.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { failureOf } from "../../support/until.ts";

@@ -2,7 +2,7 @@ import { promisify } from "node:util";
 import { expect } from "chai";
 import session from "express-session";
 import { describe, it } from "mocha";
-import { secondaryStorage } from "../../../src/adapters/better-auth.ts";
+import { secondaryStorage } from "../../../src/adapters/better-auth/index.ts";
 import { rateLimitStore } from "../../../src/adapters/express-rate-limit.ts";
 import { sessionStore } from "../../../src/adapters/express-session.ts";
 import { keyvStore } from "../../../src/adapters/keyv.ts";

@@ -4,18 +4,18 @@
  * every method works on every key. docs/reference/formats.md describes the layout.
  */
 
-import type { KeyValue } from "../client/api/key-values.ts";
-import { numeric } from "../client/check/value.ts";
-import { clockOf } from "../client/internals.ts";
-import type { StoreClient } from "../client/store-client.ts";
-import { textOf } from "../client/support/bytes.ts";
-import { badRequest, formatValue } from "../client/support/call-error.ts";
-import { Combiner } from "./combiner.ts";
-import { hashOf } from "./folder.ts";
-import { type AdapterOptions, prefixOf } from "./prefix.ts";
-import { withPrivateKeys } from "./private-keys.ts";
-import { endOf, expiryOf, WindowCounters } from "./rate-limit/window-counters.ts";
-import { isConflict } from "./updater.ts";
+import type { KeyValue } from "../../client/api/key-values.ts";
+import { numeric } from "../../client/check/value.ts";
+import { clockOf } from "../../client/internals.ts";
+import type { StoreClient } from "../../client/store-client.ts";
+import { textOf } from "../../client/support/bytes.ts";
+import { badRequest, formatValue } from "../../client/support/call-error.ts";
+import { Combiner } from "../combiner.ts";
+import { hashOf } from "../folder.ts";
+import { type AdapterOptions, prefixOf } from "../prefix.ts";
+import { withPrivateKeys } from "../private-keys.ts";
+import { endOf, expiryOf, WindowCounters } from "../rate-limit/window-counters.ts";
+import { isConflict } from "../updater.ts";
 
 /** Fits Better Auth's interface of the same name. Each `ttl` is in seconds. */
 export interface SecondaryStorage {
