@@ -97,8 +97,8 @@ describe("a read of transact that fails, or is not awaited", () => {
   const tooLong = "k".repeat(5_000);
 
   for (const [what, read] of Object.entries({
-    catches: (tx: OpenTransaction) => tx.get(tooLong).catch(() => undefined),
-    "does not await": (tx: OpenTransaction) => void tx.get(tooLong),
+    catches: (tx: OpenTransaction): unknown => tx.get(tooLong).catch(() => undefined),
+    "does not await": (tx: OpenTransaction): unknown => void tx.get(tooLong),
   })) {
     it(`fails the call, even if run ${what} it`, async () => {
       const call = stage.client.transact(async (tx) => {

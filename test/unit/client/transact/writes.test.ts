@@ -197,7 +197,7 @@ describe("a listed item without a lease", () => {
     const { client } = stage;
     await client.put("a", "1", { expires: "10m" });
     const item = (await client.getItem("a")) ?? expect.fail("the key is missing");
-    await client.txn({ then: [{ put: item as never }] });
+    await client.txn({ then: [{ put: item }] });
     await client.put("a", "2", { ...item, condition: "present" } as never);
     expect(await client.getItem("a")).to.deep.include({ version: 3, lease: null, expires: item.expires });
   });
