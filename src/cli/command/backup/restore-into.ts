@@ -9,7 +9,8 @@ import { BackupFormatError, readBackup } from "../../../storage/backup/backup-fi
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import type { Flags } from "../args/resolve.ts";
 import { KeyLoader, quoteKey } from "../import/key-loader.ts";
-import { outdatedNotice, QueueOrder } from "../import/queue-order.ts";
+import { QueueOrder } from "../import/queue-order.ts";
+import { TicketCheck } from "../import/queue-tickets.ts";
 import { outputOf, printNotice, withClient } from "../io/open-client.ts";
 import { printFields, updateReadProgress } from "./backup-print.ts";
 import { firstDataKey, firstPutOf, resolveConflicts } from "./existing-keys.ts";
@@ -25,12 +26,17 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
   return await withClient(flags, true, async (client, progress) => {
     const waiting = progress.text;
     const ttls = new Map<number | bigint, number>();
-    const { revision, keys } = await readBackup(input, (block, file) => {
+    const start = Buffer.from(prefix);
+    const tickets = new TicketCheck(client);
+    const { revision, keys } = await readBackup(input, async (block, file) => {
       updateReadProgress(progress, input, file);
+      if (block.kind === "keys")
+        for (const { key, value } of block.keys) await tickets.add({ key: Buffer.concat([start, key]), value });
       if (block.kind !== "leases") return;
       for (const { leaseId, ttlMs, remainingMs } of block.leases)
         ttls.set(leaseId, remainingMs === undefined ? ttlMs : ttlMsFor(remainingMs));
     });
+    tickets.endQueue();
     progress.text = waiting;
     const found = overwrite ? undefined : await firstDataKey(client, prefix);
     if (found !== undefined) {
@@ -44,7 +50,7 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
     const order = new QueueOrder(client, loader);
     const windows = new RateWindows();
     try {
-      await load(input, order, { start: Buffer.from(prefix), ttls, windows }, () => {
+      await load(input, order, { start, ttls, windows }, () => {
         progress.text = `putting keys: ${loader.loaded} of ${keys}`;
       });
       await order.finish();
@@ -57,7 +63,7 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
     }
     const { loaded, contended } = loader;
     const skipped = keys - loaded - contended.length - order.outdated;
-    if (order.outdated > 0) printNotice(outdatedNotice(order.outdated));
+    for (const notice of order.notices) printNotice(notice);
     if (skipped > 0)
       printNotice(`keys left as they are, because they have a lease or a last tick, or belong to a repeat: ${skipped}`);
     for (const key of contended) printNotice(`${quoteKey(key)} was not restored: another client keeps changing it`);

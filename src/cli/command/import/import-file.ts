@@ -11,6 +11,7 @@ import { acceptsValue, tooLargeText } from "../folder/node-limits.ts";
 import { readImport } from "./import-input.ts";
 import { ImportError } from "./import-line.ts";
 import { type LoadedKey, quoteKey } from "./key-loader.ts";
+import { TicketCheck } from "./queue-tickets.ts";
 
 type Chunks = AsyncIterable<Uint8Array>;
 
@@ -20,7 +21,7 @@ export interface ImportTarget {
   readonly prefix: Uint8Array;
 }
 
-/** Without a path, the input is stdin. Throws an ImportError, or the system's error. */
+/** Without a path, the input is stdin. Throws an ImportError, the system's error, or that of `TicketCheck`. */
 export async function openImport(path: string | undefined, target: ImportTarget): Promise<Chunks> {
   const stats = path === undefined ? fstatSync(0) : statSync(path);
   if (!stats.isFile()) return path === undefined ? process.stdin : createReadStream(path);
@@ -34,20 +35,22 @@ export async function openImport(path: string | undefined, target: ImportTarget)
 
 async function validate(chunks: Chunks, { client, prefix }: ImportTarget): Promise<void> {
   const position = { line: 0 };
+  const tickets = new TicketCheck(client);
   let largest: LoadedKey | undefined;
   try {
     for await (const item of readImport(chunks, position, () => undefined)) {
       if (item.hadLease) continue;
-      if (prefix.length + item.key.length > keyBytesMax)
-        throw new ImportError(
-          `the key ${quoteKey(Buffer.concat([prefix, item.key]))} is longer than ${keyBytesMax} bytes`,
-        );
+      const key = Buffer.concat([prefix, item.key]);
+      if (key.length > keyBytesMax)
+        throw new ImportError(`the key ${quoteKey(key)} is longer than ${keyBytesMax} bytes`);
+      await tickets.add({ key, value: item.value });
       if (item.value.length > (largest?.value.length ?? 0)) largest = item;
     }
   } catch (cause) {
     if (!(cause instanceof ImportError) || position.line === 0) throw cause;
     throw new ImportError(`line ${position.line}: ${cause.message}`);
   }
+  tickets.endQueue();
   if (largest === undefined) return;
   const key = Buffer.concat([prefix, largest.key]);
   const isAccepted = await acceptsValue({ client }, key, largest.value).catch((cause: unknown) => {

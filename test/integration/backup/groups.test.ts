@@ -1,0 +1,188 @@
+/**
+ * @module
+ * A group and batches with running, dead and delayed items, through each command that restores keys.
+ */
+
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { expect } from "chai";
+import { after, before, beforeEach, describe, it } from "mocha";
+import type { BalsaClient, Job } from "../../../src/client/index.ts";
+import { type BalsaNode, startNode } from "../../../src/index.ts";
+import { scanBackup } from "../../../src/storage/snapshot/backup-state.ts";
+import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
+import { collect } from "../../support/streams.ts";
+import { untilTrue } from "../../support/until.ts";
+
+const group = { id: "acme", concurrency: 2 };
+
+/** `steps` sorts after `rows`, and has no key but the batch's `finally`. Returns once `a` and `b` run. */
+async function fill(client: BalsaClient) {
+  const rows = client.queue<string>("rows");
+  await rows.addBatch("empty", [], { keep: "1h" });
+  const items = ["good", "bad", "a", "b", "c", "d"].map((value) => ({
+    value,
+    group,
+    attempts: value === "bad" ? 1 : 3,
+  }));
+  const last = { queue: client.queue("steps"), value: "end" };
+  await rows.addBatch("import", [...items, { value: "late", group, delay: "1h" }], { finally: last });
+  await rows.add("once", { id: "once", uniqueFor: "1h" });
+  await rows.remove("once");
+  const started: string[] = [];
+  const run = async (value: string, { signal }: Job): Promise<void> => {
+    started.push(value);
+    if (value === "bad") throw new Error("dead");
+    if (value !== "good") await once(signal, "abort");
+  };
+  const task = rows.work(run, { concurrency: 4, backoff: "1ms", ttl: "5m", onError: () => undefined });
+  await untilTrue("two items keep running", () => started.length === 4);
+  return task;
+}
+
+/** Runs the batch to its end. */
+async function expectGroupAndBatches(client: BalsaClient): Promise<void> {
+  const rows = client.queue<string>("rows");
+  expect(await rows.batch("import")).to.include({ total: 7, added: 7, done: 1, dead: 1, finished: false });
+  const [record] = (await client.keysPage({ prefix: "balsa/queue/rows/batch/ZW1wdHk/" })).items;
+  expect(record?.expires).to.be.a("date");
+  expect((await rows.addMany([{ value: "again", id: "once", uniqueFor: "1h" }]))[0]).to.include({ added: false });
+  for await (const { id } of client.leases.list()) await client.leases.revoke(id); // Ends the backup's worker.
+  for (const { id } of await collect(rows.list("delayed"))) await rows.retry(id, { now: true });
+  const ran: string[] = [];
+  const running: number[] = [];
+  const run = async (value: string): Promise<void> => {
+    running.push((await rows.counts()).running);
+    ran.push(value);
+  };
+  const steps: unknown[] = [];
+  const tasks = [
+    rows.work(run, { concurrency: 8 }),
+    client.queue("steps").work((value, job) => void steps.push(value, job.batch)),
+  ];
+  await untilTrue("the last step has run", () => steps.length > 0);
+  await Promise.all(tasks.map((task) => task.stop()));
+  expect(ran).to.have.members(["a", "b", "c", "d", "late"]);
+  expect(Math.max(...running)).to.be.at.most(2);
+  expect(steps).to.deep.equal(["end", { id: "import", total: 7, done: 6, dead: 1, removed: 0 }]);
+  for (const prefix of ["balsa/queue/rows/group/", "balsa/queue/steps/"])
+    expect((await client.keysPage({ prefix })).items).to.deep.equal([]);
+}
+
+async function cli(...args: readonly string[]): Promise<Buffer> {
+  const { code, stdout, stderr } = await callCli(args);
+  expect(code, stderr).to.equal(0);
+  return stdout;
+}
+
+describe("the groups and batches of a queue", () => {
+  let directory: string;
+  let node: BalsaNode;
+  const path = (name: string): string => join(directory, name);
+  const restoreArgs = (url = node.httpUrl): string[] => ["snapshot", "restore", path("backup"), "--into", url];
+  const importArgs = (url = node.httpUrl): string[] => ["import", path("export"), "--endpoints", url];
+
+  async function expectFailures(url: string, reason: string): Promise<void> {
+    for (const args of [importArgs(url), [...restoreArgs(url), "--overwrite"]]) {
+      const { code, stderr } = await callCli(args);
+      expect([code, stderr.includes(reason)], stderr).to.deep.equal([1, true]);
+    }
+  }
+
+  /** Neither command changes a key. */
+  async function expectRejection({ client, httpUrl }: BalsaNode, reason: string): Promise<void> {
+    const { revision } = await client.keysPage({ prefix: "" });
+    await expectFailures(httpUrl, reason);
+    expect(await client.keysPage({ prefix: "" })).to.include({ revision });
+  }
+
+  before(async () => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-groups-"));
+    node = await startNode();
+    await node.ready();
+    for (let at = 0; at < 9; at++)
+      await node.client.txn({
+        then: Array.from({ length: 100 }, (_, key) => ({ put: { key: `a/${at}/${key}`, value: "" } })),
+      });
+    const task = await fill(node.client);
+    await cli("snapshot", "save", path("backup"), "--endpoints", node.httpUrl);
+    writeFileSync(path("export"), await cli("export", "--endpoints", node.httpUrl));
+    await task.stop();
+  });
+
+  beforeEach(() => node.client.deleteRange({ prefix: "" }));
+
+  after(async () => {
+    await node.close();
+    rmSync(directory, { recursive: true });
+  });
+
+  it("survive an offline restore", async () => {
+    const options = { id: "n1", data: path("data") };
+    await cli("snapshot", "restore", path("backup"), "--id", options.id, "--data", options.data);
+    await using restored = await startNode(options);
+    await restored.ready();
+    await expectGroupAndBatches(restored.client);
+  });
+
+  it("make a restored cluster start at version 16", async () => {
+    const versions = [];
+    for (const name of ["ticket/a", "group/YQ", "batch/YQ/counts", "finally/q/YQ", "item/ticket/a"]) {
+      writeFileSync(path("made"), backupBytes([backupKey(`balsa/queue/q/${name}`, "")]));
+      versions.push((await scanBackup(path("made"), false, () => undefined)).clusterVersion);
+    }
+    expect(versions).to.deep.equal([16, 16, 16, 16, 1]);
+  });
+
+  it("survive restore --into, also if it is repeated", async () => {
+    await cli(...restoreArgs());
+    await cli(...restoreArgs(), "--overwrite");
+    await expectGroupAndBatches(node.client);
+  });
+
+  it("survive an import in wide transactions, and then --replace", async () => {
+    await cli(...importArgs());
+    const revisions = (await collect(node.client.keys({ prefix: "a/" }))).map(({ modRevision }) => modRevision);
+    expect(new Set(revisions).size).to.equal(1);
+    writeFileSync(path("other"), backupBytes([backupKey("balsa/queue/rows/group/YWNtZQ", ""), backupKey("z", "")]));
+    const cwd = process.cwd();
+    process.chdir(directory); // For the safety backup.
+    const args = ["snapshot", "restore", path("other"), "--into", node.httpUrl, "--replace", "--yes"];
+    await cli(...args).finally(() => process.chdir(cwd));
+    await expectGroupAndBatches(node.client);
+  });
+
+  it("are not loaded over other items of the group", async () => {
+    await node.client.queue("rows").add("other", { group });
+    await expectRejection(node, 'other items in the group "acme"');
+  });
+
+  it("are not loaded over another batch of the same id", async () => {
+    await node.client.queue("rows").addBatch("import", [{ value: "other" }]);
+    await expectRejection(node, 'the batch "import" in another state');
+  });
+
+  it("are not loaded into a cluster below version 16", async () => {
+    const bodies: string[] = [];
+    // It responds as a node of 0.13 does to a tracked put.
+    const earlier = createServer(async (request, response) => {
+      bodies.push(await text(request));
+      const detail = 'else[0].put has the field "track", which is unknown';
+      response.writeHead(400, { "content-type": "application/problem+json", connection: "close" });
+      response.end(JSON.stringify({ code: "BAD_REQUEST", status: 400, outcome: "not-applied", detail }));
+    });
+    await once(earlier.listen(0, "127.0.0.1"), "listening");
+    try {
+      await expectFailures(`http://127.0.0.1:${(earlier.address() as AddressInfo).port}`, "need cluster version 16");
+    } finally {
+      earlier.close();
+    }
+    expect(bodies.map((body) => body.includes('"track":true'))).to.deep.equal([true, true]);
+  });
+});
