@@ -150,6 +150,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A line of the queue {{ $labels.queue }} is blocked. Fix the error of its front, and run `balsa queue retry --now`."
+      # Fires when a batch has not finished 6 hours after it was created. `balsa queue batches NAME --unfinished` shows it.
+      # If `added` is below `total`, repeat its `addBatch`, or call `removeBatch`. Otherwise its items still wait or run.
+      - alert: BalsaQueueBatchUnfinished
+        expr: |
+          max by (job, queue) (last_over_time(balsa_queue_oldest_batch_seconds[3m])) > 21600
+            unless max by (job, queue) (last_over_time(balsa_queue_paused[3m])) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "A batch of the queue {{ $labels.queue }} has not finished in 6 hours. Run `balsa queue batches --unfinished`."
       # Fires when a queue has more dead items than 10 to 15 minutes ago. `balsa queue ls NAME --state dead` lists them.
       # Fix the cause, and run `balsa queue retry NAME --all`.
       # A queue that an earlier, complete response lacked had no dead items then.

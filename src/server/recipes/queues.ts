@@ -4,6 +4,7 @@
  * it adjusts the counts by the keys that were created and deleted, and skips each queue that has not changed.
  */
 
+import { batchFolder, deadFolder, leadFolder, waitingFolder } from "../../base/queue-format.ts";
 import { folderBelow, utf8Of } from "../../client/inspect/key-bytes.ts";
 import { queueFigures } from "../../client/inspect/queue-figures.ts";
 import type { Named } from "../../client/inspect/scan.ts";
@@ -15,10 +16,12 @@ import { keyName } from "../../kv/rows/keys.ts";
 import { recountRowsOf } from "../../kv/state-view.ts";
 import { isInRange } from "../../kv/transaction.ts";
 import { countRunningFronts, type FailedFronts, FrontChanges, findFailedFronts } from "./blocked-lines.ts";
+import { findOpenBatches, type OpenBatches, oldestTimeOf, updateOpenBatches } from "./open-batches.ts";
 import { type PacedReader, rangeBelow } from "./paced-reader.ts";
 import { readRepeatTick } from "./repeats.ts";
 
-const countedStates = ["waiting", "dead", "leads"] as const;
+const countedFolders = { waiting: waitingFolder, dead: deadFolder, leads: leadFolder, batches: batchFolder };
+const countedStates = ["waiting", "dead", "leads", "batches"] as const;
 type KeyCounts = Record<(typeof countedStates)[number], number>;
 
 export interface QueueReading extends Named {
@@ -29,6 +32,9 @@ export interface QueueReading extends Named {
   readonly dueTime: number;
   /** The earliest tick for which a repeat lacks its item; Infinity if there is none. */
   readonly repeatTick: number;
+  readonly openBatches: OpenBatches;
+  /** When the oldest unfinished batch was created; Infinity if there is none. */
+  readonly batchTime: number;
   readonly failedFronts: FailedFronts;
   /** The lines whose front has failed at least once. */
   readonly blockedLines: number;
@@ -47,6 +53,9 @@ interface QueueChanges {
   /** The new key counts. */
   readonly keys: KeyCounts;
   readonly fronts: FrontChanges;
+  /** The unfinished batches of the last reading, and the keys of batches that have changed since. */
+  readonly openBatches: OpenBatches;
+  readonly batchKeys: Set<string>;
 }
 
 interface Changes {
@@ -82,6 +91,7 @@ async function readQueue(reader: PacedReader, named: Named, changes: QueueChange
     waiting: await reader.count(layout.waiting),
     dead: await reader.count(layout.dead),
     leads: await reader.count(layout.leads),
+    batches: await reader.count(named.prefix + batchFolder),
   };
   const workers = new Set((await reader.list(layout.workers)).map(({ key }) => textOf(key)));
   const isAlive = (key: string): boolean => workers.has(key);
@@ -95,7 +105,11 @@ async function readQueue(reader: PacedReader, named: Named, changes: QueueChange
   });
   const isPaused = (await reader.get(layout.paused)) !== undefined;
   const repeatTick = await readRepeatTick(reader, layout);
-  const figures = { ...named, layout, keys, counts, dueTime, repeatTick, workers: workers.size, isPaused };
+  const openBatches = await (changes === undefined
+    ? findOpenBatches(reader, named.prefix)
+    : updateOpenBatches(reader, changes.openBatches, changes.batchKeys));
+  const times = { dueTime, repeatTick, batchTime: oldestTimeOf(openBatches) };
+  const figures = { ...named, ...times, layout, keys, counts, openBatches, workers: workers.size, isPaused };
   if (keys.leads === 0) return { ...figures, failedFronts: new Set(), blockedLines: 0 };
   const failedFronts = await (changes?.fronts.apply(reader) ?? findFailedFronts(reader, layout));
   const blockedLines = failedFronts.size + (await countRunningFronts(reader, layout, running, isAlive));
@@ -108,7 +122,7 @@ async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueRe
   if (byPrefix.size === 0 || revision < view.historyFrom || revision > view.revision) return undefined;
   const changes: Changes = { hasAny: false, queues: new Map() };
   const rowsMax = [...byPrefix.values()].reduce(
-    (sum, { keys }) => sum + recountRowsOf(keys.waiting + keys.dead + keys.leads),
+    (sum, { keys }) => sum + recountRowsOf(keys.waiting + keys.dead + keys.leads + keys.batches),
     0,
   );
   const query = { after: revision, through: view.revision, rowsMax, pause: () => reader.pause() };
@@ -121,11 +135,14 @@ async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueRe
     const changed = changes.queues.get(queue) ?? {
       keys: { ...queue.keys },
       fronts: new FrontChanges(queue.layout, queue.failedFronts),
+      openBatches: queue.openBatches,
+      batchKeys: new Set<string>(),
     };
     changes.queues.set(queue, changed);
     const name = keyName(key);
-    const state = countedStates.find((each) => name.startsWith(queue.layout[each]));
+    const state = countedStates.find((each) => name.startsWith(countedFolders[each], queue.prefix.length));
     if (state !== undefined) changed.keys[state] += growth;
+    if (state === "batches") changed.batchKeys.add(name);
     changed.fronts.add(key, name, growth);
   });
   return isComplete ? changes : undefined;

@@ -69,6 +69,7 @@ export class RecipeMetrics {
     const workers = byQueue((queue) => queue.workers);
     const paused = byQueue(({ isPaused }) => Number(isPaused));
     const repeats = byQueue(({ repeatTick }) => secondsSince(repeatTick));
+    const batches = byQueue(({ batchTime }) => secondsSince(batchTime));
     const overdue = bySchedule(({ dueTime }) => secondsSince(dueTime));
     const failing = bySchedule(({ isFailing }) => Number(isFailing));
     const omitted = reading && reading.queues.total + reading.schedules.total - queues.length - schedules.length;
@@ -79,6 +80,7 @@ export class RecipeMetrics {
       gauge("balsa_queue_workers", "Live workers of the queue", workers),
       gauge("balsa_queue_paused", "1 while the queue is paused", paused),
       gauge("balsa_queue_repeat_overdue_seconds", "How long a repeat has lacked the item of a due tick", repeats),
+      gauge("balsa_queue_oldest_batch_seconds", "The age of the oldest unfinished batch", batches),
       gauge("balsa_schedule_overdue_seconds", "How long the next tick has been due without a claim", overdue),
       gauge("balsa_schedule_failing", "1 if the last finished run failed or timed out", failing),
       gauge(

@@ -530,3 +530,22 @@ tests:
             exp_annotations:
               summary: "A line of the queue hooks is blocked. Fix the error of its front, and run `balsa queue retry --now`."
       - { eval_time: 29m, alertname: BalsaQueueLineBlocked, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_queue_oldest_batch_seconds{job="balsa",queue="rows",instance="n1"}'
+        values: 21300+60x8 stale
+      - series: 'balsa_queue_oldest_batch_seconds{job="balsa",queue="rows",instance="n2"}'
+        values: _x10 21900+60x2 0x5
+      - series: 'balsa_queue_oldest_batch_seconds{job="balsa",queue="paused",instance="n1"}'
+        values: 30000+60x20
+      - series: 'balsa_queue_paused{job="balsa",queue="paused",instance="n1"}'
+        values: 1x20
+    alert_rule_test:
+      - { eval_time: 5m, alertname: BalsaQueueBatchUnfinished, exp_alerts: [] }
+      - eval_time: 9m
+        alertname: BalsaQueueBatchUnfinished
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: rows }
+            exp_annotations:
+              summary: "A batch of the queue rows has not finished in 6 hours. Run `balsa queue batches --unfinished`."
+      - { eval_time: 14m, alertname: BalsaQueueBatchUnfinished, exp_alerts: [] }

@@ -132,6 +132,37 @@ describe("the metrics of queues and schedules", () => {
     expect(samples()[wait]).to.equal(10);
   });
 
+  it("count the items that wait for a place in a group as waiting, but not as due", async () => {
+    const wait = 'queue_oldest_wait_seconds{queue="a"}';
+    const group = { id: "g", concurrency: 2 };
+    await client.queue("a").addMany(items(5).map((item) => ({ ...item, group })));
+    await client.queue("a").add(5, { group, delay: "15s" });
+    await expectCounts(6, 0, 0);
+    expect(samples()[wait]).to.equal(10);
+    client.queue("a").work(hang, { ...quiet, concurrency: 4 });
+    await expectCounts(4, 2, 0);
+    expect(samples()).to.include({ [wait]: 0, 'queue_blocked_lines{queue="a"}': 0 });
+  });
+
+  it("give the age of the oldest unfinished batch, and read only the batches that have changed", async () => {
+    const age = 'queue_oldest_batch_seconds{queue="a"}';
+    const queue = client.queue("a");
+    for (let id = 0; id < 20; id++) await queue.addBatch(`empty/${id}`, []);
+    expect((await scrape())[age]).to.equal(0);
+    for (const id of ["first", "second", "third"]) {
+      await queue.addBatch(id, [{ value: id }]);
+      await scrape();
+    }
+    expect(calls.filter((name) => name === "count" || name === "getAt")).to.have.length.within(1, 3);
+    expect((await scrape())[age]).to.equal(40);
+    await queue.removeBatch("first");
+    expect((await scrape())[age]).to.equal(40);
+    metrics = new RecipeMetrics(clock);
+    expect((await scrape())[age]).to.equal(50);
+    await queue.clear("waiting");
+    expect((await scrape())[age]).to.equal(0);
+  });
+
   describe("blocked lines", () => {
     const series = 'queue_blocked_lines{queue="a"}';
     const backoff = { ...quiet, backoff: "1h", attempts: 3 };
@@ -371,7 +402,7 @@ describe("the metrics of queues and schedules", () => {
       await client.put(`balsa/schedule/s${at}/state`, record);
     }
     expect(await scrape()).to.include({ recipes_omitted: 4 });
-    expect(Object.keys(samples())).to.have.length(200 * 10 + 1);
+    expect(Object.keys(samples())).to.have.length(200 * 11 + 1);
   });
 
   it("tolerate keys and values that no recipe wrote", async () => {
