@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { batchFolder } from "../../base/queue-format.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import { keysIn, type RangeOperation } from "../api/transaction.ts";
 import { isObject } from "../call/response.ts";
@@ -11,6 +12,7 @@ import {
   deadOf,
   finishedAtOf,
   isLastAttempt,
+  type OwnOptions,
   planOf,
   QueueLayout,
   type Running,
@@ -18,7 +20,7 @@ import {
   waitingOf,
 } from "../recipes/queue/layout.ts";
 import type { WaitingKey } from "../recipes/queue/listing/waiting-keys.ts";
-import { orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
+import { groupIn, orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
 import { type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
 import { bytesOf, compareBytes, textOf } from "../support/bytes.ts";
@@ -35,7 +37,7 @@ export interface Count {
   readonly isCut: boolean;
 }
 
-export interface Queue extends Named, Record<keyof QueueCounts | "done" | "workers" | "repeats", Count> {
+export interface Queue extends Named, Record<keyof QueueCounts | "done" | "workers" | "repeats" | "batches", Count> {
   readonly isPaused: boolean;
   /** How long the item that has been due longest has waited, by the reader's clock; 0 if none is due. */
   readonly oldestWaitMs: number;
@@ -49,8 +51,9 @@ export interface Queue extends Named, Record<keyof QueueCounts | "done" | "worke
 
 export interface ItemRow {
   readonly id: string;
-  /** For a done item, `addDoneFields` adds it. */
+  /** For a done item, `addDoneFields` adds it, like `group`. */
   readonly orderingKey?: string | undefined;
+  readonly group?: string | undefined;
   /** Whether it stands for a pending value, which `replace` gave a running item. */
   readonly isPending?: boolean | undefined;
   /** `ValueStarts` adds it, unless the item has left the queue by then. */
@@ -90,7 +93,7 @@ export interface WaitingRow extends ItemRow {
   readonly error: string | undefined;
   /** In Unix milliseconds; negative infinity without a delay. */
   readonly dueMs: number;
-  /** Whether it waits behind the front of its line. */
+  /** Whether it waits behind the front of its line, or for a place in its group. */
   readonly isBehind?: true | undefined;
 }
 
@@ -113,9 +116,13 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
   ];
   const withValues = [layout.workers, layout.running, layout.plans];
   const ranges = prefixes.map((prefix) => ({ prefix, limit: countMax + 1, values: withValues.includes(prefix) }));
+  // A batch has up to two keys.
+  const batchRange = { prefix: named.prefix + batchFolder, limit: 2 * (countMax + 1), values: false };
+  const [batchKeys = [], ...others] = await readRanges(reader, [batchRange, ...ranges]);
   const [waiting = [], dead = [], done = [], workers = [], running = [], plans = [], paused = [], repeats = []] =
-    await readRanges(reader, ranges);
+    others;
   const isCut = (keys: readonly unknown[]): boolean => keys.length > countMax;
+  const countOf = (keys: readonly unknown[]): Count => ({ count: Math.min(keys.length, countMax), isCut: isCut(keys) });
   const alive = new Map(recipeItems(workers).map((worker) => [textOf(worker.key), worker]));
   const isAlive = (key: string): boolean => alive.has(key) || isCut(workers);
   const items = recipeItems(running.slice(0, countMax));
@@ -136,21 +143,26 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
     waiting: { count: counts.waiting, isCut: isCut(waiting) || isCut(plans) },
     running: { count: counts.running, isCut: isCut(running) },
     dead: { count: counts.dead, isCut: isCut(dead) },
-    done: { count: Math.min(done.length, countMax), isCut: isCut(done) },
-    workers: { count: Math.min(workers.length, countMax), isCut: isCut(workers) },
-    repeats: { count: Math.min(repeats.length, countMax), isCut: isCut(repeats) },
+    done: countOf(done),
+    workers: countOf(workers),
+    repeats: countOf(repeats),
+    batches: countOf(batchKeys.filter(({ key }) => utf8Of(key)?.endsWith("/counts"))),
     held: items.flatMap(({ key, value }) => {
       const workerKey = layout.workerOf(textOf(key));
       const item = runningOf(value);
       const worker = alive.get(workerKey);
       if (item === undefined || !isAlive(workerKey)) return [];
-      return { ...item, ...orderingKeyIn(item.own), holder: holderOf(worker?.value), lease: worker?.lease ?? null };
+      return { ...item, ...namesIn(item.own), holder: holderOf(worker?.value), lease: worker?.lease ?? null };
     }),
     abandoned: orphans
       .filter((orphan) => isLastAttempt(orphan.running))
-      .map(({ running: { id, own } }) => ({ id, error: silenceError, ...orderingKeyIn(own) })),
+      .map(({ running: { id, own } }) => ({ id, error: silenceError, ...namesIn(own) })),
     unqueued: [...pending, ...orphans.filter((orphan) => !isLastAttempt(orphan.running)).map(rowOfOrphan)],
   };
+}
+
+function namesIn(own: OwnOptions | undefined): Pick<ItemRow, "orderingKey" | "group"> {
+  return { ...orderingKeyIn(own), ...groupIn(own) };
 }
 
 /** Reads only beyond the keys that are `listed`. */
@@ -169,7 +181,7 @@ function rowOfOrphan({ key, running: { id, attempt, priority, own } }: Orphan): 
     priority: Number(priority ?? 0),
     error: silenceError,
     dueMs,
-    ...orderingKeyIn(own),
+    ...namesIn(own),
   };
 }
 
@@ -207,7 +219,7 @@ export async function loadDead(reader: Reader, { prefix }: Named, request: PageR
       id: textOf(key).slice(dead.length),
       error,
       finishedAt: finishedAtOf("dead", value),
-      ...orderingKeyIn(own),
+      ...namesIn(own),
     };
   };
   return { rows: rows.map(rowOf), next };
@@ -225,7 +237,7 @@ export async function loadDone(reader: Reader, { prefix }: Named, request: PageR
 }
 
 /**
- * Adds the time and ordering key of done items. `records` remembers the first `doneFieldsBytes` of their records, so a
+ * Adds the time, ordering key and group of done items. `records` remembers the first `doneFieldsBytes` of their records, so a
  * list that is polled transfers each result only once.
  */
 export async function addDoneFields<Row extends ItemRow>(
@@ -237,14 +249,15 @@ export async function addDoneFields<Row extends ItemRow>(
   return rows.map((row, at) => {
     const start = read[at]?.value?.bytes;
     if (start === undefined) return row;
-    const line = /^\{"doneAt":\d+,"attempts":\d+,"line":"([^"]+)"/.exec(String.fromCharCode(...start))?.[1];
-    return { ...row, finishedAt: finishedAtOf("done", start), ...orderingKeyIn({ line }) };
+    const fields = /^\{"doneAt":\d+,"attempts":\d+,"(?:line":"([^"]+)|group":"([^"]+))"/;
+    const [, line, group] = fields.exec(String.fromCharCode(...start)) ?? [];
+    return { ...row, finishedAt: finishedAtOf("done", start), ...namesIn({ line, group }) };
   });
 }
 
 /**
  * The waiting items by priority, and then by time. A delayed item is among those of priority 0 until it is due. The
- * items behind the fronts follow those, line by line.
+ * items behind the fronts follow those, line by line, and so do the items that wait for a place in a group.
  */
 export async function loadWaiting(
   reader: Reader,
@@ -264,7 +277,7 @@ export function rowOfWaiting(layout: QueueLayout, { key, waiting }: WaitingKey):
   const { id, attempts, priority, error, own } = waiting;
   const text = typeof error === "string" ? error : undefined;
   const row = { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
-  return { ...row, ...orderingKeyIn(own), isBehind: key.startsWith(layout.behind) || undefined };
+  return { ...row, ...namesIn(own), isBehind: key.startsWith(layout.behind) || undefined };
 }
 
 /** An item's value has up to 1 MiB, so it is read only on request. Null if the queue no longer has the item. */

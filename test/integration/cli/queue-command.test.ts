@@ -11,6 +11,7 @@ import type { Queue, Task } from "../../../src/client/index.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
+import { collect } from "../../support/streams.ts";
 import { until } from "../../support/until.ts";
 
 interface Result {
@@ -56,7 +57,9 @@ async function workUntilSlow(queue: Queue<string>): Promise<void> {
     { attempts: 1, keep: "1h", onError: () => undefined },
   );
   workers.push(worker);
-  await until("the last item to run", async () => (await queue.get("slow"))?.state === "running" || undefined);
+  await until("the last item to run", async () =>
+    (await collect(queue.list("running"))).find(({ value }) => value === "slow"),
+  );
 }
 
 describe("balsa queue", () => {
@@ -128,6 +131,58 @@ describe("balsa queue", () => {
     expect((await run("add", "lines", "1", "--ordering-key", "k".repeat(257))).err).to.include("up to 256 bytes");
   });
 
+  it("adds items to a group, shows it in every state, and lists one group", async () => {
+    const group = 'tenant "ü"\n';
+    const add = (id: string, to: string) =>
+      run("add", "groups", `"${id}"`, "--id", id, "--group", to, "--group-concurrency", "1");
+    for (const id of ["bad", "good", "slow", "next"]) expect(await add(id, group)).to.deep.equal(success(`${id}\n`));
+    await workUntilSlow(node.client.queue<string>("groups"));
+    await run("pause", "groups");
+    await add("other", "other");
+    expect(
+      (await jsonOf("ls", "groups", "--group", group)).map((item) => [item["state"], item["group"]]),
+    ).to.deep.equal(["dead", "running", "waiting", "done"].map((state) => [state, group]));
+    const pair = `group=${JSON.stringify(group)}`;
+    expect(linesOf(await run("ls", "groups", "--state", "waiting"))).to.deep.equal([
+      'other state=waiting group="other" value="other"',
+      `next state=waiting ${pair} behind=true value="next"`,
+    ]);
+    expect(linesOf(await run("ls", "groups", "--group", "other"))).to.have.length(1);
+    expect(linesOf(await run("show", "groups", "good"))).to.include(pair);
+  });
+
+  it("adds an id only once with --unique-for, even if its item is gone", async () => {
+    const add = () => run("add", "unique", "1", "--id", "x", "--unique-for", "1h");
+    expect(await add()).to.deep.equal(success("x\n"));
+    await run("remove", "unique", "x");
+    const repeated = await add();
+    expect(repeated).to.include({ code: 1, out: "" });
+    expect(repeated.err).to.include("an earlier --unique-for");
+  });
+
+  it("lists batches with their counts", async () => {
+    const queue = node.client.queue<string>("batched");
+    await queue.addBatch("empty", []);
+    await queue.addBatch(
+      "import/1",
+      ["good", "bad", "slow"].map((value) => ({ value })),
+    );
+    await workUntilSlow(queue);
+    const [listed, ...others] = await jsonOf("batches", "batched", "--unfinished");
+    const created = new Date(String(listed?.["created"])).toJSON();
+    expect([listed, others]).to.deep.equal([{ id: "import/1", ...(await queue.batch("import/1")), created }, []]);
+    expect(await run("batches", "batched", "--prefix", "i")).to.deep.equal(
+      success(`import/1 total=3 added=3 done=1 dead=1 removed=0 finished=false created=${created}\n`),
+    );
+    const [head, , row] = linesOf(await run("batches", "batched", "--prefix", "e", "-o", "table"));
+    expect([head, row].map((line) => line?.split(/ +/).slice(0, 7).join(" "))).to.deep.equal([
+      "id total added done dead removed finished",
+      "empty 0 0 0 0 0 true",
+    ]);
+    expect((await run("batches", "batched", "--limit", "1")).err).to.include("more batches than these 1");
+    expect((await run("ls", "--prefix", "batched")).out).to.match(/ batches=2\n$/);
+  });
+
   for (const filter of [[], ["--ordering-key", "a"]]) {
     it(`lists each item of a line once while a script removes them, with [${filter.join(" ")}]`, async () => {
       const name = `drained-${filter.length}`;
@@ -164,7 +219,7 @@ describe("balsa queue", () => {
     expect(await queue.counts()).to.deep.equal({ waiting: 3, running: 1, dead: 0 });
   });
 
-  it("ends a backoff with --now, but not a delay", async () => {
+  it("ends a backoff or a delay with --now", async () => {
     const queue = node.client.queue("backoff");
     await queue.addMany([
       { value: 1, id: "failed" },
@@ -175,12 +230,13 @@ describe("balsa queue", () => {
     await until("a failure", async () => (await queue.get("failed"))?.error);
     await worker.stop();
     expect((await run("retry", "backoff", "failed")).err).to.include("--now ends its backoff");
-    expect(await run("retry", "backoff", "planned", "failed", "--now")).to.deep.equal({
+    await queue.add(3, { id: "due" });
+    expect(await run("retry", "backoff", "planned", "due", "failed", "--now")).to.deep.equal({
       code: 1,
-      out: "1\n",
-      err: 'balsa: the item "planned" was not retried: it has not failed, so it has no backoff\n',
+      out: "2\n",
+      err: 'balsa: the item "due" was not retried: it has no delay or backoff\n',
     });
-    expect(await queue.count("delayed")).to.equal(1);
+    expect(await queue.count("delayed")).to.equal(0);
   });
 
   it("cancels items in any state, and clears a state", async () => {
@@ -244,6 +300,13 @@ describe("balsa queue", () => {
       "the id is empty": ["show", "q", ""],
       "the name of the queue is empty": ["ls", ""],
       "--state needs a queue": ["ls", "--state", "dead"],
+      "--group needs a queue": ["ls", "--group", "g"],
+      "the group is empty": ["add", "q", "1", "--group", "", "--group-concurrency", "1"],
+      "--group needs --group-concurrency": ["add", "q", "1", "--group", "g"],
+      "--group-concurrency needs --group": ["add", "q", "1", "--group-concurrency", "1"],
+      "concurrency is an integer from 1 to 100": ["add", "q", "1", "--group", "g", "--group-concurrency", "101"],
+      "cannot be used with option '--priority": ["add", "q", "1", "--group", "g", "--priority", "1"],
+      "--unique-for needs --id": ["add", "q", "1", "--unique-for", "1h"],
       "say what to retry": ["retry", "q"],
       "--all cannot be used with ids": ["retry", "q", "x", "--all"],
       "--now needs the ids of items": ["retry", "q", "--now", "--all"],
@@ -325,6 +388,7 @@ describe("balsa queue", () => {
     const name = `odd${text}`;
     await node.client.queue(name).add(text, { id: text });
     await node.client.queue(name).repeat(text, "0 0 1 1 *", text);
+    await node.client.queue(name).addBatch(text, []);
     // A dumb terminal gets no progress line, which a slow host would add with its control characters.
     const terminal = { isTerminal: true, env: { TERM: "dumb" } };
     const onTerminal = (...args: string[]): Promise<Result> => runWith(terminal, ...args);
@@ -341,6 +405,7 @@ describe("balsa queue", () => {
       ["show", name, text],
       ["retry", name, text],
       ["repeats", name],
+      ["batches", name],
     ]) {
       for (const format of [[], ["--json"], ["-o", "simple"]]) {
         const { out, err } = await onTerminal(...args, ...format);

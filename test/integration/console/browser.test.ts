@@ -210,7 +210,7 @@ describe("the console in Chromium", function () {
     }
   });
 
-  it("ends the backoff of a line's front", async () => {
+  it("ends the backoff of a line's front, and a delay", async () => {
     const queue = client.queue<string>("blocked");
     await queue.addMany(["front", "next"].map((id) => ({ id, value: id, orderingKey: "tenant" })));
     await queue.add("planned", { id: "planned", delay: "1h" });
@@ -223,10 +223,12 @@ describe("the console in Chromium", function () {
       await until("a failure", async () => (await queue.get("front"))?.error);
       await open("/coordination/queues?name=blocked");
       await shows(region("Waiting items"), "Run now");
-      expect(await page.getByRole("button", { name: /^Run now/ }).count()).to.equal(1);
+      expect(await page.getByRole("button", { name: /^Run now/ }).count()).to.equal(2);
       await button("Run now: front").click();
       await until("both items", async () => ran.length === 3 || undefined);
       expect(ran).to.deep.equal(["front 1", "front 2", "next 1"]);
+      await button("Run now: planned").click();
+      await until("the delayed item", async () => ran.includes("planned 1") || undefined);
     } finally {
       await worker.stop();
     }
@@ -271,6 +273,37 @@ describe("the console in Chromium", function () {
     } finally {
       await worker.stop();
     }
+  });
+
+  it("shows an item's group as text", async () => {
+    const group = { id: "<img src=x>\u202e", concurrency: 1 };
+    await client.queue("tenants").addMany(["first", "second"].map((id) => ({ id, value: id, group })));
+    await open("/coordination/queues?name=tenants");
+    const rows = region("Waiting items").locator("tbody tr");
+    for (const text of [/^now$/, "<img src=x>\\u{202e}"]) await shows(rows.nth(0), text);
+    await shows(rows.nth(1), /^in group$/);
+    await button("View second").click();
+    for (const text of ["Group", "<img src=x>\\u{202e}"]) await shows(page.getByRole("dialog"), text);
+    expect(await page.locator("img[src=x]").count()).to.equal(0);
+  });
+
+  it("pages and filters a queue's batches, with their counts", async () => {
+    const queue = client.queue("batched");
+    await Promise.all(Array.from({ length: 60 }, (_, at) => queue.addBatch(`empty/${at}`, [])));
+    await queue.addBatch("<img src=x>\u202e", [{ value: 1 }, { value: 2 }, { value: 3 }]);
+    for await (const { id } of queue.list("waiting")) if (await queue.remove(id)) break;
+    await open("/coordination/queues?name=batched");
+    await tab("Batches 61").click();
+    const rows = region("Batches").locator("tbody tr");
+    await shows(rows, "Finished");
+    expect(await rows.count()).to.be.below(61);
+    await page.getByLabel("Id starts with").fill("<img");
+    await rows.nth(1).waitFor({ state: "detached" });
+    const cells = await rows.locator("td").allTextContents();
+    expect(cells.slice(0, 6)).to.deep.equal(["<img src=x>\\u{202e}", "Unfinished", "3", "0", "0", "1"]);
+    expect(await page.locator("main img").count()).to.equal(0);
+    await page.setViewportSize({ width: 390, height: 720 });
+    expect((await rows.boundingBox())?.width).to.be.below(390);
   });
 
   it("keeps long node ids clear of the role's badge, and shows those of auto whole", async () => {

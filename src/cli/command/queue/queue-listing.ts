@@ -1,9 +1,10 @@
 /**
  * @module
- * `balsa queue ls` and `repeats`: reads queues, items or repeats page by page, up to `--limit`.
+ * `balsa queue ls`, `batches` and `repeats`: reads their rows page by page, up to `--limit`.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
+import { type BatchRow, loadBatches } from "../../../client/inspect/batches.ts";
 import {
   addDoneFields,
   countMax,
@@ -23,12 +24,21 @@ import { contextOfQueue } from "../../../client/recipes/queue/adding/add-operati
 import { waitingKeyPages } from "../../../client/recipes/queue/listing/waiting-keys.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, numberFlag, textFlag } from "../io/open-client.ts";
-import { itemFormat, type ListedItem, printPages, queueFormat, repeatFormat, shownBytesMax } from "./queue-print.ts";
+import {
+  batchFormat,
+  itemFormat,
+  type ListedItem,
+  printPages,
+  queueFormat,
+  repeatFormat,
+  shownBytesMax,
+} from "./queue-print.ts";
 
 const pageSize = 100;
 const states = ["dead", "running", "waiting", "done"] as const;
 
 type Pages<Row> = AsyncIterable<readonly Row[]>;
+type Selection = Pick<ItemRow, "orderingKey" | "group">;
 
 export async function listQueues(reader: Reader, flags: Flags): Promise<number> {
   const notices: string[] = [];
@@ -41,19 +51,22 @@ export async function listItems(reader: Reader, named: Named, flags: Flags): Pro
   const notices: string[] = [];
   const queue = await loadQueue(reader, named);
   const orderingKey = textFlag(flags, "orderingKey");
+  const group = textFlag(flags, "group");
   const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
   async function* selected(pages: Pages<ListedItem>, state: ListedItem["state"]): Pages<ListedItem> {
     for await (const page of pages) {
       const records = new ValueStarts(named, doneFieldsBytes, "doneRecord");
       const rows = state === "done" ? await addDoneFields(reader, records, page) : page;
-      yield rows.filter((row) => orderingKey === undefined || row.orderingKey === orderingKey);
+      yield rows
+        .filter((row) => orderingKey === undefined || row.orderingKey === orderingKey)
+        .filter((row) => group === undefined || row.group === group);
     }
   }
   async function* pagesOfStates(): Pages<ListedItem> {
     for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
       if (state === "running" && queue.running.isCut)
         notices.push(`only the first ${countMax} running items were read`);
-      const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "", orderingKey);
+      const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "", { orderingKey, group });
       for await (const rows of upToLimit(selected(pages, state), flags, `${state} items`, notices)) {
         const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
         yield await values.addTo(reader, rows);
@@ -61,6 +74,16 @@ export async function listItems(reader: Reader, named: Named, flags: Flags): Pro
     }
   }
   await printPages(flags, itemFormat, pagesOfStates(), notices);
+  return 0;
+}
+
+export async function listBatches(reader: Reader, named: Named, flags: Flags): Promise<number> {
+  const notices: string[] = [];
+  async function* selected(): Pages<BatchRow> {
+    for await (const rows of pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadBatches(reader, named, request)))
+      yield rows.filter(({ finished }) => !finished || flags["unfinished"] !== true);
+  }
+  await printPages(flags, batchFormat, upToLimit(selected(), flags, "batches", notices), notices);
   return 0;
 }
 
@@ -77,7 +100,7 @@ async function* itemPages(
   queue: Queue,
   state: ListedItem["state"],
   prefix: string,
-  orderingKey: string | undefined,
+  selection: Selection,
 ): Pages<ListedItem> {
   /** `first` are the items that `loadQueue` has found without a key of their state. */
   async function* itemsOf<Row extends ItemRow>(
@@ -91,6 +114,7 @@ async function* itemPages(
         .map((row) => ({
           id: row.id,
           orderingKey: row.orderingKey,
+          group: row.group,
           isPending: row.isPending,
           state,
           details: detailsOf(row),
@@ -108,7 +132,7 @@ async function* itemPages(
     case "running":
       return yield* itemsOf(queue.held, [], ({ attempt, holder }) => ({ attempts: attempt, ...holder }));
     case "waiting": {
-      const pages = waitingPages(reader, queue, prefix, orderingKey);
+      const pages = waitingPages(reader, queue, prefix, selection);
       return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isPending, isBehind }) => {
         const due = dueMs > Date.now() ? new Date(dueMs).toJSON() : undefined;
         return { attempts, priority, due, error, change: isPending, behind: isBehind };
@@ -126,11 +150,11 @@ async function* waitingPages(
   { client }: Reader,
   { name }: Named,
   prefix: string,
-  orderingKey: string | undefined,
+  { orderingKey, group }: Selection,
 ): Pages<WaitingRow> {
   const context = contextOfQueue.get(client.queue(name));
   assert(context !== undefined, "every queue of a client has a context");
-  for await (const keys of waitingKeyPages(context, orderingKey, prefix))
+  for await (const keys of waitingKeyPages(context, orderingKey, prefix, group))
     yield keys.map((key) => rowOfWaiting(context.layout, key));
 }
 

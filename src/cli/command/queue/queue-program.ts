@@ -5,8 +5,8 @@
 
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { shellWord } from "../../../base/errors/shell-word.ts";
-import { priorityMax } from "../../../base/queue-format.ts";
-import { durationOrZeroOf, jsonOption, limitOf, yesOption } from "../args/option.ts";
+import { groupConcurrencyMax, priorityMax } from "../../../base/queue-format.ts";
+import { durationOf, durationOrZeroOf, jsonOption, limitOf, yesOption } from "../args/option.ts";
 import { addCommand, type CommandSpec } from "../data/data-program.ts";
 import type { Run } from "../data/run-program.ts";
 import type { QueueCommandName } from "./queue-command.ts";
@@ -19,25 +19,26 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
       new Option("--state <state>", "only the items in this state").choices(["dead", "running", "waiting", "done"]),
       new Option("--prefix <text>", "only the names or ids that start with this"),
       new Option("--ordering-key <key>", "only the items with this ordering key"),
+      new Option("--group <id>", "only the items of this group").conflicts("orderingKey"),
       new Option("--limit <n>", "print at most this many queues, or items of each state")
         .argParser(limitOf)
         .default(100),
     ],
     details: `
 Counts stop at 1000+, and long values are truncated. --json prints one line per row, with complete values, and its field
-capped names the counts that have stopped. Repeats are counted too, but -o simple omits a count of 0.
+capped names the counts that have stopped. Repeats and batches are counted too, but -o simple omits a count of 0.
 
 If the option replace has given a running item a new value, that value is listed as waiting, with change=true.
 
-An item in a line has its orderingKey, and behind=true while it waits for earlier items of that line. An item that only
-advances in its line is printed once, so a script may remove items while it reads the output.`,
+An item has its orderingKey or group, and behind=true while it waits for earlier items of its line, or for a place in
+its group. An item that only advances in its line is printed once, so a script may remove items while it reads the output.`,
     example: "balsa queue ls\nbalsa queue ls mails --state dead\nbalsa queue ls mails --json   (one line per item)",
   },
   show: {
     usage: "show <queue> [id]",
     description: "print the exact counts of a queue, or an item with its value",
     details: `
-An item in a line has its orderingKey. A queue's repeats are counted too, but -o simple omits a count of 0.`,
+An item has its orderingKey or group. A queue's repeats and batches are counted too, but -o simple omits a count of 0.`,
     example: "balsa queue show mails\nbalsa queue show mails welcome/ada --json",
   },
   add: {
@@ -51,16 +52,28 @@ An item in a line has its orderingKey. A queue's repeats are counted too, but -o
         "delay",
         "priority",
       ]),
+      new Option("--group <id>", "limit how many items with this group run at once").conflicts([
+        "orderingKey",
+        "priority",
+      ]),
+      new Option("--group-concurrency <n>", `that limit, from 1 to ${groupConcurrencyMax}`).argParser(concurrencyOf),
+      new Option("--unique-for <time>", "with --id: add that id only once in this time, such as 3d").argParser(
+        durationOf,
+      ),
     ],
     details: `
---ordering-key appends the item to the line of that key, and cannot be used with --delay or --priority.`,
+--ordering-key appends the item to the line of that key, and cannot be used with --delay or --priority.
+
+--group needs --group-concurrency, and cannot be used with --ordering-key or --priority.
+
+--unique-for exits 1 if an add with that option has added the id within its time, even if the item is done or removed.`,
     example: `balsa queue add mails ${shellWord('{"to":"ada@example.com"}')} --id welcome/ada\nbalsa queue add mails - < mail.json`,
   },
   retry: {
     usage: "retry <queue> [id...]",
     description: "let dead items start again, and print how many",
     options: [
-      new Option("--now", "with ids: also end the backoff of waiting items that have failed"),
+      new Option("--now", "with ids: also end the delay or backoff of waiting items"),
       new Option("--all", "retry each dead item once"),
       new Option("--prefix <text>", "with --all: only the ids that start with this"),
     ],
@@ -70,8 +83,8 @@ Exits 1 if it has skipped any of the ids.
 --all retries the dead items of each line in the order in which they died, or by id after an import. It stops at the
 first error, so repeating it keeps that order.
 
-With --now, waiting items keep their attempts, and their places in their lines. It skips an item that waits for its own
-delay, and cannot be used with --all.`,
+With --now, waiting items keep their attempts, and their places in their lines. An item of a group still waits for a
+place. It cannot be used with --all.`,
     example:
       "balsa queue retry mails welcome/ada\nbalsa queue retry mails welcome/ada --now\nbalsa queue retry mails --all",
   },
@@ -94,6 +107,19 @@ Exits 1 if it has skipped any of the ids.`,
     description: "delete all items that are waiting, dead or done, and print how many",
     options: [yesOption()],
     example: "balsa queue clear mails dead",
+  },
+  batches: {
+    usage: "batches <queue>",
+    description: "list the batches of a queue, with their counts",
+    options: [
+      new Option("--prefix <text>", "only the ids that start with this"),
+      new Option("--unfinished", "only the batches that have not finished"),
+      new Option("--limit <n>", "print at most this many batches").argParser(limitOf).default(100),
+    ],
+    details: `
+A batch has finished when done, dead and removed add up to total. If added stays below total, its adder has stopped:
+repeat the call of addBatch. The ids are not in alphabetical order.`,
+    example: "balsa queue batches rows --unfinished\nbalsa queue batches rows --json   (one line per batch)",
   },
   repeats: {
     usage: "repeats <queue>",
@@ -132,6 +158,11 @@ export function addQueueCommands(program: Command, run: Run): void {
       run.code = await runQueueCommand(name as QueueCommandName, command.args, command.opts());
     });
   }
+}
+
+function concurrencyOf(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= groupConcurrencyMax) return Number(text);
+  throw new InvalidArgumentError(`A group's concurrency is an integer from 1 to ${groupConcurrencyMax}.`);
 }
 
 function priorityOf(text: string): number {

@@ -14,6 +14,7 @@ import { TextBlock } from "./text-block.tsx";
 export interface ViewedItem {
   readonly id: string;
   readonly orderingKey?: string | undefined;
+  readonly group?: string | undefined;
   readonly error?: string | undefined;
   readonly isPending?: boolean | undefined;
 }
@@ -121,6 +122,7 @@ export function ItemDialog({
   queue,
   id,
   orderingKey,
+  group,
   error,
   isPending,
   onClose,
@@ -133,6 +135,7 @@ export function ItemDialog({
     <Viewer title="Queue item" onClose={onClose}>
       <KeyText value={id} />
       {orderingKey !== undefined && <TextBlock title="Ordering key" value={orderingKey} />}
+      {group !== undefined && <TextBlock title="Group" value={group} />}
       {error !== undefined && <TextBlock title="Error" value={error} />}
       <Loaded polled={polled}>
         {(content) =>

@@ -27,11 +27,6 @@ export function Clipped({
 }
 
 export const idColumn: Column<ItemRow> = { header: "Id", cell: ({ id }) => <Clipped text={id} kind="at-start" /> };
-const orderingKeyColumn: Column<ItemRow> = {
-  header: "Ordering key",
-  optional: true,
-  cell: ({ orderingKey }) => orderingKey !== undefined && <Clipped text={orderingKey} kind="short" />,
-};
 export const valueColumn: Column<ItemRow> = {
   header: "Value",
   optional: true,
@@ -42,10 +37,17 @@ export const valueColumn: Column<ItemRow> = {
   },
 };
 
-/** The id, the ordering key if any row has one, the value, and then `others`. */
+/** No column unless a row has this field. */
+function nameColumns(header: string, field: "orderingKey" | "group", rows: readonly ItemRow[]): Column<ItemRow>[] {
+  const cell = ({ [field]: text }: ItemRow): VNode | false =>
+    text !== undefined && <Clipped text={text} kind="short" />;
+  return rows.some((row) => row[field] !== undefined) ? [{ header, optional: true, cell }] : [];
+}
+
+/** The id, the ordering key, the group, the value, and then `others`. */
 export function itemColumns<Row extends ItemRow>(rows: readonly Row[], others: readonly Column<Row>[]): Column<Row>[] {
-  const hasLines = rows.some(({ orderingKey }) => orderingKey !== undefined);
-  return [idColumn, ...(hasLines ? [orderingKeyColumn] : []), valueColumn, ...others];
+  const names = [...nameColumns("Ordering key", "orderingKey", rows), ...nameColumns("Group", "group", rows)];
+  return [idColumn, ...names, valueColumn, ...others];
 }
 
 export function finishedColumn(header: string): Column<FinishedRow> {

@@ -199,7 +199,13 @@ export function RunningItems({ queue, onView, onChange }: ItemsProps): VNode {
   );
 }
 
-function dueOf({ dueMs, isBehind, isPending }: WaitingRow): ComponentChildren {
+function dueOf({ dueMs, group, isBehind, isPending }: WaitingRow): ComponentChildren {
+  if (isBehind && group !== undefined)
+    return (
+      <span class="muted" title="It waits for a place in its group.">
+        in group
+      </span>
+    );
   if (isBehind)
     return (
       <span class="muted" title="It waits for the earlier items with its ordering key.">
@@ -218,8 +224,8 @@ export function WaitingItems(props: ItemsProps): VNode {
   const { run, isBusy, error } = useAction();
   const runNow = (id: string): Promise<void> =>
     client.queue(props.queue.name).retry(id, { now: true }).finally(refresh);
-  const runButton = ({ id, attempts, dueMs }: WaitingRow): ComponentChildren =>
-    attempts > 0 &&
+  const runButton = ({ id, dueMs, isPending }: WaitingRow): ComponentChildren =>
+    !isPending &&
     dueMs > Date.now() && (
       <Button small busy={isBusy} label={`Run now: ${visibleText(id)}`} onClick={() => run(() => runNow(id))}>
         Run now

@@ -26,6 +26,7 @@ import {
 } from "../../ui/index.ts";
 import { type ListProps, NamedList, NameLink, Subject, useLoad } from "./listing.tsx";
 import { type ChangeProps, ItemDialog, PauseButton, type ViewedItem } from "./queue-actions.tsx";
+import { Batches } from "./queue-batches.tsx";
 import { DeadItems, DoneItems, RunningItems, useValueStarts, WaitingItems } from "./queue-items.tsx";
 import { Repeats } from "./queue-repeats.tsx";
 
@@ -34,6 +35,7 @@ const tabs = [
   { state: "running", title: "Running", Content: RunningItems },
   { state: "dead", title: "Dead", Content: DeadItems },
   { state: "done", title: "Done", Content: DoneItems },
+  { state: "batches", title: "Batches", Content: Batches },
   { state: "repeats", title: "Repeats", Content: Repeats },
 ] as const;
 
@@ -80,7 +82,7 @@ function textOfWait({ oldestWaitMs }: Queue): string {
 export function QueueList({ isPreview }: ListProps): VNode {
   return (
     <NamedList recipe="queue" title="Queues" load={loadQueue} columns={columns} isPreview={isPreview}>
-      One appears here while it has items, repeats or workers: <code>client.queue(name)</code>
+      One appears here while it has items, batches, repeats or workers: <code>client.queue(name)</code>
     </NamedList>
   );
 }
