@@ -50,6 +50,10 @@ export interface PositionedItem extends WaitingItem {
   readonly position: string;
 }
 
+interface ItemBehind extends WaitingItem {
+  readonly ticket: Ticket;
+}
+
 /**
  * The items that get a place after one event in a group. The start of each is a further event, so a raised limit is
  * soon reached.
@@ -96,10 +100,13 @@ export class Groups {
     return starts;
   }
 
-  /** For an item whose waiting key, running key or value is deleted. The caller updates its ticket. */
-  *leave(id: string, { group: name, concurrency = 1, place }: Ticket, wasRunning: boolean): Steps<void> {
+  /** For an item whose waiting key, running key or value is deleted. */
+  *leave(id: string, ticket: Ticket, wasRunning: boolean): Steps<void> {
+    const { group: name, concurrency = 1, place } = ticket;
     if (name === undefined || place === undefined) return;
     const group = this.#open(name, concurrency);
+    // The group may be idle when the item returns, and must not go back to an earlier limit.
+    writeTicket(this.#keys, id, { ...ticket, concurrency: group.concurrency, place: undefined });
     if (wasRunning) group.running = Math.max(0, group.running - 1);
     this.#freePlace(group, id);
     yield* this.#advance(group);
@@ -134,19 +141,20 @@ export class Groups {
     for (let count = 0; count < advancesMax && group.places < group.concurrency; count++) {
       const next = yield* this.#nextOf(group);
       if (next === undefined) return;
-      const ticket = readTicket(this.#keys, next.id);
       this.#keys.delete(keyBehind(group, group.first));
-      this.#waiting.advance(next, this.#waiting.newPosition() + (ticket?.marks ?? ""));
-      this.#place(group, next.id, { concurrency: group.concurrency, ...ticket, group: group.name }, group.first);
+      this.#waiting.advance(next, this.#waiting.newPosition() + (next.ticket.marks ?? ""));
+      this.#place(group, next.id, next.ticket, group.first);
     }
   }
 
   /** Moves `first` to the first item behind, and returns it. Scans only over the gap that removed items have left. */
-  *#nextOf(group: Group): Steps<WaitingItem | undefined> {
-    const itemAt = (number: number): WaitingItem | undefined => {
+  *#nextOf(group: Group): Steps<ItemBehind | undefined> {
+    const itemAt = (number: number): ItemBehind | undefined => {
       const record = this.#keys.get(keyBehind(group, number));
-      const id = itemRecordOf(record)?.id;
-      return record === undefined || id === undefined ? undefined : { id, record: record.value };
+      const fields = itemRecordOf(record);
+      if (record === undefined || fields === undefined || !Number.isSafeInteger(fields["attempts"])) return undefined;
+      const ticket = readTicket(this.#keys, fields.id);
+      return ticket?.group === group.name ? { id: fields.id, record: record.value, ticket } : undefined;
     };
     const numberOf = (key: string): number | undefined => {
       const number = numberBehind(key);

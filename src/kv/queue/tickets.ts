@@ -11,7 +11,7 @@ import { flatRecordOf, isCount, type QueueKeys } from "./keys.ts";
 
 /** The value of `ticket/<id>`. */
 export interface Ticket {
-  /** Comes with `concurrency`, the limit that the item was added with. */
+  /** Comes with `concurrency`, the limit that the item was added with, or had at its last place. */
   readonly group?: string | undefined;
   readonly concurrency?: number | undefined;
   /** The item's number in its group, while it has a place. */

@@ -65,9 +65,7 @@ export class Tracker {
   /** For an item whose waiting or running key is deleted. */
   *vacate(id: string, wasRunning: boolean): Steps<void> {
     const ticket = readTicket(this.#keys, id);
-    if (ticket?.place === undefined) return;
-    writeTicket(this.#keys, id, { ...ticket, place: undefined });
-    yield* this.#groups.leave(id, ticket, wasRunning);
+    if (ticket !== undefined) yield* this.#groups.leave(id, ticket, wasRunning);
   }
 
   /** For an item that is dead, or whose value is deleted. A dead item keeps its group for a `retry`. */
@@ -76,8 +74,8 @@ export class Tracker {
     if (ticket === undefined) return;
     this.#batches.count(ticket, outcome);
     if (outcome !== "dead") {
-      this.#keys.delete(ticketFolder + id);
       yield* this.#groups.leave(id, ticket, outcome === "done");
+      this.#keys.delete(ticketFolder + id);
     } else if (ticket.token !== undefined) writeTicket(this.#keys, id, { ...ticket, token: undefined });
   }
 }

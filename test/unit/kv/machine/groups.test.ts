@@ -99,6 +99,26 @@ describe("groups in the state machine", () => {
     expect(started).to.deep.equal(["1", "2", "3", "4", "5", ""]);
   });
 
+  it("keep a lowered limit while all their items are in a backoff", () => {
+    const stage = new Stage();
+    stage.apply(addAll("12", 2));
+    stage.take();
+    stage.apply(txn(...add("3", inGroup(1), "000000000000099-delayed")));
+    const fail = (id: string, slot: number) => [
+      remove(`running/w/${slot}`),
+      put(`index/waiting/000000000000001-${id}-delayed`, recordOf(id)),
+    ];
+    stage.apply(txn(...["1", "2"].flatMap(fail)));
+    expect(stage.take()).to.deep.equal(["1"]);
+  });
+
+  it("give no place to a key that no queue wrote", () => {
+    const stage = new Stage();
+    stage.apply(addAll("1234", 1));
+    stage.apply(txn(put(`index/waiting/${behind(2)}`, recordOf("x")), put(`index/waiting/${behind(3)}`, '{"id":"3"}')));
+    expect([stage.take(), stage.take(["1"])]).to.deep.equal([["1"], ["4"]]);
+  });
+
   it("reach a raised limit although no item ends", () => {
     const stage = new Stage();
     stage.apply(addAll("12345678", 1));
