@@ -13,7 +13,7 @@ import { addOperation, contextOfQueue } from "../recipes/queue/adding/add-operat
 import { type AddOptions, addSettingsOf } from "../recipes/queue/options.ts";
 import type { Queue } from "../recipes/queue/queue-types.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
-import { badRequest, runCall, runCallSync, withCallName } from "../support/call-error.ts";
+import { badRequest, runCall, runCallSync } from "../support/call-error.ts";
 import { decodeJson, encodeJson } from "../support/json-value.ts";
 import type { ReadSet } from "./read-set.ts";
 import { WriteSet } from "./write-set.ts";
@@ -32,61 +32,62 @@ export interface OpenTransaction {
    * @example
    * await client.transact(async (tx) => (await tx.get("greeting"))?.value);
    */
-  get(key: KeyLike): Promise<{ readonly value: Uint8Array } | undefined>;
+  get(this: void, key: KeyLike): Promise<{ readonly value: Uint8Array } | undefined>;
   /**
    * Returns the value as text, or undefined. Throws a TypeError if it is not UTF-8.
    *
    * @example
    * await client.transact((tx) => Promise.all([tx.getText("a"), tx.getText("b")]));
    */
-  getText(key: KeyLike): Promise<string | undefined>;
+  getText(this: void, key: KeyLike): Promise<string | undefined>;
   /**
    * Returns the value parsed as JSON, or undefined. Fails with `BAD_REQUEST` if it is not JSON. `T` is not checked.
    *
    * @example
    * await client.transact((tx) => tx.getJson<{ theme: string }>("settings"));
    */
-  getJson<T = unknown>(key: KeyLike): Promise<T | undefined>;
+  getJson<T = unknown>(this: void, key: KeyLike): Promise<T | undefined>;
   /**
    * Writes a key. `keepExpiry` counts as a read of it.
    *
    * @example
    * await client.transact((tx) => tx.put("greeting", "hello", { expires: "30s" }));
    */
-  put(key: KeyLike, value: KeyLike, options?: LifetimeOptions): void;
+  put(this: void, key: KeyLike, value: KeyLike, options?: LifetimeOptions): void;
   /**
    * Like `put`, with the value as JSON.
    *
    * @example
    * await client.transact((tx) => tx.putJson("settings", { theme: "dark" }));
    */
-  putJson(key: KeyLike, value: unknown, options?: LifetimeOptions): void;
+  putJson(this: void, key: KeyLike, value: unknown, options?: LifetimeOptions): void;
   /**
    * Deletes a key, if it exists.
    *
    * @example
    * await client.transact((tx) => tx.delete("greeting"));
    */
-  delete(key: KeyLike): void;
+  delete(this: void, key: KeyLike): void;
   /**
    * Adds an item to a queue, with the options of `addOperation`. Of two items with one id, the first counts.
    *
    * @example
    * await client.transact((tx) => tx.add(client.queue("mails"), "ada@example.com"));
    */
-  add<T, Value extends T = T>(queue: Queue<T>, value: Value, options?: AddOptions): void;
+  add<T, Value extends T = T>(this: void, queue: Queue<T>, value: Value, options?: AddOptions): void;
 }
+
+const lateUse = "tx was used after its run had ended; run has to await everything that uses tx";
 
 /** One run: its `tx`, and what that has collected. */
 export class Run {
   readonly writes: WriteSet = new WriteSet();
-  /** The methods do not use `this`, so `run` may destructure them. */
   readonly tx: OpenTransaction = txOf(this);
   readonly #reads: ReadSet;
   readonly #clock: Clock;
   readonly #results: Promise<unknown>[] = [];
   #isOpen = true;
-  #lateUse: unknown;
+  #isUsedLate = false;
 
   constructor(reads: ReadSet, clock: Clock) {
     this.#reads = reads;
@@ -101,12 +102,12 @@ export class Run {
   async complete(): Promise<void> {
     await Promise.allSettled(this.#results);
     await this.#reads.complete();
-    if (this.#lateUse !== undefined) throw this.#lateUse;
+    if (this.#isUsedLate) throw badRequest(lateUse);
   }
 
   read<T>(method: string, given: IArguments, parse: (value: Uint8Array) => T): Promise<T | undefined> {
     const result = runCall(`tx.${method}`, given[0], async () => {
-      this.#checkOpen(method, given[0]);
+      this.#checkOpen();
       checkArguments(given, 1, `tx.${method}(key)`);
       const key = keyOf(given[0]);
       const value = (this.writes.get(key) ?? (await this.#reads.get(key)))?.value;
@@ -119,7 +120,7 @@ export class Run {
 
   write(method: string, key: unknown, record: () => void): void {
     runCallSync(`tx.${method}`, key, () => {
-      this.#checkOpen(method, key);
+      this.#checkOpen();
       record();
     });
   }
@@ -134,11 +135,10 @@ export class Run {
     this.writes.set({ key, value: copyOf(value), lifetime });
   }
 
-  #checkOpen(method: string, key: unknown): void {
+  #checkOpen(): void {
     if (this.#isOpen) return;
-    const error = badRequest("this run of transact has ended; run has to await everything that uses tx");
-    this.#lateUse ??= withCallName(error, `tx.${method}`, key);
-    throw error;
+    this.#isUsedLate = true;
+    throw badRequest(lateUse);
   }
 }
 

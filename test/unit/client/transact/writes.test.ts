@@ -167,7 +167,7 @@ describe("transact rejects", () => {
     const tx = await stage.client.transact((open) => open);
     expect(await failureOf(tx.get("a"))).to.include({ code: "BAD_REQUEST" });
     for (const use of [() => tx.put("a", "1"), () => tx.delete("a"), () => tx.add(stage.client.queue("a"), 1)])
-      expect(use).to.throw("this run of transact has ended");
+      expect(use).to.throw("tx was used after its run had ended");
   });
 
   it("a transaction above the node's limits, with its counts", async () => {

@@ -7,12 +7,12 @@
 import { type JoinedSignal, joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import type { Call, CallOptions } from "../call/call.ts";
-import type { ClusterLink } from "../call/cluster-link.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
 import { badRequest, formatValue, withCallName, withoutCall } from "../support/call-error.ts";
 import { RunScopes } from "../support/run-scope.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
+import type { Call, CallOptions } from "./call.ts";
+import type { ClusterLink } from "./cluster-link.ts";
 
 interface ContenderOptions {
   /** The call and its key, for messages. */
