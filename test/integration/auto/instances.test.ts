@@ -51,6 +51,12 @@ describe("instances of auto", () => {
       expect(await instance.client.getText("greeting")).to.equal("hello");
   });
 
+  it("accept what needs the latest cluster version as soon as they are ready", async () => {
+    const then = Array.from({ length: 129 }, (_, at) => ({ put: { key: `k${at}`, value: "" } }));
+    const writes = [0, 1, 2].map(async (slot) => (await instances.start(slot, { secret })).client.txn({ then }));
+    expect((await Promise.all(writes)).map(({ succeeded }) => succeeded)).to.eql([true, true, true]);
+  });
+
   it("end their tasks, which make way, before their node stops", async () => {
     const options = { peers: instances.addresses(0), expect: 1 } as const;
     const first = await instances.start(0, options);
