@@ -185,6 +185,13 @@ describe("a SuppressedError", () => {
       expect(record).to.include({ error: both }).and.to.have.property("stack").match(stacks);
   });
 
+  it("ends the item at once if it holds a PermanentError", async () => {
+    await stage.queue.add(1, { id: "a" });
+    stage.work(() => Promise.reject(suppressedError(new PermanentError("no"), new Error("rollback"))), { attempts: 3 });
+    await stage.cluster.advance("1m");
+    expect(await stage.queue.get("a")).to.include({ state: "dead", attempts: 1 });
+  });
+
   it("keeps the first error, however many disposals fail", () => {
     let error = new Error("0");
     for (let count = 1; count < 50; count++) error = suppressedError(error, new Error(String(count).repeat(5_000)));

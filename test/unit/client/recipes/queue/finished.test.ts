@@ -76,6 +76,17 @@ describe("waiting for an item of a work queue", () => {
       expect(outcomes.map(({ error }) => (error as Error).name)).to.deep.equal(names);
   });
 
+  it("leaves a job its attempts if it has waited for an item that died of an UnrecoverableError", async () => {
+    await queue().addMany(["child", "parent"].map((id) => ({ id, value: 1 })));
+    const unrecoverable = Object.assign(new Error("no"), { name: "UnrecoverableError" });
+    stage.work((_, { id }) => (id === "child" ? Promise.reject(unrecoverable) : queue().finished("child")), {
+      attempts: 2,
+    });
+    await stage.cluster.advance("1m");
+    expect(await queue().get("child")).to.include({ state: "dead", attempts: 1 });
+    expect(await queue().get("parent")).to.include({ state: "dead", attempts: 2 });
+  });
+
   it("rejects with the error of an item that is or becomes dead", async () => {
     await queue().add(1, { id: "a" });
     const early = await wait("a");
