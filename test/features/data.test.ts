@@ -246,6 +246,24 @@ function testQueues(): void {
     await Promise.all(workers.map((worker) => worker.stop()));
     expect(ran).to.deep.equal(["1", "1", "3", "4"]);
   });
+
+  it("queues: a group keeps its limit in two workers, and delays no other", async () => {
+    const queue = first.queue<string>("exports");
+    const tenants = ["ada", "ada", "ada", "ada", "bob"];
+    await queue.addMany(tenants.map((id) => ({ value: id, group: { id, concurrency: 2 } })));
+    const started: unknown[] = [];
+    let finish = (): void => undefined;
+    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const workers = [second, third].map((each) =>
+      each.queue("exports").work((_, { group }) => (started.push(group), finished), { concurrency: 4 }),
+    );
+    await until("three items have started", () => started.length >= 3 || undefined);
+    const [early, counts] = [started.toSorted(), await queue.counts()];
+    finish();
+    await until("all items have started", () => started.length === 5 || undefined);
+    await Promise.all(workers.map((worker) => worker.stop()));
+    expect([early, counts]).to.deep.equal([["ada", "ada", "bob"], { waiting: 2, running: 3, dead: 0 }]);
+  });
 }
 
 function testInterfaces(): void {
