@@ -38,8 +38,9 @@ export class Fields {
     return new Fields(parameters, "the query");
   }
 
+  /** An object that has not passed through JSON, as for an add to a queue, may have undefined fields. */
   has(name: string): boolean {
-    return this.#values.has(name);
+    return this.#values.get(name) !== undefined;
   }
 
   get(name: string): unknown {

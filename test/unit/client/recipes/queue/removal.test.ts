@@ -112,7 +112,7 @@ describe("emptying a queue", () => {
       );
       let added: Promise<unknown> | undefined;
       stage.losesResponse = (request) => {
-        if (request.includes('"delete"')) added ??= stage.queue.add("later", { id: "later" });
+        if (request.startsWith('POST /txn {"if"')) added ??= stage.queue.add("later", { id: "later" });
         return false;
       };
       expect(await stage.queue.clear("waiting")).to.equal(600);

@@ -211,7 +211,7 @@ describe("the options and arguments of a work queue", () => {
     const { runs } = stage.hold();
     await stage.settle();
     for (const { job } of runs) {
-      const done: Promise<void> = Reflect.apply(job.done.bind(job), undefined, [[], { result: 1 }]);
+      const done: Promise<void> = Reflect.apply(job.done.bind(job), undefined, [[], { results: 1 }]);
       expect(await failureOf(done)).to.include({ code: "BAD_REQUEST" });
     }
     expect(await Promise.all(["a", "b"].map(stage.queue.remove.bind(stage.queue)))).to.deep.equal([false, true]);
