@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import { configOf, SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
 import { SteppedNode } from "../../../support/actors/stepped-node.ts";
 import { joining, outcomeOf, put } from "../../../support/actors/three-voters.ts";
@@ -21,6 +22,6 @@ describe("a voter under a leader that stays below cluster version 15", () => {
     expect(clusterVersionOf(follower.members)).to.equal(8);
     expect(await outcomeOf(cluster, follower, put("a", "1"))).to.include({ kind: "applied" });
     expect(cluster.leader()).to.equal(follower);
-    expect(clusterVersionOf(follower.members)).to.equal(15);
+    expect(clusterVersionOf(follower.members)).to.equal(clusterVersionMax);
   });
 });
