@@ -258,7 +258,7 @@ function testQueues(): void {
       each.queue("exports").work((_, { group }) => (started.push(group), finished), { concurrency: 4 }),
     );
     await until("three items have started", () => started.length >= 3 || undefined);
-    const [early, counts] = [started.toSorted(), await queue.counts()];
+    const [early, counts] = [started.map(String).toSorted(), await queue.counts()];
     finish();
     await until("all items have started", () => started.length === 5 || undefined);
     await Promise.all(workers.map((worker) => worker.stop()));

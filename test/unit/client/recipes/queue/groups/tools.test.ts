@@ -110,8 +110,7 @@ describe("a listing of groups", () => {
     const plain = await stage.queue.add("plain");
     const { runs } = stage.hold();
     await stage.settle();
-    const { list } = stage.queue;
-    expect(await idsOf(list("waiting", runs[0]?.job as never))).to.deep.equal([plain]);
+    expect(await idsOf(stage.queue.list("waiting", runs[0]?.job))).to.deep.equal([plain]);
   });
 });
 
