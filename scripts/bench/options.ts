@@ -7,25 +7,7 @@ import { parseArgs } from "node:util";
 import { type App, appWorkloads } from "./redis/workloads.ts";
 import { largeBytes, type Workload, workloads } from "./workloads.ts";
 
-export type Part =
-  | "open"
-  | "tls"
-  | "etcd3"
-  | "listing"
-  | "scans"
-  | "heavy"
-  | "aged"
-  | "sustained"
-  | "sustained-128k"
-  | "redis"
-  | "socket.io"
-  | "queues"
-  | "lines"
-  | "http-items"
-  | "continuous"
-  | "history";
-
-const parts: readonly Part[] = [
+const parts = [
   "open",
   "tls",
   "etcd3",
@@ -38,11 +20,17 @@ const parts: readonly Part[] = [
   "redis",
   "socket.io",
   "queues",
+  "imports",
   "lines",
+  "groups",
+  "tenants",
+  "transact",
   "http-items",
   "continuous",
   "history",
-];
+] as const;
+export type Part = (typeof parts)[number];
+
 const workloadNames = workloads.map(({ name }) => name);
 const appWorkloadNames = appWorkloads.map(({ name }) => name);
 
@@ -51,11 +39,12 @@ export const usage: string = `npm run bench                        Balsa beside 
                              listing reads pages of 500 keys
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
-    --rounds N               slices of each store, for each workload (default 3); lines has 8 pairs in each,
-                             and http-items, continuous and history 4
+    --rounds N               slices of each store, for each workload (default 3); imports, lines, groups and transact
+                             have 8 pairs in each, and tenants, http-items, continuous and history 4
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
                              lines: items of the blocked line, beside a hundredth as many lines of 3 items
+                             groups: items of the backlog, and a thousandth as many groups; tenants has a tenth as many
                              history: keys that are searched; a history lies among ten times and a tenth as many writes
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
@@ -71,7 +60,7 @@ npm run bench -- --against REV|DIR   this build beside that of a revision, or th
 
 It prints Markdown tables. It needs etcd on the PATH, or it measures Balsa alone, and redis-server, or it skips those
 parts. CPU time, bytes written and memory need Linux. It exits 1 if an operation fails, a leader changes, a node takes
-no snapshot in the sustained part, or a call of aged exceeds its limit.
+no snapshot in the sustained part, a call of aged exceeds its limit, or tenants leave a key.
 `;
 
 const countMax = 1_000;

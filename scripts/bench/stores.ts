@@ -18,9 +18,12 @@ import { benchHistory } from "./ranges/history.ts";
 import { measureListings } from "./ranges/listing.ts";
 import { benchScans } from "./ranges/scans.ts";
 import { benchContinuous } from "./recipes/continuous.ts";
+import { benchGroups } from "./recipes/groups.ts";
 import { benchHttpItems } from "./recipes/http-items.ts";
 import { benchLines } from "./recipes/lines.ts";
-import { benchQueues, benchRedis, benchSocketIo } from "./redis/part.ts";
+import { benchTenants } from "./recipes/tenants.ts";
+import { benchTransact } from "./recipes/transact.ts";
+import { benchImports, benchQueues, benchRedis, benchSocketIo } from "./redis/part.ts";
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
 import type { Store } from "./store.ts";
 import { measureSteady, measureSustained, sustainedSliceSeconds } from "./sustained.ts";
@@ -52,21 +55,30 @@ const titles: Readonly<Record<Part, string>> = {
   queues: "A queue with items of 200 bytes and three instances, on `auto` with a secret and on BullMQ",
   "http-items": "Queue items of 200 bytes, added one at a time at the leader, without TLS",
   lines: "Queue items of 200 bytes with and without ordering keys, 64 at a time, without TLS",
+  imports: "Children of 200 bytes and a last step on three instances, as a batch on `auto` and as a flow of BullMQ",
+  groups: "Queue items of 200 bytes in groups and batches, 64 at a time, without TLS",
+  tenants: "An idle worker and three nodes, after all items have finished",
+  transact: "Adding 1 to a number through `transact` and through `update`, at the leader, without TLS",
   continuous: "Puts of 256 bytes with and without continuous backups to a directory, without TLS",
   history: "A key's history and a search, on one node with values of 100 bytes, without TLS",
 };
-const withoutEtcd: readonly Part[] = [
-  "aged",
-  "redis",
-  "socket.io",
-  "queues",
-  "lines",
-  "http-items",
-  "continuous",
-  "history",
-];
+/** The parts that need no etcd. One that returns only its text always holds. */
+const withoutEtcd: Partial<Record<Part, (stage: Stage, options: StoresOptions) => Promise<Comparison | string>>> = {
+  aged: benchAged,
+  redis: benchRedis,
+  "socket.io": benchSocketIo,
+  queues: benchQueues,
+  imports: benchImports,
+  lines: benchLines,
+  groups: benchGroups,
+  tenants: benchTenants,
+  transact: benchTransact,
+  "http-items": benchHttpItems,
+  continuous: benchContinuous,
+  history: benchHistory,
+};
 
-/** Writes each part as soon as it is measured. Returns false if a leader changed, snapshots are lacking, or age slows a call. */
+/** Writes each part as soon as it is measured. Returns false if a leader changed, or a part does not hold. */
 export async function benchStores(
   options: StoresOptions,
   log: LogProgress,
@@ -75,7 +87,7 @@ export async function benchStores(
   const etcd = await findEtcd();
   const compared = "version" in etcd ? `Balsa and etcd ${etcd.version}. ` : `Balsa alone, because ${etcd.problem}. `;
   write(
-    (options.parts.some((part) => !withoutEtcd.includes(part)) ? compared : "") +
+    (options.parts.some((part) => !(part in withoutEtcd)) ? compared : "") +
       `${availableParallelism()} cores, Node.js ${process.version}. ` +
       `Rounds per workload: ${options.rounds}, in slices of ${options.seconds} s.\n`,
   );
@@ -114,14 +126,9 @@ async function runPart(
   hasEtcd: boolean,
   options: StoresOptions,
 ): Promise<Comparison & { readonly stores: readonly Store[] }> {
-  if (part === "redis") return { stores: [], text: await benchRedis(stage, options), holds: true };
-  if (part === "socket.io") return { stores: [], text: await benchSocketIo(stage, options), holds: true };
-  if (part === "queues") return { stores: [], text: await benchQueues(stage, options), holds: true };
-  if (part === "lines") return { stores: [], text: await benchLines(stage, options), holds: true };
-  if (part === "http-items") return { stores: [], text: await benchHttpItems(stage, options), holds: true };
-  if (part === "continuous") return { stores: [], text: await benchContinuous(stage, options), holds: true };
-  if (part === "history") return { stores: [], text: await benchHistory(stage, options), holds: true };
-  if (part === "aged") return { stores: [], ...(await benchAged(stage, options)) };
+  const result = await withoutEtcd[part]?.(stage, options);
+  if (result !== undefined)
+    return { stores: [], ...(typeof result === "string" ? { text: result, holds: true } : result) };
   const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);
   if (part === "listing") {
     const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];

@@ -5,7 +5,6 @@
 
 import { randomUUID } from "node:crypto";
 import { Agent } from "node:http";
-import { fileURLToPath } from "node:url";
 import { inLanes } from "../../stage/concurrency.ts";
 import { call, describeResult, statusIn } from "../../stage/http-call.ts";
 import type { Stage } from "../../stage/stage.ts";
@@ -22,7 +21,7 @@ const timeoutMs = 60_000;
 
 /** One add is in flight at a time, because concurrent calls of `queue.add` share a transaction. */
 export async function benchHttpItems(stage: Stage, { rounds }: { rounds: number }): Promise<string> {
-  const cluster = await startCluster(stage, fileURLToPath(new URL("../../../../", import.meta.url)));
+  const cluster = await startCluster(stage);
   const { client, pids } = cluster;
   const agent = new Agent({ keepAlive: true });
   stage.defer(() => agent.destroy());

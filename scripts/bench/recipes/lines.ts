@@ -3,13 +3,12 @@
  * The part `lines`: what ordering keys cost, and whether a long blocked line slows the other items of its queue.
  */
 
-import { fileURLToPath } from "node:url";
-import type { Queue } from "../../../src/client/index.ts";
+import type { AddOptions, Queue } from "../../../src/client/index.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import { settle } from "../settle.ts";
 import { addItems, startCluster, workItems } from "./loads.ts";
-import { alternate, type Row, renderRows, type Variant } from "./pairs.ts";
+import { alternate, renderRows, rowsOf, type Variant } from "./pairs.ts";
 
 const pairsPerRound = 8;
 const itemsPerLine = 3;
@@ -17,7 +16,7 @@ const giveUpMs = 60_000;
 
 /** The blocked line has `keys` items, and the other items form a hundredth as many lines. */
 export async function benchLines(stage: Stage, { keys, rounds }: { keys: number; rounds: number }): Promise<string> {
-  const cluster = await startCluster(stage, fileURLToPath(new URL("../../../../", import.meta.url)));
+  const cluster = await startCluster(stage);
   const { client, pids } = cluster;
   const [free, blocked] = [client.queue<string>("free"), client.queue<string>("busy")];
   stage.log(`adding a line of ${formatCount(keys)} items`);
@@ -26,27 +25,21 @@ export async function benchLines(stage: Stage, { keys, rounds }: { keys: number;
 
   const lines = Math.ceil(keys / 100);
   const items = lines * itemsPerLine;
-  const variantOf = (queue: Queue<string>, keyOf?: (at: number) => string): Variant => ({
+  const variantOf = (queue: Queue<string>, optionsOf?: (at: number) => AddOptions): Variant => ({
     pids,
     async turn(measure) {
-      await measure("add", items, () => addItems(queue, items, keyOf));
+      await measure("add", items, () => addItems(queue, items, optionsOf));
       await measure("work", items, () => workItems(queue, items, "return"));
     },
   });
-  const keyOf = (at: number): string => `tenant-${at % lines}`;
+  const lineOf = (at: number): AddOptions => ({ orderingKey: `tenant-${at % lines}` });
   // Those that are compared are neighbours.
-  const variants = [variantOf(blocked), variantOf(free), variantOf(free, keyOf), variantOf(blocked, keyOf)];
+  const variants = [variantOf(blocked), variantOf(free), variantOf(free, lineOf), variantOf(blocked, lineOf)];
   const [plainBeside, plain, ordered, orderedBeside] = await alternate(variants, rounds * pairsPerRound, stage.log);
   await cluster.checkLeader();
   if ((await free.count("waiting")) !== 0 || (await blocked.count("waiting")) !== keys)
     throw new Error("items were left, or the blocked line has moved");
 
-  const rowsOf = (title: string, one: typeof plain, baseline: typeof plain): Row[] =>
-    [...(one ?? [])].map(([load, slices]) => ({
-      title: `${load}: ${title}`,
-      slices,
-      baseline: baseline?.get(load) ?? [],
-    }));
   const beside = `beside a blocked line of ${formatCount(keys)}, against none`;
   return renderRows("baseline", [
     ...rowsOf(`${formatCount(lines)} lines, against plain items`, ordered, plain),
@@ -57,7 +50,7 @@ export async function benchLines(stage: Stage, { keys, rounds }: { keys: number;
 
 /** Its front has failed, and waits a day for its next attempt. */
 async function addBlockedLine(queue: Queue<string>, length: number): Promise<void> {
-  await addItems(queue, length, () => "blocked");
+  await addItems(queue, length, () => ({ orderingKey: "blocked" }));
   const task = queue.work(() => Promise.reject(new Error("blocked")), { backoff: "24h", onError: () => undefined });
   const isBlocked = await eventually(giveUpMs, async () => (await queue.count("delayed")) === 1);
   await task.stop();

@@ -19,6 +19,8 @@ interface Slice {
   readonly nodesMs: number;
 }
 
+type SlicesByLoad = ReadonlyMap<string, readonly Slice[]>;
+
 export interface Row {
   readonly title: string;
   readonly slices: readonly Slice[];
@@ -39,7 +41,7 @@ export async function alternate(
   variants: readonly Variant[],
   pairs: number,
   log: LogProgress,
-): Promise<ReadonlyMap<string, readonly Slice[]>[]> {
+): Promise<SlicesByLoad[]> {
   const sides = variants.map((variant) => ({ variant, slices: new Map<string, Slice[]>() }));
   for (let pair = -Math.min(warmUpsMax, pairs); pair < pairs; pair++) {
     log(pair < 0 ? "warming up" : `pair ${pair + 1} of ${pairs}`);
@@ -57,6 +59,15 @@ export async function alternate(
     }
   }
   return sides.map(({ slices }) => slices);
+}
+
+/** One row for each load of a variant. */
+export function rowsOf(title: string, one: SlicesByLoad | undefined, baseline: SlicesByLoad | undefined): Row[] {
+  return [...(one ?? [])].map(([load, slices]) => ({
+    title: `${load}: ${title}`,
+    slices,
+    baseline: baseline?.get(load) ?? [],
+  }));
 }
 
 export function ratioOf({ slices, baseline }: Row, figure: keyof Slice): Spread {

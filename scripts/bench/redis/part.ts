@@ -1,6 +1,7 @@
 /**
  * @module
- * The parts `redis`, `socket.io` and `queues`: one app on Balsa and on Redis, under alternating slices of the same load.
+ * The parts `redis`, `socket.io`, `queues` and `imports`: one app on Balsa and on Redis, under alternating slices of
+ * the same load.
  */
 
 import type { Stage } from "../../stage/stage.ts";
@@ -11,6 +12,7 @@ import { type Measured, markdown, renderWorkloads } from "../report.ts";
 import { procField } from "../sustained.ts";
 import type { Workload } from "../workloads.ts";
 import { broadcastWorkloads } from "./broadcasts.ts";
+import { compareImports } from "./imports.ts";
 import { measureQueue, queueWorkloads } from "./queues.ts";
 import { findRedis, type Program, type Setup, startOnBalsa, startOnRedis } from "./setups.ts";
 import type { App } from "./workloads.ts";
@@ -64,6 +66,14 @@ export async function benchQueues(stage: Stage, timing: Timing): Promise<string>
     `Redis ${redis.version} syncs every write, and has two replicas for which it does not wait.`,
     "Node CPU is that of the instances, which generate the load, and the Redis servers.\n",
   ].join("\n");
+}
+
+/** Like `benchQueues`. */
+export async function benchImports(stage: Stage, { rounds }: Timing): Promise<string> {
+  const redis = await findRedis();
+  if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
+  const table = await compareImports(await startSetups(stage, "queue-server.js", [true]), rounds, stage.log);
+  return `${table}Redis ${redis.version} syncs every write, and has two replicas for which it does not wait.\n`;
 }
 
 /** Starts Balsa once for each value of `durable` in `settings`, and then Redis. */

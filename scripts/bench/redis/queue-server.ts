@@ -27,6 +27,8 @@ interface Queue {
 
 interface Backend {
   readonly open: (name: string) => Queue;
+  /** Adds children to the queue `rows`, and a last step to `imports` that follows them. */
+  readonly addImport: (id: string, children: number) => Promise<unknown>;
   /** The servers that hold the data. */
   readonly countCopies: () => Promise<number>;
 }
@@ -50,7 +52,15 @@ async function onBalsa(options: library.AutoOptions): Promise<Backend> {
       },
     };
   };
-  return { open, countCopies: async () => (await client.members.list()).filter(({ role }) => role === "voter").length };
+  const addImport = (id: string, length: number) => {
+    const items = Array.from({ length }, () => ({ value }));
+    return client.queue("rows").addBatch(id, items, { finally: { queue: client.queue("imports"), value: id } });
+  };
+  return {
+    open,
+    addImport,
+    countCopies: async () => (await client.members.list()).filter(({ role }) => role === "voter").length,
+  };
 }
 
 async function onRedis(port: number): Promise<Backend> {
@@ -58,9 +68,10 @@ async function onRedis(port: number): Promise<Backend> {
   const { Redis } = await import("ioredis");
   const connection = { host: "127.0.0.1", port };
   const client = new Redis(connection);
+  // Balsa keeps no completed item either.
+  const opts = { removeOnComplete: true };
   const open = (name: string): Queue => {
-    // Balsa keeps no completed item either.
-    const queue = new bullmq.Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } });
+    const queue = new bullmq.Queue(name, { connection, defaultJobOptions: opts });
     return {
       add: () => queue.add("item", value),
       addMany: (length) => queue.addBulk(Array.from({ length }, () => ({ name: "item", data: value }))),
@@ -71,7 +82,12 @@ async function onRedis(port: number): Promise<Backend> {
       },
     };
   };
-  return { open, countCopies: async () => (await client.info("replication")).split("state=online").length };
+  const flows = new bullmq.FlowProducer({ connection });
+  const addImport = (id: string, length: number) => {
+    const children = Array.from({ length }, () => ({ name: "item", queueName: "rows", data: value, opts }));
+    return flows.add({ name: "last", queueName: "imports", data: id, opts, children });
+  };
+  return { open, addImport, countCopies: async () => (await client.info("replication")).split("state=online").length };
 }
 
 /** `record` takes the time at which an operation began. */
@@ -102,7 +118,7 @@ function startWorking(queue: Queue, concurrency: number, record: (since: number)
   });
 }
 
-function appOn({ open, countCopies }: Backend): express.Express {
+function appOn({ open, addImport, countCopies }: Backend): express.Express {
   const queues = new Map<string, Queue>();
   const queueOf = (name: string): Queue => {
     const queue = queues.get(name) ?? open(name);
@@ -113,7 +129,15 @@ function appOn({ open, countCopies }: Backend): express.Express {
   const record = (since: number): void =>
     void samples.push({ endedAt: Date.now(), latencyMs: performance.now() - since });
   let stop: Stop | undefined;
+  let stopLastSteps: Stop | undefined;
+  let onLastStep = (): void => undefined;
   return express()
+    .get("/import/:id/:children", async ({ params }, response) => {
+      stopLastSteps ??= queueOf("imports").work(1, () => onLastStep());
+      const lastStep = new Promise<void>((resolve) => (onLastStep = resolve));
+      await Promise.all([addImport(params.id, Number(params.children)), lastStep]);
+      response.json(1);
+    })
     .get("/fill/:queue/:length", async ({ params }, response) => {
       const queue = queueOf(params.queue);
       for (let missing = Number(params.length) - (await queue.countWaiting()); missing > 0; missing -= fillBatch) {

@@ -94,7 +94,7 @@ async function measureLoad({ setup, workload }: Run, seconds: number): Promise<S
   return { seconds: (to - from) / 1_000, latenciesMs, nodesMs, clientMs: (user + system) / 1_000 };
 }
 
-async function get<Body>(port: number, path: string): Promise<Body> {
+export async function get<Body>(port: number, path: string): Promise<Body> {
   const response = await fetch(`http://127.0.0.1:${port}${path}`);
   if (!response.ok) throw new Error(`${path} failed: ${await response.text()}`);
   return (await response.json()) as Body;
