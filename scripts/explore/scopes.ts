@@ -48,6 +48,7 @@ export const scopes: readonly Scope[] = [
   scope("catch-up", 340, "src/auto/hand-over", "src/storage/snapshot", "src/raft/replication"),
   scope("kills", 550, "src/auto/changes", "src/auto/backups", "src/auto/s3"),
   scope("lines", 120, "src/client/recipes/queue", "src/kv/queue"),
+  scope("groups", 180, "src/client/recipes/queue", "src/kv/queue"),
   scope("large-backups", 700, "src/auto/backups", "src/auto/changes", "src/storage/backup"),
   scope("apps", 330, "src/client", "src/kv/queue", "src/server/recipes"),
   scope("limits", 240, "src/client/recipes", "src/adapters", "src/storage/disk"),

@@ -10,6 +10,7 @@ import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
 import { formatMs, renderTable } from "../stage/table.ts";
 import { apps } from "./apps/apps.ts";
+import { groups } from "./apps/groups/groups.ts";
 import { lines } from "./apps/lines/lines.ts";
 import { auth } from "./auth/auth.ts";
 import { auto } from "./auto/auto.ts";
@@ -75,6 +76,7 @@ export const experiments: readonly Experiment[] = [
   largeBackups,
   apps,
   lines,
+  groups,
   limits,
   small,
   soak,

@@ -61,7 +61,8 @@ export const backup: Experiment = {
   },
 };
 
-async function balsa(...args: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
+/** Runs the command line, and returns its JSON output. */
+export async function balsa(...args: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
   const { stdout } = await run(process.execPath, [binaryPath(), ...args, "-o", "json"]);
   return JSON.parse(stdout) as Readonly<Record<string, unknown>>;
 }

@@ -5,7 +5,8 @@
  */
 
 import { behindPrefix } from "../../../../src/base/queue-format.ts";
-import { type BalsaClient, type Change, textOf } from "../../../../src/client/index.ts";
+import type { BalsaClient, Change } from "../../../../src/client/index.ts";
+import { type Fault, type Folder, faultAt, folderOf, revisionsOf } from "../revisions.ts";
 import { ledgerPrefix, queuePrefix, type Value } from "./workload.ts";
 
 export const faultKinds = [
@@ -37,19 +38,10 @@ export const eventKinds = [
   "clear",
 ] as const;
 
-interface Fault {
-  readonly kind: (typeof faultKinds)[number];
-  readonly detail: string;
-}
-
-/** The changes of one revision below one prefix, by the rest of their keys. */
-interface Folder {
-  readonly puts: ReadonlyMap<string, string>;
-  readonly deletes: readonly string[];
-}
+type FaultKind = (typeof faultKinds)[number];
 
 export class History {
-  readonly faults: Fault[] = [];
+  readonly faults: Fault<FaultKind>[] = [];
   /** How often each of `eventKinds` has happened, and `done by NAME` for each worker. */
   readonly events: Map<string, number> = new Map();
   readonly #values = new Map<string, Value>();
@@ -69,19 +61,15 @@ export class History {
   /** Judges all that has happened so far. `added` has the numbers of the acknowledged items, in order. */
   static async read(client: BalsaClient, added: readonly number[]): Promise<History> {
     const history = new History();
-    const { revision } = await client.put(`${ledgerPrefix}end`, "");
-    for await (const change of client.watch({ prefix: "" }, { since: 0 })) {
-      if (change.revision !== history.#changes[0]?.revision) history.#applyRevision();
-      if (change.revision >= revision) break;
-      history.#changes.push(change);
-    }
+    for await (const changes of revisionsOf(client, 0, `${ledgerPrefix}end`)) history.#applyRevision(changes);
     const at = [...added, undefined].findIndex((number, index) => number !== history.#numbers[index]);
     if (at >= 0)
       history.#fail("additions that are missing, extra or out of order", `${history.#numbers[at]} for ${added[at]}`);
     return history;
   }
 
-  #applyRevision(): void {
+  #applyRevision(changes: Change[]): void {
+    this.#changes = changes;
     const items = this.#folder(`${queuePrefix}item/`);
     const dead = this.#folder(`${queuePrefix}dead/`);
     this.#applyLedger(items);
@@ -201,22 +189,14 @@ export class History {
   }
 
   #folder(prefix: string): Folder {
-    const folder = { puts: new Map<string, string>(), deletes: [] as string[] };
-    for (const change of this.#changes) {
-      const key = textOf(change.key);
-      if (!key.startsWith(prefix)) continue;
-      if (change.kind === "put") folder.puts.set(key.slice(prefix.length), textOf(change.item.value));
-      else folder.deletes.push(key.slice(prefix.length));
-    }
-    return folder;
+    return folderOf(this.#changes, prefix);
   }
 
   #count(id: string, event: string): void {
     if (this.#lineOf(id) !== undefined) this.events.set(event, (this.events.get(event) ?? 0) + 1);
   }
 
-  #fail(kind: Fault["kind"], what: string): void {
-    const revision = this.#changes[0]?.revision;
-    this.faults.push({ kind, detail: revision === undefined ? what : `${what}, at revision ${revision}` });
+  #fail(kind: FaultKind, what: string): void {
+    this.faults.push(faultAt(this.#changes, kind, what));
   }
 }

@@ -4,11 +4,11 @@
  * what they do below `ledger/`, so the store's history is enough to judge a run.
  */
 
-import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
-import { addOperation, type BalsaClient, type Job, type Task, textOf } from "../../../../src/client/index.ts";
+import { addOperation, type BalsaClient, type Job, type Task } from "../../../../src/client/index.ts";
 import { loadQueue, retryAll } from "../../../../src/client/inspect/queues.ts";
 import { namedOf } from "../../../../src/client/inspect/scan.ts";
 import type { Random } from "../../../stage/random.ts";
+import { isEmpty, lastingKeys, unlessNotFound } from "../queue-calls.ts";
 
 export interface Value {
   /** Undefined for a plain item. */
@@ -112,10 +112,6 @@ export class Caller {
   }
 }
 
-function unlessNotFound(cause: unknown): void {
-  if (!(cause instanceof BalsaError && cause.code === "KEY_NOT_FOUND")) throw cause;
-}
-
 function retryDead(client: BalsaClient): Promise<void> {
   const reader = { client, identity: { read: [new Uint8Array()] }, signal: new AbortController().signal };
   return during(client, "retry all", "", async () => {
@@ -161,16 +157,13 @@ async function during(client: BalsaClient, name: string, value: string, call: ()
   await client.delete(ledgerPrefix + name);
 }
 
-export async function isDrained(client: BalsaClient): Promise<boolean> {
-  const { waiting, running } = await client.queue(queueName).counts();
-  return waiting + running === 0;
+export function isDrained(client: BalsaClient): Promise<boolean> {
+  return isEmpty(client.queue(queueName), ["waiting", "running"]);
 }
 
 /** Clears the dead and done items, and returns the queue's other keys, except those that expire. */
 export async function keysLeft(client: BalsaClient): Promise<string[]> {
   for (const state of ["dead", "done"] as const)
     await removing(client, "the last clear", "*", () => client.queue(queueName).clear(state));
-  const { items } = await client.keysPage({ prefix: queuePrefix });
-  const names = items.map(({ key }) => textOf(key).slice(queuePrefix.length));
-  return names.filter((name) => !/^(?:cancelled|index\/worker)\//.test(name));
+  return await lastingKeys(client, queuePrefix);
 }

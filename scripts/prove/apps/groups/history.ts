@@ -1,0 +1,239 @@
+/**
+ * @module
+ * Replays the store's history beside the plan. It reads only the keys that every item has, and ignores the tickets and
+ * counters by which the state machine keeps groups and batches.
+ */
+
+import { behindPrefix, isDelayed, isSuspect, queuesPrefix } from "../../../../src/base/queue-format.ts";
+import type { Change } from "../../../../src/client/index.ts";
+import { type Fault, type Folder, faultAt, folderOf } from "../revisions.ts";
+import {
+  batchIdOf,
+  type Counts,
+  countsOf,
+  describeCounts,
+  fateOf,
+  groupOf,
+  importsName,
+  limitOf,
+  type Row,
+  receiptPrefix,
+  rowsName,
+} from "./plan.ts";
+
+export const faultKinds = [
+  "groups above their limit",
+  "groups with a free place while an item waits for one",
+  "items that were not added exactly once",
+  "items that did not end as planned",
+  "last steps that were not added exactly once",
+  "last steps outside the commit that ends the last item",
+  "last steps with wrong counts",
+  "last steps that were not acknowledged exactly once",
+] as const;
+
+/** What must have happened to items of groups, or a run proves little. */
+export const eventKinds = [
+  "take that reaches a limit above 1",
+  "wait for a place",
+  "repeated attempt",
+  "attempt after a crash",
+  "death",
+  "retry",
+  "cancel",
+  "remove",
+] as const;
+
+type FaultKind = (typeof faultKinds)[number];
+
+/** What has happened to one batch. The sets have the indices of items. */
+interface Batch {
+  readonly total: number;
+  readonly added: Set<number>;
+  readonly ended: Set<number>;
+  lastSteps: number;
+  receipts: number;
+}
+
+/** The items of one group, by their waiting or running key. */
+interface Group {
+  readonly running: Set<string>;
+  readonly due: Set<string>;
+  readonly behind: Set<string>;
+}
+
+const rowsPrefix = `${queuesPrefix}${rowsName}/`;
+const importsPrefix = `${queuesPrefix}${importsName}/`;
+
+export class History {
+  readonly faults: Fault<FaultKind>[] = [];
+  /** How often each of `eventKinds` has happened, and how often a last step has seen `job.batch`. */
+  readonly events: Map<string, number> = new Map();
+  readonly #batches: readonly Batch[];
+  readonly #groups = new Map<number, Group>();
+  readonly #rows = new Map<string, Row>();
+  /** By waiting or running key, the id of its item. */
+  readonly #ids = new Map<string, string>();
+  readonly #runningIds = new Set<string>();
+  /** By the id of a last step, its batch. */
+  readonly #lastSteps = new Map<string, number>();
+  #changes: readonly Change[] = [];
+
+  constructor(batchSizes: readonly number[]) {
+    this.#batches = batchSizes.map((total) => ({
+      total,
+      added: new Set(),
+      ended: new Set(),
+      lastSteps: 0,
+      receipts: 0,
+    }));
+  }
+
+  /** The number of items that wait for a place, and of running items of groups. */
+  get backlog(): { readonly behind: number; readonly running: number } {
+    const sum = (state: keyof Group) => [...this.#groups.values()].reduce((all, group) => all + group[state].size, 0);
+    return { behind: sum("behind"), running: sum("running") };
+  }
+
+  /** Judges the changes of the next revision. */
+  apply(changes: readonly Change[]): void {
+    this.#changes = changes;
+    const items = folderOf(changes, `${rowsPrefix}item/`);
+    for (const [id, json] of items.puts) this.#add(id, JSON.parse(json) as Row);
+    const finished = this.#applyEnds(items, folderOf(changes, `${rowsPrefix}dead/`));
+    this.#applyPositions(folderOf(changes, rowsPrefix));
+    this.#applyLastSteps(finished);
+    this.#changes = [];
+  }
+
+  /** Judges what is missing once all work has ended. */
+  finish(): void {
+    for (const [batch, { total, added, ended, lastSteps, receipts }] of this.#batches.entries()) {
+      const id = batchIdOf(batch);
+      if (added.size !== total) this.#fail("items that were not added exactly once", `${added.size} in ${id}`);
+      if (ended.size !== added.size) this.#fail("items that did not end as planned", `${ended.size} ended in ${id}`);
+      if (lastSteps !== 1) this.#fail("last steps that were not added exactly once", `${lastSteps} of ${id}`);
+      if (receipts !== 1) this.#fail("last steps that were not acknowledged exactly once", `${receipts} of ${id}`);
+    }
+  }
+
+  #add(id: string, row: Row): void {
+    const { added } = this.#batchAt(row.batch);
+    if (added.has(row.index)) this.#fail("items that were not added exactly once", JSON.stringify(row));
+    added.add(row.index);
+    this.#rows.set(id, row);
+  }
+
+  /** Returns the batches whose last item has ended. */
+  #applyEnds(items: Folder, dead: Folder): Set<number> {
+    for (const id of dead.deletes) if (!items.deletes.includes(id)) this.#count(id, "retry");
+    const finished = new Set<number>();
+    for (const id of [...dead.puts.keys(), ...items.deletes]) {
+      const row = this.#rowOf(id);
+      const { total, ended } = this.#batchAt(row.batch);
+      if (ended.has(row.index)) continue;
+      const [fate, hasDied] = [fateOf(row), dead.puts.has(id)];
+      if (hasDied !== (fate === "die") || this.#runningIds.has(id) === (fate === "remove"))
+        this.#fail("items that did not end as planned", `${JSON.stringify(row)}, "${fate}"`);
+      this.#count(id, hasDied ? "death" : fate);
+      if (ended.add(row.index).size === total) finished.add(row.batch);
+    }
+    return finished;
+  }
+
+  /** Checks each group after each revision, because a later add or take might repair it. */
+  #applyPositions({ puts, deletes }: Folder): void {
+    for (const key of [...deletes, ...puts.keys()]) {
+      const id = this.#ids.get(key);
+      if (id === undefined) continue;
+      this.#ids.delete(key);
+      if (key.startsWith("running/")) this.#runningIds.delete(id);
+      for (const keys of Object.values({ ...this.#groupOf(id) })) keys.delete(key);
+    }
+    for (const [key, json] of puts) {
+      if (key.startsWith("running/")) this.#take(key, json);
+      else if (key.startsWith("index/waiting/")) this.#wait(key, json);
+    }
+    for (const [number, { running, due, behind }] of this.#groups) {
+      const state = `${running.size} running and ${due.size} due in group ${number}`;
+      if (running.size > limitOf(number)) this.#fail("groups above their limit", state);
+      if (behind.size > 0 && running.size + due.size < limitOf(number))
+        this.#fail("groups with a free place while an item waits for one", state);
+    }
+  }
+
+  #take(key: string, json: string): void {
+    const { id, attempt, from } = JSON.parse(json) as { id: string; attempt: number; from: string };
+    this.#ids.set(key, id);
+    this.#runningIds.add(id);
+    const running = this.#groupOf(id)?.running.add(key).size ?? 0;
+    if (running > 1 && running === limitOf(groupOf(this.#rowOf(id)) ?? 0))
+      this.#count(id, "take that reaches a limit above 1");
+    if (attempt > 1) this.#count(id, isSuspect(from) ? "attempt after a crash" : "repeated attempt");
+  }
+
+  #wait(key: string, json: string): void {
+    const { id } = JSON.parse(json) as { id: string };
+    this.#ids.set(key, id);
+    if (key.startsWith(`index/waiting/${behindPrefix}`)) {
+      this.#groupOf(id)?.behind.add(key);
+      this.#count(id, "wait for a place");
+    } else if (!isDelayed(key)) this.#groupOf(id)?.due.add(key);
+  }
+
+  #applyLastSteps(finished: Set<number>): void {
+    const kind = "last steps outside the commit that ends the last item";
+    for (const [id, json] of folderOf(this.#changes, `${importsPrefix}item/`).puts) {
+      const batch = Number(json);
+      this.#lastSteps.set(id, batch);
+      this.#batchAt(batch).lastSteps++;
+      if (!finished.delete(batch) && this.#batchAt(batch).total > 0) this.#fail(kind, batchIdOf(batch));
+    }
+    for (const batch of finished) this.#fail(kind, batchIdOf(batch));
+    // A worker of 0.13 sees no `job.batch`, so the stored counts are checked too.
+    for (const json of folderOf(this.#changes, `${importsPrefix}index/waiting/`).puts.values()) {
+      const { id, own } = JSON.parse(json) as { id: string; own?: Counts };
+      this.#checkCounts(this.#lastSteps.get(id) ?? -1, own);
+    }
+    for (const [batch, json] of folderOf(this.#changes, receiptPrefix).puts) {
+      this.#batchAt(Number(batch)).receipts++;
+      const seen = JSON.parse(json) as (Counts & { readonly id: string }) | null;
+      if (seen === null) continue;
+      this.#checkCounts(Number(batch), seen.id === batchIdOf(Number(batch)) ? seen : undefined);
+      this.events.set("job.batch", (this.events.get("job.batch") ?? 0) + 1);
+    }
+  }
+
+  #checkCounts(batch: number, counts: Counts | undefined): void {
+    const found = counts === undefined ? "no counts" : describeCounts(counts);
+    const wanted = describeCounts(countsOf(batch, this.#batchAt(batch).total));
+    if (found !== wanted) this.#fail("last steps with wrong counts", `${found} in ${batchIdOf(batch)}, for ${wanted}`);
+  }
+
+  #batchAt(batch: number): Batch {
+    const found = this.#batches[batch];
+    if (found === undefined) throw new Error(`the history has a batch ${batch}, which nothing has added`);
+    return found;
+  }
+
+  #rowOf(id: string): Row {
+    const row = this.#rows.get(id);
+    if (row === undefined) throw new Error(`the history has an item ${id} without a value`);
+    return row;
+  }
+
+  #groupOf(id: string): Group | undefined {
+    const number = groupOf(this.#rowOf(id));
+    if (number === undefined) return undefined;
+    if (!this.#groups.has(number)) this.#groups.set(number, { running: new Set(), due: new Set(), behind: new Set() });
+    return this.#groups.get(number);
+  }
+
+  #count(id: string, event: string): void {
+    if (this.#groupOf(id) !== undefined) this.events.set(event, (this.events.get(event) ?? 0) + 1);
+  }
+
+  #fail(kind: FaultKind, what: string): void {
+    this.faults.push(faultAt(this.#changes, kind, what));
+  }
+}

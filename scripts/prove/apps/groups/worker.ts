@@ -1,0 +1,38 @@
+/**
+ * @module
+ * A worker's process, with the client of the build that it is given. It works until SIGTERM.
+ */
+
+import { sleep } from "../../../../src/base/async/timer.ts";
+import type * as library from "../../../../src/client/index.ts";
+import { Random } from "../../../stage/random.ts";
+import { fateOf, importsName, type Row, receiptPrefix, rowsName } from "./plan.ts";
+
+const hourMs = 3_600_000;
+
+const [name = "", seed, entry = "", ...endpoints] = process.argv.slice(3);
+process.once("disconnect", () => process.exit(1));
+const { BalsaClient } = (await import(entry)) as typeof library;
+const client = new BalsaClient({ endpoints });
+const random = new Random(Number(seed));
+
+async function runRow(row: Row, job: library.Job): Promise<void> {
+  const fate = fateOf(row);
+  await sleep(fate === "cancel" ? hourMs : random.pick([0, 5, 30, 100]), job.signal);
+  job.signal.throwIfAborted();
+  if (fate === "die" || (fate === "fail once" && job.attempt === 1)) throw new Error("a planned failure");
+  if (fate === "done") await job.done();
+}
+
+function runLastStep(batch: number, job: library.Job): Promise<void> {
+  return job.done([{ put: { key: `${receiptPrefix}${batch}`, value: JSON.stringify(job.batch ?? null) } }]);
+}
+
+// Crashes alone never use up these attempts.
+const options = { attempts: 100, backoff: "20ms", ttl: "2s", onError: () => undefined };
+const tasks = [
+  client.queue<Row>(rowsName).work(runRow, { ...options, concurrency: 40 }),
+  client.queue<number>(importsName).work(runLastStep, options),
+];
+process.once("SIGTERM", () => void Promise.all(tasks.map((task) => task.stop())).then(() => process.exit(0)));
+process.stdout.write(`ready id=${name} http=- raft=-\n`);
