@@ -104,7 +104,7 @@ describe("the groups and batches of a queue", () => {
 
   before(async () => {
     directory = mkdtempSync(join(tmpdir(), "balsa-groups-"));
-    node = await startNode();
+    node = await startNode({ tokens: "accepted" });
     await node.ready();
     for (let at = 0; at < 9; at++)
       await node.client.txn({
@@ -168,21 +168,31 @@ describe("the groups and batches of a queue", () => {
     await expectRejection(node, 'the batch "import" in another state');
   });
 
+  it("are loaded only with permission to read, unlike a plain queue", async () => {
+    const { token } = await node.client.tokens.create("writer", { write: [""] });
+    const env = { BALSA_TOKEN: token, BALSA_ENDPOINTS: node.httpUrl };
+    writeFileSync(path("plain"), `${JSON.stringify({ key: "balsa/queue/q/item/a", value: "1" })}\n`);
+    const rejected = await callCli(["import", path("export")], { env });
+    expect([rejected.code, /read/.test(rejected.stderr)], rejected.stderr).to.deep.equal([1, true]);
+    expect(await callCli(["import", path("plain")], { env })).to.include({ code: 0 });
+    expect(await collect(node.client.keys({ prefix: "" }))).to.have.length(1);
+  });
+
   it("are not loaded into a cluster below version 16", async () => {
-    const bodies: string[] = [];
+    const bodies: Promise<string>[] = [];
     // It responds as a node of 0.13 does to a tracked put.
-    const earlier = createServer(async (request, response) => {
-      bodies.push(await text(request));
+    const earlier = createServer((request, response) => {
+      bodies.push(text(request));
       const detail = 'else[0].put has the field "track", which is unknown';
-      response.writeHead(400, { "content-type": "application/problem+json", connection: "close" });
+      response.writeHead(400, { "content-type": "application/problem+json" });
       response.end(JSON.stringify({ code: "BAD_REQUEST", status: 400, outcome: "not-applied", detail }));
     });
     await once(earlier.listen(0, "127.0.0.1"), "listening");
     try {
       await expectFailures(`http://127.0.0.1:${(earlier.address() as AddressInfo).port}`, "need cluster version 16");
     } finally {
-      earlier.close();
+      earlier.close().closeAllConnections();
     }
-    expect(bodies.map((body) => body.includes('"track":true'))).to.deep.equal([true, true]);
+    expect((await Promise.all(bodies)).map((body) => body.includes('"track":true'))).to.deep.equal([true, true]);
   });
 });

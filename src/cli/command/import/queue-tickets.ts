@@ -124,7 +124,7 @@ class QueueCheck {
     const { prefix } = this;
     const nameOf = (key: Uint8Array): string => keyName(key).slice(prefix.length);
     // Most queues have none of these keys, which one request shows.
-    const { results = [] } = await client.txn({
+    const { results } = await client.txn({
       then: groupAndBatchFolders.map((folder) => ({ range: { prefix: prefix + folder, limit: 1, values: false } })),
     });
     const used = groupAndBatchFolders.filter((_, at) => keysIn(results?.[at]).length > 0);
