@@ -16,6 +16,7 @@ export const quickPaths: readonly string[] = [
   // One test on real nodes for each feature.
   "test/features",
   // What `test/features` lacks, so that each optional layer and recipe has a test.
+  "test/model/queues/tenants.test.ts",
   "test/unit/adapters/express-session.test.ts",
   "test/unit/adapters/keyv.test.ts",
   "test/unit/client/recipes/follow.test.ts",

@@ -10,13 +10,12 @@ import { eventKinds, History } from "../../../scripts/prove/apps/lines/history.t
 import { Caller, hourMs, isDrained, keysLeft, startWorker } from "../../../scripts/prove/apps/lines/workload.ts";
 import { Random } from "../../../scripts/stage/random.ts";
 import { type Task } from "../../../src/client/index.ts";
-import { TransportError } from "../../../src/client/transport/transport.ts";
 import { Lines } from "../../../src/kv/queue/lines.ts";
-import { type SimulatedProcess, SimulatedProcesses } from "../../support/client/simulated-processes.ts";
+import type { SimulatedProcess, SimulatedProcesses } from "../../support/client/simulated-processes.ts";
 import { testSeed } from "../../support/host/seed.ts";
+import { advanceUntil, disturbRequests, sleep, withProcesses } from "./simulation.ts";
 
 const skews = [-hourMs, 0, hourMs];
-const stepMs = 50;
 const drainSecondsMax = 60;
 
 class Simulation {
@@ -39,21 +38,17 @@ class Simulation {
   async step(): Promise<void> {
     const random = this.#random;
     const caller = random.pick(this.#callers);
-    const victim = random.pick([caller, random.pick(this.#workers).process]);
-    // A process that is cut off delivers nothing.
-    await victim.deliverDelayed().catch((cause: unknown) => expect(cause).to.be.instanceOf(TransportError));
-    if (random.below(3) === 0)
-      victim.onNext((body) => /"(?:then|slots)"/.test(body), random.pick(["lose response", "delay"]));
+    await disturbRequests(random.pick([caller, random.pick(this.#workers).process]), random);
     // The call races with the runs that end in the same step.
-    const called = this.#sleep(random.pick([0, 5, 30])).then(() => this.#caller.step(caller.client));
-    await this.#advanceUntil(Promise.all([called, random.below(8) === 0 && this.#disturbWorker()]));
+    const called = sleep(this.#processes.clock, random.pick([0, 5, 30])).then(() => this.#caller.step(caller.client));
+    await advanceUntil(this.#processes.clock, Promise.all([called, random.below(8) === 0 && this.#disturbWorker()]));
   }
 
   async finish(): Promise<{ readonly history: History; readonly left: readonly string[] }> {
     const { client } = this.#processes.add();
     for (let second = 0; second < drainSecondsMax && !(await isDrained(client)); second++)
       await this.#processes.clock.advance(1_000);
-    await this.#advanceUntil(Promise.all(this.#workers.map(({ task }) => task.stop())));
+    await advanceUntil(this.#processes.clock, Promise.all(this.#workers.map(({ task }) => task.stop())));
     return { left: await keysLeft(client), history: await History.read(client, this.#caller.added) };
   }
 
@@ -65,7 +60,7 @@ class Simulation {
     else {
       worker.process.disconnect();
       // The longer outage outlasts the worker's lease.
-      void this.#sleep(this.#random.pick([300, 3_000])).then(() => worker.process.reconnect());
+      void sleep(this.#processes.clock, this.#random.pick([300, 3_000])).then(() => worker.process.reconnect());
     }
   }
 
@@ -81,7 +76,7 @@ class Simulation {
       name: "worker",
       random: new Random(this.#random.below(2 ** 31)),
       keep: this.#random.pick([undefined, undefined, "3h"]),
-      sleep: (ms) => this.#sleep(ms),
+      sleep: (ms) => sleep(this.#processes.clock, ms),
       onFront: () => {
         if (this.#isCrashDue) this.#replace(process);
         this.#isCrashDue = false;
@@ -89,32 +84,14 @@ class Simulation {
     });
     return { process, task };
   }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#processes.clock.setTimer(ms, resolve));
-  }
-
-  async #advanceUntil(work: Promise<unknown>): Promise<void> {
-    let isSettled = false;
-    void Promise.allSettled([work]).then(() => (isSettled = true));
-    while (!isSettled) await this.#processes.clock.advance(stepMs);
-    await work;
-  }
 }
 
-async function simulate(seed: number, steps: number): ReturnType<Simulation["finish"]> {
-  const processes = await SimulatedProcesses.start(Date.UTC(2030, 0));
-  // The client draws the pauses between its retries.
-  const [draw, pauses] = [Reflect.get(Math, "random"), new Random(seed)];
-  Math.random = () => pauses.next();
-  try {
+function simulate(seed: number, steps: number): ReturnType<Simulation["finish"]> {
+  return withProcesses(seed, async (processes) => {
     const simulation = new Simulation(processes, seed);
     for (let step = 0; step < steps; step++) await simulation.step();
     return await simulation.finish();
-  } finally {
-    Math.random = draw;
-    await processes.close();
-  }
+  });
 }
 
 describe("a queue's lines under random steps", () => {

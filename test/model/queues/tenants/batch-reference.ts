@@ -1,0 +1,148 @@
+/**
+ * @module
+ * Checks the guarantees of batches. A batch lasts as long as its record, so a later one of the same id is another object.
+ */
+
+import { isDeepStrictEqual } from "node:util";
+import { check, finallyQueues, type Value } from "./guarantees.ts";
+
+type End = "done" | "dead" | "removed";
+
+/** The public part of a batch's record. */
+export type Stored = Readonly<Record<End | "total", number>>;
+
+interface Batch {
+  readonly id: string;
+  readonly total: number;
+  readonly counts: Record<End, number>;
+  stored: Record<End, number>;
+  /** By index, the call that has added the item. */
+  readonly calls: number[];
+  /** The items that have not ended. */
+  readonly open: Set<Value>;
+  isFinished: boolean;
+  /** Whether a client of 0.13 has replaced one of its items. */
+  mayMiscount: boolean;
+}
+
+export class BatchReference {
+  readonly #events: Set<string>;
+  readonly #batches = new Map<string, Batch>();
+  /** By the call that its value names, the batch of each last step. */
+  readonly #finished = new Map<number, Batch>();
+
+  readonly #changed = new Set<string>();
+
+  constructor(events: Set<string>) {
+    this.#events = events;
+  }
+
+  /** The record was put. */
+  ensure(id: string, { total, done, dead, removed }: Stored): void {
+    this.#changed.add(id);
+    const [batch, stored] = [this.#batches.get(id), { done, dead, removed }];
+    if (batch !== undefined) return void Object.assign(batch, { stored });
+    const counts = { done: 0, dead: 0, removed: 0 };
+    this.#batches.set(id, {
+      id,
+      total,
+      counts,
+      stored,
+      calls: [],
+      open: new Set(),
+      isFinished: false,
+      mayMiscount: false,
+    });
+    if (total === 0) this.#events.add("empty batch");
+  }
+
+  /** The record was deleted. */
+  remove(id: string): void {
+    if (this.#batches.get(id)?.open.size) this.#events.add("removed batch with items");
+    this.#batches.delete(id);
+    this.#changed.add(id);
+  }
+
+  /** The ids of the batches whose record has changed since the last call, or should have. */
+  takeChanged(): string[] {
+    const ids = [...this.#changed];
+    this.#changed.clear();
+    return ids;
+  }
+
+  get(id: string): Readonly<Pick<Batch, "total" | "isFinished">> | undefined {
+    return this.#batches.get(id);
+  }
+
+  add(value: Value, { id, index, total, call }: NonNullable<Value["batch"]>): void {
+    const batch = this.#batches.get(id);
+    const detail = `item ${index} of ${total} is added to ${id}, which has ${batch?.calls.length} of ${batch?.total}`;
+    check("a batch is added once", batch?.total === total && batch.calls.length === index, detail);
+    if (index > 0 && batch.calls.at(-1) !== call) this.#events.add("batch that another call continues");
+    batch.calls.push(call);
+    batch.open.add(value);
+    this.#changed.add(id);
+  }
+
+  replace(old: Value, value: Value): void {
+    for (const batch of this.#batches.values()) {
+      if (!batch.open.delete(old)) continue;
+      batch.open.add(value);
+      batch.mayMiscount = true;
+    }
+  }
+
+  end(value: Value | undefined, end: End): void {
+    if (value === undefined) return;
+    const batch = [...this.#batches.values()].find(({ open }) => open.delete(value));
+    if (batch !== undefined) this.#changed.add(batch.id);
+    if (batch !== undefined) batch.counts[end] += 1;
+    else if (this.#batches.has(value.batch?.id ?? "")) this.#events.add("end that does not count");
+  }
+
+  /** `added` has the commit's new items, of both queues. */
+  endCommit(added: readonly { readonly queue: string; readonly value: Value }[]): void {
+    const guarantee = "finally is added exactly once";
+    const steps = added.flatMap(({ queue, value }) => (value.finallyOf ? [{ queue, ...value.finallyOf }] : []));
+    for (const batch of this.#batches.values()) {
+      const { id, total, calls, open } = batch;
+      if (!batch.mayMiscount) checkEqual("each item counts once", batch.stored, batch.counts);
+      if (batch.isFinished || calls.length < total || open.size > 0) continue;
+      batch.isFinished = true;
+      const queue = finallyQueues.get(id);
+      if (queue === undefined) continue;
+      const at = steps.findIndex((step) => step.id === id && step.queue === queue);
+      const step = at < 0 ? undefined : steps.splice(at, 1)[0];
+      check(guarantee, step !== undefined, `${id} has ended without it`);
+      check(guarantee, step.call === (calls[0] ?? step.call), `${id} has that of a repeated call`);
+      this.#finished.set(step.call, batch);
+      this.#events.add(`finally in ${queue}`);
+    }
+    check(guarantee, steps.length === 0, `${steps[0]?.id} has not ended in this commit`);
+  }
+
+  /** A call of `addBatch` has resolved. */
+  checkAdded(id: string): void {
+    const batch = this.#batches.get(id);
+    check("a batch is added once", batch !== undefined && batch.calls.length === batch.total, `${id} lacks items`);
+  }
+
+  /** `actual` is what `queue.batch` gives. */
+  checkRecord(id: string, actual: object | undefined): void {
+    const batch = this.#batches.get(id);
+    const counts = batch?.mayMiscount ? actual : batch?.counts;
+    const expected = batch && { ...counts, total: batch.total, added: batch.calls.length, finished: batch.isFinished };
+    checkEqual("each item counts once", actual, expected);
+  }
+
+  /** `actual` is `job.batch`. */
+  checkJob({ finallyOf }: Value, actual: object | undefined): void {
+    const batch = finallyOf && this.#finished.get(finallyOf.call);
+    const expected = batch && { ...(batch.mayMiscount ? actual : batch.counts), id: batch.id, total: batch.total };
+    checkEqual("a job shows its group and batch", actual, expected);
+  }
+}
+
+function checkEqual(guarantee: Parameters<typeof check>[0], actual: unknown, expected: unknown): void {
+  check(guarantee, isDeepStrictEqual(actual, expected), `${JSON.stringify(actual)} for ${JSON.stringify(expected)}`);
+}
