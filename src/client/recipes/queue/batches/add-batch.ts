@@ -60,8 +60,7 @@ class BatchAdder {
     if (items.length < 2) return;
     let largest = { index: 0, bytes: 0, json: "" };
     for (const [index, { json }] of items.entries()) {
-      // A character has at most three bytes.
-      const bytes = json.length * 3 > largest.bytes ? bytesOf(json).length : 0;
+      const bytes = /[^ -~]/.test(json) ? bytesOf(json).length : json.length;
       if (bytes > largest.bytes) largest = { index, bytes, json };
     }
     try {
