@@ -36,6 +36,7 @@ describe("three nodes", () => {
   describe("report and expire keys", testChanges);
   describe("coordinate programs", testRecipes);
   describe("run jobs", testQueues);
+  describe("run batches of jobs", testBatches);
   describe("have other interfaces", testInterfaces);
 });
 
@@ -263,6 +264,25 @@ function testQueues(): void {
     await until("all items have started", () => started.length === 5 || undefined);
     await Promise.all(workers.map((worker) => worker.stop()));
     expect([early, counts]).to.deep.equal([["ada", "ada", "bob"], { waiting: 2, running: 3, dead: 0 }]);
+  });
+}
+
+function testBatches(): void {
+  it("queues: three nodes add one batch once, and its finally follows its last item", async () => {
+    const items = Array.from({ length: 400 }, (_, value) => ({ value }));
+    const add = (each: BalsaClient) =>
+      each.queue("rows").addBatch("may", items, { finally: { queue: each.queue("imports"), value: "may" } });
+    await Promise.all([first, second, third].map(add));
+    let runs = 0;
+    const ends: unknown[] = [];
+    const workers = [second, third].flatMap((each) => [
+      each.queue("rows").work(() => (runs += 1), { concurrency: 50 }),
+      each.queue("imports").work((value, job) => ends.push([value, job.batch, runs])),
+    ]);
+    for await (const progress of first.queue("rows").watchBatch("may")) expect(progress.added).to.equal(400);
+    await until("the finally has run", () => ends[0]);
+    await Promise.all(workers.map((worker) => worker.stop()));
+    expect(ends).to.deep.equal([["may", { id: "may", total: 400, done: 400, dead: 0, removed: 0 }, 400]]);
   });
 }
 

@@ -156,7 +156,7 @@ describe("watchBatch", () => {
     await stage.settle();
     controller.abort(reason);
     expect(await aborted).to.equal(reason);
-    await client.close();
+    client.close();
     expect(await closed).to.include({ code: "UNREACHABLE" });
     expect(await failureOf(collect())).to.include({ code: "UNREACHABLE" });
     expect(subscriptions.size).to.equal(0);
