@@ -29,6 +29,10 @@ const add = (index: number, key = dueKey(index), id = `${index}`): Keys => ({
 const take = (index: number): Keys => ({ [dueKey(index)]: null, [`${rows}running/w/${index}`]: { id: `${index}` } });
 const remove = (index: number): Keys => ({ [dueKey(index)]: null, [`${rows}item/${index}`]: null });
 const acknowledge = (index: number): Keys => ({ [`${rows}running/w/${index}`]: null, [`${rows}item/${index}`]: null });
+const giveBack = (index: number): Keys => ({
+  [`${rows}running/w/${index}`]: null,
+  [dueKey(index)]: { id: `${index}` },
+});
 const die = (index: number): Keys => ({ [`${rows}running/w/${index}`]: null, [`${rows}dead/${index}`]: {} });
 const lastStep = (own: object = counts): Keys => ({
   "balsa/queue/imports/item/last": 0,
@@ -39,6 +43,7 @@ const receipt = (change: object = {}): Keys => ({ "ledger/receipt/0": { id: "imp
 function runOf(index: number): Keys[] {
   const fate = fateOf({ batch: 0, index });
   if (fate === "remove") return [add(index), remove(index)];
+  if (fate === "cancel") return [add(index), take(index), giveBack(index), remove(index)];
   return [add(index), take(index), fate === "die" ? die(index) : acknowledge(index)];
 }
 
@@ -79,6 +84,7 @@ describe("the history of groups and batches", () => {
     "an item that is never added": [{ second: [] }, outside, added],
     "an item that never ends": [{ second: [add(1)] }, outside, ended],
     "an item that vanishes without a run": [{ second: [add(1), remove(1)] }, ended],
+    "an item that vanishes between its runs": [{ second: [add(1), take(1), giveBack(1), remove(1)] }, ended],
     "an item that dies against the plan": [{ second: [add(1), take(1), die(1)] }, ended],
     "an early last step": [{ end: [lastStep(), die(last)] }, outside],
     "a late last step": [{ end: [die(last), lastStep()] }, outside],

@@ -75,6 +75,7 @@ export class History {
   /** By waiting or running key, the id of its item. */
   readonly #ids = new Map<string, string>();
   readonly #runningIds = new Set<string>();
+  readonly #takenIds = new Set<string>();
   /** By the id of a last step, its batch. */
   readonly #lastSteps = new Map<string, number>();
   #changes: readonly Change[] = [];
@@ -133,7 +134,9 @@ export class History {
       const { total, ended } = this.#batchAt(row.batch);
       if (ended.has(row.index)) continue;
       const [fate, hasDied] = [fateOf(row), dead.puts.has(id)];
-      if (hasDied !== (fate === "die") || this.#runningIds.has(id) === (fate === "remove"))
+      // An item may lose its worker between the listing that shows it as running and its `cancel`.
+      const hasRun = (fate === "cancel" ? this.#takenIds : this.#runningIds).has(id);
+      if (hasDied !== (fate === "die") || hasRun === (fate === "remove"))
         this.#fail("items that did not end as planned", `${JSON.stringify(row)}, "${fate}"`);
       this.#count(id, hasDied ? "death" : fate);
       if (ended.add(row.index).size === total) finished.add(row.batch);
@@ -166,6 +169,7 @@ export class History {
     const { id, attempt, from } = JSON.parse(json) as { id: string; attempt: number; from: string };
     this.#ids.set(key, id);
     this.#runningIds.add(id);
+    this.#takenIds.add(id);
     const running = this.#groupOf(id)?.running.add(key).size ?? 0;
     if (running > 1 && running === limitOf(groupOf(this.#rowOf(id)) ?? 0))
       this.#count(id, "take that reaches a limit above 1");
