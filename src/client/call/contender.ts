@@ -41,12 +41,14 @@ export class Contender {
   readonly #timeout = new AbortController();
   /** Fires at the deadline, or with the caller's signal. It never cancels a request, whose own error has the outcome. */
   readonly #ended: JoinedSignal;
-  /** The call from whose callback this one was made. */
+  /** The `transact` from whose `run` this call was made, if that has a scope. */
   readonly #parent = scopes.current;
   /** The paths of the keys that the current attempt has read. */
   readonly #readPaths = new Set<string>();
   #position: Position | undefined;
   #isInCallback = false;
+  /** False for a `run` without a scope: the calls inside it could not avoid waiting for it. */
+  #mayQueue = true;
   #conflicts = 0;
   /** How long the last write took. */
   #writeMs = 0;
@@ -89,22 +91,28 @@ export class Contender {
     if (!isFirstRead || this.#position?.path === path) return;
     this.#position?.leave();
     // Calls queue only after a conflict, so that a slow callback delays no other call without need.
-    if (this.#conflicts === 0 && !this.link.contendedKeys.has(path)) return;
+    if (!this.#mayQueue || (this.#conflicts === 0 && !this.link.contendedKeys.has(path))) return;
     // A call that others wait for must not wait for them in turn, through its callback.
     if (this.#enclosing().every((outer) => outer.#position === undefined)) await this.#queueFor(path);
   }
 
   /** Awaits the program's callback until the call ends. What it throws is passed on unchanged. */
-  async callBack<T>(callback: () => T, { mayRead }: { readonly mayRead: boolean }): Promise<Awaited<T>> {
-    const run = (): Promise<Awaited<T>> => unlessAborted(Promise.resolve(callback()), this.#ended.signal);
-    // A scope has a cost, and nested calls need it only under contention.
-    const needsScope = mayRead || this.#position !== undefined || this.#conflicts > 0;
+  async callBack<T>(callback: () => T): Promise<Awaited<T>> {
     this.#isInCallback = true;
     try {
-      return await (needsScope ? scopes.runAs(this, run) : run());
+      return await unlessAborted(Promise.resolve(callback()), this.#ended.signal);
     } finally {
       this.#isInCallback = false;
     }
+  }
+
+  /**
+   * Like `callBack`, for a callback that reads. It gets a scope only under contention, since before Node 24 a scope
+   * slows every promise of the process.
+   */
+  callRun<T>(run: () => T): Promise<Awaited<T>> {
+    this.#mayQueue = this.#conflicts > 0 || this.link.contendedKeys.size > 0;
+    return this.#mayQueue ? scopes.runAs(this, () => this.callBack(run)) : this.callBack(run);
   }
 
   /** Sends a read within the call's time. Its failure has written nothing. */
@@ -154,9 +162,9 @@ export class Contender {
   #checkNestedWrite(keys: readonly KeyLike[]): void {
     const key = this.#conflicts > 0 ? keys.find((one) => this.#readPaths.has(keyPath(one))) : undefined;
     if (key === undefined) return;
-    const { call } = this.#options;
-    const advice = call === "transact" ? "write it with that call's tx" : "return the new value";
-    throw badRequest(`the enclosing ${call} has read ${formatValue(key)}, and would conflict again; ${advice}`);
+    throw badRequest(
+      `the enclosing transact has read ${formatValue(key)}, and would conflict again; write it with that call's tx`,
+    );
   }
 
   /** Throws TIMEOUT at the deadline if too little time remains: a write that is cut short has an unknown outcome. */

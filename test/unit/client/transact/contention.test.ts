@@ -3,6 +3,8 @@
  * Calls of `transact` and `update` that compete for a key, hang, or are nested.
  */
 
+import { AsyncLocalStorage } from "node:async_hooks";
+import { mock } from "node:test";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { OpenTransaction } from "../../../../src/client/index.ts";
@@ -108,36 +110,83 @@ describe("transact with a run that hangs", () => {
   });
 });
 
+describe("the process's AsyncLocalStorage", () => {
+  const stage = useStage();
+
+  it("is used neither by update, nor by transact without contention", async () => {
+    const { client } = stage;
+    const run = mock.method(AsyncLocalStorage.prototype, "run");
+    try {
+      await Promise.all([1, 2, 3].map(() => client.update<number>("a", (sum = 0) => sum + 1)));
+      await Promise.all(["b", "c"].map((key) => client.transact((tx) => count(tx, key))));
+      expect(run.mock.callCount()).to.equal(0);
+      await Promise.all([1, 2].map(() => client.transact(count)));
+      expect(run.mock.callCount()).to.equal(1);
+    } finally {
+      run.mock.restore();
+    }
+  });
+});
+
 describe("a call inside the callback of transact or update", () => {
   const stage = useStage();
   const calls = {
-    transact: (inside?: () => Promise<unknown>) => stage.client.transact((tx) => count(tx).then(inside)),
-    update: (inside?: () => Promise<unknown>) =>
-      stage.client.update<number>("a", async (sum = 0) => {
-        await inside?.();
-        return sum + 1;
-      }),
+    transact: () => stage.client.transact(count),
+    update: () => stage.client.update<number>("a", (sum = 0) => sum + 1),
   };
 
-  for (const [outerName, outer] of Object.entries(calls)) {
-    for (const [innerName, inner] of Object.entries(calls)) {
-      it(`is rejected if it changes the key again and again: ${innerName} in ${outerName}`, async () => {
-        const error = await failureOf(outer(() => inner()));
-        expect(String(error)).to.contain(`the enclosing ${outerName} has read "a", and would conflict again`);
-        expect(await stage.client.getJson("a")).to.equal(1);
-      });
-    }
+  for (const [name, inner] of Object.entries(calls)) {
+    it(`is rejected if it changes the key again and again: ${name} in transact`, async () => {
+      const error = await failureOf(stage.client.transact((tx) => count(tx).then(async () => await inner())));
+      expect(String(error)).to.contain('the enclosing transact has read "a", and would conflict again');
+      expect(await stage.client.getJson("a")).to.equal(1);
+    });
 
-    it(`does not wait for the enclosing ${outerName}, if it reads the key or changes another`, async () => {
-      const { client, other } = stage;
+    it(`follows the enclosing update, which does not await it: ${name}`, async () => {
+      const { client, other, cluster } = stage;
       let runs = 0;
-      await outer(async () => {
+      let started: Promise<unknown> | undefined;
+      await client.update<number>("a", async (sum = 0) => {
         if (++runs === 1) await other.increment("a");
-        await client.transact(async (tx) => tx.putJson("copy", await tx.getJson("a")));
+        else started ??= inner();
+        await cluster.advance(0);
+        return sum * 10;
       });
-      expect([runs, await client.getJson("a"), await client.getJson("copy")]).to.deep.equal([2, 2, 1]);
+      await started;
+      expect([runs, await client.getJson("a")]).to.deep.equal([2, 11]);
     });
   }
+
+  it("does not wait for the enclosing transact, if it reads the key or changes another", async () => {
+    const { client, other } = stage;
+    let runs = 0;
+    await client.transact(async (outer) => {
+      await count(outer);
+      if (++runs === 1) await other.increment("a");
+      await client.transact(async (tx) => tx.putJson("copy", await tx.getJson("a")));
+    });
+    expect([runs, await client.getJson("a"), await client.getJson("copy")]).to.deep.equal([2, 2, 1]);
+  });
+
+  it("does not wait for the enclosing transact, if the key becomes busy after its start", async () => {
+    const { client, other, cluster } = stage;
+    const [repeated, resumed] = [gate(), gate()];
+    const late = client.transact(async (outer) => {
+      await repeated.opened;
+      await outer.get("a");
+      return await client.transact((tx) => tx.getJson("a"));
+    });
+    let runs = 0;
+    const busy = client.update<number>("a", async (sum = 0) => {
+      if (++runs === 1) return await other.increment("a");
+      repeated.open();
+      return await resumed.opened.then(() => sum + 1);
+    });
+    await repeated.opened;
+    await cluster.advance(0);
+    resumed.open();
+    expect(await Promise.all([busy, late])).to.deep.equal([2, 2]);
+  });
 
   it("may stop the task that has called transact", async () => {
     const stopped = gate();
