@@ -188,6 +188,16 @@ describe("transact rejects", () => {
     await putAll(1_024);
     expect(await client.count({ prefix: "" })).to.equal(1_024);
   });
+
+  it("a transaction above the limit in bytes, with its counts", async () => {
+    const call = stage.client.transact((tx) => {
+      for (let at = 0; at < 20; at++) tx.put(`key/${at}`, "x".repeat(900_000));
+    });
+    const error = await failureOf(call);
+    expect(error).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+    expect(String(error)).to.match(/\d+ bytes.*operations: 20, compares: 0/);
+    expect(await stage.client.count({ prefix: "" })).to.equal(0);
+  });
 });
 
 describe("a listed item without a lease", () => {
