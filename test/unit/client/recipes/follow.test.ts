@@ -229,6 +229,21 @@ describe("a followed map with parse", () => {
     ]);
   });
 
+  it("masks the parts of a value that the error of parse quotes", async () => {
+    const cases = [
+      ["user: ada\npassword: [hunter2\n", "line 2: password: [hunter2 <", "line 2: … <"],
+      ["postgres://ada:hunter2@db/x", "wrong login ada:hunter2", "wrong login …"],
+      ['{"apiKey":"sk_live_0123456789"}', "apiKey: got 'sk_live_012...'", "apiKey: got '…...'"],
+      ['{"accessCode":4711}', "accessCode is 4711", "accessCode is …"],
+      ['{"sk_live_0123456789":{}}', "sk_live_0123456789.role is missing", "….role is missing"],
+    ] as const;
+    for (const [at, [value, message, masked]] of cases.entries()) {
+      await client.put(`${at}/a`, value);
+      const warnings = await warningsDuring(() => client.follow(`${at}/`, { parse: () => expect.fail(message) }));
+      expect(warnings.map((warning) => warning.split("absent: ")[1])).to.deep.equal([masked]);
+    }
+  });
+
   it("causes no unhandled rejection if parse is async", async () => {
     await put("f/port", "none");
     const map = await client.follow("f/", { parse: async (text) => parsePort(text) });
