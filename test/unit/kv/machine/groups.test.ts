@@ -68,12 +68,13 @@ class Stage {
     );
     return running()
       .flatMap((item) => item?.id ?? [])
-      .sort();
+      .sort((one, other) => one - other);
   }
 }
 
 describe("groups in the state machine", () => {
-  const addAll = (ids: string, concurrency: number) => txn(...[...ids].flatMap((id) => add(id, inGroup(concurrency))));
+  const addAll = (ids: string, concurrency: number) =>
+    txn(...ids.split("").flatMap((id) => add(id, inGroup(concurrency))));
 
   it("store the documented keys, and none once they are idle", () => {
     const stage = new Stage();
@@ -175,7 +176,7 @@ describe("batches in the state machine", () => {
 
   it("count each item once, and add the last step with the last one", () => {
     const stage = new Stage();
-    stage.apply(txn(...open(4), ...[..."1234"].flatMap((id) => item(id)), ...item("5", "earlier")));
+    stage.apply(txn(...open(4), ...["1", "2", "3", "4"].flatMap((id) => item(id)), ...item("5", "earlier")));
     stage.take();
     stage.apply(txn(remove("running/w/0"), put("dead/1")), txn(remove("dead/1"), remove("item/1")));
     stage.apply(txn(remove("running/w/1"), remove("item/2")));
