@@ -129,9 +129,9 @@ export class Groups {
   }
 
   /** After the limit was lowered. The item keeps its number, and so its turn. */
-  #demote(group: Group, item: PositionedItem, ticket: Ticket, number: number): void {
+  #demote(group: Group, item: PositionedItem, ticket: Ticket, place: number): void {
     this.#freePlace(group, item.id);
-    if (number > group.last || this.#keys.has(keyBehind(group, number))) number = ++group.last;
+    const number = place > group.last || this.#keys.has(keyBehind(group, place)) ? ++group.last : place;
     group.first = Math.min(group.first, number);
     this.#putBehind(group, item, ticket, number);
   }
