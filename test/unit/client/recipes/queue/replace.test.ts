@@ -217,3 +217,24 @@ describe("the options and arguments of a work queue", () => {
     expect(await Promise.all(["a", "b"].map(stage.queue.remove.bind(stage.queue)))).to.deep.equal([false, true]);
   });
 });
+
+describe("an item with the longest id", () => {
+  const stage = queueStage();
+  const id = "x".repeat(4096 - "balsa/queue/q/item/".length);
+
+  it("can be replaced", async () => {
+    await stage.queue.add("draft", { id });
+    await stage.queue.add("final", { id, replace: true });
+    expect(await stage.queue.get(id)).to.include({ state: "waiting", value: "final" });
+  });
+
+  it("gives way once it is dead, with removeOnFail", async () => {
+    await stage.queue.add("first", { id });
+    const task = stage.work(() => Promise.reject(new PermanentError("broken")));
+    await stage.settle();
+    await task.stop();
+    expect(await stage.queue.get(id)).to.include({ state: "dead" });
+    await stage.queue.add("second", { jobId: id, removeOnFail: true } as AddOptions);
+    expect(await stage.queue.get(id)).to.include({ state: "waiting", value: "second" });
+  });
+});
