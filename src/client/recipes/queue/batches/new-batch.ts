@@ -39,7 +39,7 @@ export function newBatch(context: QueueContext, id: unknown, entries: unknown, o
   return {
     keys,
     keepMs: durationMsOf("keep", options.keep ?? "1d", keepMsMin),
-    finally: finallyOf(context, options.finally),
+    finally: finallyOf(options.finally),
     items: Array.from(entries, (entry, index) => at(`items[${index}]`, () => itemOf(context, entry))),
   };
 }
@@ -54,7 +54,7 @@ function itemOf(context: QueueContext, entry: unknown): NewItem {
   throw badRequest(`an item of a batch takes no ${name ?? "id"}: its index identifies it, and the batch is added once`);
 }
 
-function finallyOf({ runtime }: QueueContext, given: unknown): NewBatch["finally"] {
+function finallyOf(given: unknown): NewBatch["finally"] {
   if (given === undefined) return undefined;
   if (!isPlain(given) || contextOfQueue.has(given)) throw badRequest("finally has to be like { queue, value }");
   checkOptions("finally", given, { known: ["queue", "value"] });
@@ -62,8 +62,6 @@ function finallyOf({ runtime }: QueueContext, given: unknown): NewBatch["finally
   const target = isObject(queue) ? contextOfQueue.get(queue) : undefined;
   if (target === undefined)
     throw badRequest(`finally.queue is ${formatValue(queue)}, and has to be what client.queue(name) returns`);
-  // Another client may have another cluster, which would never get the item.
-  if (target.runtime !== runtime) throw badRequest("finally.queue belongs to another client; use the batch's client");
   const json = at("finally.value", () => encodeJson(value));
   const { length } = bytesOf(json);
   if (length > finallyBytesMax)

@@ -40,6 +40,14 @@ describe("addBatch", () => {
     expect(await stage.queue.batch("b")).to.include({ finished: true });
   });
 
+  it("takes the queue of its finally from any client, as addOperation does", async () => {
+    const options = withFinally(stage.cluster.connect());
+    const clients = [stage.cluster.client, stage.cluster.connect()];
+    await Promise.all(clients.map((client) => client.queue("q").addBatch("b", itemsOf(3), options)));
+    expect(await drain(stage)).to.deep.equal([0, 1, 2]);
+    expect(await drain(stage, "last")).to.deep.equal(finished(3));
+  });
+
   it("rejects a repeat with another length", async () => {
     await add(3);
     const failure = await failureOf(add(4));
@@ -157,7 +165,6 @@ describe("addBatch with invalid arguments", () => {
     "addBatch does not take finaly": () => ["b", [], { finaly: last().finally }],
     "finally has to be like { queue, value }": () => ["b", [], { finally: stage.queue }],
     'finally.queue is "last"': () => ["b", [], last(1, { queue: "last" })],
-    "finally.queue belongs to another client": () => ["b", [], withFinally(stage.cluster.connect())],
     "finally does not take delay": () => ["b", [], last(1, { delay: "1s" })],
     "finally.value: the value is undefined": () => ["b", [], { finally: { queue: stage.queue } }],
     "finally.value has 8193 bytes": () => ["b", [], last("x".repeat(8_191))],
