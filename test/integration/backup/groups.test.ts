@@ -4,7 +4,7 @@
  */
 
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -12,8 +12,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
+import { freePortRange } from "../../../scripts/stage/ports.ts";
 import type { BalsaClient, Job } from "../../../src/client/index.ts";
+import { fillFromBackup } from "../../../src/cluster/offline/restore.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
+import { resolveLayout, writeIdentity } from "../../../src/storage/directory/data-directory.ts";
 import { scanBackup } from "../../../src/storage/snapshot/backup-state.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
@@ -178,7 +181,27 @@ describe("the groups and batches of a queue", () => {
     expect(await collect(node.client.keys({ prefix: "" }))).to.have.length(1);
   });
 
-  it("are not loaded into a cluster below version 16", async () => {
+  it("are not loaded into a cluster that a silent member holds at version 15", async () => {
+    const options = { id: "n1", data: path("held") };
+    const incarnation = "1".repeat(32);
+    const identity = { nodeId: "n1", clusterId: "c".repeat(32), incarnation, begin: { kind: "bootstrap" } } as const;
+    const silent = `127.0.0.1:${await freePortRange(1)}`;
+    const members = {
+      n1: { httpAddr: "", raftAddr: "", incarnation, standing: "voter" },
+      n2: { httpAddr: silent, raftAddr: silent, incarnation: "2".repeat(32), standing: "learner" },
+    } as const;
+    mkdirSync(options.data);
+    const layout = await resolveLayout(options.data, null);
+    writeFileSync(path("made"), backupBytes([backupKey("z", "")]));
+    const scanned = await scanBackup(path("made"), false, () => undefined);
+    await fillFromBackup(layout, scanned, identity, { learners: ["n2"], members });
+    await writeIdentity(layout, identity);
+    await using held = await startNode(options);
+    await held.ready();
+    await expectRejection(held, "start or remove those that are down. Under auto");
+  });
+
+  it("are not loaded into a node of 0.13", async () => {
     const bodies: Promise<string>[] = [];
     // It responds as a node of 0.13 does to a tracked put.
     const earlier = createServer((request, response) => {

@@ -24,7 +24,9 @@ interface VersionWait extends HeldRequest {
   readonly barrier: Barrier | null;
 }
 
-const needsUpgrade = `cluster version ${groupsClusterVersion}: upgrade every member to Balsa 0.14 or later, and start or remove those that are down`;
+const needsUpgrade =
+  `cluster version ${groupsClusterVersion}: upgrade every member to Balsa 0.14 or later, and start or remove those ` +
+  "that are down. Under auto, this holds for every address in the list of peers";
 const untracked = rejection("ROUTE_NOT_FOUND", `groups and batches need ${needsUpgrade}`);
 const tooWide = rejection("BAD_REQUEST", `a transaction of more than 128 operations or compares needs ${needsUpgrade}`);
 
