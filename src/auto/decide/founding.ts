@@ -4,6 +4,7 @@
  * by single-decree Paxos on whether the founding takes place. No node exists before they have.
  */
 
+import { linesClusterVersion } from "../../kv/limits.ts";
 import { votersMax } from "../../raft/members/policy.ts";
 import { replacedClusterId } from "./late-deploy.ts";
 import { acceptsOrigin, foundedLineage, type RestorePlan, restorePlan } from "./restore.ts";
@@ -101,6 +102,7 @@ function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: 
   const all = [{ ...options, ...record }, ...peers.toSorted(byId)];
   const voters = plan === null ? all.slice(0, votersMax) : all.filter(({ id }) => plan.holders.includes(id));
   const replaces = replacedClusterId(situation);
+  const clusterVersionMax = Math.min(...[situation.process, ...peers].map((each) => each.clusterVersionMax));
   return {
     clusterId: unusedId,
     voters: voters.map(({ id, round, httpAddr, raftAddr }) => ({
@@ -113,6 +115,7 @@ function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: 
     clients: all.filter((each) => !voters.includes(each)).map(({ id, round }) => ({ id, round })),
     expect: options.expect,
     dropAfterMs: options.dropAfterMs,
+    ...(clusterVersionMax > linesClusterVersion && { clusterVersionMax }),
     // A replacement passes its checks only with the final backups of a majority.
     lineage: foundedLineage(situation, plan && replaces !== undefined ? { ...plan, isComplete: true } : plan),
     ...(replaces && { replaces }),

@@ -59,6 +59,16 @@ describe("an empty instance", () => {
     expect(reason(at(2, [peer(1), peer(3)]))).to.include("about to propose");
   });
 
+  it("proposes a cluster version above 15 only if every participant supports it, and stores it", () => {
+    const later = { clusterVersionMax: 16 };
+    const process = { ...at(1, []).process, ...later };
+    const versions = [peer(3, later), peer(3)].map((third) => {
+      const { stage } = parseRecord(formatRecord(written(at(1, [peer(2, later), third], { process }))));
+      return (stage as Promised).founding.clusterVersionMax;
+    });
+    expect(versions).to.deep.equal([16, undefined]);
+  });
+
   it("makes five of seven instances voters", () => {
     const candidates = [1, 2, 3, 4, 5, 6, 7].map(candidate);
     const { stage } = written(

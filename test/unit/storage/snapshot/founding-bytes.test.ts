@@ -124,4 +124,18 @@ describe("a new cluster starts with the same bytes as under 0.13", () => {
       expect([await snapshotHash(single), await snapshotHash(root)]).to.deep.equal([alone, managed]);
     });
   }
+
+  it("in the snapshot from a backup with a batch, unless every founder supports cluster version 16", async () => {
+    const file = join(await temporaryDirectory(), "backup");
+    await writeFile(file, backupOf({ key: backupKey("balsa/queue/q/batch/YQ/counts", "{}") }));
+    const snapshots = [];
+    for (const support of [{}, { clusterVersionMax: 16 }]) {
+      const root = await temporaryDirectory();
+      const founding = { clusterId, voters, clients: [], ...policy, ...support };
+      await writeRestoredNode({ root, file, founding, nodeId: "a", startMs, secret: undefined });
+      snapshots.push(await snapshotHash(root));
+    }
+    expect(snapshots[0]).to.equal("5110ad1dfa3e40fc");
+    expect(snapshots[1]).to.not.equal(snapshots[0]);
+  });
 });
