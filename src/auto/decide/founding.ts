@@ -4,7 +4,6 @@
  * by single-decree Paxos on whether the founding takes place. No node exists before they have.
  */
 
-import { linesClusterVersion } from "../../kv/limits.ts";
 import { votersMax } from "../../raft/members/policy.ts";
 import { replacedClusterId } from "./late-deploy.ts";
 import { acceptsOrigin, foundedLineage, type RestorePlan, restorePlan } from "./restore.ts";
@@ -25,6 +24,7 @@ import {
   type InstanceRecord,
   type InstanceStatus,
   identityOf,
+  impliedClusterVersionMax,
   type Participant,
   type Promised,
   type Situation,
@@ -115,7 +115,7 @@ function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: 
     clients: all.filter((each) => !voters.includes(each)).map(({ id, round }) => ({ id, round })),
     expect: options.expect,
     dropAfterMs: options.dropAfterMs,
-    ...(clusterVersionMax > linesClusterVersion && { clusterVersionMax }),
+    ...(clusterVersionMax > impliedClusterVersionMax && { clusterVersionMax }),
     // A replacement passes its checks only with the final backups of a majority.
     lineage: foundedLineage(situation, plan && replaces !== undefined ? { ...plan, isComplete: true } : plan),
     ...(replaces && { replaces }),
