@@ -83,7 +83,7 @@ export async function searchForRelease(search: ReleaseSearch, runner: Runner<Tim
   const due = groups[at] ?? [];
   const required = [
     ...Object.entries(essentials).flatMap(([name, seconds]) => timed(seconds, script("prove", name))),
-    ...timed(211, script("prove", `upgrade:${lastRelease}`)),
+    ...timed(250, script("prove", `upgrade:${lastRelease}`)),
     ...timed(280, fuzz(seed, 4)),
   ];
   const waiting = new Set([...groups.slice(at), ...groups.slice(0, at)].flat());
