@@ -63,6 +63,7 @@ export class Instances {
   async close(): Promise<void> {
     this.#cancellation.abort();
     await Promise.allSettled(this.#started.map(async (started) => (await started).close()));
-    await rm(this.root, { recursive: true, force: true });
+    // An instance does not wait for a marker that it has begun to write, since the destination may hang.
+    await rm(this.root, { recursive: true, force: true, maxRetries: 3 });
   }
 }

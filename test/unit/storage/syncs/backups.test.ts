@@ -8,6 +8,7 @@ import { withBackupTarget } from "../../../../src/cli/command/backup/backup-stre
 import { runBackupSchedule } from "../../../../src/cluster/backup/backup-schedule.ts";
 import { saveBackup } from "../../../../src/cluster/backup/save-backup.ts";
 import { backupBytes, backupKey } from "../../../support/backup-bytes.ts";
+import { failureOf } from "../../../support/until.ts";
 import { cleanUp } from "../state/support.ts";
 import { recordedDirectory } from "./support.ts";
 
@@ -68,6 +69,24 @@ describe("syncs of backups", () => {
       "write a/b/x.started",
       "sync a/b",
     ]);
+  });
+
+  it("are followed by no new file in a destination of auto once the write is aborted", async () => {
+    await mkdir(at("a/b"), { recursive: true });
+    const store = directoryStore(at("a/b"));
+    for (const name of ["x.balsa", "x.changes"]) {
+      const [stop, chunks] = [new AbortController(), await request()];
+      const calls = await callsOf(() => {
+        const failure = failureOf(store.write(name, chunks, stop.signal));
+        stop.abort();
+        return failure;
+      });
+      expect(calls).to.deep.equal(["sync a", "sync ."]);
+    }
+    const stop = new AbortController();
+    const chunks = (await request()).once("end", () => stop.abort());
+    const calls = await callsOf(() => failureOf(store.write("x.changes", chunks, stop.signal)));
+    expect(calls.filter((call) => call.startsWith("rename"))).to.deep.equal([]);
   });
 });
 
