@@ -24,9 +24,17 @@ export const quickPaths: readonly string[] = [
   "test/unit/testing/memory-cluster.test.ts",
   // The checks of the docs and of the project.
   "test/project/release",
-  ...["console-bundle", "deploy", "docs", "ports", "raft-tour", "test-suites", "tidy", "tidy-cycles"].map(
-    (name) => `test/project/${name}.test.ts`,
-  ),
+  ...[
+    "cli-bundles",
+    "console-bundle",
+    "deploy",
+    "docs",
+    "ports",
+    "raft-tour",
+    "test-suites",
+    "tidy",
+    "tidy-cycles",
+  ].map((name) => `test/project/${name}.test.ts`),
 ];
 
 /** The slow parts of those folders. Most drive a whole node in memory. */

@@ -33,7 +33,7 @@ function withoutExcerpts(message: string, text: string): string {
   for (let at = 0; at + excerptLengthMin <= text.length; at++) unmatched.delete(excerptAt(text, at));
   for (let at = 0; at < message.length; at++)
     if (!unmatched.has(excerptAt(message, at))) characters.fill(mask, at, at + excerptLengthMin);
-  return characters.join("").replace(/…+/g, mask);
+  return characters.join("").replace(/\u2026+/g, mask);
 }
 
 function without(message: string, text: string): string {

@@ -12,7 +12,7 @@ import type { Entry } from "./skip.ts";
 const lineFeed = Buffer.from("\n");
 /** The limit of common file systems for one part of a path. */
 const partBytesMax = 255;
-const forbiddenOnWindows = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[\d¹²³]) *(\.|$)/i;
+const forbiddenOnWindows = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[\d\xb9\xb2\xb3]) *(\.|$)/i;
 
 export const normalizationNote = "apply takes names in NFC, even with --raw";
 

@@ -1,0 +1,88 @@
+/**
+ * @module
+ * The binary runs each command from a bundle that has its code, and from the smaller one where it can.
+ */
+
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { basename } from "node:path";
+import { runInNewContext } from "node:vm";
+import { expect } from "chai";
+import type { Command } from "commander";
+import { describe, it } from "mocha";
+import type * as program from "../../src/cli/command/program.ts";
+
+const smallBundle = "client-commands.cjs";
+const smallPath = `../../threads/${smallBundle}`;
+/** How esbuild loads `workers/bundle/omitted-command.ts`. */
+const omission = /\b(?:init|require)_omitted_command\(\)/g;
+
+function read(path: string): string {
+  return readFileSync(new URL(path, import.meta.url), "utf8");
+}
+
+/** The bundles that the binary loads for these arguments. No command runs. */
+function bundlesFor(args: readonly string[]): readonly string[] {
+  const loaded: string[] = [];
+  const require = (path: string): object => {
+    loaded.push(basename(path));
+    return { run: () => undefined };
+  };
+  runInNewContext(read("../../src/cli/main.js"), {
+    require,
+    exports: {},
+    process: { env: {}, argv: ["", "", ...args] },
+  });
+  return loaded;
+}
+
+/** Each command of the small bundle, with the source text of its action. */
+function actions(): ReadonlyMap<Command, string> {
+  const { makeProgram } = createRequire(import.meta.url)(smallPath) as typeof program;
+  const run = { code: 0, ownVariables: [] };
+  // The bundle has its own copy of commander, so this affects no other test.
+  const prototype = Object.getPrototypeOf(makeProgram(run)) as Command;
+  const sources = new Map<Command, string>();
+  prototype.action = function (this: Command, action: unknown): Command {
+    sources.set(this, String(action));
+    return this;
+  };
+  makeProgram(run);
+  return sources;
+}
+
+function wordsOf(command: Command): readonly string[] {
+  return command.parent === null ? [] : [...wordsOf(command.parent), command.name()];
+}
+
+describe("the bundles of the command line", () => {
+  it("run a command from the full bundle exactly if the small one lacks its code", () => {
+    const all = actions();
+    expect(all.size).to.be.above(50);
+    for (const [command, source] of all) {
+      const words = wordsOf(command);
+      const expected = [source.match(omission) === null ? smallBundle : "main.cjs"];
+      expect(bundlesFor(words), words.join(" ")).to.deep.equal(expected);
+      expect(bundlesFor(["--output", "json", ...words]), words.join(" ")).to.deep.equal(expected);
+      expect(command.aliases(), "the binary knows no aliases").to.deep.equal([]);
+    }
+  });
+
+  it("omit only code that an action loads directly", () => {
+    let rest = read(smallPath);
+    expect(rest).to.match(omission);
+    for (const source of actions().values()) rest = rest.replaceAll(source, "");
+    expect(rest.match(omission)).to.equal(null);
+  });
+
+  it("keep the code of nodes and the certificate encoder out of the small bundle", () => {
+    const modules = read(smallPath).match(/(?<=^\/\/ )(?:src|node_modules)\/.*/gm) ?? [];
+    expect(modules).to.include("src/cli/command/data/data-command.ts");
+    const unneeded = /^src\/(?:raft|server|actors\/(?:raft|store|runtime))\/|asn1/;
+    expect(modules.filter((path) => unneeded.test(path))).to.deep.equal([]);
+  });
+
+  it("have only ASCII in the small bundle, because one other character slows the decoding of the whole file", () => {
+    expect(read(smallPath).match(/^.*\P{ASCII}.*$/gmu)).to.equal(null);
+  });
+});
