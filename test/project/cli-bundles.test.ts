@@ -10,6 +10,7 @@ import { runInNewContext } from "node:vm";
 import { expect } from "chai";
 import type { Command } from "commander";
 import { describe, it } from "mocha";
+import * as encoder from "../../src/base/tls/x509/encoder.ts";
 import type * as program from "../../src/cli/command/program.ts";
 
 const smallBundle = "client-commands.cjs";
@@ -80,6 +81,11 @@ describe("the bundles of the command line", () => {
     expect(modules).to.include("src/cli/command/data/data-command.ts");
     const unneeded = /^src\/(?:raft|server|actors\/(?:raft|store|runtime))\/|asn1/;
     expect(modules.filter((path) => unneeded.test(path))).to.deep.equal([]);
+  });
+
+  it("load the certificate encoder from a file beside the small bundle", () => {
+    const [, name] = /require\("\.\/([^"]+)"\)/.exec(read(smallPath)) ?? [];
+    expect(createRequire(import.meta.url)(`../../threads/${name}`)).to.have.keys(Object.keys(encoder));
   });
 
   it("have only ASCII in the small bundle, because one other character slows the decoding of the whole file", () => {
