@@ -89,7 +89,7 @@ export const endOfBehind = "999999999999999.";
 /** The digits of a time in a key's name. */
 export const timeDigits = 15;
 const numberDigits = 16;
-const delayedSuffix = "-delayed";
+export const delayedSuffix = "-delayed";
 const suspectMark = "-suspect";
 const postponedMark = "-postponed";
 

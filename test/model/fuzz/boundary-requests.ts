@@ -99,7 +99,12 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
     queried("/keys", { start: "a", end: "b" }),
   ],
   "GET /history": [queried("/history", { key: "a" }), queried("/history", { keyBase64: "YQ==", limit: "1" })],
-  "GET /count": [queried("/count", { prefix: "a" }), queried("/count", { start: "a", end: "b", revision: "1" })],
+  "GET /count": [
+    queried("/count", { prefix: "a" }),
+    queried("/count", { start: "a", end: "b", revision: "1" }),
+    queried("/count", { prefix: "a", suffix: "b" }),
+    queried("/count", { suffixBase64: "Yg==" }),
+  ],
   "POST /txn": [transaction],
   "POST /queue/take": [
     (f) => ({

@@ -99,7 +99,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "GET /count": {
     summary: "Count the keys of a range",
-    parameters: [...read, ...rangeParameters, "revision"],
+    parameters: [...read, ...rangeParameters, "revision", "suffix", "suffixBase64"],
     responses: { 200: fields({ count: integer, revision: integer }) },
   },
   "GET /history": {

@@ -22,6 +22,8 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   startBase64: [base64, "A start that is not UTF-8"],
   end: [text, "Keys before this one"],
   endBase64: [base64, "An end that is not UTF-8"],
+  suffix: [text, "Only keys that end with this"],
+  suffixBase64: [base64, "A suffix that is not UTF-8"],
   delimiter: [text, "List one level: keys that contain this after the prefix appear as folders"],
   delimiterBase64: [base64, "A delimiter that is not UTF-8"],
   order: [oneOf("asc", "desc"), "The order of the keys' bytes"],

@@ -1,0 +1,39 @@
+/**
+ * @module
+ * The requests by which a queue counts and reads many items.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { MemoryTransport } from "../../../../../../src/testing/memory-transport.ts";
+import { queueStage } from "../../../../../support/client/queue-stage.ts";
+
+/** Lets the node reject a parameter of `GET /count`, as release 0.13 does. The stage undoes it after the test. */
+function rejectParameter(name: string): void {
+  const send = Reflect.get(MemoryTransport.prototype, "request");
+  MemoryTransport.prototype.request = function (request) {
+    return send.call(this, { ...request, path: request.path.replace(`&${name}=`, "&unknown=") });
+  };
+}
+
+describe("the requests of a work queue", () => {
+  const stage = queueStage();
+  const add = (count: number, options = {}) =>
+    stage.queue.addMany(Array.from({ length: count }, (_, value) => ({ value, ...options })));
+
+  for (const isOld of [false, true])
+    it(`count delayed items ${isOld ? "by their keys at a node of 0.13" : "at the node"}, and no others`, async () => {
+      if (isOld) rejectParameter("suffix");
+      await add(150, { delay: "1h" });
+      await add(2, { delay: "1s", priority: -1 });
+      await add(3, { orderingKey: "line" });
+      await add(4, { priority: -1 });
+      const name = `${String(stage.cluster.now.getTime() + 86_400_000).padStart(15, "0")}-00000001-${"a".repeat(24)}`;
+      await stage.cluster.client.putJson(`balsa/queue/q/index/waiting/${name}`, { id: name, attempts: 0 });
+      stage.requests.length = 0;
+      expect(await stage.queue.count("delayed")).to.equal(152);
+      expect(stage.requests.some((request) => /^GET \/keys.*waiting/.test(request))).to.equal(isOld);
+      await stage.cluster.advance("1s");
+      expect(await stage.queue.count("delayed")).to.equal(150);
+    });
+});
