@@ -120,6 +120,12 @@ describe("emptying a queue", () => {
       expect([await stage.queue.remove("later"), await keys()]).to.deep.equal([true, []]);
     });
 
+    it("deletes no pointer or timer that an item cannot have", async () => {
+      await stage.queue.add(1);
+      expect([await stage.queue.clear("waiting"), await keys()]).to.deep.equal([1, []]);
+      expect(stage.requests.join().match(/"delete"/g)).to.have.length(2);
+    });
+
     it("counts exactly beside a worker @slow", async () => {
       await stage.queue.addMany(items(600));
       let runs = 0;
