@@ -104,6 +104,7 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
     queried("/count", { start: "a", end: "b", revision: "1" }),
     queried("/count", { prefix: "a", suffix: "b" }),
     queried("/count", { suffixBase64: "Yg==" }),
+    queried("/count", { prefix: "a", folders: "b/,c/" }),
   ],
   "POST /txn": [transaction],
   "POST /queue/take": [

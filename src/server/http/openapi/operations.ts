@@ -99,8 +99,8 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "GET /count": {
     summary: "Count the keys of a range",
-    parameters: [...read, ...rangeParameters, "revision", "suffix", "suffixBase64"],
-    responses: { 200: fields({ count: integer, revision: integer }) },
+    parameters: [...read, ...rangeParameters, "revision", "suffix", "suffixBase64", "folders"],
+    responses: { 200: fields({ count: integer, "counts?": listOf(integer), revision: integer }) },
   },
   "GET /history": {
     summary: "List the changes of a key, newest first",

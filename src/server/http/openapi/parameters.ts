@@ -24,6 +24,7 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   endBase64: [base64, "An end that is not UTF-8"],
   suffix: [text, "Only keys that end with this"],
   suffixBase64: [base64, "A suffix that is not UTF-8"],
+  folders: [text, "Count each of these below the prefix: up to 16 names, separated by commas"],
   delimiter: [text, "List one level: keys that contain this after the prefix appear as folders"],
   delimiterBase64: [base64, "A delimiter that is not UTF-8"],
   order: [oneOf("asc", "desc"), "The order of the keys' bytes"],

@@ -111,6 +111,8 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
   ],
   "GET /count": [
     { target: "/count?prefix=a/", allowed: readers },
+    { target: "/count?prefix=a&folders=/b/,/c/", allowed: readers },
+    { target: "/count?prefix=a&folders=/b/,1/", allowed: adminOnly },
     { target: "/count?start=a/&end=a1", allowed: adminOnly },
   ],
   "GET /history": [

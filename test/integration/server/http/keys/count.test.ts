@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type SendOptions, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
+import { addToken } from "../../../../support/server/tokens.ts";
 
 describe("GET /count", () => {
   let node: FakeNode;
@@ -55,5 +56,23 @@ describe("GET /count", () => {
 
   it("rejects a suffix that is longer than a key", async () => {
     expect((await count(`suffix=${"x".repeat(5000)}`))["detail"]).to.include("the suffix has 5000 bytes");
+  });
+
+  it("counts several folders, for a token that may read only those", async () => {
+    const reader = addToken(node, "reader", { read: ["a/b/", "a/c/", "a/d/"] });
+    expect(await count("prefix=a/&folders=c/,d/,b/", reader)).to.deep.include({ count: 3, counts: [1, 0, 2] });
+    expect(await count("prefix=a/&folders=b/,1", reader)).to.include({ code: "FORBIDDEN" });
+    expect(await count("folders=a/,b/&suffix=-x")).to.deep.include({ counts: [2, 1] });
+  });
+
+  it("rejects wrong folders with the cause", async () => {
+    for (const [query, detail] of [
+      ["folders=", "none may be empty"],
+      ["folders=a/,,b/", "none may be empty"],
+      [`folders=${"a/,".repeat(16)}a/`, "1 to 16 names"],
+      ["start=a&folders=b/", "exclude start and end"],
+      [`folders=${"x".repeat(5000)}`, "a key has 5000 bytes"],
+    ] as const)
+      expect((await count(query))["detail"]).to.include(detail);
   });
 });

@@ -36,4 +36,20 @@ describe("the requests of a work queue", () => {
       await stage.cluster.advance("1s");
       expect(await stage.queue.count("delayed")).to.equal(150);
     });
+
+  for (const isOld of [false, true])
+    it(`get all counts ${isOld ? "one by one from a node of 0.13" : "at once"}, with a token for their folders`, async () => {
+      if (isOld) rejectParameter("folders");
+      await add(7);
+      const { runs } = stage.hold({ concurrency: 2, attempts: 1 });
+      await stage.settle();
+      runs[0]?.fail(new Error("no"));
+      await stage.settle();
+      const read = ["running/", "held/", "index/waiting/", "plan/", "dead/"].map((each) => `balsa/queue/q/${each}`);
+      const { token } = await stage.cluster.client.tokens.create("counter", { read });
+      const queue = stage.cluster.connect({ token }).queue("q");
+      stage.requests.length = 0;
+      expect(await queue.counts()).to.deep.equal({ waiting: 4, running: 2, dead: 1 });
+      expect(stage.requests).to.have.length(isOld ? 6 : 1);
+    });
 });
