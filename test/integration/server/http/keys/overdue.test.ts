@@ -56,6 +56,8 @@ describe("an overdue key", () => {
     ["update", () => client.update<number>("a", (count = 0) => count + 1), 1],
     ["a compare", async () => (await client.txn({ if: [exists], then: [put] })).succeeded, false],
     ["a read-only transaction", () => client.txn({ then: [get] }).then(showsKey), false],
+    ["a read-only compare", async () => (await client.txn({ if: [exists], then: [get] })).succeeded, false],
+    ["a nested read", () => client.txn({ then: [{ txn: { then: [get] } }] }).then(showsKey), false],
     ["a nested transaction", () => client.txn({ then: [put, { txn: { then: [get] } }] }).then(showsKey), false],
   ];
 

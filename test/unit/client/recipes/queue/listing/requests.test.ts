@@ -52,4 +52,22 @@ describe("the requests of a work queue", () => {
       expect(await queue.counts()).to.deep.equal({ waiting: 4, running: 2, dead: 1 });
       expect(stage.requests).to.have.length(isOld ? 6 : 1);
     });
+
+  async function readsOfListing(count: number): Promise<number> {
+    stage.requests.length = 0;
+    const ids = new Set<string>();
+    for await (const { id } of stage.queue.list("waiting")) ids.add(id);
+    expect(ids.size).to.equal(count);
+    return stage.requests.filter((request) => request.startsWith("POST /txn")).length;
+  }
+
+  it("list small values in wide transactions, after a narrow one for each page", async () => {
+    await add(128 + 512);
+    expect(await readsOfListing(128 + 512)).to.equal(2 + 4);
+  });
+
+  it("list large values in narrow transactions", async () => {
+    await add(128, { value: "x".repeat(4096) });
+    expect(await readsOfListing(128)).to.equal(4);
+  });
 });
