@@ -28,6 +28,7 @@ const parts = [
   "http-items",
   "continuous",
   "history",
+  "features",
 ] as const;
 export type Part = (typeof parts)[number];
 
@@ -46,6 +47,7 @@ export const usage: string = `npm run bench                        Balsa beside 
                              lines: items of the blocked line, beside a hundredth as many lines of 3 items
                              groups: items of the backlog, and a thousandth as many groups; tenants has a tenth as many
                              history: keys that are searched; a history lies among ten times and a tenth as many writes
+                             features: twice the keys of its snapshot; the other sizes are in proportion
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone
@@ -59,8 +61,9 @@ npm run bench -- --against REV|DIR   this build beside that of a revision, or th
     --at-least X             exit 1 when the median of a ratio of rates is below X
 
 It prints Markdown tables. It needs etcd on the PATH, or it measures Balsa alone, and redis-server, or it skips those
-parts. CPU time, bytes written and memory need Linux. It exits 1 if an operation fails, a leader changes, a node takes
-no snapshot in the sustained part, a call of aged exceeds its limit, or tenants leave a key.
+parts. The part features needs both, and etcdctl. CPU time, bytes written and memory need Linux. It exits 1 if an
+operation fails, a leader changes, a node takes no snapshot in the sustained part, a call of aged exceeds its limit, or
+tenants leave a key.
 `;
 
 const countMax = 1_000;

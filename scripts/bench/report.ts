@@ -27,7 +27,7 @@ export function renderWorkloads(names: readonly string[], measured: readonly Mea
   const ratios = names.slice(0, -1).map(
     (name, at): Column => ({
       title: `${names.length > 2 ? `${name} ` : ""}× ${names.at(-1)}`,
-      cell: (row) => ratioOf(speedsOf(row, row.slices[at] ?? []), speedsOf(row, row.slices.at(-1) ?? [])),
+      cell: (row) => rangeOfRatios(speedsOf(row, row.slices[at] ?? []), speedsOf(row, row.slices.at(-1) ?? [])),
     }),
   );
   const table = (columns: readonly Column[]): string =>
@@ -101,7 +101,7 @@ function speedsOf({ workload }: Measured, slices: readonly Slice[]): number[] {
 }
 
 /** The median and the range of the rounds' ratios. */
-function ratioOf(ours: readonly number[], theirs: readonly number[]): string {
+export function rangeOfRatios(ours: readonly number[], theirs: readonly number[]): string {
   const ratios = ours.map((speed, round) => speed / (theirs[round] ?? Number.NaN));
   return `${median(ratios).toFixed(2)} (${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)})`;
 }

@@ -11,6 +11,7 @@ import { benchAged } from "./aged/part.ts";
 import { startBalsa, startBalsaForEtcd3 } from "./balsa.ts";
 import type { Comparison } from "./comparison.ts";
 import { startEtcd } from "./etcd.ts";
+import { benchFeatures } from "./features/part.ts";
 import { measureRounds, measureSlice, measureWorkload, type Run, startRun } from "./measure.ts";
 import type { Part, StoresOptions } from "./options.ts";
 import { benchHeavyRequests } from "./ranges/heavy.ts";
@@ -61,9 +62,10 @@ const titles: Readonly<Record<Part, string>> = {
   transact: "Adding 1 to a number through `transact` and through `update`, at the leader, without TLS",
   continuous: "Puts of 256 bytes with and without continuous backups to a directory, without TLS",
   history: "A key's history and a search, on one node with values of 100 bytes, without TLS",
+  features: "Features beside their peers, with values of about 200 bytes, without TLS",
 };
-/** The parts that need no etcd. One that returns only its text always holds. */
-const withoutEtcd: Partial<Record<Part, (stage: Stage, options: StoresOptions) => Promise<Comparison | string>>> = {
+/** The parts that start their own stores. One that returns only its text always holds. */
+const standalone: Partial<Record<Part, (stage: Stage, options: StoresOptions) => Promise<Comparison | string>>> = {
   aged: benchAged,
   redis: benchRedis,
   "socket.io": benchSocketIo,
@@ -76,6 +78,7 @@ const withoutEtcd: Partial<Record<Part, (stage: Stage, options: StoresOptions) =
   "http-items": benchHttpItems,
   continuous: benchContinuous,
   history: benchHistory,
+  features: benchFeatures,
 };
 
 /** Writes each part as soon as it is measured. Returns false if a leader changed, or a part does not hold. */
@@ -87,7 +90,7 @@ export async function benchStores(
   const etcd = await findEtcd();
   const compared = "version" in etcd ? `Balsa and etcd ${etcd.version}. ` : `Balsa alone, because ${etcd.problem}. `;
   write(
-    (options.parts.some((part) => !(part in withoutEtcd)) ? compared : "") +
+    (options.parts.some((part) => !(part in standalone)) ? compared : "") +
       `${availableParallelism()} cores, Node.js ${process.version}. ` +
       `Rounds per workload: ${options.rounds}, in slices of ${options.seconds} s.\n`,
   );
@@ -126,7 +129,7 @@ async function runPart(
   hasEtcd: boolean,
   options: StoresOptions,
 ): Promise<Comparison & { readonly stores: readonly Store[] }> {
-  const result = await withoutEtcd[part]?.(stage, options);
+  const result = await standalone[part]?.(stage, options);
   if (result !== undefined)
     return { stores: [], ...(typeof result === "string" ? { text: result, holds: true } : result) };
   const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);

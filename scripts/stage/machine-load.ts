@@ -62,20 +62,25 @@ function percent(share: number): string {
 
 function timesNow(): Times {
   const busyMs = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
-  return { atMs: performance.now(), busyMs, ownMs: statMs("self", 4) };
+  return { atMs: performance.now(), busyMs, ownMs: statMs("self", 0, 4) };
 }
 
 /** CPU time of all threads, in ms with a resolution of 10 ms. NaN without /proc, or if the process has exited. */
 export function processorMs(pid: number): number {
-  return statMs(pid, 2);
+  return statMs(pid, 0, 2);
+}
+
+/** CPU time of this process's exited children, in ms with a resolution of 10 ms. NaN without /proc. */
+export function childrenProcessorMs(): number {
+  return statMs("self", 2, 4);
 }
 
 export function totalProcessorMs(nodes: readonly StagedNode[]): number {
   return nodes.reduce((sum, node) => sum + processorMs(node.process.pid), 0);
 }
 
-/** Sums the first `count` times of /proc/PID/stat: user and system time, then the same for exited descendants. */
-function statMs(pid: number | "self", count: number): number {
+/** Sums a slice of the four times in /proc/PID/stat: user and system time, then the same for exited descendants. */
+function statMs(pid: number | "self", from: number, to: number): number {
   let stat: string;
   try {
     stat = readFileSync(`/proc/${pid}/stat`, "utf8");
@@ -84,5 +89,5 @@ function statMs(pid: number | "self", count: number): number {
   }
   // The program name may contain any character and ends at the last parenthesis.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return fields.slice(11, 11 + count).reduce((sum, ticks) => sum + Number(ticks) * msPerTick, 0);
+  return fields.slice(11 + from, 11 + to).reduce((sum, ticks) => sum + Number(ticks) * msPerTick, 0);
 }

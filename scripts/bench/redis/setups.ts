@@ -55,10 +55,17 @@ export async function startOnBalsa(stage: Stage, program: Program, durable = tru
 
 export async function startOnRedis(stage: Stage, program: Program): Promise<Setup> {
   stage.log("starting the app on Redis");
-  const ports = await freePorts(2 * copies);
+  const { redisPort, servers } = await startRedis(stage);
+  const settings = (await freePorts(copies)).map((port) => ({ port, backend: { redisPort } }));
+  return await startInstances(stage, "Redis", program, settings, servers);
+}
+
+/** Starts a server that syncs every write, and two replicas, which may not have connected yet. */
+export async function startRedis(stage: Stage): Promise<{ redisPort: number; servers: readonly Child[] }> {
+  const ports = await freePorts(copies);
   const [redisPort = 0] = ports;
   const servers: Child[] = [];
-  for (const port of ports.slice(0, copies)) {
+  for (const port of ports) {
     const directory = join(stage.directory, `redis-${port}`);
     mkdirSync(directory);
     const server = start(stage, "redis-server", [
@@ -69,8 +76,7 @@ export async function startOnRedis(stage: Stage, program: Program): Promise<Setu
     await printed(server, /ready to accept connections/i);
     servers.push(server);
   }
-  const settings = ports.slice(copies).map((port) => ({ port, backend: { redisPort } }));
-  return await startInstances(stage, "Redis", program, settings, servers);
+  return { redisPort, servers };
 }
 
 /** Resolves when three servers hold the data. */

@@ -29,6 +29,7 @@ describe("the bench's command line", () => {
       "http-items",
       "continuous",
       "history",
+      "features",
     ];
     expect(parseOptions([])).to.deep.equal({
       parts,
@@ -89,7 +90,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
     [
       ["--parts", "open,closed"],
-      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, imports, lines, groups, tenants, transact, http-items, continuous, history, not "closed"/,
+      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, imports, lines, groups, tenants, transact, http-items, continuous, history, features, not "closed"/,
     ],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],
