@@ -1,11 +1,22 @@
 /**
  * @module
  * Reads the files below a directory as keys. Whatever cannot be read is an error, because a missing key may be deleted.
+ * The calls are synchronous, because a round trip through the thread pool costs more than reading a small file.
  */
 
-import { constants, type Stats } from "node:fs";
-import { lstat, open, readdir, readlink } from "node:fs/promises";
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  type Stats,
+} from "node:fs";
 import { sep } from "node:path";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { quoteKey } from "../import/key-loader.ts";
 import { type FileFormat, normalizationNote, problemOfName, rawAdvice, valueOfText } from "./file-format.ts";
 import { FolderError } from "./folder-error.ts";
@@ -15,6 +26,8 @@ import type { Entry } from "./skip.ts";
 const dot = 0x2e;
 /** In case a link or a pipe has replaced the file since it was examined. */
 const openFlags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+/** How long the reading keeps Ctrl-C and the progress text waiting. */
+const blockingMsMax = 20;
 
 export interface ReadOptions extends FileFormat {
   readonly signal: AbortSignal;
@@ -31,7 +44,12 @@ export async function readDirectory(directory: string, options: ReadOptions): Pr
   const entries: Entry[] = [];
   const paths = new Map<string, string>();
   let bytes = 0;
-  for await (const { path, name } of filesBelow(directory, "", options)) {
+  let resumedAt = performance.now();
+  for (const { path, name } of filesBelow(directory, "", options)) {
+    if (performance.now() - resumedAt > blockingMsMax) {
+      await nextIteration();
+      resumedAt = performance.now();
+    }
     const key = Buffer.concat([folder, Buffer.from(name)]);
     const other = paths.get(name);
     if (other !== undefined) {
@@ -39,7 +57,7 @@ export async function readDirectory(directory: string, options: ReadOptions): Pr
       throw new FolderError(`${both} are two files for the key ${quoteKey(key)}: ${normalizationNote}`);
     }
     paths.set(name, path);
-    const content = await readFile(path);
+    const content = readFile(path);
     const value = isRaw ? content : valueOfText(content);
     if ("why" in value) throw fileError(path, `${value.why}. ${rawAdvice}`);
     entries.push({ key, value });
@@ -50,14 +68,14 @@ export async function readDirectory(directory: string, options: ReadOptions): Pr
   return entries.sort((one, other) => Buffer.compare(one.key, other.key));
 }
 
-async function* filesBelow(
+function* filesBelow(
   directory: string,
   parentName: string,
   options: ReadOptions,
-): AsyncGenerator<{ readonly path: string; readonly name: string }, void, void> {
+): Generator<{ readonly path: string; readonly name: string }, void, void> {
   // Not `join`: it would drop "link/.." without following the link.
   const parent = directory.endsWith(sep) ? directory : `${directory}${sep}`;
-  const parts = await readdir(directory, { encoding: "buffer" });
+  const parts = readdirSync(directory, { encoding: "buffer" });
   if (parentName !== "" && parts.every((part) => part.toString() === ".git"))
     options.onEmpty?.(directory, Buffer.concat([options.folder, Buffer.from(parentName)]));
   for (const part of parts) {
@@ -70,8 +88,8 @@ async function* filesBelow(
     const problem = problemOfName(part);
     if (problem !== undefined) throw fileError(path, problem);
     const name = parentName + part.toString().normalize();
-    const stats = await lstat(path);
-    if (stats.isSymbolicLink()) throw fileError(path, await problemOfLink(path, parent));
+    const stats = lstatSync(path);
+    if (stats.isSymbolicLink()) throw fileError(path, problemOfLink(path, parent));
     if (stats.isDirectory()) yield* filesBelow(path, `${name}/`, options);
     else {
       checkFile(path, stats);
@@ -80,20 +98,20 @@ async function* filesBelow(
   }
 }
 
-async function readFile(path: string): Promise<Buffer> {
-  const file = await open(path, openFlags);
+function readFile(path: string): Buffer {
+  const file = openSync(path, openFlags);
   try {
-    checkFile(path, await file.stat());
-    return await file.readFile();
+    checkFile(path, fstatSync(file));
+    return readFileSync(file);
   } finally {
-    await file.close();
+    closeSync(file);
   }
 }
 
 /** Kubernetes mounts each entry of a ConfigMap or Secret as a link into `..data`, which has the regular files. */
-async function problemOfLink(path: string, parent: string): Promise<string> {
+function problemOfLink(path: string, parent: string): string {
   const problem = "it is a symbolic link";
-  if (!(await readlink(path)).startsWith(`..data${sep}`)) return problem;
+  if (!readlinkSync(path).startsWith(`..data${sep}`)) return problem;
   return `${problem}; for a mounted ConfigMap or Secret, apply ${JSON.stringify(`${parent}..data`)}`;
 }
 

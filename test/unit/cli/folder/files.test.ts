@@ -91,6 +91,20 @@ function testRoundTrip(): void {
 }
 
 function testReading(): void {
+  it("notices Ctrl-C while it reads slow files", async () => {
+    for (const name of ["a", "b", "c"]) writeFileSync(join(root, name), "v");
+    const cancellation = new AbortController();
+    let ms = 0;
+    performance.now = () => (ms += 1000);
+    try {
+      setImmediate(() => cancellation.abort("SIGINT"));
+      const reading = readDirectory(root, { ...quiet, signal: cancellation.signal, folder, isRaw: false });
+      expect(await failureText(reading)).to.equal("SIGINT");
+    } finally {
+      Reflect.deleteProperty(performance, "now");
+    }
+  });
+
   it("gives one value, however the text was saved", () => {
     const wide = Buffer.from("\ufeffé\r\n😀\r\n", "utf16le");
     for (const saved of ["é\n😀", "é\n😀\n", "é\r\n😀\r\n", "\ufeffé\r\n😀", wide, Buffer.from(wide).swap16()])
