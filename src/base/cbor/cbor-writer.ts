@@ -42,7 +42,7 @@ export class CborWriter {
   }
 
   /** Copies the content into a pooled buffer: cheap, but never to be transferred. */
-  copyPooled(): Uint8Array {
+  copyPooled(): Buffer {
     const own = Buffer.allocUnsafe(this.#offset);
     own.set(this.#bytes.subarray(0, this.#offset));
     return own;

@@ -9,6 +9,9 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import { copyBackup, readBackup, type VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { orStorageError, privateFileMode, renameDurably } from "../../storage/disk/files.ts";
 
+/** Each write is a round trip through the thread pool, which costs more than copying a small chunk. */
+const writeBytesMin = 256 * 1024;
+
 /** Matches the suffix of a backup's temporary file. */
 export const unfinishedPattern: RegExp = /\.[0-9a-f]{8}\.unfinished$/;
 
@@ -64,7 +67,7 @@ async function saveToFile(
   try {
     try {
       let bytes = 0;
-      for await (const chunk of await request()) {
+      for await (const chunk of inLargeChunks(await request())) {
         await orStorageError(`cannot write ${path}`, () => file.writeFile(chunk));
         bytes += chunk.byteLength;
         onBytes(bytes);
@@ -80,4 +83,17 @@ async function saveToFile(
     await rm(temporary, { force: true });
     throw cause;
   }
+}
+
+async function* inLargeChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, void> {
+  const pending: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    pending.push(chunk);
+    bytes += chunk.byteLength;
+    if (bytes < writeBytesMin) continue;
+    yield Buffer.concat(pending.splice(0));
+    bytes = 0;
+  }
+  if (bytes > 0) yield Buffer.concat(pending);
 }

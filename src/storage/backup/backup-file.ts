@@ -230,14 +230,15 @@ export function listIn(payload: Uint8Array, blockError: (what: string) => Backup
 
 export function keyOf(item: unknown): BackupKey | undefined {
   if (!Array.isArray(item) || (item.length !== 6 && item.length !== 7)) return undefined;
-  const [key, value, ...numbers]: unknown[] = item.toSpliced(5, 1);
-  const leaseId = leaseIdFromWire(item[5]);
-  const [createRevision = 0, modRevision = 0, version = 0, expiresAt] = numbers.filter(isNonNegativeInteger);
-  const isKey = isBytes(key) && key.byteLength > 0 && isBytes(value) && numbers.every(isNonNegativeInteger);
-  if (!isKey || leaseId === undefined) return undefined;
+  const [key, value, createRevision, modRevision, version, lease, expiresAt]: unknown[] = item;
+  const leaseId = leaseIdFromWire(lease);
+  if (!isBytes(key) || key.byteLength === 0 || !isBytes(value) || leaseId === undefined) return undefined;
+  if (!isNonNegativeInteger(createRevision) || !isNonNegativeInteger(modRevision) || !isNonNegativeInteger(version))
+    return undefined;
   const found = { key, value, createRevision, modRevision, version, leaseId };
-  if (expiresAt === undefined) return found;
-  return leaseId === 0 && expiresAt <= expiresAtMax ? { ...found, expiresAt } : undefined;
+  if (item.length === 6) return found;
+  const canExpire = leaseId === 0 && isNonNegativeInteger(expiresAt) && expiresAt <= expiresAtMax;
+  return canExpire ? { ...found, expiresAt } : undefined;
 }
 
 export function leaseOf(item: unknown): BackupLease | undefined {

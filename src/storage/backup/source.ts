@@ -7,6 +7,9 @@ import { createHash, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 
+/** Several blocks, since each read is a round trip through the thread pool. */
+const readBytes = 256 * 1024;
+
 /** A backup that has no path, such as one in a pipe. */
 export interface BackupStream {
   /** For messages. */
@@ -55,7 +58,8 @@ export class Source {
 
   static async open(input: BackupInput): Promise<Source> {
     if (typeof input !== "string") return new Source(input);
-    return new Source({ name: input, size: (await stat(input)).size, read: () => createReadStream(input) });
+    const read = (): AsyncIterable<Uint8Array> => createReadStream(input, { highWaterMark: readBytes });
+    return new Source({ name: input, size: (await stat(input)).size, read });
   }
 
   formatError(what: string): BackupFormatError {

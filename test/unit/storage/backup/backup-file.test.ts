@@ -6,9 +6,10 @@ import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { itemToWire } from "../../../../src/kv/result-fields.ts";
 import { type BackupBlock, BackupFormatError, readBackup } from "../../../../src/storage/backup/backup-file.ts";
-import { BackupEncoder } from "../../../../src/storage/backup/chunks.ts";
-import type { BackupKey } from "../../../../src/storage/backup/format.ts";
+import { BackupEncoder, encodeBlock } from "../../../../src/storage/backup/chunks.ts";
+import { type BackupKey, blockKinds } from "../../../../src/storage/backup/format.ts";
 import { withTrailer } from "../../../../src/storage/backup/trailer.ts";
 import { withFormatVersion } from "../../../support/backup-bytes.ts";
 
@@ -28,6 +29,35 @@ async function trailed(backup: Buffer): Promise<Buffer> {
   for await (const chunk of withTrailer(Readable.from([backup]))) chunks.push(chunk);
   return Buffer.concat(chunks);
 }
+
+describe("a block of keys", () => {
+  const plain = keyOf("a", Buffer.alloc(70_000, 1));
+  const keys = [plain, { ...plain, leaseId: 2 ** 50 }, { ...plain, leaseId: -5n }, { ...plain, expiresAt: 2 ** 41 }];
+
+  it("has the bytes of the general encoder, even after later blocks are encoded", () => {
+    const encoder = new BackupEncoder();
+    const lists = [keys, [], Array.from({ length: 300 }, (_, at) => keyOf(`k${at}`, Buffer.alloc(at)))];
+    const expected = lists.map((list) => encodeBlock(blockKinds.keys, list.map(itemToWire)));
+    expect(lists.map((list) => encoder.keys(list))).to.deep.equal(expected);
+  });
+
+  it("is rejected if any field of a key is invalid", async () => {
+    const valid = itemToWire({ ...plain, expiresAt: 1 });
+    const invalid = valid.flatMap((_, at) => [-1, 0.5, null, "1"].map((field) => valid.with(at, field)));
+    for (const item of [
+      ...invalid,
+      valid.with(0, Buffer.alloc(0)),
+      valid.with(5, 7),
+      valid.slice(0, 5),
+      [...valid, 1],
+      1,
+    ]) {
+      const bytes = Buffer.concat([new BackupEncoder().head(header), encodeBlock(blockKinds.keys, [valid, item])]);
+      const reading = readBackup({ name: "it", read: () => Readable.from([bytes]) }, () => undefined);
+      expect(await reading.catch(String)).to.match(/the block at byte \d+ holds an invalid key$/);
+    }
+  });
+});
 
 describe("a backup file", () => {
   const first = [keyOf("a", new Uint8Array(0)), keyOf("b", Uint8Array.of(0, 255, 10))];
