@@ -1,6 +1,6 @@
 /**
  * @module
- * The binary runs each command from a bundle that has its code, and from the smaller one where it can.
+ * The binary runs each command from a bundle that has its code, and from a smaller one where it can.
  */
 
 import { readFileSync } from "node:fs";
@@ -12,9 +12,12 @@ import type { Command } from "commander";
 import { describe, it } from "mocha";
 import * as encoder from "../../src/base/tls/x509/encoder.ts";
 import type * as program from "../../src/cli/command/program.ts";
+import { RecipeClient } from "../../src/client/recipe-client.ts";
 
 const smallBundle = "client-commands.cjs";
 const smallPath = `../../threads/${smallBundle}`;
+const basicBundle = "basic-commands.cjs";
+const basicPath = `../../threads/${basicBundle}`;
 /** How esbuild loads `workers/bundle/omitted-command.ts`. */
 const omission = /\b(?:init|require)_omitted_command\(\)/g;
 
@@ -37,9 +40,9 @@ function bundlesFor(args: readonly string[]): readonly string[] {
   return loaded;
 }
 
-/** Each command of the small bundle, with the source text of its action. */
-function actions(): ReadonlyMap<Command, string> {
-  const { makeProgram } = createRequire(import.meta.url)(smallPath) as typeof program;
+/** Each command of a bundle, with the source text of its action. */
+function actions(path = smallPath): ReadonlyMap<Command, string> {
+  const { makeProgram } = createRequire(import.meta.url)(path) as typeof program;
   const run = { code: 0, ownVariables: [] };
   // The bundle has its own copy of commander, so this affects no other test.
   const prototype = Object.getPrototypeOf(makeProgram(run)) as Command;
@@ -63,10 +66,31 @@ describe("the bundles of the command line", () => {
     for (const [command, source] of all) {
       const words = wordsOf(command);
       const expected = [source.match(omission) === null ? smallBundle : "main.cjs"];
-      expect(bundlesFor(words), words.join(" ")).to.deep.equal(expected);
+      expect(bundlesFor(words), words.join(" ")).to.be.deep.oneOf([expected, [basicBundle]]);
       expect(bundlesFor(["--output", "json", ...words]), words.join(" ")).to.deep.equal(expected);
       expect(command.aliases(), "the binary knows no aliases").to.deep.equal([]);
     }
+  });
+
+  it("run a command from the basic bundle exactly if that has its code", () => {
+    // These share their action with `snapshot save`, and load the rest of their code later.
+    const incomplete = ["snapshot inspect", "snapshot restore"];
+    for (const [command, source] of actions(basicPath)) {
+      const name = wordsOf(command).join(" ");
+      const hasCode = source.match(omission) === null && !incomplete.includes(name);
+      expect(bundlesFor(wordsOf(command)).includes(basicBundle), name).to.equal(hasCode);
+    }
+    for (const data of [["--data", "n1"], ["--data=n1"]])
+      expect(bundlesFor(["snapshot", "save", "file", ...data])).to.deep.equal(["main.cjs"]);
+  });
+
+  it("use no recipe in the basic bundle, whose client lacks them", () => {
+    const recipes = Object.getOwnPropertyNames(RecipeClient.prototype).filter((name) => name !== "constructor");
+    const source = read(basicPath);
+    expect(recipes).to.include.members(["lock", "queue"]);
+    expect(source).not.to.include("// src/client/recipe-client.ts");
+    expect(source.match(new RegExp(`client\\d*\\.(?:${recipes.join("|")})\\(`, "gi"))).to.equal(null);
+    expect(source.match(/^(?!.*\blink\b).*(?<!function )internalsOf\(.*$/gm)).to.equal(null);
   });
 
   it("omit only code that an action loads directly", () => {
@@ -88,7 +112,7 @@ describe("the bundles of the command line", () => {
     expect(createRequire(import.meta.url)(`../../threads/${name}`)).to.have.keys(Object.keys(encoder));
   });
 
-  it("have only ASCII in the small bundle, because one other character slows the decoding of the whole file", () => {
-    expect(read(smallPath).match(/^.*\P{ASCII}.*$/gmu)).to.equal(null);
+  it("have only ASCII in the smaller bundles, because one other character slows the decoding of the whole file", () => {
+    for (const path of [smallPath, basicPath]) expect(read(path).match(/^.*\P{ASCII}.*$/gmu)).to.equal(null);
   });
 });

@@ -1,6 +1,6 @@
 /**
  * @module
- * Replaces the commands that `dist/threads/client-commands.cjs` lacks. The binary runs those from `main.cjs`.
+ * Replaces the commands that a smaller bundle of the command line lacks. The binary runs those from a larger one.
  */
 
-throw new Error("this command is missing from `nodeCommands` in src/cli/main.ts");
+throw new Error("src/cli/main.ts has chosen a bundle that lacks this command");

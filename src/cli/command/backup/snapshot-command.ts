@@ -34,8 +34,6 @@ import {
   verifyWithProgress,
 } from "./backup-print.ts";
 import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup, writableDirectory } from "./backup-stream.ts";
-import { replaceFrom, replaceRequestOf } from "./replace-command.ts";
-import { restoreInto } from "./restore-into.ts";
 
 export type SnapshotCommandName = "save" | "inspect" | "restore";
 
@@ -129,10 +127,14 @@ async function restore(path: string, flags: Flags): Promise<number> {
       throw new UsageError("--into cannot be used with --data or --id, because that cluster is running already");
     if (flags["withTokens"] !== undefined)
       throw new UsageError("--with-tokens cannot be used with --into: tokens belong to a cluster");
-    if (flags["replace"] === true) return await replaceFrom(path, replaceRequestOf(into, flags));
+    if (flags["replace"] === true) {
+      const { replaceFrom, replaceRequestOf } = await import("./replace-command.ts");
+      return await replaceFrom(path, replaceRequestOf(into, flags));
+    }
     // An unset variable in a script must not select every key.
     if (prefix === "" && flags["overwrite"] === true)
       throw new UsageError("--prefix is empty: leave it out to overwrite the keys under their own names");
+    const { restoreInto } = await import("./restore-into.ts");
     return await withRereadableBackup(path, (input) =>
       restoreInto(input, { ...flags, endpoints: [into] }, prefix ?? ""),
     );
