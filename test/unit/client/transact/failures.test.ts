@@ -45,9 +45,22 @@ for (const [name, Client] of Object.entries({ "node:http": BalsaClient, fetch: F
 
     it("reads each key once, at the first read's revision, and sends no commit without writes", async () => {
       await start(() => undefined);
-      await client.transact((tx) => Promise.all([tx.get("a"), tx.get("b"), tx.get("a")]));
-      const paths = node.requests.map(({ path }) => path);
-      expect(paths).to.deep.equal(["/key/a?level=linearizable", "/key/b?level=linearizable&revision=9"]);
+      await client.transact((tx) => Promise.all([tx.get("a"), tx.get("b"), tx.get("a"), tx.get("c")]));
+      const paths = node.requests.map(({ path }) => path).toSorted();
+      expect(paths).to.deep.equal([
+        "/key/a?level=linearizable",
+        "/key/b?level=stale&revision=9",
+        "/key/c?level=linearizable&revision=9",
+      ]);
+    });
+
+    it("asks a quorum only for the first of consecutive reads, and names the cluster in the others", async () => {
+      await start(() => undefined);
+      await client.transact(async (tx) => [await tx.get("a"), await tx.get("b"), await tx.get("c")]);
+      expect(node.requests.slice(1).map(({ path, headers }) => [path, headers["balsa-cluster-id"]])).to.deep.equal([
+        ["/key/b?level=stale&revision=9", "old"],
+        ["/key/c?level=stale&revision=9", "old"],
+      ]);
     });
 
     it("runs again if the cluster is replaced between two reads", async () => {
