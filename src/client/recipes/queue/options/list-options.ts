@@ -19,6 +19,9 @@ export interface ListSettings {
   readonly group: string | undefined;
 }
 
+/** The line or group to which a listing is limited. */
+export type Selection = Pick<ListSettings, "orderingKey" | "group">;
+
 const filters = ["orderingKey", "group"];
 const known = ["reverse", "times", ...filters, "stacks", "startTimes"];
 

@@ -101,6 +101,23 @@ describe("a listing of groups", () => {
     expect(stage.requests.filter((request) => request.includes("index%2Fwaiting"))).to.have.length(2);
   });
 
+  for (const state of ["delayed", "dead", "done"] as const) {
+    it(`reads no value of another group's ${state} items`, async () => {
+      const options = state === "delayed" ? { delay: "1h" } : {};
+      const [other] = await addGroup(stage, ["b", 100], 130, options);
+      const ids = await addGroup(stage, ["a", 100], 3, options);
+      const run = () => (state === "dead" ? Promise.reject(new Error("down")) : undefined);
+      stage.work(run, { attempts: 1, keep: "1h", concurrency: 100 });
+      await stage.settle();
+      stage.requests.length = 0;
+      expect(await idsOf(stage.queue.list(state, { group: "a" }))).to.deep.equal(ids);
+      if (state !== "delayed")
+        expect(await idsOf(stage.queue.list(state, { group: "a", reverse: true }))).to.deep.equal(ids.toReversed());
+      const reads = stage.requests.filter((request) => request.startsWith("POST /txn")).join();
+      expect(reads).to.include(ids[0]).and.not.to.include(other);
+    });
+  }
+
   it("rejects a group that stands for none, and ignores that of a job in place of the options", async () => {
     for (const options of [{ group: "" }, { group: null }, inGroup("a", 1), { group: "a", orderingKey: "a" }])
       expect(await failureOf(collect(stage.queue.list("waiting", options as never)))).to.include({
