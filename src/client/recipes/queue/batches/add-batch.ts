@@ -1,18 +1,18 @@
 /**
  * @module
- * Adds a batch, one transaction at a time. Each compares and advances the stored number of added items, so any number
- * of calls add every item once, and in order.
+ * Adds a batch in many transactions. Each compares and advances the stored number of added items, so any number of
+ * calls add every item once, and in order.
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import type { Compare, Operation } from "../../../api/transaction.ts";
+import type { Compare, Operation, Transaction, TransactionResult } from "../../../api/transaction.ts";
 import { bytesOf } from "../../../support/bytes.ts";
 import { badRequest, withoutCall } from "../../../support/call-error.ts";
 import { hasCode } from "../../../support/thrown.ts";
 import { endAfter, type TraceFields } from "../../../tasks/tracer.ts";
 import { insertionsOf, runsOf } from "../adding/insertions.ts";
 import type { NewItem } from "../adding/new-item.ts";
-import { isAbsent, randomName, uniqueName } from "../layout.ts";
+import { exists, isAbsent, randomName, uniqueName } from "../layout.ts";
 import type { FullQueueContext } from "../orphans.ts";
 import type { NewBatch } from "./new-batch.ts";
 import { addedValueOf, type BatchRecord } from "./record.ts";
@@ -22,6 +22,18 @@ import { finallyKeyIn, readBatch, writeFinally } from "./stored.ts";
 interface Cursor {
   readonly token: string;
   readonly added: number;
+}
+
+/** A transaction that is ready to be sent. */
+interface Step {
+  readonly transaction: Transaction;
+  readonly to: Cursor;
+  /** The id of its last item. */
+  readonly lastId: string;
+}
+
+interface SentStep extends Step {
+  readonly outcome: Promise<[PromiseSettledResult<TransactionResult>]>;
 }
 
 export async function addBatch(context: FullQueueContext, batch: NewBatch): Promise<void> {
@@ -42,13 +54,11 @@ class BatchAdder {
   }
 
   async add(): Promise<void> {
-    await this.#checkLargestValue();
     let cursor: Cursor | undefined;
     // The record that has failed the compare may be gone when it is read.
     while (cursor === undefined) cursor = (await this.#create()) ?? (await this.#findEarlier());
     try {
-      while (cursor.added < this.#batch.items.length)
-        cursor = (await this.#addNext(cursor)) ?? (await this.#catchUp(cursor));
+      for await (const next of this.#addFrom(cursor)) cursor = next;
     } catch (cause) {
       throw partlyAdded(cause, cursor.added);
     }
@@ -57,7 +67,6 @@ class BatchAdder {
   /** Only the nodes know their limit on a value. It also holds for a compare, and a transaction of compares writes nothing. */
   async #checkLargestValue(): Promise<void> {
     const { items, keys } = this.#batch;
-    if (items.length < 2) return;
     let largest = { index: 0, bytes: 0, json: "" };
     for (const [index, { json }] of items.entries()) {
       const bytes = /[^ -~]/.test(json) ? bytesOf(json).length : json.length;
@@ -73,25 +82,57 @@ class BatchAdder {
   }
 
   /** Writes the record with the first items. Undefined if a record exists. */
-  #create(): Promise<Cursor | undefined> {
+  async #create(): Promise<Cursor | undefined> {
     const { clock, layout } = this.#context;
     const { keys, items, keepMs, finally: last } = this.#batch;
     const token = randomName();
     const counts = { total: items.length, done: 0, dead: 0, removed: 0 };
     const record: BatchRecord = { token, ...counts, keepMs, createdAt: Math.floor(clock.now()), finally: last?.queue };
     const operations = last === undefined ? [] : writeFinally(finallyKeyIn(last.queue, layout, keys), last.json);
+    // The read lets the node check the permission that a repeat of the call needs.
+    operations.push({ get: { key: keys.counts } });
     operations.push({ put: { key: keys.counts, value: JSON.stringify(record), track: true } });
-    return this.#write(isAbsent(keys.counts), operations, { token, added: 0 });
+    const step = this.#stepOf([isAbsent(keys.counts)], operations, { token, added: 0 });
+    // The nodes accept or reject a batch of one transaction as a whole.
+    if (step.to.added < items.length) await this.#checkLargestValue();
+    return (await this.#context.client.txn(step.transaction)).succeeded ? step.to : undefined;
   }
 
-  /** Undefined if another call has added these items, or the record is gone. */
-  #addNext(cursor: Cursor): Promise<Cursor | undefined> {
-    const operand = addedValueOf(cursor.token, cursor.added);
-    return this.#write({ key: this.#batch.keys.added, target: "value", op: "=", operand }, [], cursor);
+  /**
+   * Yields the cursor as it advances. A second transaction is in flight until a compare fails: then another call is
+   * adding too, or one transaction has overtaken the other.
+   */
+  async *#addFrom(start: Cursor): AsyncGenerator<Cursor> {
+    const total = this.#batch.items.length;
+    let cursor = start;
+    let sendsAhead = true;
+    for (let next: SentStep | undefined; cursor.added < total; yield cursor) {
+      const step: SentStep = next ?? this.#send(cursor);
+      next = sendsAhead && step.to.added < total ? this.#send(step.to, step.lastId) : undefined;
+      const [outcome] = await step.outcome;
+      if (outcome.status === "fulfilled" && outcome.value.succeeded) {
+        cursor = step.to;
+        continue;
+      }
+      await next?.outcome;
+      if (outcome.status === "rejected") throw outcome.reason;
+      [next, sendsAhead] = [undefined, false];
+      cursor = await this.#catchUp(cursor);
+    }
   }
 
-  async #write(compare: Compare, first: readonly Operation[], from: Cursor): Promise<Cursor | undefined> {
-    const { client, layout, runtime } = this.#context;
+  /** With `afterId`, it applies only after this call's previous items: those of another call may have later names. */
+  #send(from: Cursor, afterId?: string): SentStep {
+    const { client, layout } = this.#context;
+    const operand = addedValueOf(from.token, from.added);
+    const compares: Compare[] = [{ key: this.#batch.keys.added, target: "value", op: "=", operand }];
+    if (afterId !== undefined) compares.push(exists(layout.tickets + afterId));
+    const step = this.#stepOf(compares, [], from);
+    return { ...step, outcome: Promise.allSettled([client.txn(step.transaction)]) };
+  }
+
+  #stepOf(compares: readonly Compare[], first: readonly Operation[], from: Cursor): Step {
+    const { layout, runtime } = this.#context;
     const { keys, items } = this.#batch;
     const width = runtime.link.cluster.transactionWidth - first.length - 1;
     const [run = []] = runsOf(insertionsOf(layout, this.#itemsFrom(from)), width);
@@ -100,7 +141,7 @@ class BatchAdder {
     const advance =
       to.added < items.length ? { put: { key, value: addedValueOf(to.token, to.added) } } : { delete: { key } };
     const then = [...first, advance, ...run.flatMap(({ operations }) => operations)];
-    return (await client.txn({ if: [compare], then })).succeeded ? to : undefined;
+    return { transaction: { if: compares, then }, to, lastId: run.at(-1)?.item.id ?? "" };
   }
 
   /** An item is named when it is sent, so that it follows those that a concurrent call has added. */
@@ -110,7 +151,7 @@ class BatchAdder {
     const now = this.#context.clock.now();
     for (let index = added, item = items[index]; item !== undefined; item = items[++index]) {
       const name = uniqueName(Math.max(item.settings.time, now));
-      yield { ...item, id: name, name, batch, trace: this.#trace };
+      yield { json: item.json, settings: item.settings, id: name, name, batch, trace: this.#trace };
     }
   }
 

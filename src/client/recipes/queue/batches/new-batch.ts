@@ -4,22 +4,26 @@
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import { isObject } from "../../../call/response.ts";
+import { isObject, type JsonObject } from "../../../call/response.ts";
 import { checkOptions, namesOf } from "../../../check/options.ts";
 import { durationMsOf } from "../../../check/value.ts";
 import { bytesOf } from "../../../support/bytes.ts";
 import { badRequest, formatValue, isPlain } from "../../../support/call-error.ts";
 import { encodeJson } from "../../../support/json-value.ts";
 import { contextOfQueue } from "../adding/add-operation.ts";
-import { type NewItem, newItem } from "../adding/new-item.ts";
+import type { NewItem } from "../adding/new-item.ts";
+import { type AddSettings, addSettingsOf } from "../options.ts";
 import type { QueueContext } from "../orphans.ts";
 import type { BatchOptions } from "../queue-types.ts";
 import { type BatchKeys, batchKeysOf } from "./record.ts";
 import { nameInKeys } from "./stored.ts";
 
+/** It gets its name when it is sent. */
+type CheckedItem = Pick<NewItem, "json" | "settings">;
+
 export interface NewBatch {
   readonly keys: BatchKeys;
-  readonly items: readonly NewItem[];
+  readonly items: readonly CheckedItem[];
   readonly keepMs: number;
   /** `queue` is a name as in keys. */
   readonly finally: { readonly queue: string; readonly json: string } | undefined;
@@ -40,17 +44,34 @@ export function newBatch(context: QueueContext, id: unknown, entries: unknown, o
     keys,
     keepMs: durationMsOf("keep", options.keep ?? "1d", keepMsMin),
     finally: finallyOf(options.finally),
-    items: Array.from(entries, (entry, index) => at(`items[${index}]`, () => itemOf(context, entry))),
+    items: itemsOf(entries, Math.floor(context.clock.now())),
   };
 }
 
-function itemOf(context: QueueContext, entry: unknown): NewItem {
-  if (!isObject(entry)) throw badRequest(`it is ${formatValue(entry)}, and has to be like { value }`);
-  const { value, ...options } = entry;
+/** Runs without a pause, since the program may change its values after the call. So it does little besides encoding. */
+function itemsOf(entries: readonly unknown[], now: number): CheckedItem[] {
+  const defaults = addSettingsOf("an item", {}, now);
+  const items: CheckedItem[] = [];
+  try {
+    for (const entry of entries) {
+      if (!isObject(entry)) throw badRequest(`it is ${formatValue(entry)}, and has to be like { value }`);
+      const settings = settingsOf(entry, now) ?? defaults;
+      items.push({ json: encodeJson(entry["value"]), settings });
+    }
+    return items;
+  } catch (cause) {
+    throw withPlace(`items[${items.length}]`, cause);
+  }
+}
+
+/** Undefined for an entry without options. */
+function settingsOf(entry: JsonObject, now: number): AddSettings | undefined {
+  if (Object.keys(entry).every((name) => name === "value")) return undefined;
+  const { value: _, ...options } = entry;
   // Before the other checks, which would advise to give `replace` or `uniqueFor` an id.
   const name = ["id", "replace", "uniqueFor"].find((each) => options[each] !== undefined && options[each] !== false);
-  const item = name === undefined ? newItem(context, "an item", value, options) : undefined;
-  if (item !== undefined && item.settings.id === undefined) return item;
+  const settings = name === undefined ? addSettingsOf("an item", options, now) : undefined;
+  if (settings !== undefined && settings.id === undefined) return settings;
   throw badRequest(`an item of a batch takes no ${name ?? "id"}: its index identifies it, and the batch is added once`);
 }
 
@@ -62,18 +83,22 @@ function finallyOf(given: unknown): NewBatch["finally"] {
   const target = isObject(queue) ? contextOfQueue.get(queue) : undefined;
   if (target === undefined)
     throw badRequest(`finally.queue is ${formatValue(queue)}, and has to be what client.queue(name) returns`);
-  const json = at("finally.value", () => encodeJson(value));
+  const json = finallyJsonOf(value);
   const { length } = bytesOf(json);
   if (length > finallyBytesMax)
     throw badRequest(`finally.value has ${length} bytes as JSON, at most ${finallyBytesMax} are allowed`);
   return { queue: nameInKeys(target.layout), json };
 }
 
-/** Starts the message of an error with the place of the invalid argument. */
-function at<T>(where: string, check: () => T): T {
+function finallyJsonOf(value: unknown): string {
   try {
-    return check();
+    return encodeJson(value);
   } catch (cause) {
-    throw cause instanceof BalsaError ? new BalsaError(cause.code, `${where}: ${cause.message}`) : cause;
+    throw withPlace("finally.value", cause);
   }
+}
+
+/** Starts the message of an error with the place of the invalid argument. */
+function withPlace(where: string, cause: unknown): unknown {
+  return cause instanceof BalsaError ? new BalsaError(cause.code, `${where}: ${cause.message}`) : cause;
 }

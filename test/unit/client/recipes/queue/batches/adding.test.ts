@@ -11,6 +11,7 @@ import { failureOf } from "../../../../../support/until.ts";
 
 /** More than two transactions hold. */
 const many = 800;
+const laterWrite = 'POST /txn {"if":[{"key":"balsa/queue/q/batch/Yg/added"';
 const isWrite = (request: string): boolean => request.startsWith("POST /txn") && request.includes('"put"');
 
 describe("addBatch", () => {
@@ -86,7 +87,7 @@ describe("addBatch", () => {
 
   it("adds each item once, and in order, beside concurrent calls", async () => {
     const { call, release } = await startAndHold();
-    const holdsSecond = stage.holdNextResponse('POST /txn {"if":[{"key":"balsa/queue/q/batch/Yg/added"');
+    const holdsSecond = stage.holdNextResponse(laterWrite);
     const second = add(many);
     await stage.settle();
     release();
@@ -96,6 +97,55 @@ describe("addBatch", () => {
     await Promise.all([second, add(many), add(many)]);
     expect(await drain(stage)).to.deep.equal(numbersBelow(many));
     expect(await drain(stage, "last")).to.deep.equal(finished(many));
+  });
+
+  it("sends a second transaction before the response to the first, and no third", async () => {
+    const release = stage.holdNextResponse(laterWrite);
+    const call = add(many);
+    await stage.settle();
+    expect(stage.requests.filter((request) => request.startsWith(laterWrite))).to.have.length(2);
+    release();
+    await call;
+    expect(await drain(stage)).to.deep.equal(numbersBelow(many));
+  });
+
+  it("keeps the order if one transaction overtakes another", async () => {
+    let writes = 0;
+    stage.losesRequest = (request) => request.startsWith(laterWrite) && ++writes === 1;
+    await Promise.all([add(many), stage.cluster.advance("10s")]);
+    expect(await drain(stage)).to.deep.equal(numbersBelow(many));
+    expect(await drain(stage, "last")).to.deep.equal(finished(many));
+  });
+
+  it("keeps the order if a transaction that was sent ahead arrives after another call's items", async () => {
+    // Two transactions of the first call are delayed. The second call adds the items of the first one, and stalls.
+    let writes = 0;
+    stage.losesRequest = (request) => request.startsWith(laterWrite) && ++writes !== 3;
+    const calls = [add(many)];
+    await stage.settle();
+    const delayed = stage.requests.filter((request) => request.startsWith(laterWrite));
+    calls.push(add(many));
+    await stage.settle();
+    stage.losesRequest = (request) => request.startsWith(laterWrite) && !delayed.includes(request);
+    await stage.cluster.advance("1s");
+    expect(stage.requests.filter((request) => request === delayed[1])).to.have.length.above(1);
+    stage.losesRequest = () => false;
+    await Promise.all([...calls, stage.cluster.advance("10s")]);
+    expect(await drain(stage)).to.deep.equal(numbersBelow(many));
+  });
+
+  it("adds a small batch in one transaction", async () => {
+    await add(3);
+    expect(stage.requests.filter((request) => request.startsWith("POST /txn"))).to.have.length(1);
+  });
+
+  it("adds the values as they were at the call", async () => {
+    const value = { at: 0 };
+    const items = numbersBelow(many).map(() => ({ value }));
+    const call = stage.queue.addBatch("b", items);
+    [value.at, items.length] = [1, 0];
+    await call;
+    expect(await drain(stage)).to.deep.equal(numbersBelow(many).map(() => ({ at: 0 })));
   });
 
   const endings: Record<string, () => Promise<unknown>> = {
