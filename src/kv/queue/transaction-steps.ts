@@ -147,12 +147,15 @@ function isTracked({ operation }: QueueWrite): boolean {
 function executedWrites(
   { success, failure }: Transaction,
   { succeeded, results }: { readonly succeeded: boolean; readonly results: readonly TransactionResult[] },
+  writes: QueueWrite[] = [],
 ): QueueWrite[] {
-  return (succeeded ? success : failure).flatMap((operation, at) => {
+  for (const [at, operation] of (succeeded ? success : failure).entries()) {
     const result = results[at];
-    if (operation.kind === "txn" && result?.kind === "txn") return executedWrites(operation.transaction, result);
-    return queueWriteOf(operation) ?? [];
-  });
+    if (operation.kind === "txn" && result?.kind === "txn") executedWrites(operation.transaction, result, writes);
+    const write = queueWriteOf(operation);
+    if (write !== undefined) writes.push(write);
+  }
+  return writes;
 }
 
 /** In the order in which the queues first appear. */

@@ -26,11 +26,12 @@ export class Fields {
   static of(value: unknown, what: string, allowed: readonly string[]): Fields {
     if (typeof value !== "object" || value === null || Array.isArray(value))
       throw badRequest(`${what} is not an object`);
-    const entries = Object.entries(value);
-    for (const [name] of entries) {
+    const values = new Map<string, unknown>();
+    for (const name of Object.keys(value)) {
       if (!allowed.includes(name)) throw badRequest(`${what} has the field ${quoteName(name)}, which is unknown there`);
+      values.set(name, (value as Record<string, unknown>)[name]);
     }
-    return new Fields(new Map(entries), what);
+    return new Fields(values, what);
   }
 
   /** Wraps query parameters whose names are already validated. */

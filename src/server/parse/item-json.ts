@@ -15,15 +15,13 @@ type ItemRecord = Omit<KeyRecord, "value"> & { readonly value: Uint8Array | null
 /** Omits the value if it is null. */
 export function itemObject(key: Uint8Array, record: ItemRecord): object {
   const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
-  return {
-    ...textOrBase64("key", key),
-    ...(value === null ? null : textOrBase64("value", value)),
-    createRevision,
-    modRevision,
-    version,
-    lease: leaseId === 0 ? null : String(leaseId),
-    ...(expiresAt === undefined ? null : { expires: new Date(expiresAt).toISOString() }),
-  };
+  // Spreads would take longer than all the rest.
+  return Object.assign(
+    textOrBase64("key", key),
+    value && textOrBase64("value", value),
+    { createRevision, modRevision, version, lease: leaseId === 0 ? null : String(leaseId) },
+    expiresAt === undefined ? null : { expires: new Date(expiresAt).toISOString() },
+  );
 }
 
 /** `JSON.stringify` of `itemObject`, but faster where bytes are plain text: listings encode many items. */

@@ -165,6 +165,13 @@ describe("row keys", () => {
     expect(positionOfHistory(historyKey(position))).to.deep.equal(position);
   });
 
+  it("have a name with one character for each byte, at any length", () => {
+    for (const [shift, length] of [0, 1, 1, 127, 128, 128, 129, 1024, 1025].entries()) {
+      const key = Buffer.from(Array.from({ length }, (_, at) => 255 - shift - 7 * at));
+      expect(keyName(key)).to.equal(key.toString("latin1"));
+    }
+  });
+
   it("have different names if they differ", () => {
     const long = new Uint8Array(5000).fill(200);
     const longer = new Uint8Array(5001).fill(200);
