@@ -5,7 +5,7 @@
 
 import { parseDurationMs } from "../../base/json/duration.ts";
 import { timeMsMax } from "../../base/json/time.ts";
-import type { KeyLike } from "../support/bytes.ts";
+import { isWellFormed, type KeyLike } from "../support/bytes.ts";
 import { badRequest, classOf, formatValue, isBytes } from "../support/call-error.ts";
 
 /** Accepts a string or bytes, even empty ones. `name` is the argument's name in messages. */
@@ -146,13 +146,6 @@ function millisecondsOf(value: unknown, name = "ttlMs"): number | undefined {
   throw badRequest(
     `${name} is ${formatValue(value)}, and takes milliseconds from ${ttlMsMin} (1 s) to ${ttlMsMax} (a year)`,
   );
-}
-
-const loneSurrogate = /\p{Surrogate}/u;
-
-/** Whether UTF-8 can encode the string. Otherwise the stored text would differ from it. */
-function isWellFormed(text: string & { isWellFormed?: () => boolean }): boolean {
-  return text.isWellFormed === undefined ? !loneSurrogate.test(text) : text.isWellFormed();
 }
 
 /** Checks an object of keys and values. JSON would silently drop a value that is not a string. */

@@ -78,6 +78,18 @@ describe("a transaction of the client", () => {
     expect(nested).to.deep.equal({ txn: { succeeded: false, results: [{ delete: { deleted: 0 } }] } });
   });
 
+  it("sends a string and its bytes as the same text, with the fields in a fixed order", () => {
+    const text = "\ufeffä😀";
+    for (const key of [text, Buffer.from(text)]) {
+      const compare = { key, target: "value", op: "=", operand: key } as const;
+      const sent = transactionToWire({ then: [{ put: { track: true, ttl: "1s", value: key, key } }], if: [compare] });
+      expect(JSON.stringify(sent)).to.equal(
+        `{"if":[{"key":"${text}","target":"value","op":"=","operand":"${text}"}],` +
+          `"then":[{"put":{"key":"${text}","value":"${text}","ttl":"1000ms","track":true}}]}`,
+      );
+    }
+  });
+
   it("sends a long value as base64 if escaping would make it longer than that", () => {
     for (const value of ['"', "\\", "\0"].map((character) => character.repeat(3_000))) {
       const base64 = Buffer.from(value).toString("base64");
