@@ -4,6 +4,7 @@
  */
 
 import type { Operation } from "../../../api/transaction.ts";
+import { narrowWidth } from "../../../call/known-cluster.ts";
 import type { QueueLayout } from "../layout.ts";
 import { type NewItem, putIfNew, putItem } from "./new-item.ts";
 
@@ -45,6 +46,22 @@ function measure(operations: readonly Operation[], total: { count: number; size:
       measure(operation.txn.then ?? [], total);
     }
   }
+}
+
+/**
+ * The keys and values of many plain puts, for `putAll`, which costs every node less than a transaction. Undefined for
+ * operations that fit a narrow transaction, since only the response to a transaction shows that the cluster allows more.
+ */
+export function pairsOf(operations: readonly Operation[]): Record<string, string> | undefined {
+  if (operations.length <= narrowWidth) return undefined;
+  const pairs: Record<string, string> = {};
+  for (const operation of operations) {
+    if (!("put" in operation) || Object.keys(operation.put).length > 2) return undefined;
+    const { key, value } = operation.put;
+    if (typeof key !== "string" || typeof value !== "string") return undefined;
+    pairs[key] = value;
+  }
+  return pairs;
 }
 
 /**

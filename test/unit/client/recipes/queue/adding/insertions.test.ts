@@ -13,6 +13,26 @@ describe("the transactions of addMany", () => {
     expect([transactions(), await stage.queue.count("delayed")]).to.deep.equal([3, 272]);
   });
 
+  it("give way to putAll for many plain items, which keep their order and count once after a lost response", async () => {
+    const values = Array.from({ length: 600 }, (_, at) => at);
+    let losses = 1;
+    stage.losesResponse = (request) => request.startsWith("POST /key") && losses-- > 0;
+    const adding = stage.queue.addMany(values.map((value) => ({ value })));
+    await stage.cluster.advance("5s");
+    const added = await adding;
+    expect(losses).to.be.below(0);
+    const listed = [];
+    for await (const { id, value } of stage.queue.list("waiting")) listed.push({ id, value, added: true });
+    expect(listed).to.deep.equal(added.map((item, value) => ({ ...item, value })));
+  });
+
+  it("remain for many items that join a line", async () => {
+    await stage.queue.add(0);
+    await stage.queue.addMany(Array.from({ length: 146 }, (_, value) => ({ value, orderingKey: "a" })));
+    expect(stage.requests.filter((request) => request.startsWith("POST /key"))).to.deep.equal([]);
+    expect(await stage.queue.count("waiting")).to.equal(147);
+  });
+
   it("count the size of keys and records, and not only that of values", async () => {
     const queue = stage.cluster.client.queue("q".repeat(2_000));
     await queue.add(0);
