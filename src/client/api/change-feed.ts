@@ -97,16 +97,21 @@ export class ChangeFeed {
     }
   }
 
+  /** Returns the next change if it has arrived. */
+  takeBuffered(): Change | undefined {
+    const next = this.#buffer.shift();
+    if (next === undefined) return undefined;
+    this.#bufferedLength -= next.length;
+    if (this.#onCapacity !== undefined) this.#keepHistory();
+    if (this.#buffer.length <= bufferedChangesMax / 2 && this.#bufferedLength <= bufferedLengthMax / 2)
+      this.#onCapacity?.();
+    return next.change;
+  }
+
   /** Returns the next change, or undefined when the feed has ended. If the feed failed, rejects once with its error. */
   take(): Promise<Change | undefined> {
-    const next = this.#buffer.shift();
-    if (next !== undefined) {
-      this.#bufferedLength -= next.length;
-      if (this.#onCapacity !== undefined) this.#keepHistory();
-      if (this.#buffer.length <= bufferedChangesMax / 2 && this.#bufferedLength <= bufferedLengthMax / 2)
-        this.#onCapacity?.();
-      return Promise.resolve(next.change);
-    }
+    const change = this.takeBuffered();
+    if (change !== undefined) return Promise.resolve(change);
     return new Promise((resolve, reject) => {
       this.#consumers.push({ resolve, reject });
       if (this.#end !== undefined) this.#settleConsumers(this.#end);

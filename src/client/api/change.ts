@@ -9,7 +9,6 @@ import { requiredBytesIn } from "../support/bytes.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
 import { parseJsonLine } from "../support/parse-json.ts";
 import { anyItemOf, type Item, itemOf, type KeyHead, objectOf } from "./item.ts";
-import { positionOf } from "./watch-position.ts";
 
 interface AnyChange {
   /** The store revision of the change. All changes of one command share it. */
@@ -27,22 +26,25 @@ export type Change =
   | (AnyChange & { readonly kind: "put"; readonly item: Item })
   | (AnyChange & { readonly kind: "delete" });
 
-/** Throws a BalsaError `INTERNAL` for an unknown event kind: it may be a change, which must not be skipped. */
+/**
+ * The event's id must be valid. Throws a BalsaError `INTERNAL` for an unknown event kind: it may be a change, which must
+ * not be skipped.
+ */
 export function changeOf({ id, event }: StreamEvent, data: string): Change {
   return changeIn(objectOf(parseJsonLine(data), "event"), id, event);
 }
 
 /** Like `changeOf`, for data that is already parsed. */
 export function changeIn(fields: JsonObject, id: string, event: string): Change {
-  const revision = positionOf(id)?.revision ?? 0;
+  const revision = Number.parseInt(id, 10);
   const key = requiredBytesIn(fields, "key");
-  if (event === "delete") return { revision, id, key, ...previousOf(fields), kind: "delete" };
-  if (event === "put") return { revision, id, key, ...previousOf(fields), kind: "put", item: itemOf(fields) };
+  if (event === "delete") return withPrevious({ revision, id, key, kind: "delete" }, fields);
+  if (event === "put") return withPrevious({ revision, id, key, kind: "put", item: itemOf(fields) }, fields);
   throw new BalsaError("INTERNAL", `the node sends events of an unknown kind: ${event}`);
 }
 
-function previousOf({ prev }: JsonObject): { readonly previous?: Item } {
-  if (prev === undefined || prev === null) return {};
+function withPrevious(change: Change, { prev }: JsonObject): Change {
+  if (prev === undefined || prev === null) return change;
   const item: KeyHead | Item = anyItemOf(prev);
-  return "value" in item ? { previous: item } : {};
+  return "value" in item ? Object.assign(change, { previous: item }) : change;
 }

@@ -5,20 +5,27 @@
 
 /** The id of the last change delivered, which filters out duplicates after a reconnect. */
 export class WatchPosition {
-  /** The value for `Last-Event-ID`; undefined until a node has reported where the watch starts. */
-  id: string | undefined;
+  #id: string | undefined;
+  #position: Position | undefined;
 
   constructor(since: number | string | undefined) {
-    this.id = since === undefined ? undefined : String(since);
+    if (since !== undefined) this.startAt(since);
   }
 
-  startAt(revision: number): void {
-    this.id ??= String(revision);
+  /** The value for `Last-Event-ID`; undefined until a node has reported where the watch starts. */
+  get id(): string | undefined {
+    return this.#id;
+  }
+
+  /** Does nothing if there is a position already. */
+  startAt(since: number | string): void {
+    this.#id ??= String(since);
+    this.#position = positionOf(this.#id);
   }
 
   /** The newest revision whose changes all lie at or before this position. */
   get revision(): number {
-    const { revision, ordinal } = positionOf(this.id ?? "") ?? { revision: 0, ordinal: 0 };
+    const { revision, ordinal } = this.#position ?? { revision: 0, ordinal: 0 };
     return Number.isFinite(ordinal) ? Math.max(0, revision - 1) : revision;
   }
 
@@ -26,9 +33,9 @@ export class WatchPosition {
   advance(id: string): boolean {
     const next = positionOf(id);
     if (next === undefined) return false;
-    const last = positionOf(this.id ?? "");
-    if (last !== undefined && !isAfter(next, last)) return false;
-    this.id = id;
+    if (this.#position !== undefined && !isAfter(next, this.#position)) return false;
+    this.#id = id;
+    this.#position = next;
     return true;
   }
 }
@@ -41,9 +48,9 @@ interface Position {
 
 /** Parses the id of a change; undefined if it is invalid. */
 export function positionOf(id: string): Position | undefined {
-  const [, revision, ordinal] = /^(\d{1,16})(?:\.(\d{1,10}))?$/.exec(id) ?? [];
-  if (revision === undefined) return undefined;
-  return { revision: Number(revision), ordinal: ordinal === undefined ? Number.POSITIVE_INFINITY : Number(ordinal) };
+  const match = /^(\d{1,16})(?:\.(\d{1,10}))?$/.exec(id);
+  if (match === null) return undefined;
+  return { revision: Number(match[1]), ordinal: Number(match[2] ?? Number.POSITIVE_INFINITY) };
 }
 
 function isAfter(one: Position, other: Position): boolean {

@@ -59,13 +59,16 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
         reader.onResponse?.(stream);
         isOpen = true;
         reader.onConnection?.(true);
-        for await (const event of eventsOf(stream, silenceMs, clock)) {
+        for await (const events of eventsOf(stream, silenceMs, clock)) {
           if (signal.aborted) return;
           if (!wasServed) bufferCheck.onFirstEvent();
           failures = 0;
           wasServed = true;
-          const pause = reader.onEvent(event, stream);
-          if (pause !== undefined) await pause;
+          for (const event of events) {
+            const pause = reader.onEvent(event, stream);
+            if (pause !== undefined) await pause;
+            if (signal.aborted) return;
+          }
           servedMs = clock.monotonic();
         }
       } finally {
@@ -90,13 +93,16 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
   }
 }
 
-/** Closes the stream after `silenceMs` of waiting for data. The time that a slow reader takes does not count. */
+/**
+ * Yields the events that arrive together, at least one. Closes the stream after `silenceMs` of waiting for data. The time
+ * that a slow reader takes does not count.
+ */
 export async function* eventsOf(
   stream: StreamingResponse,
   silenceMs: number,
   clock: Clock,
-): AsyncGenerator<StreamEvent, void, void> {
-  const events = new EventStreamReader();
+): AsyncGenerator<readonly StreamEvent[], void, void> {
+  const reader = new EventStreamReader();
   let wait: { readonly untilMs: number } | undefined = { untilMs: clock.monotonic() + silenceMs };
   let timer: ClockTimer | undefined;
   // One timer for many chunks, since a timer costs as much as a short event.
@@ -111,7 +117,8 @@ export async function* eventsOf(
   try {
     for await (const chunk of stream.chunks) {
       wait = undefined;
-      for (const event of events.read(chunk)) yield event;
+      const events = reader.read(chunk);
+      if (events.length > 0) yield events;
       wait = { untilMs: clock.monotonic() + silenceMs };
     }
   } finally {
