@@ -62,7 +62,8 @@ export class EventStream implements WatchSink {
   }
 
   sizeOf(event: ChangeEvent): number {
-    return event.encode(this.#encoders.last).length;
+    // The encodings differ only in their ids. The likelier one is measured, since `add` can then reuse it.
+    return event.encode(event.change.ordinal === 0 ? this.#encoders.last : this.#encoders.inner).length;
   }
 
   add(event: ChangeEvent, isLast: boolean): void {
