@@ -105,6 +105,15 @@ describe("a large value in the state", () => {
     expect(await letters(3)).to.equal("r".repeat(keys.length));
   });
 
+  it("is found where current and replaced values alternate", async () => {
+    const storage = new MemoryStateStorage();
+    const entries = ["ap", "bq", "cr", "ds", "et", "cu"].map(([key = "", letter = ""]) => put(key, large(letter)));
+    await fill(storage, indexed(...entries, del("e")), [1]);
+    const changes = await allChanges(new RowReadView(storage.view()), afterRevision(0), null);
+    const values = changes.map(({ record }) => record && Buffer.from(record.value).toString());
+    expect(values).to.deep.equal([...["p", "q", "r", "s", "t", "u"].map(large), null]);
+  });
+
   for (const damage of ["is lost", "is cut off", "points to another version"] as const)
     it(`is never mistaken for another if its index row ${damage}`, async () => {
       const storage = new MemoryStateStorage();
