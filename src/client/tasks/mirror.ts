@@ -8,7 +8,7 @@ import { joinSignals, onAbort } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
-import { arrayIn, type Item, itemOf, numberIn } from "../api/item.ts";
+import { arrayIn, type Item, numberIn } from "../api/item.ts";
 import { expectJson } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { queryOf } from "../call/range.ts";
@@ -18,6 +18,7 @@ import { formatValue } from "../support/call-error.ts";
 import { warnOnce } from "../support/warn.ts";
 import { retryPauseMs, type TaskRequests } from "./requests.ts";
 import type { SharedWatch } from "./shared-watch.ts";
+import { listedItemOf, TextItem } from "./text-item.ts";
 import { shortageError } from "./watch-shortage.ts";
 import type { Target } from "./watch-stream.ts";
 
@@ -46,7 +47,7 @@ export class Mirror {
   readonly #signal: AbortSignal;
   readonly #listener: MirrorListener;
   readonly #waiters = new Set<() => void>();
-  readonly #items = new Map<string, Item>();
+  #items = new Map<string, Item>();
   /** The cluster that `revision` refers to. */
   #cluster: KnownCluster | undefined;
   #unsubscribe: () => void = () => undefined;
@@ -106,8 +107,8 @@ export class Mirror {
         : requests.limit(() => requests.send(request, "read"), signal));
       cluster ??= requests.link.clusterOf(response);
       const page = expectJson(response);
-      for (const item of arrayIn(page, "items").map(itemOf)) {
-        const key = keyTextOf(item.key, this.#listener);
+      for (const item of arrayIn(page, "items").map(listedItemOf)) {
+        const key = item instanceof TextItem ? item.keyText : keyTextOf(item.key, this.#listener);
         if (key !== undefined) items.set(key, item);
       }
       const { cursor } = page;
@@ -139,8 +140,12 @@ export class Mirror {
   }
 
   #show({ revision, items }: Listing): void {
-    const deleted = [...this.#items.keys()].filter((key) => !items.has(key)).map((key): Update => [key, undefined]);
-    this.#apply(revision, [...deleted, ...items], true);
+    const keys = [...this.#items.keys()].filter((key) => !items.has(key));
+    items.forEach((item, key) => {
+      if (!isSameValue(this.#items.get(key), item)) keys.push(key);
+    });
+    this.#items = items;
+    this.#advanceTo(revision, keys);
   }
 
   async #recover(cause: unknown): Promise<void> {
@@ -158,15 +163,20 @@ export class Mirror {
     }
   }
 
-  #apply(revision: number, updates: readonly Update[], isListing = false): void {
+  #apply(revision: number, updates: readonly Update[]): void {
     const keys: string[] = [];
     for (const [key, item] of updates) {
       if (!isSameValue(this.#items.get(key), item)) keys.push(key);
       if (item === undefined) this.#items.delete(key);
       else this.#items.set(key, item);
     }
+    this.#advanceTo(revision, updates.length > 0 ? keys : undefined);
+  }
+
+  /** `keys` is undefined for mere progress. */
+  #advanceTo(revision: number, keys: readonly string[] | undefined): void {
     this.revision = revision;
-    if (isListing || updates.length > 0) this.#listener.onUpdate?.(keys);
+    if (keys !== undefined) this.#listener.onUpdate?.(keys);
     for (const check of this.#waiters) check();
   }
 
@@ -204,5 +214,6 @@ function warnOfBinaryKey(key: Uint8Array): void {
 
 function isSameValue(one: Item | undefined, other: Item | undefined): boolean {
   if (one === undefined || other === undefined) return one === other;
+  if (one instanceof TextItem && other instanceof TextItem) return one.valueText === other.valueText;
   return isSame(one.value, other.value);
 }

@@ -187,6 +187,21 @@ describe("a followed map with parse", () => {
     expect(contentOf(named)).to.deep.equal({ host: "host=db1.example", "db/user": "db/user=ada" });
   });
 
+  it("passes the same text from a listing as from the watch, and sees no change in an equal value", async () => {
+    const text = '\ufeff"grün" \u{1f333}\n';
+    await client.putAll({ "f/größe": text, "f/binary": Uint8Array.of(0xff) });
+    const seen: unknown[] = [];
+    const warnings = await warningsDuring(async () => {
+      const map = await client.follow("f/", { parse: String });
+      map.onChange((key) => seen.push(key));
+      await put("f/größe", text);
+      await put("f/later", text);
+      expect(contentOf(map)).to.deep.equal({ größe: text, later: text });
+    });
+    expect(seen).to.deep.equal(["later"]);
+    expect(warnings.join()).to.match(/"f\/binary", so it counts as absent/);
+  });
+
   it("keeps the last value if parse throws, which a new map lacks, and warns without the value", async () => {
     await put("f/port", "80");
     const map = await client.follow("f/", { parse: parsePort });
