@@ -55,7 +55,8 @@ export class RangeReader implements RecordCursor {
         this.#searching = null;
       }
       if (rows >= rowsMax || bytes >= bytesMax) return { items, done: false };
-      const row = await this.#nextRow(rowsMax - rows);
+      if (this.#position === this.#buffered.length) await this.#readRows(rowsMax - rows);
+      const row = this.#buffered[this.#position++];
       if (row === undefined) return { items, done: true };
       // It stands for many tombstones.
       if (isGoneAt(row, this.#query.revision)) return { items, done: false };
@@ -81,12 +82,8 @@ export class RangeReader implements RecordCursor {
     await this.#rows?.close();
   }
 
-  async #nextRow(rowsMax: number): Promise<Row | undefined> {
-    if (this.#rows === null) return undefined;
-    if (this.#position === this.#buffered.length) {
-      this.#buffered = await this.#rows.next(Math.min(rowsMax, rowsPerRead));
-      this.#position = 0;
-    }
-    return this.#buffered[this.#position++];
+  async #readRows(rowsMax: number): Promise<void> {
+    this.#buffered = (await this.#rows?.next(Math.min(rowsMax, rowsPerRead))) ?? [];
+    this.#position = 0;
   }
 }
