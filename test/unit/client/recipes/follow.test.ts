@@ -189,7 +189,8 @@ describe("a followed map with parse", () => {
 
   it("passes the same text from a listing as from the watch, and sees no change in an equal value", async () => {
     const text = '\ufeff"grün" \u{1f333}\n';
-    await client.putAll({ "f/größe": text, "f/binary": Uint8Array.of(0xff) });
+    await client.put("f/größe", text);
+    await client.put("f/binary", Uint8Array.of(0xff));
     const seen: unknown[] = [];
     const warnings = await warningsDuring(async () => {
       const map = await client.follow("f/", { parse: String });
