@@ -22,6 +22,9 @@ import { listedItemOf, TextItem } from "./text-item.ts";
 import { shortageError } from "./watch-shortage.ts";
 import type { Target } from "./watch-stream.ts";
 
+/** The most that nodes allow, because each page costs a linearizable read. A node also limits a page's bytes. */
+const pageItems = 10_000;
+
 export interface MirrorListener {
   /** Called after each listing and each revision with changes, with the keys whose value differs from before. */
   readonly onUpdate?: ((keys: readonly string[]) => void) | undefined;
@@ -100,7 +103,12 @@ export class Mirror {
     let cluster: KnownCluster | undefined;
     let cursorPairs: string[] = [];
     for (;;) {
-      const path = queryOf("/keys", [...rangePairsOf(this.#target), "values=true", ...cursorPairs]);
+      const path = queryOf("/keys", [
+        ...rangePairsOf(this.#target),
+        "values=true",
+        `limit=${pageItems}`,
+        ...cursorPairs,
+      ]);
       const request = { method: "GET", path, signal, cluster } as const;
       const response = await (isBackground
         ? requests.sendInBackground(request, "read")

@@ -48,8 +48,9 @@ describe("followed maps", () => {
   });
 
   it("load more than a page", async () => {
-    await client.putAll(Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`f/${at}`, "1"])));
-    expect((await other.follow("f/")).size).to.equal(1_100);
+    for (const part of ["a", "b"])
+      await client.putAll(Object.fromEntries(Array.from({ length: 5_050 }, (_, at) => [`f/${part}${at}`, "1"])));
+    expect((await other.follow("f/")).size).to.equal(10_100);
   });
 
   it("keep the last value in place of what is not JSON, and warn about that and about a listener that throws", async () => {
