@@ -137,6 +137,33 @@ describe("service: counts", () => {
     await rejects(count(0, 2500, { onPause: () => state.cutScans() }), ReadViewClosedError);
   });
 
+  describe("of several ranges", () => {
+    const ranges = [rangeOf(0, 2000), rangeOf(2000, 3500), rangeOf(1000, keys), rangeOf(7, 10)];
+
+    it("take a pause of their own for each step", async () => {
+      const view = state.readView();
+      let [pausing, pausingMax] = [0, 0];
+      const pause = async (): Promise<void> => {
+        pausingMax = Math.max(pausingMax, ++pausing);
+        await new Promise(setImmediate);
+        pausing--;
+      };
+      expect(await counts.countEach({ view, pause }, ranges, state.revision())).to.deep.equal([2000, 1500, 4000, 3]);
+      expect(pausingMax).to.equal(1);
+      await view.close();
+    });
+
+    it("all end before they report a failure", async () => {
+      const view = state.readView();
+      await rejects(
+        counts.countEach({ view, pause: () => Promise.reject(timeout) }, ranges, state.revision()),
+        timeout,
+      );
+      expect(state.openCursors).to.equal(0);
+      await view.close();
+    });
+  });
+
   it("match a model, whatever was counted, cancelled and written before (seed 5)", async () => {
     const random = new Random(5);
     const present = Array.from({ length: keys }, () => true);
