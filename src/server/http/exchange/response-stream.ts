@@ -8,8 +8,8 @@ import type { Exchange } from "./exchange.ts";
 
 /** A client that reads nothing for this long is disconnected. */
 const stallMsMax = 30_000;
-/** Small enough that a slow client still shows progress. */
-const chunkBytes = 16 * 1024;
+/** Each chunk costs a system call, but a slow client shows progress only by whole chunks. */
+const chunkBytes = 64 * 1024;
 
 /** Responds with the pieces. If they cannot all be sent within `durationMsMax`, it resets the connection. */
 export async function sendStream(

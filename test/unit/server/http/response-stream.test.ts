@@ -9,7 +9,7 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 const stallMs = 30_000;
 
 async function* pieces(): AsyncGenerator<Buffer> {
-  yield await Promise.resolve(Buffer.alloc(160 * 1024));
+  yield await Promise.resolve(Buffer.alloc(640 * 1024));
 }
 
 /** A client that reads nothing until the test lets it. */
@@ -49,12 +49,13 @@ describe("a streamed response", () => {
     const writing = sendStream(client.exchange, [], pieces(), Number.POSITIVE_INFINITY);
     await setImmediate();
     for (let piece = 0; piece < 10; piece++) {
+      expect(client.written).to.equal((piece + 1) * 64 * 1024);
       clock.tick(stallMs - 1);
       client.emit("drain");
       await setImmediate();
     }
     await writing;
-    expect(client.written).to.equal(160 * 1024);
+    expect(client.written).to.equal(640 * 1024);
     expect([client.finished, client.resets]).to.deep.equal([true, 0]);
   });
 
@@ -67,7 +68,7 @@ describe("a streamed response", () => {
     expect(await Promise.race([writing, setImmediate("waits")])).to.equal("waits");
     clock.tick(1);
     await writing;
-    expect(client.written).to.be.below(160 * 1024);
+    expect(client.written).to.be.below(640 * 1024);
     expect([client.finished, client.resets]).to.deep.equal([false, 1]);
     expect(client.listenerCount("drain") + client.listenerCount("close")).to.equal(0);
   });
