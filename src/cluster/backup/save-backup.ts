@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { open, rm, stat } from "node:fs/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
-import { copyBackup, type VerifiedBackup } from "../../storage/backup/backup-file.ts";
+import { copyBackup, readBackup, type VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { orStorageError, privateFileMode, renameDurably } from "../../storage/disk/files.ts";
 
 /** Each write is a round trip through the thread pool, which costs more than copying a small chunk. */
@@ -40,14 +40,20 @@ export async function saveBackup(
   onBytes: (bytes: number) => void = () => undefined,
 ): Promise<VerifiedBackup> {
   if (typeof target === "string") return await saveToFile(target, request, onBytes);
-  const saved = await copyWithProgress("the backup", await request(), (chunk) => target.write(chunk), onBytes);
+  const chunks = await request();
+  let bytes = 0;
+  const saved = await copyBackup({ name: "the backup", read: () => chunks }, async (chunk) => {
+    await target.write(chunk);
+    bytes += chunk.byteLength;
+    onBytes(bytes);
+  });
   target.sync();
   return saved;
 }
 
 /**
- * Calls `request` once the file is open. The bytes are verified while they are written to a temporary file next to
- * `path`, and synced. Only then does the file replace `path`. Durable when it resolves.
+ * Calls `request` once the file is open. The bytes are written to a temporary file next to `path`, synced, read back
+ * and verified. Only then does the file replace `path`. Durable when it resolves.
  */
 async function saveToFile(
   path: string,
@@ -59,34 +65,24 @@ async function saveToFile(
   const temporary = unfinishedPathOf(path);
   const file = await orStorageError(`cannot write ${path}`, () => open(temporary, "wx", privateFileMode));
   try {
-    let saved: VerifiedBackup;
     try {
-      const write: BackupSink["write"] = (chunk) => orStorageError(`cannot write ${path}`, () => file.writeFile(chunk));
-      saved = await copyWithProgress(temporary, inLargeChunks(await request()), write, onBytes);
+      let bytes = 0;
+      for await (const chunk of inLargeChunks(await request())) {
+        await orStorageError(`cannot write ${path}`, () => file.writeFile(chunk));
+        bytes += chunk.byteLength;
+        onBytes(bytes);
+      }
       await orStorageError(`cannot write ${path}`, () => file.sync());
     } finally {
       await file.close();
     }
+    const saved = await readBackup(temporary, () => undefined);
     await renameDurably(temporary, path);
     return saved;
   } catch (cause) {
     await rm(temporary, { force: true });
     throw cause;
   }
-}
-
-function copyWithProgress(
-  name: string,
-  chunks: AsyncIterable<Uint8Array>,
-  write: BackupSink["write"],
-  onBytes: (bytes: number) => void,
-): Promise<VerifiedBackup> {
-  let bytes = 0;
-  return copyBackup({ name, read: () => chunks }, async (chunk) => {
-    await write(chunk);
-    bytes += chunk.byteLength;
-    onBytes(bytes);
-  });
 }
 
 async function* inLargeChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, void> {

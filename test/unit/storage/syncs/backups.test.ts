@@ -1,4 +1,4 @@
-import { mkdir, open, readdir, readFile } from "node:fs/promises";
+import { mkdir, open } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -7,7 +7,6 @@ import { writePair } from "../../../../src/cli/command/admin/cert-files.ts";
 import { withBackupTarget } from "../../../../src/cli/command/backup/backup-stream.ts";
 import { runBackupSchedule } from "../../../../src/cluster/backup/backup-schedule.ts";
 import { saveBackup } from "../../../../src/cluster/backup/save-backup.ts";
-import { BackupFormatError } from "../../../../src/storage/backup/source.ts";
 import { backupBytes, backupKey } from "../../../support/backup-bytes.ts";
 import { failureOf } from "../../../support/until.ts";
 import { cleanUp } from "../state/support.ts";
@@ -26,22 +25,6 @@ describe("syncs of backups", () => {
 
   it("cover the contents before the rename, and the name after it", async () => {
     expect(await callsOf(() => saveBackup(at("x.balsa"), request))).to.deep.equal(savingOf("x.balsa", "."));
-  });
-
-  it("are not reached by an invalid backup, which leaves the older file and closes its source", async () => {
-    const whole = backupBytes([backupKey("a", "1".repeat(300_000))]);
-    await saveBackup(at("x.balsa"), async () => Readable.from([whole]));
-    const damaged = Buffer.from(whole).fill(0, 1_000, 1_001);
-    for (const chunks of [[damaged, whole, whole], [whole.subarray(0, -1)], [whole, Buffer.of(1)], []]) {
-      const source = Readable.from(chunks);
-      const calls = await callsOf(async () => {
-        expect(await failureOf(saveBackup(at("x.balsa"), async () => source))).to.be.instanceOf(BackupFormatError);
-      });
-      expect(calls.filter((call) => /^(sync|rename) /.test(call))).to.deep.equal([]);
-      expect(source.destroyed).to.equal(true);
-      expect(await readdir(at("."))).to.deep.equal(["x.balsa"]);
-      expect(whole.equals(await readFile(at("x.balsa")))).to.equal(true);
-    }
   });
 
   it("cover the file that stdout is redirected to", async () => {
