@@ -11,12 +11,14 @@ import { Problem } from "./states.tsx";
 
 interface DialogProps {
   readonly title: string;
+  /** For long lines, such as a stack trace. */
+  readonly wide?: boolean;
   readonly onClose: () => void;
   readonly children?: ComponentChildren;
 }
 
 /** Open for as long as it is rendered. */
-export function Dialog({ title, onClose, children }: DialogProps): VNode {
+export function Dialog({ title, wide, onClose, children }: DialogProps): VNode {
   const id = useId();
   const ref = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
@@ -25,7 +27,12 @@ export function Dialog({ title, onClose, children }: DialogProps): VNode {
     return () => dialog?.close();
   }, []);
   return (
-    <dialog ref={ref} aria-labelledby={id} onClose={({ currentTarget }) => currentTarget.isConnected && onClose()}>
+    <dialog
+      ref={ref}
+      class={wide === true ? "wide" : undefined}
+      aria-labelledby={id}
+      onClose={({ currentTarget }) => currentTarget.isConnected && onClose()}
+    >
       <h2 id={id}>{title}</h2>
       {children}
     </dialog>
@@ -61,6 +68,7 @@ interface ConfirmProps extends DialogProps {
 /** Asks before an action. With fields as children, it is a form. */
 export function Confirm({
   title,
+  wide = false,
   action,
   dismissal = "Cancel",
   danger,
@@ -75,7 +83,7 @@ export function Confirm({
     run(() => onConfirm().then(onClose));
   };
   return (
-    <Dialog title={title} onClose={onClose}>
+    <Dialog title={title} wide={wide} onClose={onClose}>
       <form class="stack" onSubmit={submit}>
         {children}
         <Problem error={error} isWrite />
