@@ -3,7 +3,7 @@
  * Tracks an action that the user has started, such as a write.
  */
 
-import { useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 export interface Action {
   readonly isBusy: boolean;
@@ -11,6 +11,18 @@ export interface Action {
   readonly error: unknown;
   /** Does nothing while an earlier run is busy. */
   readonly run: (work: () => Promise<unknown>) => void;
+}
+
+/** For work that outlasts its component. */
+export function useIsMounted(): () => boolean {
+  const isMounted = useRef(true);
+  useLayoutEffect(
+    () => () => {
+      isMounted.current = false;
+    },
+    [],
+  );
+  return () => isMounted.current;
 }
 
 export function useAction(): Action {

@@ -5,8 +5,9 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
-import { useAction } from "../api/use-action.ts";
+import { useAction, useIsMounted } from "../api/use-action.ts";
 import { Button } from "./controls.tsx";
+import { reportOutcome, Sent } from "./outcomes.tsx";
 import { Problem } from "./states.tsx";
 
 interface DialogProps {
@@ -61,44 +62,62 @@ interface ConfirmProps extends DialogProps {
   readonly dismissal?: string;
   readonly danger?: boolean;
   readonly disabled?: boolean;
-  /** The dialog closes when this resolves, and shows the error when it rejects. */
+  /** Names the change once the dialog is gone. Default: the title. */
+  readonly subject?: ComponentChildren;
+  /** Whether closing the dialog aborts the requests that `onConfirm` has not sent yet. */
+  readonly stoppable?: boolean;
+  /** The dialog closes when this resolves, and shows the error when it rejects. A string describes the result. */
   readonly onConfirm: () => Promise<unknown>;
+  /** Receives the description of the result, if the dialog is still open. */
+  readonly onDone?: (text: string) => void;
 }
 
-/** Asks before an action. With fields as children, it is a form. */
-export function Confirm({
-  title,
-  wide = false,
-  action,
-  dismissal = "Cancel",
-  danger,
-  disabled,
-  onConfirm,
-  onClose,
-  children,
-}: ConfirmProps): VNode {
+/** Asks before an action. With fields as children, it is a form. If it goes early, `Outcomes` shows the outcome. */
+export function Confirm(props: ConfirmProps): VNode {
+  const { title, wide = false, dismissal = "Cancel", stoppable = false, onClose } = props;
   const { isBusy, error, run } = useAction();
+  const isMounted = useIsMounted();
+  const handOver = useRef<() => void>(undefined);
+  useLayoutEffect(() => () => handOver.current?.(), []);
+  const confirm = async (): Promise<void> => {
+    const work = props.onConfirm().then((result) => (typeof result === "string" ? result : "Done."));
+    handOver.current = () => reportOutcome(props.subject ?? title.replace(/\?$/, ""), work.catch(describeAbort));
+    const text = await work.finally(() => {
+      handOver.current = undefined;
+    });
+    // Another dialog may be open by now.
+    if (!isMounted()) return;
+    props.onDone?.(text);
+    onClose();
+  };
   const submit = (event: Event): void => {
     event.preventDefault();
-    run(() => onConfirm().then(onClose));
+    run(confirm);
   };
+  const busyDismissal = stoppable ? "Stop" : "Close";
   return (
     <Dialog title={title} wide={wide} onClose={onClose}>
       <form class="stack" onSubmit={submit}>
-        {children}
+        {props.children}
+        {isBusy && !stoppable && <Sent />}
         <Problem error={error} isWrite />
         <div class="row end">
-          <Button onClick={onClose}>{dismissal}</Button>
+          <Button onClick={onClose}>{isBusy ? busyDismissal : dismissal}</Button>
           <Button
             type="submit"
-            kind={danger === true ? "danger" : "primary"}
+            kind={props.danger === true ? "danger" : "primary"}
             busy={isBusy}
-            disabled={disabled === true}
+            disabled={props.disabled === true}
           >
-            {action}
+            {props.action}
           </Button>
         </div>
       </form>
     </Dialog>
   );
+}
+
+function describeAbort(error: unknown): string {
+  if (error instanceof DOMException && error.name === "AbortError") return "Stopped. What was sent is not undone.";
+  throw error;
 }
