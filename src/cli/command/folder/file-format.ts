@@ -31,6 +31,8 @@ export interface FileFormat {
   /** The prefix of the keys. */
   readonly folder: Uint8Array;
   readonly isRaw: boolean;
+  /** The files are not for `apply`: a name or value that it would change is written as it is, instead of rejected. */
+  readonly isOneWay?: boolean;
 }
 
 /** The value of a text file, however an editor has saved it. `why` if it is not text. */
@@ -52,7 +54,7 @@ export function problemOfName(name: Uint8Array): string | undefined {
 /** The files that `apply` turns into exactly these keys. Throws a FolderError if there are none. */
 export function filesOf(
   entries: readonly Entry[],
-  { folder, isRaw }: FileFormat,
+  { folder, isRaw, isOneWay = false }: FileFormat,
   platform: NodeJS.Platform = process.platform,
 ): FileContent[] {
   const tree = new Tree();
@@ -62,8 +64,13 @@ export function filesOf(
     const nameBytes = key.subarray(folder.length);
     const name = Buffer.from(nameBytes).toString();
     const bytes = isRaw ? value : Buffer.concat([value, lineFeed]);
-    let problem = problemOfName(nameBytes) ?? problemOfPath(name, platform) ?? tree.add(name);
+    let problem =
+      problemOfName(nameBytes) ??
+      (isOneWay ? undefined : problemOfNormalization(name)) ??
+      problemOfPath(name, platform) ??
+      tree.add(name);
     const textProblem = isRaw || problem !== undefined ? undefined : problemOfText(value, bytes);
+    if (textProblem !== undefined && isOneWay) return { name, bytes: value };
     // Only the first such key gets the advice.
     if (textProblem !== undefined) [problem, advice] = [textProblem + advice, ""];
     if (problem !== undefined) problems.push(`the key ${quoteKey(key)} cannot be a file: ${problem}`);
@@ -73,8 +80,13 @@ export function filesOf(
   return files;
 }
 
+function problemOfNormalization(name: string): string | undefined {
+  return name === name.normalize()
+    ? undefined
+    : `its name would not be read back the same, because ${normalizationNote}`;
+}
+
 function problemOfPath(name: string, platform: NodeJS.Platform): string | undefined {
-  if (name !== name.normalize()) return `its name would not be read back the same, because ${normalizationNote}`;
   for (const part of name.split("/")) {
     if (part === "") return "a part of its name is empty";
     if (Buffer.byteLength(part) > partBytesMax) return `a part of its name is longer than ${partBytesMax} bytes`;

@@ -37,13 +37,15 @@ export async function runFollow(name: string, run: Run, flags: Flags): Promise<n
   const foreground = new Foreground();
   const signal = foreground.interrupted;
   const code = await withLongRunningClient(flags, async (client) => {
+    let isRolledBack: boolean | undefined;
     try {
-      await versions?.open();
+      isRolledBack = await versions?.open();
     } catch (cause) {
       notify(`--dir is unusable: ${explainBrokenLink(cause) ?? messageOf(cause)}`);
       return 1;
     }
     const target = { folder, versions, command, flags, foreground };
+    if (isRolledBack === true) notify(`an earlier delivery was cut short; ${await runAfterRollback(target)}`);
     const deliveries = new Deliveries({ deliver: () => deliver(followed.contents, target), notify });
     const followed: FollowedFolder = new FollowedFolder(client, name, signal, {
       onChange: () => deliveries.onChange(),
@@ -84,7 +86,7 @@ async function deliver(contents: FolderContents, target: Target): Promise<string
     return undefined;
   } catch (cause) {
     const rollback = await target.versions?.rollBack().then(
-      (hasMoved) => (hasMoved ? "; the last good files are back" : ""),
+      async (hasMoved) => (hasMoved ? `; ${await runAfterRollback(target)}` : ""),
       (error: unknown) =>
         messageOf(error) === messageOf(cause) ? "" : `; the link was not reset: ${messageOf(error)}`,
     );
@@ -93,22 +95,37 @@ async function deliver(contents: FolderContents, target: Target): Promise<string
 }
 
 async function writeAndRun({ revision, entries }: FolderContents, target: Target): Promise<void> {
-  const { folder, versions, command, flags, foreground } = target;
+  const { folder, versions, flags, foreground } = target;
   if (versions !== undefined) {
     const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     checkSize(JSON.stringify(String(folder)), entries.length, bytes);
     await versions.publish(
-      filesOf(entries, { folder, isRaw: flags["raw"] === true }),
+      filesOf(entries, { folder, isRaw: flags["raw"] === true, isOneWay: true }),
       revision,
       foreground.interrupted,
     );
   }
-  if (command.length > 0) {
-    foreground.interrupted.throwIfAborted();
-    const code = await foreground.run(command, { env: clientVariables(flags), stdin: new Uint8Array() });
-    if (code !== 0) throw new FolderError(`the command ended with exit code ${code}`);
-  }
+  await runCommand(target);
   await versions?.confirm();
+}
+
+/** Throws if the command fails, or a stop signal has arrived before its start. */
+async function runCommand({ command, flags, foreground }: Target): Promise<void> {
+  if (command.length === 0) return;
+  foreground.interrupted.throwIfAborted();
+  const code = await foreground.run(command, { env: clientVariables(flags), stdin: new Uint8Array() });
+  if (code !== 0) throw new FolderError(`the command ended with exit code ${code}`);
+}
+
+/** The failed command may have stopped the program, or left it with bad settings. Resolves with the outcome as text. */
+async function runAfterRollback(target: Target): Promise<string> {
+  const restored = "the last good files are back";
+  if (target.command.length === 0 || target.foreground.interrupted.aborted) return restored;
+  notify("running the command with the last good files");
+  return await runCommand(target).then(
+    () => restored,
+    (cause: unknown) => `${restored}, but with them ${reasonOf(cause, target)}`,
+  );
 }
 
 function reasonOf(cause: unknown, { foreground: { interrupted } }: Target): string {

@@ -5,6 +5,7 @@
  *     current                     a relative link to a version
  *     .balsa-<revision>-<random>  a version; it is complete and synced before the link points to it
  *     .balsa-unconfirmed          exists unless the linked version's delivery has succeeded; names the last good one, if any
+ *     .balsa-rollback             a link to that last good version, so that a rollback needs no free space or inode
  *
  * Each step is durable before the next, and nothing is remembered in memory. So after a kill or a power cut at any step,
  * the link has a complete version, and the last good one exists.
@@ -35,6 +36,7 @@ import { directoryModeOf, writeDirectory } from "../folder/write-directory.ts";
 const versionPattern = /^\.balsa-\d+-[0-9a-f]{8}$/;
 const markerName = ".balsa-unconfirmed";
 const newLinkName = ".balsa-link";
+const rollbackLinkName = ".balsa-rollback";
 /** A journal commits concurrent syncs together. The binary's thread pool has this size. */
 const syncsInFlightMax = 16;
 
@@ -51,10 +53,10 @@ export class Versions {
   }
 
   /**
-   * Creates and locks the directory, also again after it was deleted or replaced. Returns the link to the last good version
-   * if an earlier delivery was cut short. Throws if the directory is unusable.
+   * Creates and locks the directory, also again after it was deleted or replaced. Rolls back an earlier delivery that
+   * was cut short, and returns whether the link has moved. Throws if the directory is unusable.
    */
-  async open(): Promise<void> {
+  async open(): Promise<boolean> {
     const root = this.#root;
     const created = await withoutUmask(() => makeMissing(root, directoryModeOf(this.#mode)));
     if (created !== undefined) await syncParents(root);
@@ -69,7 +71,7 @@ export class Versions {
         watch: new DirectoryWatch(descriptor === undefined ? undefined : { path: root, descriptor }),
       };
     }
-    await this.rollBack();
+    return await this.rollBack();
   }
 
   close(): void {
@@ -94,12 +96,16 @@ export class Versions {
     // After the rollback in `open`, a marker remains only if no version is good.
     const marker = this.#path(markerName);
     if (await isAccessible(marker)) await syncDirectory(this.#root);
-    else await withoutUmask(() => writeFileDurably(marker, Buffer.from(current ?? "")));
-    await this.#link(version);
+    else {
+      await withoutUmask(() => writeFileDurably(marker, Buffer.from(current ?? "")));
+      if (current !== undefined) await this.#prepareLink(rollbackLinkName, current);
+    }
+    await this.#link(newLinkName, version);
   }
 
   /** The linked version becomes the last good one. */
   async confirm(): Promise<void> {
+    await rm(this.#path(rollbackLinkName), { force: true });
     await removeDurably(this.#path(markerName));
   }
 
@@ -110,7 +116,7 @@ export class Versions {
     const current = await this.#current();
     const good = (await readTextIfPresent(this.#path(markerName))) ?? "";
     if (!versionPattern.test(good) || !(await isAccessible(this.#path(good)))) return false;
-    if (good !== current) await this.#link(good);
+    if (good !== current) await this.#link(rollbackLinkName, good);
     await this.confirm();
     return good !== current;
   }
@@ -127,11 +133,18 @@ export class Versions {
     throw new FolderError(`${JSON.stringify(path)} belongs to another program: remove it, or choose another --dir`);
   }
 
-  async #link(version: string): Promise<void> {
-    const link = this.#path(newLinkName);
+  /** Points `current` at the version, by renaming the link `name`. */
+  async #link(name: string, version: string): Promise<void> {
+    await this.#prepareLink(name, version);
+    await renameDurably(this.#path(name), this.#path("current"));
+  }
+
+  /** Creates nothing if the link has this target already. */
+  async #prepareLink(name: string, version: string): Promise<void> {
+    const link = this.#path(name);
+    if ((await readlink(link).catch(() => undefined)) === version) return;
     await rm(link, { force: true });
     await symlink(version, link);
-    await renameDurably(link, this.#path("current"));
   }
 
   #path(name: string): string {

@@ -8,18 +8,22 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   readlinkSync,
   rmSync,
   statSync,
   symlinkSync,
+  watch,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
+import { freePortRange } from "../../../../scripts/stage/ports.ts";
 import { FolderStage, numbered } from "../../../support/cluster/folder-stage.ts";
 import { skip, skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
-import { filesIn, onTerminal, starter } from "./running.ts";
+import { untilTrue } from "../../../support/until.ts";
+import { filesIn, onTerminal, type Running, starter } from "./running.ts";
 
 describe("balsa follow", function () {
   this.timeout(180_000);
@@ -109,6 +113,69 @@ describe("balsa follow", function () {
     expect(current()).to.deep.equal({ a: "2\n" });
   });
 
+  it("runs its command once with the restored files, and reports if that fails too", async () => {
+    await stage.put({ "c/a": "1" });
+    const running = follow([...checks.slice(0, -1), `${checks.at(-1)} && [ ! -e "$DIR/broken" ]`]);
+    await running.prints("delivered");
+    await stage.put({ "c/a": "bad" });
+    await running.prints("exit code 1; the last good files are back; trying again in 2 s");
+    expect(running.out).to.match(/^loaded 1\nloaded bad\nloaded 1\nloaded bad\nloaded 1\n/);
+    writeFileSync(join(directory, "broken"), "");
+    await stage.put({ "c/a": "2" });
+    await running.prints("the last good files are back, but with them the command ended with exit code 1; trying");
+    await running.stop();
+    expect(current()).to.deep.equal({ a: "1\n" });
+  });
+
+  /** Delivers 1, and then a value for which the command sends `signal` to `follow`. */
+  async function interruptedBy(signal: string): Promise<Running> {
+    await stage.put({ "c/a": "1" });
+    const waits = signal === "KILL" ? "exit 1" : "exec sleep 60";
+    const running = follow([...checks.slice(0, -1), `${checks.at(-1)} || { kill -${signal} $PPID; ${waits}; }`]);
+    await running.prints("delivered");
+    await stage.put({ "c/a": "bad" });
+    await running.exited;
+    return running;
+  }
+
+  it("restores the files after a stop signal, but does not run its command again", async () => {
+    const running = await interruptedBy("TERM");
+    expect([current(), running.out]).to.deep.equal([{ a: "1\n" }, "loaded 1\nloaded bad\n"]);
+    expect(running.err).to.match(/; the last good files are back\n$/);
+  });
+
+  it("runs its command with the restored files after a kill, also while the cluster is down", async () => {
+    await interruptedBy("KILL");
+    const running = follow(checks, { BALSA_ENDPOINTS: `http://127.0.0.1:${await freePortRange(1)}` });
+    await running.prints("an earlier delivery was cut short; the last good files are back");
+    await running.prints("loaded 1");
+  });
+
+  it("writes a value or name as it is if apply would change it", async () => {
+    const kept = { crlf: "a\r\nb\r\n", cr: "a\r", bom: "\xef\xbb\xbfa", binary: "\xff\x00" };
+    for (const [name, value] of Object.entries(kept)) await stage.client.put(`c/${name}`, Buffer.from(value, "latin1"));
+    await stage.put({ "c/a": "1", "c/e\u0301": "2" });
+    await follow().prints("delivered 6 keys");
+    expect(current()).to.deep.equal({ ...kept, a: "1\n", "e\u0301": "2\n" });
+  });
+
+  it("gives each version to a program that watches its directory", async () => {
+    await stage.put({ "c/a": "1" });
+    await follow([]).prints("delivered");
+    let loaded = "";
+    const watcher = watch(directory, () => {
+      loaded = readFileSync(join(directory, "current/a"), "utf8");
+    });
+    try {
+      for (const value of ["2", "3"]) {
+        await stage.put({ "c/a": value });
+        await untilTrue(`the program has ${value}`, () => loaded === `${value}\n`, 60_000);
+      }
+    } finally {
+      watcher.close();
+    }
+  });
+
   it("keeps the newest files while no delivery has succeeded", async () => {
     for (const value of ["1", "2"]) {
       await stage.put({ "c/a": value });
@@ -123,9 +190,9 @@ describe("balsa follow", function () {
     await stage.put({ "c/a": "1", "c/.hidden": "1" });
     const running = follow();
     await running.prints("delivered");
-    await stage.put({ "c/a": "hunter2\r\n", "c/b//c": "1" });
+    await stage.put({ "c/a": "hunter2", "c/a/b": "1", "c/b//c": "1" });
     await running.prints("failed");
-    expect(running.err).to.match(/failed: the key "c\/a" cannot be a file.*"c\/b\/\/c" cannot be a file/);
+    expect(running.err).to.match(/failed: the key "c\/a\/b" cannot be a file.*"c\/b\/\/c" cannot be a file/);
     await stage.client.deleteRange({ start: "c/a", end: "c/z" });
     await running.prints('"c/" is empty');
     expect([current(), running.out]).to.deep.equal([{ a: "1\n" }, "loaded 1\n"]);
@@ -220,7 +287,9 @@ describe("balsa follow", function () {
       const deliver = async (a: string, env = {}): Promise<boolean> => {
         await stage.put({ "c/a": a, "c/db/b": a });
         const running = follow(checks, env);
-        const ended = new Promise((resolve) => running.process.stderr.once("data", resolve));
+        const ended = new Promise<void>((resolve) => {
+          running.process.stderr.on("data", () => /delivered|failed/.test(running.err) && resolve());
+        });
         await Promise.race([running.exited, ended]);
         return (await running.stop()) === null;
       };

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync } from "node:fs";
+import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -35,6 +35,36 @@ describe("a version of balsa follow", () => {
       "rename .balsa-link current",
       "sync .",
     ]);
+  });
+
+  /** A directory in the middle of its second delivery. */
+  async function unconfirmed(root: string): Promise<Versions> {
+    const versions = await opened(root);
+    await publish(versions, "good");
+    await versions.confirm();
+    await publish(versions, "bad");
+    return versions;
+  }
+
+  it("is rolled back without a new inode", async function () {
+    skipOnWindows(this, symbolicLinks);
+    const root = await temporaryDirectory();
+    const versions = await unconfirmed(root);
+    const inodes = () => readdirSync(root).map((name) => lstatSync(join(root, name)).ino);
+    const before = inodes();
+    const calls = await fileCallsOf(root, () => versions.rollBack());
+    expect(calls.slice(0, 2)).to.deep.equal(["rename .balsa-rollback current", "sync ."]);
+    expect(before).to.include.members(inodes());
+    expect(readFileSync(join(root, "current/a"), "utf8")).to.equal("good");
+  });
+
+  it("is rolled back at the next start, also without the prepared link", async function () {
+    skipOnWindows(this, symbolicLinks);
+    const root = await temporaryDirectory();
+    (await unconfirmed(root)).close();
+    rmSync(join(root, ".balsa-rollback"));
+    await opened(root);
+    expect(readFileSync(join(root, "current/a"), "utf8")).to.equal("good");
   });
 
   it("is not rolled back by a follow that has lost the directory", async function () {
