@@ -12,6 +12,7 @@ import { type Identity, loadIdentity } from "../api/identity.ts";
 import { ConnectionContext, SessionContext } from "../api/session.ts";
 import { usePoll } from "../api/use-poll.ts";
 import { Badge, Button, Loaded, visibleText } from "../ui/index.ts";
+import { clearNotices } from "../ui/notices.tsx";
 import { Frame } from "./frame.tsx";
 import { SignIn } from "./sign-in.tsx";
 import { readStored, writeStored } from "./storage.ts";
@@ -66,6 +67,7 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
   const api = useMemo(() => new Api(location.origin, token), []);
   const client = useMemo(() => new ConsoleClient({ endpoints: [location.origin], token }), []);
   useEffect(() => () => client.close(), []);
+  useEffect(clearNotices, []);
   const [isRejected, setRejected] = useState(false);
   const [wantsSignIn, setWantsSignIn] = useState(false);
   // A rejected token is not sent again: each attempt is a line in the audit log.

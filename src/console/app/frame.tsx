@@ -8,6 +8,7 @@ import { useRef } from "preact/hooks";
 import type { Connection } from "../api/connection.ts";
 import { useConnection } from "../api/session.ts";
 import { Button, Notice, type Tone } from "../ui/index.ts";
+import { Notices } from "../ui/notices.tsx";
 import { useTheme } from "./theme.ts";
 
 interface FrameProps {
@@ -67,6 +68,7 @@ export function Frame({ navigation, account, children }: FrameProps): VNode {
           </div>
         )}
         {children}
+        <Notices />
       </main>
     </>
   );

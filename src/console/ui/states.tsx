@@ -15,7 +15,7 @@ import type { Tone } from "./controls.tsx";
 import { visibleText } from "./visible-text.ts";
 
 interface MessageProps {
-  readonly title: string;
+  readonly title: ComponentChildren;
   readonly children?: ComponentChildren;
 }
 
@@ -57,8 +57,15 @@ const titles: Partial<Record<ErrorCode, string>> = {
   CONNECTION_LOST: "The node does not respond",
 };
 
+interface ProblemProps {
+  readonly error: unknown;
+  readonly isWrite?: boolean;
+  /** Names what has failed, where the page does not show that. */
+  readonly children?: ComponentChildren;
+}
+
 /** Shows nothing if `error` is undefined. With `isWrite`, it says so if the change may have been applied. */
-export function Problem({ error, isWrite }: { readonly error: unknown; readonly isWrite?: boolean }): VNode | null {
+export function Problem({ error, isWrite, children }: ProblemProps): VNode | null {
   if (error === undefined) return null;
   const code = codeOf(error);
   const title = code === undefined ? "That did not work" : (titles[code] ?? errorKinds[code].title);
@@ -67,6 +74,7 @@ export function Problem({ error, isWrite }: { readonly error: unknown; readonly 
   const isLost = code === "UNREACHABLE" || code === "CONNECTION_LOST";
   return (
     <Notice tone="bad" title={title}>
+      {children}
       {!isLost && detailOf(error)}
       {isUnknown && <p>The change may have been applied. Check before you try again.</p>}
     </Notice>
