@@ -15,7 +15,11 @@ let onChange: (() => void) | undefined;
  * Shows a `Notice` or a `Problem` in every view until the user dismisses it, or with `isBrief` for 10 s. It replaces the
  * notice with the same id, and undefined removes that.
  */
-export function announce(id: string, notice: VNode | undefined, { isBrief = false } = {}): void {
+export function announce(
+  id: string,
+  notice: VNode | undefined,
+  { isBrief = false }: { readonly isBrief?: boolean } = {},
+): void {
   if (notice === undefined) notices.delete(id);
   else notices.set(id, notice);
   if (isBrief) setTimeout(() => notices.get(id) === notice && announce(id, undefined), briefMs);
