@@ -86,8 +86,18 @@ describe("the formats of an import", () => {
   });
 
   it("read quotes, escapes and several lines in .env values", async () => {
-    const text = 'A="x\\n\\"y\\" \\$z # w" # c\r\nB=\'$C\\n\r\nD=1\'\r\nE=a=b c\r\nF= # none\r\nG=5$\r\n';
-    expect((await read(text)).keys).to.deep.equal({ A: 'x\n"y" $z # w', B: "$C\\n\nD=1", E: "a=b c", F: "", G: "5$" });
+    const text = 'A="x\\n\\"y\\" z # w" # c\r\nB=\'$C\\n\r\nD=1\'\r\nE=a=b c\r\nF= # none\r\nG=5$\r\n';
+    expect((await read(text)).keys).to.deep.equal({ A: 'x\n"y" z # w', B: "$C\\n\nD=1", E: "a=b c", F: "", G: "5$" });
+  });
+
+  it("name up to 20 bad lines of a .env file, and no value", async () => {
+    const { keys, error } = await read('A="$hunter2\nhunter2\n"\nB=1\nhunter2\nC=hunter2#\nD="hunter2');
+    expect(error?.match(/^line \d+/gm)).to.deep.equal(["line 1", "line 5", "line 6", "line 7"]);
+    expect(error).not.to.include("hunter2");
+    expect(keys).to.deep.equal({});
+    const twenty = (await read("A=$B\n".repeat(20))).error;
+    expect(twenty?.match(/^line \d+/gm)).to.have.length(20);
+    expect((await read("A=$B\n".repeat(30))).error).to.equal(`${twenty}\nand more, from line 21 on`);
   });
 
   it("warn about what is dropped or missing", async () => {
@@ -127,6 +137,11 @@ describe("the formats of an import", () => {
       ['A=1\nB="$A"', /line 2: \$ could start a variable/],
       ["A=1\nB=x#y", /line 2: # could start a comment/],
       ['A=1\nB="C:\\temp"', /line 2: a backslash/],
+      ['A=1\nB="k7\\\\p"', /line 2: a backslash.*in single quotes/],
+      ['A=1\nB="k7\\$q"', /line 2: a backslash.*in single quotes/],
+      ["A=1\nB='Zq4'#t9'", /line 2: # after the closing quote/],
+      ['A=1\nB="Zq4"#t9"', /line 2: # after the closing quote/],
+      ["A=1\nB=Zq4'#t9", /line 2: # could start a comment.*single quotes cannot hold/],
       ['A=1\nB="x\nC=2', /line 2: the quote is never closed/],
       ["A=1\nB='x'y", /line 2: text follows/],
       ["A=1\nB", /line 2: it is neither JSON nor NAME=value/],
