@@ -82,9 +82,21 @@ describe("balsa lock", function () {
     }
   });
 
-  it("forwards signals, and releases the lock", async () => {
-    expect((await lock(["signal", "--", ...node, endless], 1)).code).to.equal(130);
-    expect((await lock(["signal", "--wait", "0", "--", ...node, ""])).code).to.equal(0);
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+    it(`forwards ${signal}, releases the lock, and ends by that signal`, async function () {
+      skipOnWindows(this, "signals");
+      const options = { env: { BALSA_ENDPOINTS: store.httpUrl }, interruptAfterBytes: 1, interruptWith: signal };
+      expect((await runCli(["lock", "signal", "--", ...node, endless], options)).signal).to.equal(signal);
+      expect(await store.client.count({ prefix: "balsa/lock/signal/" })).to.equal(0);
+    });
+  }
+
+  it("ends by a signal that ends its wait, but not by one that the command handles", async function () {
+    skipOnWindows(this, "signals");
+    const args = ["lock", "x", "--endpoints", "127.0.0.1:1", "--", ...node, ""];
+    expect((await runCli(args, { interruptAfterErrors: /no node responds/ })).signal).to.equal("SIGINT");
+    const handles = `process.on("SIGINT", () => process.exit(130)); ${endless}`;
+    expect((await lock(["handled", "--", ...node, handles], 1)).code).to.equal(130);
   });
 
   describe("with SIGQUIT, SIGUSR1 and SIGUSR2", () => {
@@ -108,14 +120,15 @@ describe("balsa lock", function () {
       expect([end.code, String(end.stdout), end.stderr]).to.eql([3, `runs\n${signals.join("\n")}\n`, ""]);
     });
 
-    it("does not forward SIGQUIT on a terminal, which sends it to both", async () => {
+    it("forwards SIGQUIT on a terminal too", async () => {
       const end = await runCli(["lock", "terminal", "--", ...node, printing], {
         env: { BALSA_ENDPOINTS: store.httpUrl, NODE_OPTIONS: "--import=data:text/javascript,process.stdin.isTTY=true" },
         onOutput: (stdout, balsa) => {
-          if (stdout === "runs\n") for (const signal of ["SIGQUIT", "SIGUSR2"] as const) balsa.kill(signal);
+          if (stdout === "runs\n") balsa.kill("SIGQUIT");
+          if (stdout.endsWith("SIGQUIT\n")) balsa.kill("SIGUSR2");
         },
       });
-      expect([end.code, String(end.stdout)]).to.eql([3, "runs\nSIGUSR2\n"]);
+      expect([end.code, String(end.stdout)]).to.eql([3, "runs\nSIGQUIT\nSIGUSR2\n"]);
     });
 
     for (const signal of signals) {

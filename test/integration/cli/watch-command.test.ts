@@ -49,7 +49,7 @@ describe("balsa watch with a command", function () {
     const end = await watch(["run/", "--prefix", "--since", String(before), ...command], wanted);
     expect(end.stdout.toString()).to.equal(wanted);
     // The signal may reach the last command while that ends.
-    expect(end.code).to.be.oneOf([0, 130]);
+    expect(end.signal ?? end.code).to.be.oneOf([0, "SIGINT"]);
   });
 
   it("stops at a command that fails, and says how to resume from that change", async () => {
@@ -74,6 +74,15 @@ describe("balsa watch with a command", function () {
     expect(again.stderr).to.include("running it again in 1 s");
   });
 
+  it("ends by the signal that ended its command, but only if that was a request to stop", async function () {
+    skipOnWindows(this, "signals");
+    const { revision } = await store.client.put("stopped", "");
+    const args = ["stopped", "--since", String(revision - 1), "--", "sh", "-c"];
+    const stopped = await watch([...args, "echo runs; exec sleep 20"], "runs");
+    expect([stopped.signal, stopped.stderr.includes("begins with this change")]).to.eql(["SIGINT", true]);
+    expect((await watch([...args, "kill $$"])).code).to.equal(143);
+  });
+
   it("forwards SIGUSR2 without stopping, and ends the group of a command that dies of it", async function () {
     skipOnWindows(this, "SIGUSR2");
     const { revision } = await store.client.putAll({ "user/a": "", "user/b": "" });
@@ -91,7 +100,7 @@ describe("balsa watch with a command", function () {
     });
     expect(String(end.stdout)).to.equal("runs\nended\nnext\n");
     // The signal may reach the last command while that ends.
-    expect(end.code).to.be.oneOf([0, 130]);
+    expect(end.signal ?? end.code).to.be.oneOf([0, "SIGINT"]);
   });
 
   it("passes the complete change as JSON on request", async () => {

@@ -12,6 +12,8 @@ const endMsMax = 15_000;
 
 export interface CliResult {
   readonly code: number | null;
+  /** The signal that has ended it, if any. */
+  readonly signal?: NodeJS.Signals;
   readonly stdout: Buffer;
   readonly stderr: string;
 }
@@ -49,5 +51,6 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
     if (options.interruptAfterErrors?.test(String(child.output("stderr"))) === true) interrupt();
   });
   const { code, stderr } = await child.finish(options.stdin);
-  return { code, stdout: child.output("stdout"), stderr };
+  const signal = child.process.signalCode;
+  return { code, ...(signal !== null && { signal }), stdout: child.output("stdout"), stderr };
 }

@@ -3,12 +3,13 @@
  * The child process of `balsa lock` and `balsa watch`.
  */
 
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { ChildCommand } from "../../../src/cli/command/data/foreground.ts";
 import { captureOutput } from "../../support/captured-output.ts";
+import { skipOnWindows } from "../../support/host/platform.ts";
 import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
 
 describe("the child process of a command", () => {
@@ -28,6 +29,24 @@ describe("the child process of a command", () => {
     const { result, stderr } = await captureOutput(() => new ChildCommand([process.execPath, "\0"], options).exited);
     expect(result).to.equal(126);
     expect(stderr).to.match(/^balsa: .* cannot be run: .*null bytes/);
+  });
+
+  it("points to the first line of a script with CRLF, also of one in the PATH", async function () {
+    skipOnWindows(this, "#! lines");
+    const directory = await temporaryDirectory();
+    writeFileSync(join(directory, "start"), "#!/bin/sh\r\ntrue\r\n", { mode: 0o755 });
+    const causes = [
+      [join(directory, "start"), /first line.*CRLF/],
+      ["start", /first line.*CRLF/],
+      [join(directory, "missing"), /no such command/],
+      ["missing", /no such command/],
+    ] as const;
+    for (const [program, cause] of causes) {
+      const start = () => new ChildCommand([program], { ...options, env: { PATH: directory } }).exited;
+      const { result, stderr } = await captureOutput(start);
+      expect(result).to.equal(127);
+      expect(stderr).to.match(cause);
+    }
   });
 
   it("can be terminated", async () => {

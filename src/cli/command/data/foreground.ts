@@ -5,8 +5,9 @@
  */
 
 import { type ChildProcess, spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { constants } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { isatty } from "node:tty";
 import spawn from "cross-spawn";
 import { onAbort } from "../../../base/async/abort.ts";
@@ -19,6 +20,9 @@ import { shareStderr } from "../io/full-pipes.ts";
 const userSignals = ["SIGUSR1", "SIGUSR2"] as const;
 /** A shell dies of these, while the program that it has started may handle or ignore them, and run on. */
 const orphaningSignals = ["SIGQUIT", ...userSignals] as const;
+
+/** bash ends a script only if its command has died of SIGINT, and systemd takes death by these for a clean stop. */
+const raisedSignals: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP"];
 
 const graceMsDefault = 5_000;
 
@@ -33,6 +37,7 @@ export class Foreground {
   /** Aborts at the first stop signal, with its name as the reason. The running child is not forced to exit. */
   readonly interrupted: AbortSignal;
   #child: ChildCommand | undefined;
+  #lastChild: ChildCommand | undefined;
 
   constructor() {
     const controller = new AbortController();
@@ -42,7 +47,7 @@ export class Foreground {
       this.#child?.forward(signal);
     };
     const stopAtOnce = (signal: NodeJS.Signals): void => {
-      if (this.#child === undefined) process.exit(exitCodeOf(signal));
+      if (this.#child === undefined) exitBy(signal);
       this.#child.forward(signal);
     };
     onStopSignal({ stop, stopAtOnce }, ["SIGQUIT"]);
@@ -52,6 +57,12 @@ export class Foreground {
   /** 128 + n after signal n, or 0 without a signal. */
   get interruptedCode(): number {
     return this.interrupted.aborted ? exitCodeOf(this.interrupted.reason as NodeJS.Signals) : 0;
+  }
+
+  /** Calls `raiseAtExit` if `code` stands for the signal that ended the last command, or the wait for the first. */
+  raiseSignalOf(code: number): void {
+    const signal = this.#lastChild ? this.#lastChild.signal : (this.interrupted.reason as NodeJS.Signals | undefined);
+    if (signal !== undefined && code === exitCodeOf(signal)) raiseAtExit(signal);
   }
 
   /** Runs one command at a time. Resolves with its exit code, after any termination of its group has ended. */
@@ -69,6 +80,7 @@ export class Foreground {
     if (orphaningSignals.map(exitCodeOf).includes(code)) terminate();
     await terminating;
     this.#child = undefined;
+    this.#lastChild = child;
     return code;
   }
 }
@@ -81,15 +93,13 @@ export class Foreground {
 const notExecutableCode = 126;
 const notFoundCode = 127;
 
-const startFailures: Readonly<Record<string, string>> = {
-  ENOENT: "there is no such command",
-  E2BIG: "its variables and arguments together are larger than the system allows",
-};
-
 const exitPollMs = 20;
 
-/** A terminal sends these to its whole foreground group, for Ctrl-C, Ctrl-\ and a new size. */
-const terminalSignals: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT", "SIGWINCH"];
+/**
+ * A terminal sends these to its whole foreground group, for Ctrl-C and a new size. It does so with SIGQUIT too, but
+ * `docker stop` sends that to this process alone, as the stop signal of images such as nginx.
+ */
+const terminalSignals: readonly NodeJS.Signals[] = ["SIGINT", "SIGWINCH"];
 
 interface ChildOptions {
   /** Added to this process's environment. `undefined` removes a variable. */
@@ -120,13 +130,18 @@ export class ChildCommand {
     this.exited = this.#run(program, args, options)
       .catch((cause: unknown) => {
         const isMissing = codeOf(cause) === "ENOENT";
-        const reason = startFailures[String(codeOf(cause))] ?? messageOf(cause);
+        const reason = startFailureOf(cause, program, options.env["PATH"] ?? process.env["PATH"]);
         process.stderr.write(`balsa: ${JSON.stringify(program)} cannot be run: ${reason}\n`);
         return isMissing ? notFoundCode : notExecutableCode;
       })
       .finally(() => {
         this.#running = false;
       });
+  }
+
+  /** The signal that has ended it. Node.js reports a real-time signal as exit code 0. */
+  get signal(): NodeJS.Signals | undefined {
+    return this.#child?.signalCode ?? undefined;
   }
 
   /** Resolves with the exit code. Rejects if the command cannot be run. */
@@ -181,6 +196,16 @@ export class ChildCommand {
   }
 }
 
+function startFailureOf(cause: unknown, program: string, searchPath = ""): string {
+  if (codeOf(cause) === "E2BIG") return "its variables and arguments together are larger than the system allows";
+  if (codeOf(cause) !== "ENOENT") return messageOf(cause);
+  // The system reports a missing interpreter with the same code as a missing program.
+  const files = program.includes("/") ? [program] : searchPath.split(delimiter).map((folder) => join(folder, program));
+  return process.platform !== "win32" && files.some((file) => existsSync(file))
+    ? "it exists, but its interpreter does not; in a script, check the first line (#!), which must not end in CRLF"
+    : "there is no such command";
+}
+
 /** For Windows, where killing only cmd.exe would leave its program running. Returns false if it fails. */
 function killTree(pid: number): boolean {
   const taskkill = join(process.env["SystemRoot"] ?? "C:\\Windows", "System32", "taskkill.exe");
@@ -190,6 +215,21 @@ function killTree(pid: number): boolean {
 /** A SIGHUP alone does not prove this: it may come from `kill`. */
 export function isTerminalClosed(): boolean {
   return [process.stdin, process.stdout, process.stderr].some(({ isTTY, fd }) => isTTY && !isatty(fd));
+}
+
+/**
+ * Makes this process end by SIGINT, SIGTERM or SIGHUP, once its cleanup and output are done. The exit code applies
+ * instead for any other signal, which might dump a core, on Windows, and as PID 1, where the system ignores the signal.
+ */
+export function raiseAtExit(signal: NodeJS.Signals | undefined): void {
+  if (signal === undefined || !raisedSignals.includes(signal) || process.platform === "win32") return;
+  process.once("exit", () => process.removeAllListeners(signal).kill(process.pid, signal));
+}
+
+/** Ends this process at once, as `raiseAtExit` describes. */
+export function exitBy(signal: NodeJS.Signals): never {
+  raiseAtExit(signal);
+  process.exit(exitCodeOf(signal));
 }
 
 export function exitCodeOf(signal: NodeJS.Signals): number {

@@ -35,7 +35,7 @@ export async function runLockCommand(name: string, command: readonly string[], f
   const holders = numberFlag(flags, "holders") ?? 1;
   if (holders > holdersMax) throw new UsageError(`--holders: ${holders} is too many; ${holdersMax} is the most`);
   const foreground = new Foreground();
-  return await withLongRunningClient(flags, async (client) => {
+  const code = await withLongRunningClient(flags, async (client) => {
     const lock = await withProgressText(`waiting for the lock ${JSON.stringify(name)}`, () =>
       acquire(client, name, flags, foreground.interrupted),
     );
@@ -49,6 +49,8 @@ export async function runLockCommand(name: string, command: readonly string[], f
       await lock.release();
     }
   });
+  foreground.raiseSignalOf(code);
+  return code;
 }
 
 /**

@@ -23,8 +23,9 @@ const lockHelp = `
 The command gets BALSA_LOCK_NAME, BALSA_LOCK_KEY and BALSA_LOCK_FENCE (a number that rises with every holder) in its
 environment. It is started without a shell. Without a command, balsa lock prints the lock's key and holds it until Ctrl-C.
 
-Exit code: that of the command, or 128+n if signal n ended it. 125: the lock was lost, and the command was ended. 126 and
-127: the command cannot be run. 1: the lock was not free within --wait.
+Exit code: that of the command. If SIGINT, SIGTERM or SIGHUP ended it, lock ends by that signal; any other signal n gives
+128+n. 125: the lock was lost, and the command was ended. 126 and 127: the command cannot be run. 1: the lock was not free
+within --wait.
 
 Examples:
   balsa lock nightly -- ./backup.sh --full

@@ -10,7 +10,7 @@ import { despiteCompaction } from "../../../client/recipes/queue/orphans.ts";
 import { endIfHungUp } from "../../../cluster/launch/stop-signal.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { secretVariable, tokenVariable } from "../args/variables.ts";
-import { ChildCommand, exitCodeOf, isTerminalClosed } from "../data/foreground.ts";
+import { ChildCommand, exitBy, isTerminalClosed, raiseAtExit } from "../data/foreground.ts";
 import type { Run } from "../data/run-program.ts";
 import { folderOf, notify } from "../folder/folder-error.ts";
 import { checkSize } from "../folder/plan.ts";
@@ -32,9 +32,9 @@ export async function runExec(names: readonly string[], run: Run, flags: Flags):
   const { command = [], ownVariables = [] } = run;
   if (command.length === 0) throw new UsageError("the command to run goes after --, as in balsa exec shop/ -- ./app");
   const folders = names.map(folderOf);
-  const allowed = listFlag(flags, "allow");
-  if (!allowed.every((name) => namePattern.test(name)))
-    throw new UsageError("--allow takes one variable's name in upper case, such as PATH, and may be repeated");
+  if (!listFlag(flags, "allow").every((name) => namePattern.test(name)))
+    throw new UsageError("--allow takes one variable's name, such as PATH, and may be repeated");
+  const allowed = listFlag(flags, "allow").map((name) => name.toUpperCase());
 
   const started: { child?: ChildCommand } = {};
   for (const signal of stopSignals)
@@ -42,26 +42,27 @@ export async function runExec(names: readonly string[], run: Run, flags: Flags):
   for (const signal of otherSignals) process.on(signal, () => started.child?.forward(signal));
 
   const contents = await readFolders(folders, flags);
-  const variables = contents && variablesOf(contents, { allowed, notify });
+  const variables = contents && variablesOf(contents, { allowed, keepsCase: flags["keepCase"] === true, notify });
   if (variables === undefined) {
     notify("the command was not started");
     return notStartedCode;
   }
   const withheld = [...[tokenVariable, secretVariable].filter((name) => !allowed.includes(name)), ...ownVariables];
   for (const [name, value] of variables) {
-    if (!withheld.includes(name) && (process.env[name] ?? value) !== value)
+    if (!withheld.includes(name) && Object.hasOwn(process.env, name) && process.env[name] !== value)
       notify(`a key replaces the inherited value of ${name}`);
   }
   const env = Object.fromEntries([...withheld.map((name) => [name, undefined] as const), ...variables]);
   started.child = new ChildCommand(command, { env, sharesGroup: true });
   const code = await started.child.exited;
+  raiseAtExit(started.child.signal);
   run.isHungUp = isTerminalClosed();
   return code;
 }
 
 function exitBeforeStart(signal: NodeJS.Signals): never {
   endIfHungUp(isTerminalClosed());
-  process.exit(exitCodeOf(signal));
+  exitBy(signal);
 }
 
 /** Prints the cause of a failure, and then returns undefined. Throws a UsageError. */

@@ -10,13 +10,15 @@ import type { Run } from "../data/run-program.ts";
 
 const execHelp = `
 It reads the folders at one revision, and runs the command once, without a shell. Each key becomes a variable: shop/db/host
-in the folder shop/ is DB_HOST. A later folder wins over an earlier one, and a key wins over an inherited variable.
+in the folder shop/ is DB_HOST, or db_host with --keep-case. A later folder wins over an earlier one, and a key wins over
+an inherited variable.
 
 Names that decide which code runs, such as PATH, LD_PRELOAD and NODE_OPTIONS, are skipped unless --allow names them. So is
 BALSA_*. The command inherits neither BALSA_TOKEN nor BALSA_SECRET, unless --allow names them.
 
-Exit code: that of the command, or 128+n if signal n ended it. 125: a folder is empty, or cannot be read or turned into
-variables, so nothing was started. 126 and 127: the command cannot be run.
+Exit code: that of the command. If SIGINT, SIGTERM or SIGHUP ended it, exec ends by that signal; any other signal n gives
+128+n. 125: a folder is empty, or cannot be read or turned into variables, so nothing was started. 126 and 127: the command
+cannot be run.
 
 Examples:
   balsa exec shop/ -- python3 app.py
@@ -38,6 +40,7 @@ export function addSettingsCommands(program: Command, run: Run): void {
   const exec = program.command("exec <folder...>").description("run a command with the keys of folders as variables");
   exec.usage("[options] <folder...> -- command…");
   exec.addOption(listOption("--allow <name>", "set or inherit this protected variable; may be repeated"));
+  exec.option("--keep-case", "keep the case of names, as for TF_VAR_region or http_proxy");
   addSettings(exec, clientSettings)
     .addHelpText("after", execHelp)
     .action(async (folders: readonly string[]) => {

@@ -7,13 +7,16 @@ import { isUtf8 } from "node:buffer";
 import type { Entry } from "../folder/skip.ts";
 import { quoteKey } from "../import/key-loader.ts";
 
-export const namePattern: RegExp = /^[A-Z_][A-Z0-9_]*$/;
+export const namePattern: RegExp = /^[A-Za-z_]\w*$/;
 
-/** These decide which code a program runs, or which cluster `balsa` in it uses. No such list is complete. */
+/**
+ * These decide which code a program runs, which servers it trusts, or which cluster `balsa` in it uses. They match in
+ * any case, as on Windows. No such list is complete.
+ */
 const protectedNames: ReadonlySet<string> = new Set([
   ...["PATH", "PATHEXT", "COMSPEC", "HOME", "SHELL", "BASH_ENV", "LD_PRELOAD", "LD_AUDIT", "LD_LIBRARY_PATH"],
   ...["NODE_OPTIONS", "NODE_PATH", "PYTHONPATH", "PYTHONHOME", "PERL5OPT", "PERL5LIB", "RUBYOPT", "RUBYLIB"],
-  ...["CLASSPATH", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"],
+  ...["CLASSPATH", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "NODE_TLS_REJECT_UNAUTHORIZED"],
 ]);
 const protectedPrefix = /^(?:DYLD|BALSA)_/;
 
@@ -27,8 +30,10 @@ export interface FolderEntries {
 }
 
 export interface VariableRules {
-  /** The protected names that keys may set. */
+  /** The protected names that keys may set, in upper case. */
   readonly allowed: readonly string[];
+  /** Otherwise names are in upper case. */
+  readonly keepsCase: boolean;
   /** Called for each skipped or rejected key, and for each empty folder. */
   readonly notify: (line: string) => void;
 }
@@ -36,14 +41,14 @@ export interface VariableRules {
 /** A later folder wins. Undefined if a key is rejected, or a folder is empty. */
 export function variablesOf(
   contents: readonly FolderEntries[],
-  { allowed, notify }: VariableRules,
+  { allowed, keepsCase, notify }: VariableRules,
 ): Map<string, string> | undefined {
   const variables = new Map<string, string>();
   const problems: string[] = [];
   for (const { folder, entries } of contents) {
     const keys = new Map<string, Uint8Array>();
     for (const { key, value } of entries) {
-      const name = nameOf(key.subarray(folder.length));
+      const name = nameOf(key.subarray(folder.length), keepsCase);
       const reason = reasonToSkip(name, allowed);
       if (reason !== undefined) {
         notify(`skipped ${quoteKey(key)}: ${reason}`);
@@ -64,16 +69,17 @@ export function variablesOf(
 }
 
 /** Only ASCII letters change, since `toUpperCase` would turn `ſ` into `S`. */
-function nameOf(path: Uint8Array): string {
-  const text = Buffer.from(path).toString();
-  return text.replace(/[a-z]+/g, (letters) => letters.toUpperCase()).replace(/[/.-]/g, "_");
+function nameOf(path: Uint8Array, keepsCase: boolean): string {
+  const name = Buffer.from(path).toString().replace(/[/.-]/g, "_");
+  return keepsCase ? name : name.replace(/[a-z]+/g, (letters) => letters.toUpperCase());
 }
 
 function reasonToSkip(name: string, allowed: readonly string[]): string | undefined {
   if (!namePattern.test(name))
     return "a variable's name takes ASCII letters, digits, _, /, - and ., and does not begin with a digit";
-  const isProtected = protectedNames.has(name) || protectedPrefix.test(name);
-  return isProtected && !allowed.includes(name) ? `${name} is protected; --allow ${name} sets it` : undefined;
+  const upperCase = name.toUpperCase();
+  const isProtected = protectedNames.has(upperCase) || protectedPrefix.test(upperCase);
+  return isProtected && !allowed.includes(upperCase) ? `${name} is protected; --allow ${name} sets it` : undefined;
 }
 
 function problemOfValue(name: string, value: Uint8Array): string | undefined {

@@ -3,15 +3,15 @@
  * `balsa exec` with real commands: their variables, exit codes and signals.
  */
 
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { constants } from "node:os";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
 import { FolderStage, numbered } from "../../../support/cluster/folder-stage.ts";
-import { skipOnWindows } from "../../../support/host/platform.ts";
+import { skip, skipOnWindows } from "../../../support/host/platform.ts";
 import { untilTrue } from "../../../support/until.ts";
-import { onTerminal, starter } from "./running.ts";
+import { binary, onTerminal, Running, starter } from "./running.ts";
 
 const node = [process.execPath, "-e"];
 const printsEnv = [...node, "console.log(JSON.stringify(process.env))"];
@@ -56,6 +56,18 @@ describe("balsa exec", function () {
     expect(env).to.include({ RUBYOPT: "-w" });
     expect(JSON.stringify(env)).not.to.include("hunter2");
     for (const key of [...skipped, "c/db/", "base64:Yy//"]) expect(stderr).to.include(`skipped "${key}"`);
+  });
+
+  it("keeps the case of names with --keep-case, and protects names in any case", async () => {
+    const skipped = ["c/Path", "c/dyld_x", "c/balsa/token", "c/node_tls_reject_unauthorized", "c/_JAVA_OPTIONS"];
+    await stage.put(Object.fromEntries(skipped.map((key) => [key, "hunter2"])));
+    await stage.put({ "c/TF_VAR_region": "eu", "c/db/host": "a", "c/DB_HOST": "b", "c/toString": "c" });
+    await stage.put({ "c/rubyopt": "-w", "c/RUBYLIB": "lib" });
+    const { env, stderr } = await exec(["c/", "--keep-case", "--allow", "RUBYOPT", "--allow", "rubylib"]);
+    expect(env).to.include({ TF_VAR_region: "eu", db_host: "a", DB_HOST: "b", rubyopt: "-w", RUBYLIB: "lib" });
+    expect(JSON.stringify(env)).not.to.include("hunter2").and.not.include("TF_VAR_REGION");
+    for (const key of skipped) expect(stderr).to.include(`skipped "${key}"`);
+    expect(stderr).not.to.include("inherited");
   });
 
   it("passes on neither credentials, nor flags, nor its own size of the thread pool", async () => {
@@ -132,11 +144,8 @@ describe("balsa exec", function () {
         const waiting = start(["exec", "silent/", "--timeout-ms", "60000", "--", ...printsEnv], env);
         await untilTrue("it reads", () => paths.length > 0, 30_000);
         waiting.process.kill("SIGUSR1");
-        expect([await waiting.stop(signal), waiting.out, waiting.err]).to.deep.equal([
-          128 + constants.signals[signal],
-          "",
-          "",
-        ]);
+        const status = (await waiting.stop(signal)) ?? waiting.process.signalCode;
+        expect([status, waiting.out, waiting.err]).to.deep.equal([signal === "SIGQUIT" ? 131 : signal, "", ""]);
       }
     } finally {
       await fake.close();
@@ -160,9 +169,34 @@ describe("balsa exec", function () {
     expect([huge.code, /larger than the system allows/.test(huge.stderr)]).to.deep.equal([126, true]);
   });
 
+  it("ends by the SIGINT, SIGTERM or SIGHUP that ended its program, and otherwise with a code", async function () {
+    skipOnWindows(this, "signals");
+    await stage.put({ "c/a": "1" });
+    const statuses = {
+      "kill -INT $$": "SIGINT",
+      "kill -TERM $PPID; exec sleep 60": "SIGTERM",
+      "kill -HUP $$": "SIGHUP",
+      "ulimit -c 0; kill -QUIT $$": 131,
+      "exit 143": 143,
+    };
+    for (const [script, status] of Object.entries(statuses)) {
+      const running = start(["exec", "c/", "--", "sh", "-c", script]);
+      expect((await running.finish()).code ?? running.process.signalCode, script).to.equal(status);
+    }
+  });
+
+  it("exits 128 + n as PID 1", async function () {
+    const launcher = ["--pid", "--fork", "--kill-child"];
+    if (spawnSync("unshare", [...launcher, "true"]).status !== 0) skip(this, "it needs a PID namespace");
+    await stage.put({ "c/a": "1" });
+    const words = ["exec", "c/", "--endpoints", stage.node.httpUrl, "--", "sh", "-c", "echo $PPID; kill $$"];
+    const running = new Running("unshare", [...launcher, process.execPath, binary, ...words], { timeoutMs: 60_000 });
+    expect(await running.finish()).to.include({ code: 143, stdout: "1\n" });
+  });
+
   it("exits 2 for wrong usage", async () => {
     const wrong = [[], ["c/"], ["c/", "--"], ["c/", "true"], ["--", "true"], ["c", "--", "true"], ["", "--", "true"]];
-    for (const args of [...wrong, ["c/", "--allow", "path", "--", "true"]])
+    for (const args of [...wrong, ["c/", "--allow", "A,B", "--", "true"]])
       expect((await stage.run(["exec", ...args])).code, args.join(" ")).to.equal(2);
   });
 
@@ -185,7 +219,7 @@ describe("balsa exec", function () {
     expect(running.out).to.include("groups 1").and.not.include("grandchild");
   });
 
-  it("does not pass on what a terminal sends to both, and keeps the command's code after a SIGHUP", async function () {
+  it("passes on SIGQUIT on a terminal, but not SIGINT or SIGWINCH, and keeps the command's code after a SIGHUP", async function () {
     await stage.put({ "c/a": "1" });
     const line = 'exec "$NODE" "$BINARY" exec c/ -- "$NODE" -e "$CODE"';
     const terminal = onTerminal(this, line, { BALSA_ENDPOINTS: stage.node.httpUrl, CODE: printsSignals });
@@ -196,7 +230,8 @@ describe("balsa exec", function () {
       process.kill(pid, "SIGHUP");
       await terminal.prints("got SIGHUP", times);
     }
-    expect(terminal.count("got SIG")).to.equal(2);
+    await terminal.prints("got SIGQUIT");
+    expect(terminal.count("got SIG")).to.equal(3);
     terminal.process.stdin.write("end\n");
     expect((await terminal.exited).code).to.equal(7);
   });
