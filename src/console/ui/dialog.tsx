@@ -7,8 +7,8 @@ import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { useAction, useIsMounted } from "../api/use-action.ts";
 import { Button } from "./controls.tsx";
-import { reportOutcome, Sent } from "./outcomes.tsx";
-import { Problem } from "./states.tsx";
+import { announce } from "./notices.tsx";
+import { Notice, Problem } from "./states.tsx";
 
 interface DialogProps {
   readonly title: string;
@@ -55,6 +55,9 @@ export function Viewer({ actions, children, ...props }: DialogProps & { readonly
   );
 }
 
+const sentText = "The request was sent, and cannot be cancelled.";
+let lastNoticeId = 0;
+
 interface ConfirmProps extends DialogProps {
   /** The text of the button that confirms. */
   readonly action: string;
@@ -72,7 +75,7 @@ interface ConfirmProps extends DialogProps {
   readonly onDone?: (text: string) => void;
 }
 
-/** Asks before an action. With fields as children, it is a form. If it goes early, `Outcomes` shows the outcome. */
+/** Asks before an action. With fields as children, it is a form. Once it is gone, a notice shows the outcome. */
 export function Confirm(props: ConfirmProps): VNode {
   const { title, wide = false, dismissal = "Cancel", stoppable = false, onClose } = props;
   const { isBusy, error, run } = useAction();
@@ -81,7 +84,7 @@ export function Confirm(props: ConfirmProps): VNode {
   useLayoutEffect(() => () => handOver.current?.(), []);
   const confirm = async (): Promise<void> => {
     const work = props.onConfirm().then((result) => (typeof result === "string" ? result : "Done."));
-    handOver.current = () => reportOutcome(props.subject ?? title.replace(/\?$/, ""), work.catch(describeAbort));
+    handOver.current = () => announceOutcome(props.subject ?? title.replace(/\?$/, ""), work.catch(describeAbort));
     const text = await work.finally(() => {
       handOver.current = undefined;
     });
@@ -99,7 +102,7 @@ export function Confirm(props: ConfirmProps): VNode {
     <Dialog title={title} wide={wide} onClose={onClose}>
       <form class="stack" onSubmit={submit}>
         {props.children}
-        {isBusy && !stoppable && <Sent />}
+        {isBusy && !stoppable && <Notice title={sentText}>Its outcome is shown even if you close this dialog.</Notice>}
         <Problem error={error} isWrite />
         <div class="row end">
           <Button onClick={onClose}>{isBusy ? busyDismissal : dismissal}</Button>
@@ -114,6 +117,27 @@ export function Confirm(props: ConfirmProps): VNode {
         </div>
       </form>
     </Dialog>
+  );
+}
+
+function announceOutcome(subject: ComponentChildren, work: Promise<string>): void {
+  const id = `dialog ${++lastNoticeId}`;
+  announce(id, <Notice title={<>{subject}</>}>{sentText}</Notice>);
+  work.then(
+    (text) =>
+      announce(
+        id,
+        <Notice tone="good" title={<>{subject}</>}>
+          {text}
+        </Notice>,
+      ),
+    (error: unknown) =>
+      announce(
+        id,
+        <Problem error={error} isWrite>
+          <p>{subject}</p>
+        </Problem>,
+      ),
   );
 }
 

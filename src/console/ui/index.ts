@@ -10,7 +10,6 @@ export { formatBytes, formatCount, formatDuration, formatRelative, formatTime, p
 export { KeyText } from "./key-text.tsx";
 export { Card, type Column, Facts, Page, Table, Tabs } from "./layout.tsx";
 export { announce } from "./notices.tsx";
-export { Outcomes, reportOutcome, Sent } from "./outcomes.tsx";
 export { hrefOf, navigate, type Route, useRoute } from "./route.ts";
 export { Empty, Forbidden, Loaded, Loading, Notice, Problem } from "./states.tsx";
 export { visibleText } from "./visible-text.ts";
