@@ -20,6 +20,7 @@ const quiet: readonly string[] = [
   "--disable-background-networking",
   "--disable-component-update",
   "--no-first-run",
+  "--remote-debugging-pipe",
 ];
 
 export interface Browser {
@@ -48,16 +49,20 @@ export async function runInPage(
   // Chromium does not start as root with its sandbox.
   const asRoot = process.getuid?.() === 0 ? ["--no-sandbox"] : [];
   const args = [...quiet, ...asRoot, `--user-data-dir=${join(directory, "browser")}`, `http://127.0.0.1:${port}/`];
-  const child = spawn(program, args, { stdio: "ignore" });
+  const child = spawn(program, args, { stdio: ["ignore", "ignore", "ignore", "pipe", "pipe"] });
+  // Chromium exits when its debugging pipe closes. A signal would reach only the shell script that Debian starts it with.
+  const close = (): void => {
+    for (const pipe of child.stdio) pipe?.destroy();
+  };
   const ended = new Promise<void>((resolve) => {
     child.once("error", () => resolve()).once("close", () => resolve());
   });
-  const timer = setTimeout(() => child.kill(), reportMsMax);
+  const timer = setTimeout(close, reportMsMax);
   try {
     return await Promise.race([reported, ended.then(() => "the browser ended without a report")]);
   } finally {
     clearTimeout(timer);
-    child.kill();
+    close();
     await ended;
     server.close();
     server.closeAllConnections();

@@ -3,12 +3,9 @@
  * The client over fetch against a node: in Node, and in a browser where there is one.
  */
 
-import { spawn, spawnSync } from "node:child_process";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import type * as fetchClient from "../../../src/client/fetch-client.ts";
@@ -116,26 +113,15 @@ describe("the client over fetch", () => {
   });
 
   it("works in a browser on another origin", async function () {
-    const browser = ["chromium", "chromium-headless-shell", "google-chrome", "chrome"].find(
-      (name) => spawnSync(name, ["--version"]).status === 0,
-    );
-    if (browser === undefined) skip(this, "there is no Chromium or Chrome on the PATH");
+    const path = findChromium();
+    if (path === undefined) skip(this, "no Chromium is on the PATH, and CHROMIUM names none");
     this.timeout(60_000);
-    const profile = await mkdtemp(join(tmpdir(), "balsa-browser-"));
     const findings = new Promise((resolve) => {
       onFindings = resolve;
     });
-    const flags = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking", "--no-first-run"];
-    // Keeps the browser from contacting other machines.
-    flags.push("--disable-component-update", "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1");
-    const running = spawn(browser, [...flags, `--user-data-dir=${profile}`, origin], { stdio: "ignore" });
-    try {
-      expect(await findings).to.deep.equal(expectedOf("browser"));
-    } finally {
-      const ended = new Promise((resolve) => running.once("close", resolve));
-      running.kill();
-      await ended;
-      await rm(profile, { recursive: true, force: true, maxRetries: 5 });
-    }
+    await using browser = await launchChromium(path);
+    const page = await browser.newPage();
+    await page.goto(origin);
+    expect(await findings).to.deep.equal(expectedOf("browser"));
   });
 });
