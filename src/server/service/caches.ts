@@ -7,6 +7,7 @@ import type { IngressRequest } from "../../actors/ingress/request.ts";
 import { isAllowedOrigin } from "../../base/cache/group-rules.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import type { MetadataChange } from "../../kv/metadata.ts";
 import { rangeOfKey } from "../../kv/permission.ts";
 import type { CacheResponse, Group, PeerRequest } from "../cache/group.ts";
 import { type GroupSettings, groupObject } from "../cache/group-settings.ts";
@@ -35,6 +36,13 @@ export interface CacheTarget {
 export interface CacheGet extends CacheTarget {
   /** The log index of the group's settings at the peer that sent the request; otherwise 0. */
   readonly groupIndex: number;
+}
+
+export interface GroupPut {
+  readonly name: string;
+  readonly settings: GroupSettings;
+  /** Default: no condition. A number is an `index` that `showGroup` has returned. */
+  readonly expected?: MetadataChange["expected"];
 }
 
 export interface CacheResponder<Request> {
@@ -130,11 +138,12 @@ export class CacheService {
     return this.#groups.descriptions;
   }
 
-  showGroup(call: Call, name: string): object {
+  /** `index` is the log index of the group's settings; 0 for a group of the embedding program. */
+  showGroup(call: Call, name: string): { readonly description: object; readonly index: number } {
     call.authorize({ kind: "observe" });
     const description = this.#groups.describe(name);
     if (description === undefined) throw noSuchGroup(name);
-    return description;
+    return { description, index: this.#groups.get(name)?.index ?? 0 };
   }
 
   /** The checks of `putGroup` that need only the name, for a protocol that has not read the settings yet. */
@@ -146,7 +155,7 @@ export class CacheService {
 
   putGroup(
     call: Call,
-    { name, settings }: { readonly name: string; readonly settings: GroupSettings },
+    { name, settings, expected = "any" }: GroupPut,
     options: WriteOptions,
     onPut: (existed: boolean) => void,
   ): void {
@@ -154,13 +163,14 @@ export class CacheService {
     const { source } = settings;
     if (source.kind === "origin" && !isAllowedOrigin(source.url, this.#dispatcher.options.cacheOrigins))
       throw originForbidden(source.url);
-    this.#writeGroup(call, name, Buffer.from(JSON.stringify(groupObject(settings))), options, onPut);
+    const value = Buffer.from(JSON.stringify(groupObject(settings)));
+    this.#writeGroup(call, name, { value, expected }, options, onPut);
   }
 
   deleteGroup(call: Call, name: string, options: WriteOptions, onDeleted: () => void): void {
     call.authorize({ kind: "admin" });
     if (this.#groups.isProgramGroup(name)) throw badRequest(`the group ${name} ends with this node's program`);
-    this.#writeGroup(call, name, null, options, (existed) => {
+    this.#writeGroup(call, name, { value: null, expected: "any" }, options, (existed) => {
       if (!existed) throw noSuchGroup(name);
       onDeleted();
     });
@@ -170,13 +180,15 @@ export class CacheService {
   #writeGroup(
     call: Call,
     name: string,
-    value: Uint8Array | null,
+    change: Pick<MetadataChange, "value" | "expected">,
     options: WriteOptions,
     onWritten: (existed: boolean) => void,
   ): void {
-    const operation = { kind: "metadata", space: "caches", name: Buffer.from(name), value, expected: "any" } as const;
+    const operation = { kind: "metadata", space: "caches", name: Buffer.from(name), ...change } as const;
     this.#dispatcher.write(call, operation, options, (_, _revision, result) => {
       if (result.kind === "metadataItemChanged") return onWritten(result.existed);
+      if (result.kind === "metadataRejected" && result.reason !== "full")
+        throw new BalsaError("PRECONDITION_FAILED", `the group ${name} does not meet the condition`);
       throw new BalsaError(...errorOfResult(result, options.idempotency?.position !== undefined));
     });
   }

@@ -288,10 +288,10 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "DELETE /_geecache/*": { summary: "Invalidate a cached value", responses: { 204: {} } },
   "GET /cache": { summary: "List cache groups", responses: { 200: fields({ groups: listOf(ref("CacheGroup")) }) } },
-  "GET /cache/:id": { summary: "Read a cache group", responses: { 200: json(ref("CacheGroup")) } },
+  "GET /cache/:id": { summary: "Read a cache group", headers: ["ETag"], responses: { 200: json(ref("CacheGroup")) } },
   "PUT /cache/:id": {
     summary: "Set a cache group",
-    parameters: write,
+    parameters: [...write, ...conditions],
     headers: ["Location"],
     body: json(ref("CacheSettings")),
     responses: { 201: {}, 204: {} },

@@ -54,8 +54,8 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   verbose: [flag, "List every check"],
   dead: [text, "The listed instances that are gone for good, as host:port, separated by commas"],
   forget: [text, "The id of the cluster to give up, if no instance holds its data"],
-  "If-Match": [text, "Only if the key has this ETag; * if it exists"],
-  "If-None-Match": [text, "Only if the key does not have this ETag; * if it does not exist"],
+  "If-Match": [text, "Only if the key or group has this ETag; * if it exists"],
+  "If-None-Match": [text, "Only if the key or group does not have this ETag; * if it does not exist"],
   Range: [text, "One part of the value, such as bytes=5-"],
   "If-Range": [text, "The part only if the key has this ETag, and otherwise the whole value"],
   "Idempotency-Key": [text, "The write is executed once, however often it is retried"],
@@ -69,7 +69,7 @@ export const parameters: Readonly<Record<string, Parameter>> = {
 };
 
 export const responseHeaders: Readonly<Record<string, Parameter>> = {
-  ETag: [text, "The revision of the key's last change, in quotes"],
+  ETag: [text, "The revision of the key's last change, or the version of a group's settings, in quotes"],
   Location: [text, "The URL of what was created, or of the request at the leader"],
   "Content-Range": [text, "The part of the value that the body has"],
   "Retry-After": [integer, "The seconds to wait before a retry"],
