@@ -5,11 +5,11 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { type Api, useSession } from "../../api/index.ts";
-import { Checkbox, Field, Select, visibleText } from "../../ui/index.ts";
+import { useSession } from "../../api/index.ts";
+import { Checkbox, Field, KeyText, Select, visibleText } from "../../ui/index.ts";
 import { Change, type Changes } from "./change.tsx";
 import { formOf, type Group, type GroupForm, isProgramGroup, settingsOf } from "./model/group-form.ts";
+import { emptyGroup, GroupConflict, pathOf, saveGroup, storedSettings } from "./model/group-writes.ts";
 import { segmentOf } from "./model/paths.ts";
 
 export interface GroupProps {
@@ -32,18 +32,6 @@ const scopes = [
   ["all", "All keys"],
 ] as const;
 
-function pathOf(name: string): string {
-  return `/cache/${segmentOf(name)}`;
-}
-
-/** Reads a group before it is written. A failure here has changed nothing. */
-async function loadGroup(api: Api, name: string): Promise<Group | undefined> {
-  const { groups } = await api.get<{ groups: readonly Group[] }>("/cache").catch((error: unknown) => {
-    throw error instanceof BalsaError ? new BalsaError(error.code, error.message, "not-applied") : error;
-  });
-  return groups.find((group) => group.name === name);
-}
-
 /** Without a group, it creates one. */
 export function EditGroup({ changes, group }: { readonly changes: Changes; readonly group?: Group }): VNode {
   const { api } = useSession();
@@ -51,17 +39,25 @@ export function EditGroup({ changes, group }: { readonly changes: Changes; reado
   const set = (fields: Partial<GroupForm>): void => setForm((last) => ({ ...last, ...fields }));
   const isNew = group === undefined;
   const name = group?.name ?? form.name.trim();
+  const [conflict, setConflict] = useState<GroupConflict>();
+  const [overwrites, setOverwrites] = useState(false);
   const run = async (): Promise<string> => {
-    const body = settingsOf(form, group);
-    // The same request would replace an existing group.
-    if (isNew && (await loadGroup(api, name)) !== undefined)
-      throw new Error("A group has this name already. Edit that one, or choose another name.");
-    await api.json("PUT", pathOf(name), { body });
-    return `The group ${visibleText(name)} was ${isNew ? "created" : "changed"}.`;
+    const base = conflict === undefined ? group : conflict.stored;
+    try {
+      await saveGroup(api, name, settingsOf(form, group), base);
+    } catch (error) {
+      if (error instanceof GroupConflict && !isNew) {
+        setConflict(error);
+        setOverwrites(false);
+      }
+      throw error;
+    }
+    return `The group ${visibleText(name)} was ${base === undefined ? "created" : "changed"}.`;
   };
+  const disabled = name === "" || (conflict !== undefined && !overwrites);
   const title = isNew ? "Create a cache group" : `Edit the group ${visibleText(name)}`;
   return (
-    <Change changes={changes} title={title} action={isNew ? "Create" : "Save"} disabled={name === ""} run={run}>
+    <Change changes={changes} title={title} action={isNew ? "Create" : "Save"} disabled={disabled} run={run}>
       {isNew ? (
         <Field label="Name" value={form.name} onInput={(text) => set({ name: text })} required />
       ) : (
@@ -81,6 +77,21 @@ export function EditGroup({ changes, group }: { readonly changes: Changes; reado
         />
       ) : (
         <OriginFields form={form} set={set} />
+      )}
+      {conflict?.stored !== undefined && (
+        <section aria-label="Stored settings">
+          <h3>Stored settings</h3>
+          <pre>
+            <KeyText value={JSON.stringify(storedSettings(conflict.stored), null, 2)} multiline />
+          </pre>
+        </section>
+      )}
+      {conflict !== undefined && (
+        <Checkbox
+          label={conflict.stored === undefined ? "Create the group again" : "Overwrite the stored settings"}
+          checked={overwrites}
+          onChange={setOverwrites}
+        />
       )}
     </Change>
   );
@@ -135,11 +146,8 @@ export function Invalidate({ changes, group }: GroupProps): VNode {
     await api.json("DELETE", `/_geecache/${segmentOf(group.name)}/${segmentOf(key)}`);
     return `The key ${visibleText(key)} of ${name} was invalidated on all nodes.`;
   };
-  // Writing a group's settings empties it. They are read again, since they may have changed while the dialog was open.
   const invalidateAll = async (): Promise<string> => {
-    const current = await loadGroup(api, group.name);
-    if (current === undefined) throw new BalsaError("NO_SUCH_GROUP", "the group was deleted");
-    await api.json("PUT", pathOf(group.name), { body: settingsOf(formOf(current), current) });
+    await emptyGroup(api, group.name);
     return `The group ${name} was emptied.`;
   };
   const run = scope === "key" ? invalidateKey : invalidateAll;

@@ -20,7 +20,8 @@ export interface NewToken {
 
 interface CreateProps {
   readonly changes: Changes;
-  readonly onCreated: (created: NewToken) => void;
+  /** Returns whether the secret can still be shown. */
+  readonly onCreated: (created: NewToken) => boolean;
 }
 
 export function CreateToken({ changes, onCreated }: CreateProps): VNode {
@@ -30,8 +31,9 @@ export function CreateToken({ changes, onCreated }: CreateProps): VNode {
   const body = tokenBodyOf(form);
   const nameError = isDotSegment(body.name) ? "A browser could not revoke a token with this name." : undefined;
   const run = async (): Promise<string> => {
-    onCreated(await api.json<NewToken>("POST", "/token", { body }).catch(explainLostSecret));
-    return `The token ${visibleText(body.name)} was created.`;
+    const isShown = onCreated(await api.json<NewToken>("POST", "/token", { body }).catch(explainLostSecret));
+    const text = `The token ${visibleText(body.name)} was created.`;
+    return isShown ? text : `${text} You left before its secret was shown: revoke it, and create it again.`;
   };
   return (
     <Change changes={changes} title="Create a token" action="Create" disabled={nameError !== undefined} run={run}>

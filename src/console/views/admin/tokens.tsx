@@ -7,7 +7,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { TokenInfo } from "../../../client/api/tokens.ts";
 import { bytesIn } from "../../../client/support/bytes.ts";
-import { useNow, usePoll, useSession } from "../../api/index.ts";
+import { useIsMounted, useNow, usePoll, useSession } from "../../api/index.ts";
 import {
   Badge,
   Button,
@@ -37,8 +37,13 @@ export function Tokens(): VNode {
   const { api, identity } = useSession();
   const polled = usePoll((signal) => api.get<{ tokens: readonly TokenInfo[] }>("/token", signal), 5_000);
   const changes = useChanges(polled.refresh);
-  const [created, setCreated] = useState<NewToken | undefined>(undefined);
-  const create = (): void => changes.open(<CreateToken changes={changes} onCreated={setCreated} />);
+  const [[created], setCreated] = useState<readonly NewToken[]>([]);
+  const isMounted = useIsMounted();
+  const onCreated = (token: NewToken): boolean => {
+    setCreated((unseen) => [...unseen, token]);
+    return isMounted();
+  };
+  const create = (): void => changes.open(<CreateToken changes={changes} onCreated={onCreated} />);
   return (
     <Card
       title="Tokens"
@@ -48,7 +53,11 @@ export function Tokens(): VNode {
       {changes.view}
       {/* After the form has closed, so that the focus returns to the button. */}
       {created !== undefined && !changes.hasDialog && (
-        <Secret created={created} onClose={() => setCreated(undefined)} />
+        <Secret
+          key={created.name}
+          created={created}
+          onClose={() => setCreated((unseen) => unseen.filter((each) => each !== created))}
+        />
       )}
       <Loaded polled={polled}>{({ tokens }) => <TokenTable changes={changes} tokens={tokens} />}</Loaded>
     </Card>

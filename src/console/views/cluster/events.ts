@@ -8,11 +8,21 @@ import type { ClusterState, NodeState } from "./cluster-state.ts";
 import { isCampaigning, type Label } from "./labels.ts";
 
 export interface ClusterEvent extends Label {
+  /** When the page learned of it. */
   readonly atMs: number;
+  /** Whether the page was watching when it happened. Otherwise its time is unknown. */
+  readonly isObserved: boolean;
 }
 
-/** Causes come before their effects. The first state yields only its leader. */
-export function eventsBetween(before: ClusterState | undefined, after: ClusterState): ClusterEvent[] {
+/** A longer gap between two states is an outage, or a computer that slept. */
+const gapMsMax = 5_000;
+
+/** Causes come before their effects. The first state yields only its leader. `wasPolling` is false after a break. */
+export function eventsBetween(
+  before: ClusterState | undefined,
+  after: ClusterState,
+  wasPolling = true,
+): ClusterEvent[] {
   const labels = before === undefined ? [] : memberEvents(before, after);
   const { leaderId, atMs } = after;
   if (leaderId === null) {
@@ -20,7 +30,8 @@ export function eventsBetween(before: ClusterState | undefined, after: ClusterSt
   } else if (leaderId !== before?.leaderId || leaderTermOf(after) !== leaderTermOf(before)) {
     labels.push({ text: `${leaderId} leads in term ${leaderTermOf(after)}`, tone: "accent" });
   }
-  return labels.map((label) => ({ ...label, atMs }));
+  const isObserved = wasPolling && before !== undefined && atMs - before.atMs <= gapMsMax;
+  return labels.map((label) => ({ ...label, atMs, isObserved }));
 }
 
 function leaderTermOf({ nodes, leaderId }: ClusterState): number {

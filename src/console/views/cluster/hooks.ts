@@ -22,7 +22,8 @@ export interface ClusterHistory {
   readonly events: readonly ClusterEvent[];
 }
 
-const clusters = new WeakMap<Api, ClusterHistory>();
+/** `signal` identifies a run of polls, which ends when the view is left or the tab is hidden. */
+const clusters = new WeakMap<Api, ClusterHistory & { readonly signal: AbortSignal }>();
 const charts = new WeakMap<Api, { nodeId: string; scrape: Scrape; points: readonly ChartPoint[] }>();
 
 export function useCluster(): Polled<ClusterHistory> {
@@ -31,8 +32,9 @@ export function useCluster(): Polled<ClusterHistory> {
     const report = await api.get<ClusterReport>("/cluster/status", signal);
     const before = clusters.get(api);
     const state = nextState(before?.state, report, Date.now());
-    const events = [...eventsBetween(before?.state, state).toReversed(), ...(before?.events ?? [])];
-    const history = { state, events: events.slice(0, eventsMax) };
+    const added = eventsBetween(before?.state, state, before?.signal === signal);
+    const events = [...added.toReversed(), ...(before?.events ?? [])];
+    const history = { state, events: events.slice(0, eventsMax), signal };
     clusters.set(api, history);
     return history;
   }, statusIntervalMs);

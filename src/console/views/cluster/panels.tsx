@@ -56,10 +56,10 @@ export function Events({ events }: { readonly events: readonly ClusterEvent[] })
     <Card title="Recent events">
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the list scrolls, also by keyboard */}
       <ol class="events" aria-label="Recent events" aria-live="polite" tabIndex={0}>
-        {events.map(({ atMs, text, tone }) => (
+        {events.map(({ atMs, isObserved, text, tone }) => (
           <li key={`${atMs} ${text}`} class={tone}>
             <span>{text}</span>
-            <time dateTime={new Date(atMs).toISOString()}>{formatTime(atMs).slice(-8)}</time>
+            {isObserved && <time dateTime={new Date(atMs).toISOString()}>{formatTime(atMs).slice(-8)}</time>}
           </li>
         ))}
       </ol>

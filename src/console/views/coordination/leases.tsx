@@ -112,6 +112,11 @@ export function LeasePage({ id }: { readonly id: string }): VNode {
       {isAsking && (
         <Confirm
           title="Revoke this lease?"
+          subject={
+            <>
+              Revoke the lease <KeyText value={id} />
+            </>
+          }
           action="Revoke"
           danger
           onConfirm={() => client.leases.revoke(id).then(polled.refresh)}

@@ -5,7 +5,6 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { KeyHead } from "../../../client/api/item.ts";
 import { namedOf } from "../../../client/inspect/scan.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
 import {
@@ -22,7 +21,15 @@ import {
   Table,
 } from "../../ui/index.ts";
 import { HolderLink, type ListProps, NamedList, NameLink, Subject, useLoad } from "./listing.tsx";
-import { type Contenders, contendersMax, loadContenders, loadElection, namedMax, release } from "./model/contenders.ts";
+import {
+  type Contender,
+  type Contenders,
+  contendersMax,
+  loadContenders,
+  loadElection,
+  namedMax,
+  release,
+} from "./model/contenders.ts";
 
 const kinds = {
   lock: { title: "Lock", holder: "Holder", call: "client.lock(name)", load: loadContenders },
@@ -77,7 +84,7 @@ export function ContendedPage({ kind, name }: { readonly kind: Kind; readonly na
   const { client, identity } = useSession();
   const named = namedOf(kind, name);
   const polled = useLoad(async (reader) => (await kinds[kind].load(reader, named)) ?? null);
-  const [released, setReleased] = useState<KeyHead>();
+  const [released, setReleased] = useState<Contender>();
   const holder = polled.data?.line[0];
   return (
     <>
@@ -94,11 +101,17 @@ export function ContendedPage({ kind, name }: { readonly kind: Kind; readonly na
       {released !== undefined && (
         <Confirm
           title={`Release this ${kind}?`}
+          subject={
+            <>
+              Release the {kind} <KeyText value={name} max={80} />
+            </>
+          }
           action="Release"
           danger
           onConfirm={() => release(client, released).then(polled.refresh)}
           onClose={() => setReleased(undefined)}
         >
+          <HolderFacts {...released} />
           <p>
             This deletes <KeyText value={released.key} max={200} />, and the next waiter takes over. The former holder
             is notified, but may keep working beside its successor.
@@ -106,6 +119,26 @@ export function ContendedPage({ kind, name }: { readonly kind: Kind; readonly na
         </Confirm>
       )}
     </>
+  );
+}
+
+function HolderFacts({ holder, lease }: Contender): VNode {
+  if (holder === undefined)
+    return (
+      <Facts
+        facts={[
+          ["Process", "unknown"],
+          ["Lease", lease ?? "none"],
+        ]}
+      />
+    );
+  return (
+    <Facts
+      facts={[
+        ["Host", <KeyText key="host" value={holder.host} max={255} />],
+        ["Pid", holder.pid],
+      ]}
+    />
   );
 }
 
