@@ -13,6 +13,7 @@ import { ConnectionContext, SessionContext } from "../api/session.ts";
 import { usePoll } from "../api/use-poll.ts";
 import { Badge, Button, Loaded, visibleText } from "../ui/index.ts";
 import { clearNotices } from "../ui/notices.tsx";
+import { useEditGuard } from "../views/keys/edits.tsx";
 import { Frame } from "./frame.tsx";
 import { SignIn } from "./sign-in.tsx";
 import { readStored, writeStored } from "./storage.ts";
@@ -68,6 +69,7 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
   const client = useMemo(() => new ConsoleClient({ endpoints: [location.origin], token }), []);
   useEffect(() => () => client.close(), []);
   useEffect(clearNotices, []);
+  useEditGuard(client);
   const [isRejected, setRejected] = useState(false);
   const [wantsSignIn, setWantsSignIn] = useState(false);
   // A rejected token is not sent again: each attempt is a line in the audit log.

@@ -12,13 +12,22 @@ interface KeyTextProps {
   readonly multiline?: boolean;
   /** Cuts the text after this many bytes, or UTF-16 units of a string. */
   readonly max?: number;
+  /** Whether `value` lacks the start of the text. */
+  readonly isExcerpt?: boolean;
 }
 
-export function KeyText({ value, multiline = false, max = Number.POSITIVE_INFINITY }: KeyTextProps): VNode {
+export function KeyText({
+  value,
+  multiline = false,
+  max = Number.POSITIVE_INFINITY,
+  isExcerpt = false,
+}: KeyTextProps): VNode {
   const isCut = value.length > max;
-  const segments = segmentsOf(isCut ? value.slice(0, boundaryBefore(value, max)) : value, multiline);
+  const shown = isCut ? value.slice(0, boundaryBefore(value, max)) : value;
+  const segments = segmentsOf(shown, multiline, { start: isExcerpt, end: isCut });
   return (
     <bdi class="key-text" dir="ltr">
+      {isExcerpt && <span class="muted">…</span>}
       {segments.map(({ text, isEscape }) => (isEscape ? <span class="escape">{text}</span> : text))}
       {isCut && <span class="muted">…</span>}
     </bdi>

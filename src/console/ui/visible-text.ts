@@ -11,26 +11,55 @@ export interface Segment {
   readonly isEscape: boolean;
 }
 
+const pictograph = String.raw`\p{Extended_Pictographic}[\ufe0e\ufe0f]?\p{Emoji_Modifier}?`;
+const keycap = String.raw`[\d#*]\ufe0f\u20e3`;
+/** The flags of England, Scotland and Wales. Longer runs of tags could hide a text. */
+const taggedFlag = String.raw`\u{1f3f4}\u{e0067}\u{e0062}[\u{e0061}-\u{e007a}]{3}\u{e007f}`;
+/** An emoji with its selectors, joiners and tags, which are invisible anywhere else. */
+export const emoji: RegExp = new RegExp(
+  String.raw`${taggedFlag}|${keycap}|${pictograph}(?:\u200d${pictograph}){0,3}`,
+  "gu",
+);
 /** Controls, format characters such as bidirectional overrides, lone surrogates, and all blanks but the space. */
-const invisible = /((?! )[\p{Cc}\p{Cf}\p{Cs}\p{Z}\p{Default_Ignorable_Code_Point}])/u;
+const invisible = /(?! )[\p{Cc}\p{Cf}\p{Cs}\p{Z}\p{Default_Ignorable_Code_Point}]/u;
+const emojiOrInvisible = new RegExp(`${emoji.source}|(${invisible.source})`, "gu");
 const shortEscapes: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
-/** With `multiline`, line feeds and tabs stay as they are. */
-export function segmentsOf(value: string | Uint8Array, multiline = false): Segment[] {
+/**
+ * With `multiline`, line feeds and tabs stay as they are. Without it, spaces at the ends are escaped too, except at an
+ * end where the text was `cut`.
+ */
+export function segmentsOf(
+  value: string | Uint8Array,
+  multiline = false,
+  cut = { start: false, end: false },
+): Segment[] {
   const segments: Segment[] = [];
   const add = (text: string, isEscape: boolean): void => {
     const last = segments.at(-1);
     if (last?.isEscape === isEscape) segments[segments.length - 1] = { text: last.text + text, isEscape };
     else if (text !== "") segments.push({ text, isEscape });
   };
-  for (const part of typeof value === "string" ? [value] : decodeParts(value)) {
-    if (typeof part === "number") add(`\\x${part.toString(16)}`, true);
-    else
-      for (const [at, text] of part.split(invisible).entries()) {
-        const isPlain = at % 2 === 0 || (multiline && (text === "\n" || text === "\t"));
-        add(isPlain ? text : escapeOf(text), !isPlain);
-      }
+  const isSpace = (at: number): boolean => !multiline && (value[at] === " " || value[at] === 0x20);
+  let [start, end] = [0, value.length];
+  while (!cut.start && isSpace(start)) start++;
+  while (!cut.end && end > start && isSpace(end - 1)) end--;
+  add(escapeOf(" ").repeat(start), true);
+  for (const part of typeof value === "string" ? [value.slice(start, end)] : decodeParts(value.subarray(start, end))) {
+    if (typeof part === "number") {
+      add(`\\x${part.toString(16)}`, true);
+      continue;
+    }
+    let from = 0;
+    for (const { 1: hidden, index } of part.matchAll(emojiOrInvisible)) {
+      if (hidden === undefined || (multiline && (hidden === "\n" || hidden === "\t"))) continue;
+      add(part.slice(from, index), false);
+      add(escapeOf(hidden), true);
+      from = index + hidden.length;
+    }
+    add(part.slice(from), false);
   }
+  add(escapeOf(" ").repeat(value.length - end), true);
   return segments;
 }
 
@@ -51,11 +80,14 @@ function escapeOf(character: string): string {
 function* decodeParts(bytes: Uint8Array): Generator<string | number> {
   const whole = utf8Of(bytes);
   if (whole !== undefined) return yield whole;
+  let text = "";
   for (let at = 0; at < bytes.length; ) {
     const first = bytes[at] ?? 0;
     const length = first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
     const character = utf8Of(bytes.subarray(at, at + length));
-    yield character ?? first;
+    if (character === undefined) yield* [text, first];
+    text = character === undefined ? "" : text + character;
     at += character === undefined ? 1 : length;
   }
+  yield text;
 }

@@ -19,6 +19,29 @@ describe("the console's visible text", () => {
     expect(visibleText(Uint8Array.of(0x61, 0xff, 0xc3, 0xbc, 0xe2, 0x62, 0xc3))).to.equal("a\\xffü\\xe2b\\xc3");
   });
 
+  it("keeps emoji whole, also beside bytes that are not UTF-8", () => {
+    const scotland = "\u{1f3f4}\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}";
+    for (const text of ["❤️", "👨‍👩‍👧‍👦", "👩🏽‍❤️‍💋‍👨🏿", "🏳️‍🌈", "1️⃣", "🇳🇴", scotland]) {
+      expect(segmentsOf(text)).to.deep.equal([{ text, isEscape: false }]);
+      expect(visibleText(Uint8Array.of(0xff, ...Buffer.from(text)))).to.equal(`\\xff${text}`);
+    }
+  });
+
+  it("escapes selectors, joiners and tags that belong to no emoji", () => {
+    expect(visibleText("a\ufe0f1\ufe0f😀\u200db")).to.equal("a\\u{fe0f}1\\u{fe0f}😀\\u{200d}b");
+    expect(visibleText("❤\ufe0f\ufe0f🏴\u{e0061}\u{e007f}")).to.equal("❤\ufe0f\\u{fe0f}🏴\\u{e0061}\\u{e007f}");
+  });
+
+  it("escapes spaces at the ends of one line, but not at a cut", () => {
+    expect(["  a b ", " ", Buffer.from(" a ")].map(visibleText)).to.deep.equal([
+      "\\x20\\x20a b\\x20",
+      "\\x20",
+      "\\x20a\\x20",
+    ]);
+    for (const segments of [segmentsOf(" a ", true), segmentsOf(" a ", false, { start: true, end: true })])
+      expect(segments).to.deep.equal([{ text: " a ", isEscape: false }]);
+  });
+
   it("tells an escape from text that looks like one", () => {
     expect(segmentsOf("\\n\n")).to.deep.equal([
       { text: "\\n", isEscape: false },

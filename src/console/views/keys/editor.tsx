@@ -5,19 +5,18 @@
 
 import type { ComponentChildren, RefObject, VNode } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import type { Item, KeyHead } from "../../../client/api/item.ts";
-import { folderOf, isSame } from "../../../client/inspect/key-bytes.ts";
-import { mayRead, mayWrite, useAction, useSession } from "../../api/index.ts";
+import type { KeyHead } from "../../../client/api/item.ts";
+import { folderOf } from "../../../client/inspect/key-bytes.ts";
+import { mayRead, mayWrite, useSession } from "../../api/index.ts";
 import { Button, Checkbox, Field, KeyText, Notice, navigate, Problem, Select } from "../../ui/index.ts";
 import { DiffView } from "./diff-view.tsx";
-import { type Edit, useEdit } from "./edits.ts";
+import { conflictOf, type Edit, type EditHandle, useEdit } from "./edits.tsx";
 import { type Draft, draftAs, type Format, lineDraftOf, type Parsed, parseDraft } from "./model/draft.ts";
-import { readItem } from "./model/history.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { holdsJson, isJson } from "./model/value-text.ts";
-import { saveKey } from "./model/writes.ts";
+import type { Conflict } from "./model/writes.ts";
 import { Panel } from "./panel.tsx";
+import { SavingNotice } from "./save-notices.tsx";
 import { ValueView } from "./value-view.tsx";
 
 interface EditorProps {
@@ -25,17 +24,9 @@ interface EditorProps {
   readonly edit: Edit;
   /** Called with undefined when the user cancels. */
   readonly onEdit: (edit: Edit | undefined) => void;
-  readonly onSaved: (key: Uint8Array) => void;
+  readonly onSave: EditHandle["save"];
   /** Fields before the value. */
   readonly children?: ComponentChildren;
-}
-
-interface Conflict {
-  readonly key: Uint8Array;
-  /** Undefined if the key was deleted. */
-  readonly stored: Item | undefined;
-  /** Whether it has the value that was to be saved, as after a write whose response was lost. */
-  readonly isEqual: boolean;
 }
 
 const formats: readonly (readonly [Format, string])[] = [
@@ -52,9 +43,12 @@ const hints: Readonly<Record<Format, string | undefined>> = {
   hex: "Two digits for each byte. Spaces and line ends are ignored.",
 };
 
+const blank: Edit = { base: undefined, draft: { format: "text", text: "" } };
+
 export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly onSaved: () => void }): VNode {
   const { identity } = useSession();
-  const [edit = { base: undefined, draft: { format: "text", text: "" } }, setEdit] = useEdit("new");
+  const { edit = blank, setEdit, save } = useEdit(undefined, (key) => open(key));
+  const isBusy = edit.save?.isRunning === true;
   const [unreadable, setUnreadable] = useState<Uint8Array>();
   const start = [folderOf(route.prefix), route.prefix, ...identity.write].find((each) => mayWrite(identity, each));
   const name = edit.name ?? lineDraftOf(start ?? route.prefix);
@@ -66,7 +60,6 @@ export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly
   const open = (key: Uint8Array): void => {
     onSaved();
     if (mayRead(identity, key)) return close({ key });
-    setEdit(undefined);
     setUnreadable(key);
   };
   const onEdit = (next: Edit | undefined): void => (next ? setEdit(next) : close({ ...route, isNew: false }));
@@ -77,11 +70,12 @@ export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly
           Your token may not read <KeyText value={unreadable} max={120} />.
         </Notice>
       )}
-      <Editor name={parseDraft(name)} edit={edit} onEdit={onEdit} onSaved={open}>
+      <Editor name={parseDraft(name)} edit={edit} onEdit={onEdit} onSave={save}>
         <div class="prefix-form">
-          <Field label="Key" mono required value={name.text} onInput={(text) => setName({ text })} />
+          <Field label="Key" mono required readOnly={isBusy} value={name.text} onInput={(text) => setName({ text })} />
           <Checkbox
             label="With escapes (\xff)"
+            disabled={isBusy}
             checked={name.format === "escaped"}
             onChange={(isEscaped) => setName({ format: isEscaped ? "escaped" : "text" })}
           />
@@ -91,19 +85,16 @@ export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly
   );
 }
 
-export function Editor({ name, edit, onEdit, onSaved, children }: EditorProps): VNode {
-  const session = useSession();
-  const { isBusy, error, run } = useAction();
-  const [lastConflict, setConflict] = useState<Conflict>();
-  const conflict = lastConflict && "bytes" in name && isSame(name.bytes, lastConflict.key) ? lastConflict : undefined;
+export function Editor({ name, edit, onEdit, onSave, children }: EditorProps): VNode {
+  const [invalid, setInvalid] = useState<Error>();
+  const isBusy = edit.save?.isRunning === true;
+  const conflict = "bytes" in name ? conflictOf(edit, name.bytes) : undefined;
   const form = useFocusedForm();
-  const save = async (base: KeyHead | undefined): Promise<void> => {
-    const key = bytesOrThrow(name);
-    const value = bytesOrThrow(parsed);
-    if (await saveKey(session, { key, value, base })) return onSaved(key);
-    if (!mayRead(session.identity, key)) throw new BalsaError("PRECONDITION_FAILED", "A key with this name exists.");
-    const stored = await readItem(session.client, key, {});
-    setConflict({ key, stored, isEqual: stored !== undefined && isSame(stored.value, value) });
+  const save = (base: KeyHead | undefined): void => {
+    if ("problem" in name) return setInvalid(new Error(name.problem));
+    if ("problem" in parsed) return setInvalid(new Error(parsed.problem));
+    setInvalid(undefined);
+    onSave(edit, { key: name.bytes, value: parsed.bytes, base });
   };
   const replaced = conflict === undefined ? edit.base : conflict.stored;
   const parsed = useMemo(() => parseDraft(edit.draft), [edit.draft]);
@@ -112,10 +103,10 @@ export function Editor({ name, edit, onEdit, onSaved, children }: EditorProps): 
   const breaksJson = useMemo(() => wasJson && typed !== undefined && !holdsJson(typed), [wasJson, typed]);
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    run(() => save(edit.base));
+    save(edit.base);
   };
   return (
-    <form ref={form} class="stack" onSubmit={onSubmit}>
+    <form ref={form} class="stack" onSubmit={onSubmit} onKeyDown={moveToValue}>
       {children}
       {edit.restored !== undefined && (
         <Notice title={`Restoring the value of revision ${edit.restored.modRevision}`}>
@@ -143,20 +134,23 @@ export function Editor({ name, edit, onEdit, onSaved, children }: EditorProps): 
           <ValueView item={conflict.stored} label="Stored content" />
         </div>
       )}
-      <Problem error={error} isWrite />
+      <Problem error={invalid ?? edit.save?.error} isWrite />
       <div class="row end">
         <span class="muted small-text grow">{lifetimeNoteOf(replaced)}</span>
-        <Button onClick={() => onEdit(undefined)}>Cancel</Button>
+        <Button disabled={isBusy} onClick={() => onEdit(undefined)}>
+          Cancel
+        </Button>
         {conflict === undefined ? (
           <Button key="save" type="submit" kind="primary" busy={isBusy}>
             {breaksJson ? "Save anyway" : children === undefined ? "Save" : "Create"}
           </Button>
         ) : (
-          <Button key="overwrite" kind="danger" busy={isBusy} onClick={() => run(() => save(conflict.stored))}>
+          <Button key="overwrite" kind="danger" busy={isBusy} onClick={() => save(conflict.stored)}>
             Save anyway
           </Button>
         )}
       </div>
+      {edit.save?.isRunning === true && <SavingNotice name={edit.save.key} />}
     </form>
   );
 }
@@ -171,9 +165,11 @@ function useFocusedForm(): RefObject<HTMLFormElement | null> {
   return form;
 }
 
-function bytesOrThrow(parsed: Parsed): Uint8Array {
-  if ("problem" in parsed) throw new Error(parsed.problem);
-  return parsed.bytes;
+/** Enter in a field of one line would submit the form before the value is typed. */
+function moveToValue(event: KeyboardEvent): void {
+  if (event.key !== "Enter" || event.isComposing || !(event.target instanceof HTMLInputElement)) return;
+  event.preventDefault();
+  event.target.form?.querySelector("textarea")?.focus();
 }
 
 function lifetimeNoteOf(base: KeyHead | undefined): string {

@@ -5,9 +5,10 @@
 
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { outermost, startsWith } from "../../../client/inspect/key-bytes.ts";
+import { folderOf, isSame, outermost, startsWith } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, useAction, useSession } from "../../api/index.ts";
 import { Button, Checkbox, Empty, Forbidden, Loaded, navigate, Problem, plural, Table } from "../../ui/index.ts";
+import { DeletedKey } from "./deleted-key.tsx";
 import { KeyTable, RowLink } from "./key-table.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
 import { PageStarts, previousFrom, type RowPage, readPage } from "./model/browse.ts";
@@ -79,11 +80,18 @@ function Rows({ route, live, showsValues }: ListProps & { readonly showsValues: 
           ) : (
             <KeyTable route={route} rows={page.rows} showsValues={showsValues} />
           )}
+          {mayNameDeletedKey(route, page) && <DeletedKey name={prefix} route={route} />}
           {(page.rows.length > 0 || from !== undefined) && <Pager route={route} page={page} />}
         </>
       )}
     </Loaded>
   );
+}
+
+/** A key that is named like the prefix would be the first row. A folder with rows is not taken for a key's name. */
+function mayNameDeletedKey({ prefix, from }: KeysRoute, { rows: [first] }: RowPage): boolean {
+  if (prefix.length === 0 || from !== undefined) return false;
+  return first === undefined || !(isSame(first.name, prefix) || isSame(folderOf(prefix), prefix));
 }
 
 function NoRows({ route: { prefix, from } }: { readonly route: KeysRoute }): VNode {

@@ -8,15 +8,15 @@ import { useRef, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, mayWrite, type Polled, useSession } from "../../api/index.ts";
-import { Button, Confirm, Empty, Facts, Forbidden, formatTime, KeyText, Loaded, navigate } from "../../ui/index.ts";
+import { Button, Confirm, Empty, Forbidden, KeyText, Loaded, navigate } from "../../ui/index.ts";
 import { Editor } from "./editor.tsx";
-import { useEdit } from "./edits.ts";
+import { useEdit } from "./edits.tsx";
 import { HistoryCard, useHistory } from "./history.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
+import { Metadata } from "./metadata.tsx";
 import { draftOf } from "./model/draft.ts";
 import { readItem } from "./model/history.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
-import { hexOf } from "./model/value-text.ts";
 import { deleteKey } from "./model/writes.ts";
 import { Panel } from "./panel.tsx";
 import { ValueView } from "./value-view.tsx";
@@ -43,19 +43,19 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
   const polled = useItem(name, live, saves);
   const item = polled.data?.item;
   const history = useHistory(name, live);
-  const [edit, setEdit] = useEdit(hexOf(name));
+  const { edit, setEdit, save } = useEdit(name, () => {
+    setSaves(saves + 1);
+    live.reload();
+  });
   const [deleting, setDeleting] = useState<Item>();
   const mayEdit = edit === undefined && polled.data !== undefined && mayWrite(identity, name);
   const restore = (restored: Item, base: Item | undefined): void =>
     setEdit({ base, restored, draft: draftOf(restored.value) });
-  const onSaved = (): void => {
-    setEdit(undefined);
-    setSaves(saves + 1);
-    live.reload();
-  };
   const remove = async (head: Item): Promise<void> => {
+    const { hash } = location;
     await deleteKey(client, head).finally(live.reload);
-    navigate(keysHref({ ...route, key: undefined }));
+    // A link that was followed meanwhile wins.
+    if (location.hash === hash) navigate(keysHref({ ...route, key: undefined }));
   };
   const actions = mayEdit && item !== undefined && (
     <>
@@ -78,7 +78,7 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
             </>
           )}
         </Loaded>
-        {edit !== undefined && <Editor name={{ bytes: name }} edit={edit} onEdit={setEdit} onSaved={onSaved} />}
+        {edit !== undefined && <Editor name={{ bytes: name }} edit={edit} onEdit={setEdit} onSave={save} />}
       </Panel>
       <HistoryCard {...history} current={item} onRestore={mayEdit ? restore : undefined} />
       {deleting !== undefined && (
@@ -114,15 +114,4 @@ function useItem(name: Uint8Array, live: Live, saves: number): Polled<{ item: It
     { state: live.state, count: live.counts.key },
     [saves],
   );
-}
-
-function Metadata({ item }: { readonly item: Item }): VNode {
-  const facts: [string, string | number][] = [
-    ["Version", item.version],
-    ["Revision", item.modRevision],
-    ["First revision", item.createRevision],
-  ];
-  if (item.lease !== null) facts.push(["Lease", item.lease]);
-  if (item.expires !== undefined) facts.push(["Expires", formatTime(item.expires.getTime())]);
-  return <Facts facts={facts} />;
 }

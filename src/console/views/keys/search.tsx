@@ -5,8 +5,11 @@
 
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { folderOf, startsWith } from "../../../client/inspect/key-bytes.ts";
+import { bytesOf } from "../../../client/support/bytes.ts";
 import { useSession } from "../../api/index.ts";
 import { Button, Field, formatBytes, Problem, plural } from "../../ui/index.ts";
+import { DeletedKey } from "./deleted-key.tsx";
 import { KeyTable } from "./key-table.tsx";
 import { useReadLevel } from "./live.ts";
 import type { KeysRoute } from "./model/keys-route.ts";
@@ -95,6 +98,13 @@ export function SearchResults({ route, text, showsValues }: ResultsProps): VNode
           </Button>
         </div>
       )}
+      <DeletedKey name={nameOf(text, route.prefix)} route={route} />
     </>
   );
+}
+
+/** The key that a search's text names, in full or as the list would show it. */
+function nameOf(text: string, prefix: Uint8Array): Uint8Array {
+  const typed = bytesOf(text);
+  return startsWith(typed, prefix) ? typed : Uint8Array.from([...folderOf(prefix), ...typed]);
 }

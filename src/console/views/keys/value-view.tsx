@@ -7,7 +7,7 @@ import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { utf8Of } from "../../../client/inspect/key-bytes.ts";
-import { Button, formatBytes, KeyText } from "../../ui/index.ts";
+import { Button, CopyButton, formatBytes, KeyText } from "../../ui/index.ts";
 import { type Excerpt, hexDumpOf, hexOf, indentJson, kindOf, startBytes, startOf } from "./model/value-text.ts";
 
 type Mode = "JSON" | "Text" | "Hex";
@@ -20,6 +20,7 @@ const defaultModes = { json: "JSON", text: "Text", binary: "Hex" } as const;
 export function ValueView({ item, label }: { readonly item: Item; readonly label: string }): VNode {
   const { value } = item;
   const kind = useMemo(() => kindOf(value), [value]);
+  const text = useMemo(() => (kind === "binary" ? "" : (utf8Of(value) ?? "")), [value]);
   const [chosen, setChosen] = useState<Mode>();
   const [length, setLength] = useState(firstLength);
   const modes: readonly Mode[] = kind === "json" ? ["JSON", "Text", "Hex"] : ["Text", "Hex"];
@@ -34,6 +35,7 @@ export function ValueView({ item, label }: { readonly item: Item; readonly label
           </Button>
         ))}
         <span class="muted small-text size">{formatBytes(value.length)}</span>
+        {text !== "" && <CopyButton text={text} />}
         <Button small onClick={() => download(item)}>
           Download
         </Button>
@@ -72,8 +74,7 @@ export function ValueStart({ value }: { readonly value: Uint8Array | undefined }
 export function ValueExcerpt({ bytes, offset }: Excerpt): VNode {
   return (
     <div class="value-start muted">
-      {offset > 0 && "…"}
-      <KeyText value={bytes} max={startBytes} />
+      <KeyText value={bytes} max={startBytes} isExcerpt={offset > 0} />
     </div>
   );
 }

@@ -6,6 +6,7 @@
 
 import { utf8Of } from "../../../../client/inspect/key-bytes.ts";
 import { bytesOf } from "../../../../client/support/bytes.ts";
+import { emoji } from "../../../ui/visible-text.ts";
 import { hexOf } from "./value-text.ts";
 
 /** `crlf` is text whose line ends are stored as CR LF. `escaped` is text with `\\`, `\r` and `\xNN`. */
@@ -26,7 +27,7 @@ const needsEscape = /(?![\t\n])[\\\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 export function draftOf(bytes: Uint8Array): Draft {
   const text = utf8Of(bytes);
   if (text === undefined) return { format: "hex", text: hexLinesOf(bytes) };
-  const plain = hidden.test(text) ? undefined : (draftAs("text", bytes) ?? draftAs("crlf", bytes));
+  const plain = hidden.test(text.replace(emoji, "")) ? undefined : (draftAs("text", bytes) ?? draftAs("crlf", bytes));
   return plain ?? { format: "escaped", text: escapedOf(bytes) };
 }
 

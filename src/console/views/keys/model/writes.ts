@@ -4,25 +4,59 @@
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import type { KeyHead } from "../../../../client/api/item.ts";
+import type { Item, KeyHead } from "../../../../client/api/item.ts";
 import type { Compare } from "../../../../client/api/transaction.ts";
+import { isSame } from "../../../../client/inspect/key-bytes.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
 import { keyPath } from "../../../../client/support/bytes.ts";
 import { type Api, errorOf } from "../../../api/api.ts";
+import { type Identity, mayRead } from "../../../api/identity.ts";
+import { readItem } from "./history.ts";
 
 interface Writer {
   readonly client: Pick<KeyClient, "txn">;
   readonly api: Pick<Api, "send">;
 }
 
+export interface Write {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly base: KeyHead | undefined;
+}
+
+export interface Conflict {
+  /** Undefined if the key was deleted. */
+  readonly stored: Item | undefined;
+  /** Whether it has the value that was to be saved, as after a write whose response was lost. */
+  readonly isEqual: boolean;
+}
+
+/** A save that is in flight, or has not succeeded. */
+export interface Save {
+  readonly key: Uint8Array;
+  readonly isRunning: boolean;
+  /** Stays while the user tries to overwrite the stored value. */
+  readonly conflict: Conflict | undefined;
+  readonly error?: unknown;
+}
+
+/** Like `saveKey`, but returns undefined if the value was stored, and otherwise what the key holds instead. */
+export async function saveOrCompare(
+  session: Writer & { readonly client: Pick<KeyClient, "listPage">; readonly identity: Identity },
+  write: Write,
+): Promise<Conflict | undefined> {
+  if (await saveKey(session, write)) return undefined;
+  if (!mayRead(session.identity, write.key))
+    throw new BalsaError("PRECONDITION_FAILED", "A key with this name exists.");
+  const stored = await readItem(session.client, write.key, {});
+  return { stored, isEqual: stored !== undefined && isSame(stored.value, write.value) };
+}
+
 /**
  * Stores the value if the key is still as `base`, or absent if that is undefined. The key keeps its lease or expiry.
  * Returns false for a conflict.
  */
-export async function saveKey(
-  { client, api }: Writer,
-  { key, value, base }: { key: Uint8Array; value: Uint8Array; base: KeyHead | undefined },
-): Promise<boolean> {
+export async function saveKey({ client, api }: Writer, { key, value, base }: Write): Promise<boolean> {
   const put = { key, value, lease: base?.lease ?? undefined, expires: base?.expires };
   try {
     return (await client.txn({ if: [isAt(key, base?.modRevision ?? 0)], then: [{ put }] })).succeeded;

@@ -1,0 +1,29 @@
+/**
+ * @module
+ * A link to the history of a deleted key, which no list has.
+ */
+
+import type { VNode } from "preact";
+import { mayRead, usePoll, useSession } from "../../api/index.ts";
+import { KeyText } from "../../ui/index.ts";
+import { useReadLevel } from "./live.ts";
+import { type KeysRoute, keysHref } from "./model/keys-route.ts";
+import { hexOf } from "./model/value-text.ts";
+
+/** Shows nothing unless the key's last change is its deletion. */
+export function DeletedKey({ name, route }: { readonly name: Uint8Array; readonly route: KeysRoute }): VNode | null {
+  const { client, identity } = useSession();
+  const level = useReadLevel();
+  const load = async (signal: AbortSignal): Promise<boolean> => {
+    if (!mayRead(identity, name)) return false;
+    const { changes } = await client.historyPage({ key: name, limit: 1, level, signal });
+    return changes[0]?.kind === "delete";
+  };
+  if (usePoll(load, Number.POSITIVE_INFINITY, [hexOf(name), level]).data !== true) return null;
+  return (
+    <p>
+      The key <KeyText value={name} max={160} /> was deleted.{" "}
+      <a href={keysHref({ ...route, key: name, isNew: false })}>Show its history</a>
+    </p>
+  );
+}

@@ -1,0 +1,52 @@
+/**
+ * @module
+ * The notices about a save that appear in every view. Each names its key.
+ */
+
+import type { VNode } from "preact";
+import { KeyText, Notice, Problem } from "../../ui/index.ts";
+import { keysHref } from "./model/keys-route.ts";
+import type { Save } from "./model/writes.ts";
+
+const nameBytesMax = 120;
+
+export function SavedNotice({ name }: { readonly name: Uint8Array }): VNode {
+  return <Notice tone="good" title={titleOf("Saved", name)} />;
+}
+
+export function SavingNotice({ name }: { readonly name: Uint8Array }): VNode {
+  return <Notice title={titleOf("Saving", name)}>The request was sent, and cannot be cancelled.</Notice>;
+}
+
+interface UnsavedProps {
+  readonly save: Save;
+  readonly isNew: boolean;
+  /** False once the user has signed out. */
+  readonly hasEdit: boolean;
+}
+
+export function UnsavedNotice({ save: { key, isRunning, conflict, error }, isNew, hasEdit }: UnsavedProps): VNode {
+  if (isRunning) return <SavingNotice name={key} />;
+  const back = hasEdit && <a href={keysHref(isNew ? { isNew } : { key })}>Back to your edit</a>;
+  if (error !== undefined)
+    return (
+      <Problem error={error} isWrite>
+        <p>
+          {titleOf("While saving", key)}. {back}
+        </p>
+      </Problem>
+    );
+  return (
+    <Notice tone="warn" title={titleOf("Conflict at", key)}>
+      {conflict?.isEqual === true ? "It has the same value as yours." : "Nothing was saved."} {back}
+    </Notice>
+  );
+}
+
+function titleOf(words: string, name: Uint8Array): VNode {
+  return (
+    <>
+      {words} <KeyText value={name} max={nameBytesMax} />
+    </>
+  );
+}
