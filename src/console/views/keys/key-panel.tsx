@@ -7,7 +7,7 @@ import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
-import { mayRead, mayWrite, type Polled, useSession } from "../../api/index.ts";
+import { mayRead, mayWrite, type Polled, useIsMounted, useSession } from "../../api/index.ts";
 import { Button, Confirm, Empty, Forbidden, KeyText, Loaded, navigate } from "../../ui/index.ts";
 import { Editor } from "./editor.tsx";
 import { useEdit } from "./edits.tsx";
@@ -48,14 +48,13 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
     live.reload();
   });
   const [deleting, setDeleting] = useState<Item>();
+  const isMounted = useIsMounted();
   const mayEdit = edit === undefined && polled.data !== undefined && mayWrite(identity, name);
   const restore = (restored: Item, base: Item | undefined): void =>
     setEdit({ base, restored, draft: draftOf(restored.value) });
   const remove = async (head: Item): Promise<void> => {
-    const { hash } = location;
     await deleteKey(client, head).finally(live.reload);
-    // A link that was followed meanwhile wins.
-    if (location.hash === hash) navigate(keysHref({ ...route, key: undefined }));
+    if (isMounted()) navigate(keysHref({ ...route, key: undefined }));
   };
   const actions = mayEdit && item !== undefined && (
     <>
@@ -84,6 +83,11 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
       {deleting !== undefined && (
         <Confirm
           title="Delete this key?"
+          subject={
+            <>
+              Delete <KeyText value={name} max={120} />
+            </>
+          }
           action="Delete"
           danger
           onConfirm={() => remove(deleting)}
