@@ -29,12 +29,13 @@ A delivery writes the files, and then runs the command, without a shell. It happ
 last change, or 5 s after the first. A failed delivery is repeated until it succeeds. An empty folder is never delivered.
 
 With --dir, programs read DIR/current/db/host. The link current is replaced atomically. If the command fails, the link returns
-to the last version whose delivery succeeded.
+to the last version whose delivery succeeded, and the command runs again. A good command checks first, reloads only a running
+program, and has a time limit.
 
 Examples:
-  balsa follow nginx/ --dir /etc/nginx/balsa --mode 644 -- nginx -s reload
+  balsa follow nginx/ --dir /etc/nginx/balsa --mode 644 -- timeout 30 sh -c 'nginx -t && systemctl try-reload-or-restart nginx'
   balsa follow shop/ --dir /etc/shop
-  balsa follow shop/ -- systemctl reload shop`;
+  balsa follow shop/ -- timeout 30 systemctl try-reload-or-restart shop`;
 
 export function addSettingsCommands(program: Command, run: Run): void {
   const exec = program.command("exec <folder...>").description("run a command with the keys of folders as variables");
