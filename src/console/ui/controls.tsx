@@ -17,13 +17,20 @@ interface ButtonProps {
   readonly disabled?: boolean;
   /** Ignores clicks, but keeps the focus. */
   readonly busy?: boolean;
+  /** Acts on each of several quick clicks, as a pager's buttons do. */
+  readonly repeatable?: boolean;
   /** The accessible name, if the text is ambiguous: "Remove n2" for "Remove". */
   readonly label?: string;
   readonly title?: string | undefined;
   readonly pressed?: boolean;
 }
 
+/** Ignores the second click of a double-click: the first may have moved another row or button under the pointer. */
 export function Button({ kind = "plain", type = "button", busy = false, ...props }: ButtonProps): VNode {
+  const click = (event: MouseEvent): void => {
+    if (busy || (event.detail > 1 && props.repeatable !== true)) event.preventDefault();
+    else props.onClick?.();
+  };
   return (
     <button
       type={type}
@@ -33,7 +40,7 @@ export function Button({ kind = "plain", type = "button", busy = false, ...props
       aria-label={props.label}
       aria-pressed={props.pressed}
       title={props.title}
-      onClick={(event) => (busy ? event.preventDefault() : props.onClick?.())}
+      onClick={click}
     >
       {props.children}
     </button>
