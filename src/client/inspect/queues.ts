@@ -7,7 +7,6 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { batchFolder } from "../../base/queue-format.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import { keysIn, type RangeOperation } from "../api/transaction.ts";
-import { isObject } from "../call/response.ts";
 import {
   deadOf,
   finishedAtOf,
@@ -25,7 +24,6 @@ import { type Orphan, type QueueCounts, silenceError } from "../recipes/queue/or
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
 import { bytesOf, compareBytes, textOf } from "../support/bytes.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
-import { parseJson } from "../support/parse-json.ts";
 import { afterPrefix, utf8Of } from "./key-bytes.ts";
 import { queueFigures } from "./queue-figures.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";
@@ -73,12 +71,6 @@ export interface FinishedRow extends ItemRow {
 
 export interface DoneRow extends FinishedRow {
   readonly expires: Date | undefined;
-}
-
-export interface ItemContent {
-  readonly value: Uint8Array;
-  /** The JSON that `run` returned for a done item. */
-  readonly result?: string | undefined;
 }
 
 export interface DeadRow extends FinishedRow {
@@ -257,7 +249,8 @@ export async function addDoneFields<Row extends ItemRow>(
 
 /**
  * The waiting items by priority, and then by time. A delayed item is among those of priority 0 until it is due. The
- * items behind the fronts follow those, line by line, and so do the items that wait for a place in a group.
+ * items behind the fronts follow those, line by line, and so do the items that wait for a place in a group. Their
+ * keys are not ordered by id, so the filter does not apply.
  */
 export async function loadWaiting(
   reader: Reader,
@@ -265,7 +258,7 @@ export async function loadWaiting(
   request: PageRequest,
 ): Promise<RowPage<WaitingRow>> {
   const layout = new QueueLayout(prefix);
-  const page = await readPage(reader, layout.waiting, request);
+  const page = await readPage(reader, layout.waiting, { ...request, filter: "" });
   const rows = page.rows.flatMap((item): WaitingRow | [] => {
     const waiting = waitingOf(item.value);
     return waiting === undefined ? [] : rowOfWaiting(layout, { key: textOf(item.key), waiting });
@@ -278,21 +271,6 @@ export function rowOfWaiting(layout: QueueLayout, { key, waiting }: WaitingKey):
   const text = typeof error === "string" ? error : undefined;
   const row = { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
   return { ...row, ...namesIn(own), isBehind: key.startsWith(layout.behind) || undefined };
-}
-
-/** An item's value has up to 1 MiB, so it is read only on request. Null if the queue no longer has the item. */
-export async function loadContent(
-  reader: Reader,
-  { prefix }: Named,
-  id: string,
-  isPending = false,
-): Promise<ItemContent | null> {
-  const { items, next, kept, done } = new QueueLayout(prefix);
-  const [item, keptItem, record] = await readKeys(reader, [(isPending ? next : items) + id, kept + id, done + id]);
-  if (item !== undefined) return { value: item.value };
-  if (keptItem === undefined || record === undefined) return null;
-  const fields = parseJson(record.value);
-  return { value: keptItem.value, result: isObject(fields) ? JSON.stringify(fields["result"]) : undefined };
 }
 
 /** The stack of the last attempt at a dead or waiting item. Releases 0.3 and 0.4, and a crash, leave none. */

@@ -31,6 +31,12 @@ export function navigate(href: string, { replace = false }: { readonly replace?:
   else location.assign(href);
 }
 
+/** Changes parameters of the present route, without a new entry in the browser's history. Undefined removes one. */
+export function replaceParams(changes: Params): void {
+  const { path, params } = parseRoute(location.hash);
+  navigate(hrefOf(`/${path.join("/")}`, { ...Object.fromEntries(params), ...changes }), { replace: true });
+}
+
 export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {

@@ -91,7 +91,7 @@ export interface ItemSource {
 }
 
 /** Reads at one revision. */
-export function find(context: QueueContext, id: string): Promise<Reading> {
+export function find(context: ItemSource & Pick<QueueContext, "client">, id: string): Promise<Reading> {
   const { client, layout } = context;
   return despiteCompaction(async () => {
     const { results, revision } = await client.txn({ then: keysOf(layout, id).map((key) => ({ get: { key } })) });
@@ -218,11 +218,14 @@ export async function getItem<T>(context: QueueContext, id: string): Promise<Que
   return itemOf<T>(await find(context, id));
 }
 
-export function itemOf<T>({ found, pending }: View): QueueItem<T> | undefined {
+export function itemOf<T>(
+  { found, pending }: View,
+  decode: (value: Uint8Array) => T = decodeJson,
+): QueueItem<T> | undefined {
   if (pending !== undefined && found?.state !== "running")
-    return { state: "waiting", value: decodeJson<T>(pending.value), attempts: 0 };
+    return { state: "waiting", value: decode(pending.value), attempts: 0 };
   if (found === undefined || found.state === "stray") return undefined;
-  const value = decodeJson<T>(found.item.value);
+  const value = decode(found.item.value);
   switch (found.state) {
     case "waiting": {
       const { attempts, error, own } = found.waiting;

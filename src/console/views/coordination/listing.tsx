@@ -4,7 +4,7 @@
  */
 
 import type { ComponentChildren, VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import {
   loadNamed,
   type Named,
@@ -30,7 +30,9 @@ import {
   KeyText,
   Loaded,
   Table,
+  useRoute,
 } from "../../ui/index.ts";
+import { replaceParams } from "../../ui/route.ts";
 
 export type Section = "locks" | "elections" | "singletons" | "schedules" | "queues" | "leases";
 
@@ -61,22 +63,31 @@ export function useLoad<T>(
   return usePoll((signal) => load({ client, identity, signal }), intervalMs, inputs);
 }
 
-/** A new filter returns to the first page. */
+/** The URL keeps the filter. A new filter returns to the first page. */
 export function usePaged<Row, Position>(
   load: (reader: Reader, request: PageRequest<Position>) => Promise<RowPage<Row, Position>>,
   isPreview = false,
 ): Paged<Row> {
+  const { params } = useRoute();
+  const linked = isPreview ? "" : (params.get("filter") ?? "");
+  // The route changes only after a delay, in which a field that showed it would lose keystrokes.
   const [{ filter, trail }, setPlace] = useState<{ filter: string; trail: readonly Position[] }>({
-    filter: "",
+    filter: linked,
     trail: [],
   });
+  useLayoutEffect(() => {
+    if (linked !== filter) setPlace({ filter: linked, trail: [] });
+  }, [linked]);
   const request = { filter, from: trail.at(-1), size: isPreview ? previewSize : pageSize };
   const polled = useLoad((reader) => load(reader, request), pollMs, [filter, trail]);
   const next = polled.data?.next;
   return {
     ...polled,
     filter,
-    setFilter: (text) => setPlace({ filter: text, trail: [] }),
+    setFilter: (text) => {
+      setPlace({ filter: text, trail: [] });
+      replaceParams({ filter: text === "" ? undefined : text });
+    },
     number: trail.length + 1,
     goBack: trail.length === 0 ? undefined : () => setPlace({ filter, trail: trail.slice(0, -1) }),
     goOn: next === undefined ? undefined : () => setPlace({ filter, trail: [...trail, next] }),
@@ -152,10 +163,10 @@ function Pager({ label, paged }: { readonly label: string; readonly paged: Paged
   return (
     <nav class="row end" aria-label={label}>
       <span class="muted small-text">Page {number}</span>
-      <Button small disabled={goBack === undefined} onClick={() => goBack?.()}>
+      <Button small repeatable disabled={goBack === undefined} onClick={() => goBack?.()}>
         Previous
       </Button>
-      <Button small disabled={data !== undefined && goOn === undefined} onClick={() => goOn?.()}>
+      <Button small repeatable disabled={data !== undefined && goOn === undefined} onClick={() => goOn?.()}>
         Next
       </Button>
     </nav>

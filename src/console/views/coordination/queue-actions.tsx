@@ -1,23 +1,13 @@
 /**
  * @module
- * What an operator does to a queue and its items: pause, resume, view, remove, cancel, and retry all.
+ * What an operator does to a queue and its items: pause, resume, remove, cancel, retry, and run now.
  */
 
 import type { VNode } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { loadContent, loadStack, type Queue, retryAll } from "../../../client/inspect/queues.ts";
-import { mayWrite, useSession } from "../../api/index.ts";
-import { Button, Confirm, Empty, formatBytes, KeyText, Loaded, plural, Viewer } from "../../ui/index.ts";
-import { useLoad } from "./listing.tsx";
-import { TextBlock } from "./text-block.tsx";
-
-export interface ViewedItem {
-  readonly id: string;
-  readonly orderingKey?: string | undefined;
-  readonly group?: string | undefined;
-  readonly error?: string | undefined;
-  readonly isPending?: boolean | undefined;
-}
+import { type Queue, retryAll } from "../../../client/inspect/queues.ts";
+import { mayWrite, useAction, useSession } from "../../api/index.ts";
+import { announce, Button, Confirm, KeyText, Notice, Problem, plural, visibleText } from "../../ui/index.ts";
 
 export interface ChangeProps {
   readonly queue: Queue;
@@ -27,6 +17,15 @@ export interface ChangeProps {
 
 interface DialogProps extends ChangeProps {
   readonly onClose: () => void;
+}
+
+/** Names a change in a notice. */
+export function Named({ action, name }: { readonly action: string; readonly name: string }): VNode {
+  return (
+    <>
+      {action} <KeyText value={name} max={200} />
+    </>
+  );
 }
 
 export function PauseButton({ queue, onChange }: ChangeProps): VNode | null {
@@ -41,6 +40,7 @@ export function PauseButton({ queue, onChange }: ChangeProps): VNode | null {
         <Confirm
           title={`${asked} this queue?`}
           action={asked}
+          subject={<Named action={`${asked} the queue`} name={queue.name} />}
           onConfirm={() => client.queue(queue.name)[asked === "Pause" ? "pause" : "resume"]().finally(onChange)}
           onClose={() => setAsked(undefined)}
         >
@@ -60,7 +60,14 @@ export function RemoveDialog({ queue, id, onChange, onClose }: DialogProps & { r
     if (!isRemoved) throw new Error("The item is running, or the queue no longer has it.");
   };
   return (
-    <Confirm title="Remove this item?" action="Remove" danger onConfirm={remove} onClose={onClose}>
+    <Confirm
+      title="Remove this item?"
+      subject={<Named action="Remove" name={id} />}
+      action="Remove"
+      danger
+      onConfirm={remove}
+      onClose={onClose}
+    >
       <p>
         This deletes <KeyText value={id} max={200} /> with its value. It cannot be undone.
       </p>
@@ -77,6 +84,7 @@ export function CancelDialog({ queue, id, onChange, onClose }: DialogProps & { r
   return (
     <Confirm
       title="Cancel this item?"
+      subject={<Named action="Cancel" name={id} />}
       action="Cancel item"
       dismissal="Keep item"
       danger
@@ -107,49 +115,51 @@ export function RetryAllDialog({ queue, filter, retried, onRetried, onChange, on
     <Confirm
       title={filter === "" ? "Retry all dead items?" : "Retry all dead items that match?"}
       action="Retry"
+      stoppable
+      subject={<Named action="Retry the dead items of" name={queue.name} />}
       onConfirm={() =>
         retryAll({ client, identity, signal: closed.signal }, queue, filter, onRetried).finally(onChange)
       }
       onClose={onClose}
     >
       <p>Each starts again at attempt 1, and its error is discarded. This includes the items on other pages.</p>
-      {retried !== undefined && <p class="muted">{plural(retried, "item")} so far. Cancel leaves the rest dead.</p>}
+      {retried !== undefined && <p class="muted">{plural(retried, "item")} so far. Stop leaves the rest dead.</p>}
     </Confirm>
   );
 }
 
-export function ItemDialog({
-  queue,
-  id,
-  orderingKey,
-  group,
-  error,
-  isPending,
-  onClose,
-}: ViewedItem & Omit<DialogProps, "onChange">): VNode {
-  const polled = useLoad(async (reader) => {
-    const content = await loadContent(reader, queue, id, isPending);
-    return content && { ...content, stack: error === undefined ? undefined : await loadStack(reader, queue, id) };
-  }, Number.POSITIVE_INFINITY);
+interface StartProps extends ChangeProps {
+  readonly id: string;
+  /** Ends a delay or a backoff. Otherwise the item has to be dead. */
+  readonly now?: boolean;
+}
+
+/** "Retry" or "Run now". It acts at once, so its notice names the item. */
+export function StartButton({ queue, id, now = false, onChange }: StartProps): VNode {
+  const { client } = useSession();
+  const { run, isBusy } = useAction();
+  const [text, label, done] = now ? ["Run now", "Run now:", "Due now:"] : ["Retry", "Retry", "Queued again:"];
+  const start = async (): Promise<void> => {
+    // Each item's failure stays, whereas a success replaces the previous one.
+    const failureId = `start ${queue.prefix}${id}`;
+    try {
+      await client.queue(queue.name).retry(id, { now });
+      announce(failureId, undefined);
+      announce("started", <Notice tone="good" title={<Named action={done} name={id} />} />, { isBrief: true });
+    } catch (error) {
+      const subject = <Named action={label} name={id} />;
+      announce(
+        failureId,
+        <Problem error={error} isWrite>
+          <p>{subject}</p>
+        </Problem>,
+      );
+    }
+    onChange();
+  };
   return (
-    <Viewer title="Queue item" onClose={onClose}>
-      <KeyText value={id} />
-      {orderingKey !== undefined && <TextBlock title="Ordering key" value={orderingKey} />}
-      {group !== undefined && <TextBlock title="Group" value={group} />}
-      {error !== undefined && <TextBlock title="Error" value={error} />}
-      <Loaded polled={polled}>
-        {(content) =>
-          content === null ? (
-            <Empty title="The queue no longer has this item" />
-          ) : (
-            <>
-              <TextBlock title={`Value, ${formatBytes(content.value.length)}`} value={content.value} />
-              {content.result !== undefined && <TextBlock title="Result" value={content.result} />}
-              {content.stack !== undefined && <TextBlock title="Stack" value={content.stack} />}
-            </>
-          )
-        }
-      </Loaded>
-    </Viewer>
+    <Button small busy={isBusy} label={`${label} ${visibleText(id)}`} onClick={() => run(start)}>
+      {text}
+    </Button>
   );
 }

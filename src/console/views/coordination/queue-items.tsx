@@ -20,30 +20,25 @@ import {
 } from "../../../client/inspect/queues.ts";
 import type { Named, PageRequest, Reader, RowPage } from "../../../client/inspect/scan.ts";
 import { ValueStarts } from "../../../client/inspect/value-starts.ts";
-import { mayWrite, useAction, useSession } from "../../api/index.ts";
-import { Button, type Column, Notice, Problem, plural, Table, visibleText } from "../../ui/index.ts";
+import { mayWrite, useSession } from "../../api/index.ts";
+import { Button, type Column, Notice, plural, Table, visibleText } from "../../ui/index.ts";
+import { replaceParams } from "../../ui/route.ts";
 import { HolderLink, ListCard, Moment, type Paged, usePaged } from "./listing.tsx";
-import { CancelDialog, type ChangeProps, RemoveDialog, RetryAllDialog, type ViewedItem } from "./queue-actions.tsx";
+import { CancelDialog, type ChangeProps, RemoveDialog, RetryAllDialog, StartButton } from "./queue-actions.tsx";
 import { Clipped, finishedColumn, itemColumns, shownBytesMax } from "./queue-columns.tsx";
-
-interface ItemsProps extends ChangeProps {
-  readonly onView: (item: ViewedItem) => void;
-}
 
 interface ItemActions {
   /** The buttons of a row, with `more` between View and Remove. */
-  readonly buttons: (item: ViewedItem, more?: ComponentChildren) => VNode;
+  readonly buttons: (item: ItemRow, more?: ComponentChildren) => VNode;
   /** Belongs outside the rows, which come and go while it is open. */
   readonly dialog: ComponentChildren;
   readonly refresh: () => void;
   readonly mayChange: boolean;
 }
 
-const errorColumn: Column<DeadRow> = {
-  header: "Error",
-  optional: true,
-  cell: ({ error }) => <Clipped text={error} kind="long" />,
-};
+function errorColumn(header: string): Column<DeadRow | WaitingRow> {
+  return { header, optional: true, cell: ({ error }) => error !== undefined && <Clipped text={error} kind="long" /> };
+}
 
 /** The rows, preceded by those of `first` that they lack. */
 function withFirst<Row extends ItemRow>(first: readonly Row[], rows: readonly Row[]): Row[] {
@@ -67,7 +62,7 @@ function useItems<Row extends ItemRow>(
   });
 }
 
-function useItemActions({ queue, onView, onChange }: ItemsProps, paged: Paged<unknown>): ItemActions {
+function useItemActions({ queue, onChange }: ChangeProps, paged: Paged<unknown>): ItemActions {
   const mayChange = mayWrite(useSession().identity, queue.prefix);
   const [removed, setRemoved] = useState<string>();
   const refresh = (): void => {
@@ -77,7 +72,7 @@ function useItemActions({ queue, onView, onChange }: ItemsProps, paged: Paged<un
   return {
     buttons: (item, more) => (
       <>
-        <ViewButton item={item} onView={onView} />
+        <ViewButton id={item.id} />
         {mayChange && more}
         {mayChange && (
           <Button small label={`Remove ${visibleText(item.id)}`} onClick={() => setRemoved(item.id)}>
@@ -94,34 +89,22 @@ function useItemActions({ queue, onView, onChange }: ItemsProps, paged: Paged<un
   };
 }
 
-export function DeadItems(props: ItemsProps): VNode {
+export function DeadItems(props: ChangeProps): VNode {
   const { queue } = props;
-  const { client } = useSession();
   const paged = useItems(queue, loadDead);
   const { buttons, dialog, refresh, mayChange } = useItemActions(props, paged);
-  const { run, isBusy, error } = useAction();
   const [retried, setRetried] = useState<number>();
   const [isAsked, setAsked] = useState(false);
-  const retry = async (id: string): Promise<void> => {
-    setRetried(undefined);
-    await client.queue(queue.name).retry(id).finally(refresh);
-    setRetried(1);
-  };
   const ask = (): void => {
     setRetried(undefined);
     setAsked(true);
   };
-  const retryButton = ({ id }: DeadRow): VNode => (
-    <Button small busy={isBusy} label={`Retry ${visibleText(id)}`} onClick={() => run(() => retry(id))}>
-      Retry
-    </Button>
-  );
   const actions: Column<DeadRow> = {
     header: "Actions",
     kind: "actions",
-    cell: (row) => buttons(row, retryButton(row)),
+    cell: (row) => buttons(row, <StartButton queue={queue} id={row.id} onChange={refresh} />),
   };
-  const columns = [errorColumn, { ...finishedColumn("Died"), optional: true }, actions];
+  const columns = [errorColumn("Error"), { ...finishedColumn("Died"), optional: true }, actions];
   const { filter } = paged;
   const abandoned = paged.number === 1 ? queue.abandoned.filter(({ id }) => id.startsWith(filter)) : [];
   const shared = { queue, filter, retried, onRetried: setRetried, onChange: refresh };
@@ -132,7 +115,6 @@ export function DeadItems(props: ItemsProps): VNode {
           const rows = withFirst(abandoned, table.rows);
           return (
             <>
-              <Problem error={error} isWrite />
               {retried !== undefined && !isAsked && (
                 <Notice tone="good" title={`${plural(retried, "item")} queued again`} />
               )}
@@ -157,7 +139,7 @@ export function DeadItems(props: ItemsProps): VNode {
   );
 }
 
-export function RunningItems({ queue, onView, onChange }: ItemsProps): VNode {
+export function RunningItems({ queue, onChange }: ChangeProps): VNode {
   const mayChange = mayWrite(useSession().identity, queue.prefix);
   const [cancelled, setCancelled] = useState<string>();
   const paged = useItems(queue, loadRunning);
@@ -167,7 +149,7 @@ export function RunningItems({ queue, onView, onChange }: ItemsProps): VNode {
   };
   const buttons = (row: RunningRow): VNode => (
     <>
-      <ViewButton item={row} onView={onView} />
+      <ViewButton id={row.id} />
       {mayChange && (
         <Button small label={`Cancel ${visibleText(row.id)}`} onClick={() => setCancelled(row.id)}>
           Cancel
@@ -216,21 +198,12 @@ function dueOf({ dueMs, group, isBehind, isPending }: WaitingRow): ComponentChil
   return isPending ? "after its current run" : "now";
 }
 
-export function WaitingItems(props: ItemsProps): VNode {
+export function WaitingItems(props: ChangeProps): VNode {
   const paged = useItems(props.queue, loadWaiting);
   const unqueued = paged.number === 1 ? props.queue.unqueued : [];
   const { buttons, dialog, refresh } = useItemActions(props, paged);
-  const { client } = useSession();
-  const { run, isBusy, error } = useAction();
-  const runNow = (id: string): Promise<void> =>
-    client.queue(props.queue.name).retry(id, { now: true }).finally(refresh);
   const runButton = ({ id, dueMs, isPending }: WaitingRow): ComponentChildren =>
-    !isPending &&
-    dueMs > Date.now() && (
-      <Button small busy={isBusy} label={`Run now: ${visibleText(id)}`} onClick={() => run(() => runNow(id))}>
-        Run now
-      </Button>
-    );
+    !isPending && dueMs > Date.now() && <StartButton now queue={props.queue} id={id} onChange={refresh} />;
   const columns: Column<WaitingRow>[] = [
     { header: "Due", cell: dueOf },
     { header: "Priority", kind: "number", optional: true, cell: ({ priority }) => priority },
@@ -242,12 +215,9 @@ export function WaitingItems(props: ItemsProps): VNode {
       <ListCard title="Waiting items" paged={paged}>
         {(table) => {
           const rows = withFirst(unqueued, table.rows);
-          return (
-            <>
-              <Problem error={error} isWrite />
-              <Table {...table} columns={itemColumns(rows, columns)} rows={rows} keyOf={({ key }) => key} />
-            </>
-          );
+          const errors = rows.some(({ error }) => error !== undefined) ? [errorColumn("Last error")] : [];
+          const all = itemColumns<WaitingRow>(rows, [...errors, ...columns]);
+          return <Table {...table} columns={all} rows={rows} keyOf={({ key }) => key} />;
         }}
       </ListCard>
       {dialog}
@@ -255,7 +225,7 @@ export function WaitingItems(props: ItemsProps): VNode {
   );
 }
 
-export function DoneItems(props: ItemsProps): VNode {
+export function DoneItems(props: ChangeProps): VNode {
   const records = useValueStarts(props.queue, "doneRecord");
   const load: typeof loadDone = async (reader, queue, request) => {
     const { rows, next } = await loadDone(reader, queue, request);
@@ -278,9 +248,9 @@ export function DoneItems(props: ItemsProps): VNode {
   );
 }
 
-function ViewButton({ item, onView }: Pick<ItemsProps, "onView"> & { readonly item: ViewedItem }): VNode {
+function ViewButton({ id }: { readonly id: string }): VNode {
   return (
-    <Button small kind="quiet" label={`View ${visibleText(item.id)}`} onClick={() => onView(item)}>
+    <Button small kind="quiet" label={`View ${visibleText(id)}`} onClick={() => replaceParams({ id })}>
       View
     </Button>
   );

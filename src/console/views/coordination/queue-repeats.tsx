@@ -14,7 +14,6 @@ import {
   type Column,
   Confirm,
   Empty,
-  formatBytes,
   KeyText,
   Loaded,
   Table,
@@ -22,10 +21,10 @@ import {
   visibleText,
 } from "../../ui/index.ts";
 import { ListCard, Moment, useLoad, usePaged } from "./listing.tsx";
-import type { ChangeProps } from "./queue-actions.tsx";
+import { type ChangeProps, Named } from "./queue-actions.tsx";
 import { idColumn, shownBytesMax, valueColumn } from "./queue-columns.tsx";
 import { Expression } from "./schedules.tsx";
-import { TextBlock } from "./text-block.tsx";
+import { ValueBlock } from "./text-block.tsx";
 
 interface DialogProps {
   readonly queue: Queue;
@@ -92,14 +91,14 @@ function ValueDialog({ queue, id, onClose }: DialogProps): VNode {
     Number.POSITIVE_INFINITY,
   );
   return (
-    <Viewer title="Repeat" onClose={onClose}>
+    <Viewer wide title="Repeat" onClose={onClose}>
       <KeyText value={id} />
       <Loaded polled={polled}>
         {(value) =>
           value === null ? (
             <Empty title="The queue no longer has this repeat" />
           ) : (
-            <TextBlock title={`Value, ${formatBytes(value.length)}`} value={value} />
+            <ValueBlock title="Value" value={value} />
           )
         }
       </Loaded>
@@ -114,7 +113,14 @@ function RemoveDialog({ queue, id, onChange, onClose }: DialogProps & ChangeProp
     if (!isRemoved) throw new Error("The queue no longer has this repeat.");
   };
   return (
-    <Confirm title="Remove this repeat?" action="Remove" danger onConfirm={remove} onClose={onClose}>
+    <Confirm
+      title="Remove this repeat?"
+      subject={<Named action="Remove the repeat" name={id} />}
+      action="Remove"
+      danger
+      onConfirm={remove}
+      onClose={onClose}
+    >
       <p>
         <KeyText value={id} max={200} /> adds no more items. Those that it has added stay. It returns if a program calls{" "}
         <code>repeat</code> again, as many do when they start.

@@ -4,7 +4,7 @@
  */
 
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { type Count, loadQueue, type Queue } from "../../../client/inspect/queues.ts";
 import { type Named, namedOf } from "../../../client/inspect/scan.ts";
 import type { QueueCounts } from "../../../client/recipes/queue/orphans.ts";
@@ -24,9 +24,11 @@ import {
   Tabs,
   useRoute,
 } from "../../ui/index.ts";
+import { replaceParams } from "../../ui/route.ts";
 import { type ListProps, NamedList, NameLink, Subject, useLoad } from "./listing.tsx";
-import { type ChangeProps, ItemDialog, PauseButton, type ViewedItem } from "./queue-actions.tsx";
+import { type ChangeProps, PauseButton } from "./queue-actions.tsx";
 import { Batches } from "./queue-batches.tsx";
+import { ItemDialog, ItemLookup } from "./queue-item.tsx";
 import { DeadItems, DoneItems, RunningItems, useValueStarts, WaitingItems } from "./queue-items.tsx";
 import { Repeats } from "./queue-repeats.tsx";
 
@@ -106,6 +108,7 @@ export function QueuePage({ name }: { readonly name: string }): VNode {
   return (
     <>
       <Subject kind="Queue" name={name}>
+        <ItemLookup />
         {polled.data !== undefined && <PauseButton queue={polled.data} onChange={polled.refresh} />}
       </Subject>
       <Loaded polled={polled}>
@@ -127,11 +130,13 @@ export function QueuePage({ name }: { readonly name: string }): VNode {
 
 function StateTabs({ queue, onChange }: ChangeProps): VNode {
   const { params } = useRoute();
-  // Chosen once, so that the page does not change tabs as items move.
-  const [initial] = useState(() => tabs.find(({ state }) => queue[state].count > 0) ?? tabs[0]);
-  const current = tabs.find(({ state }) => state === params.get("state")) ?? initial;
-  // Rows come and go while the dialog is open.
-  const [viewed, setViewed] = useState<ViewedItem>();
+  const chosen = tabs.find(({ state }) => state === params.get("state"));
+  const current = chosen ?? tabs.find(({ state }) => queue[state].count > 0) ?? tabs[0];
+  // The URL keeps the first choice, so that the tab of a filter stays as items move, and after a reload.
+  useLayoutEffect(() => {
+    if (chosen === undefined) replaceParams({ state: current.state });
+  }, [chosen]);
+  const id = params.get("id") ?? "";
   const links = tabs.map(({ state, title }) => ({
     href: tabHref(queue.name, state),
     isCurrent: state === current.state,
@@ -145,8 +150,8 @@ function StateTabs({ queue, onChange }: ChangeProps): VNode {
   return (
     <div class="stack queue-items">
       <Tabs label="States" tabs={links} />
-      <current.Content queue={queue} onView={setViewed} onChange={onChange} />
-      {viewed !== undefined && <ItemDialog queue={queue} {...viewed} onClose={() => setViewed(undefined)} />}
+      <current.Content queue={queue} onChange={onChange} />
+      {id !== "" && <ItemDialog key={id} queue={queue} id={id} onChange={onChange} />}
     </div>
   );
 }

@@ -75,7 +75,7 @@ function LastError({ name, failed }: { readonly name: string; readonly failed: F
         Last error
       </Button>
       {viewed !== undefined && (
-        <Viewer title="Last error" onClose={() => setViewed(undefined)}>
+        <Viewer wide title="Last error" onClose={() => setViewed(undefined)}>
           <TextBlock title={`Tick of ${formatTime(viewed.tick)}`} value={viewed.error} />
           <TextBlock title="Stack" value={viewed.stack} />
         </Viewer>

@@ -5,9 +5,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import { loadItem } from "../../../../src/client/inspect/item.ts";
 import { addDoneFields, doneFieldsBytes, loadQueue, loadRunning } from "../../../../src/client/inspect/queues.ts";
 import { namedOf, type Reader } from "../../../../src/client/inspect/scan.ts";
 import { ValueStarts } from "../../../../src/client/inspect/value-starts.ts";
+import { bytesOf } from "../../../../src/client/support/bytes.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";
 
 describe("the rows of a queue's items", () => {
@@ -45,6 +47,27 @@ describe("the rows of a queue's items", () => {
     await stage.cluster.advance("3s");
     const { abandoned, unqueued } = await loadQueue(reader(), named);
     assert.deepEqual([abandoned[0]?.orderingKey, unqueued[0]?.orderingKey], ["key 1", "key 2"]);
+    for (const run of runs) run.finish();
+  });
+
+  it("lead to a result as it is stored", async () => {
+    await queue().add(1, { id: "a" });
+    stage.work(() => 1, { keep: "1m" });
+    await stage.settle();
+    const result = '{"result":12345678901234567890}';
+    await stage.cluster.client.put(`${named.prefix}done/a`, `{"doneAt":1,"attempts":1,"result":${result}}`, {
+      expires: new Date("2031-01-01"),
+    });
+    assert.deepEqual((await loadItem(reader(), named, "a"))?.result, bytesOf(result));
+  });
+
+  it("lead to both values of a running item that was replaced", async () => {
+    await queue().add(1, { id: "a" });
+    const { runs } = stage.hold({});
+    await stage.settle();
+    await queue().add(2, { id: "a", replace: true });
+    const item = await loadItem(reader(), named, "a");
+    assert.deepEqual([item?.state, item?.value, item?.pendingValue], ["running", bytesOf("1"), bytesOf("2")]);
     for (const run of runs) run.finish();
   });
 

@@ -8,10 +8,10 @@ import { once } from "node:events";
 import { hostname } from "node:os";
 import { describe, it } from "mocha";
 import type { Task } from "../../../../src/client/index.ts";
+import { loadItem } from "../../../../src/client/inspect/item.ts";
 import {
   addDoneFields,
   countMax,
-  loadContent,
   loadDead,
   loadDone,
   loadQueue,
@@ -305,12 +305,10 @@ describe("the console's Coordination view", () => {
         await addDoneFields(reader(), new ValueStarts(named, 80, "doneRecord"), first.rows),
         first.rows.map((row) => ({ ...row, finishedAt: new Date("2030-01-01") })),
       );
-      assert.deepEqual(await loadContent(reader(), named, "low"), {
-        value: bytesOf('"low"'),
-        result: '{"sent":"low"}',
-      });
+      const item = await loadItem(reader(), named, "low");
+      assert.deepEqual([item?.value, item?.result], ['"low"', '{"sent":"low"}'].map(bytesOf));
       await stage.cluster.advance("70s");
-      assert.equal(await loadContent(reader(), named, "low"), null);
+      assert.equal(await loadItem(reader(), named, "low"), null);
     });
 
     it("lists a repeat's next tick, also after a dropped one, and one that has passed without a worker", async () => {
@@ -336,7 +334,7 @@ describe("the console's Coordination view", () => {
       const last = { rows: [{ id: "b", error: "no route", finishedAt }], next: undefined };
       assert.deepEqual(await loadDead(reader(), named, { ...firstPage, from: first.next }), last);
       assert.deepEqual(await loadDead(reader(), named, { ...firstPage, filter: "b" }), last);
-      assert.deepEqual(await loadContent(reader(), named, ".."), { value: bytesOf('{"id":".."}') });
+      assert.deepEqual((await loadItem(reader(), named, ".."))?.value, bytesOf('{"id":".."}'));
 
       await stage.queue.retry("..");
       assert.deepEqual([await retry("."), await retry("a")], [0, 1]);
@@ -397,7 +395,7 @@ describe("the console's Coordination view", () => {
         await stage.queue.counts(),
       );
       assert.deepEqual([abandoned, unqueued.map(({ id, isPending }) => [id, isPending])], [[], [["a", true]]]);
-      assert.deepEqual(await loadContent(reader(), named, "a", true), { value: bytesOf("2") });
+      assert.deepEqual((await loadItem(reader(), named, "a"))?.value, bytesOf("2"));
       runs[0]?.finish();
     });
 
