@@ -63,11 +63,6 @@ export class Semaphore {
     if (!this.#handOver()) this.#free += 1;
   }
 
-  /** Gives every waiter a permit, beyond the limit. */
-  admitAll(): void {
-    while (this.#next < this.#waiters.length) this.#handOver();
-  }
-
   /** Gives a permit to the first waiter. False if there is none. */
   #handOver(): boolean {
     let isTaken = false;

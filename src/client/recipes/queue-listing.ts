@@ -4,9 +4,11 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import type { KeyHead } from "../api/item.ts";
-import type { CallOptions } from "../call/call.ts";
-import type { KeyClient } from "../key-client.ts";
+import { headOf, type KeyHead } from "../api/item.ts";
+import { pageOf } from "../api/listing.ts";
+import type { LockLimits } from "../call/call.ts";
+import { type ClusterLink, expectJson } from "../call/cluster-link.ts";
+import { rangePairs } from "../call/range.ts";
 import { textOf } from "../support/bytes.ts";
 import type { QueueKey } from "./queue-key.ts";
 
@@ -16,12 +18,18 @@ export interface Listing {
   readonly keys: readonly KeyHead[];
 }
 
-export async function listQueue(client: KeyClient, prefix: string, limits: CallOptions): Promise<Listing> {
-  let page = await client.keysPage({ prefix }, limits);
+export async function listQueue(link: ClusterLink, prefix: string, limits: LockLimits): Promise<Listing> {
+  const { lockStep } = limits;
+  const pairs = [...rangePairs({ prefix }), "values=false"];
+  const first = await link.read("/keys", pairs, limits, { lockStep });
+  // A cursor holds a revision, which another cluster may have, too.
+  const extras = { lockStep, cluster: link.clusterOf(first) };
+  let page = pageOf(expectJson(first), headOf);
   const { revision } = page;
   const keys = [...page.items];
   while (page.cursor !== undefined) {
-    page = await client.keysPage({ prefix }, { ...limits, cursor: page.cursor });
+    const next = await link.read("/keys", [...pairs, `cursor=${encodeURIComponent(page.cursor)}`], limits, extras);
+    page = pageOf(expectJson(next), headOf);
     keys.push(...page.items);
   }
   return { revision, keys };

@@ -7,9 +7,9 @@
 import { onAbort } from "../../base/async/abort.ts";
 import { holdProcess } from "../../base/async/timer.ts";
 import type { Change } from "../api/change.ts";
+import type { LockLimits } from "../call/call.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import type { KeyClient } from "../key-client.ts";
 import { bindContext } from "../support/async-context.ts";
 import { keyPath } from "../support/bytes.ts";
 import type { Deletions } from "./deletions.ts";
@@ -17,17 +17,14 @@ import type { QueueKey } from "./queue-key.ts";
 import { type Listing, listQueue, missingKeyError, stillAheadError } from "./queue-listing.ts";
 
 export interface ViewContext {
-  readonly client: KeyClient;
   readonly link: ClusterLink;
   readonly deletions: Deletions;
 }
 
-export interface WaitLimits {
+export interface WaitLimits extends LockLimits {
   readonly holders: number;
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
-  /** The limit of each request. Default: the client's. */
-  readonly timeoutMs: number | undefined;
 }
 
 interface Waiter {
@@ -68,9 +65,10 @@ export class QueueView {
   }
 
   /** Resolves with a revision at which the key exists, and fewer than `holders` keys are ahead of it. */
-  async wait(queueKey: QueueKey, { holders, deadlineMs, signal, timeoutMs }: WaitLimits): Promise<number> {
+  async wait(queueKey: QueueKey, limits: WaitLimits): Promise<number> {
+    const { holders, deadlineMs, signal } = limits;
     signal.throwIfAborted();
-    const { client, link } = this.#context;
+    const { link } = this.#context;
     const path = keyPath(queueKey.key);
     const remainingMs = deadlineMs - link.clock.monotonic();
     const cleanups = [holdProcess()];
@@ -82,7 +80,7 @@ export class QueueView {
             settle(result);
           };
         };
-        const list = bindContext(() => listQueue(client, this.#prefix, { signal, timeoutMs }));
+        const list = bindContext(() => listQueue(link, this.#prefix, limits));
         const isExpired = remainingMs <= 0;
         const waiter: Waiter = { queueKey, path, holders, isExpired, list, admit: end(resolve), fail: end(reject) };
         this.#waiters.set(path, waiter);
@@ -156,7 +154,7 @@ export class QueueView {
   }
 
   async #follow(): Promise<void> {
-    const { client, deletions } = this.#context;
+    const { link, deletions } = this.#context;
     this.#watch = new AbortController();
     const { signal } = this.#watch;
     try {
@@ -164,7 +162,7 @@ export class QueueView {
         since: this.#revision,
         signal,
         onRevision: (revision, changes) => this.#onRevision(revision, changes),
-        poll: async () => this.#onListing(await listQueue(client, this.#prefix, { signal })),
+        poll: async () => this.#onListing(await listQueue(link, this.#prefix, { signal })),
       });
     } catch (cause) {
       for (const waiter of this.#waiters.values()) waiter.fail(cause);

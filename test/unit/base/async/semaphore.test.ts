@@ -13,7 +13,8 @@ describe("a semaphore", () => {
     semaphore.release();
     await second;
     const fifth = semaphore.acquire()?.then(() => served.push(5));
-    semaphore.admitAll();
+    semaphore.release();
+    semaphore.release();
     await Promise.all([third, fifth]);
     expect(served).to.deep.equal([1, 2, 3, 5]);
   });

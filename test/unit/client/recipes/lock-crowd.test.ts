@@ -206,7 +206,7 @@ describe("a burst of callers at one lock", () => {
     }
   }
 
-  it("passes a silent request once a crowd at other locks has gone", async () => {
+  it("passes a silent request after a second, also beside a crowd at other locks", async () => {
     silence("/lease");
     const order: unknown[] = [];
     run(order, ["silent", "passer"], { timeoutMs: 3_000 });
@@ -217,9 +217,9 @@ describe("a burst of callers at one lock", () => {
       return await send(request);
     };
     for (const at of upTo(140)) own.client.lock(`other/${at}`, { ttl: "1m" }).catch(() => undefined);
-    await world.clock.advance(1_000);
+    await world.clock.advance(600);
     own.request = send;
-    await world.clock.advance(999);
+    await world.clock.advance(399);
     expect(order).to.deep.equal([]);
     await world.clock.advance(1);
     expect(order).to.deep.equal(["passer"]);

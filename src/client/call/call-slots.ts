@@ -1,0 +1,123 @@
+/**
+ * @module
+ * Limits a client's calls in flight. The requests of locks and all other calls take freed slots alternately, so a crowd
+ * of one kind cannot starve the other. Among those of locks, a release goes first.
+ */
+
+import { onAbort } from "../../base/async/abort.ts";
+import type { Clock, ClockTimer } from "../../base/async/clock.ts";
+import { setResponseTimer } from "../../base/async/response-timer.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Call } from "./call.ts";
+import { unsentDetail } from "./failures.ts";
+
+/** The limit of calls in flight, and so of their connections. More would not raise the write throughput. */
+const callsMax = 128;
+
+/** Offers a slot to a waiting call. Returns false if it has stopped waiting. */
+type Waiter = () => boolean;
+
+/** Waiters in order of arrival. */
+class Line {
+  #arrivals: Waiter[] = [];
+  /** The earlier waiters, in reverse: `shift` is slow on a long array. */
+  #front: Waiter[] = [];
+
+  add(waiter: Waiter): void {
+    this.#arrivals.push(waiter);
+  }
+
+  /** Gives a slot to the first waiter. False if there is none. */
+  handOver(): boolean {
+    while (this.#front.length + this.#arrivals.length > 0) {
+      if (this.#front.length === 0) [this.#front, this.#arrivals] = [this.#arrivals.reverse(), this.#front];
+      if (this.#front.pop()?.() === true) return true;
+    }
+    return false;
+  }
+}
+
+export class CallSlots {
+  readonly #clock: Clock;
+  readonly #lines = { release: new Line(), acquire: new Line(), other: new Line() };
+  #free = callsMax;
+  #isLockNext = true;
+  /** When a call in a slot last got its response. */
+  #respondedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Takes a slot if one is free. */
+  tryAcquire(): boolean {
+    if (this.#free <= 0) return false;
+    this.#free -= 1;
+    return true;
+  }
+
+  /** Waits for a freed slot. Rejects with `TIMEOUT`, or with the reason of the call's signal. */
+  async wait({ lockStep, signal, background }: Call, timeoutMs: number): Promise<void> {
+    const clock = this.#clock;
+    const startMs = clock.monotonic();
+    const remainingMs = (): number =>
+      timeoutStartOf(lockStep, startMs, this.#respondedAtMs) + timeoutMs - clock.monotonic();
+    let state: "waiting" | "admitted" | "left" = "waiting";
+    let timer: ClockTimer | undefined;
+    let unsubscribe = (): void => undefined;
+    const isAdmitted = await new Promise<boolean>((resolve) => {
+      const end = (next: typeof state): boolean => {
+        if (state !== "waiting") return false;
+        state = next;
+        resolve(next === "admitted");
+        return true;
+      };
+      const arm = (ms: number): void => {
+        const onTimer = (): unknown => (remainingMs() > 0 ? arm(Math.ceil(remainingMs())) : end("left"));
+        // After a block of the event loop, the responses that extend a lock's wait are still unread.
+        timer = lockStep === undefined ? clock.setTimer(ms, onTimer) : setResponseTimer(clock, ms, onTimer);
+        if (background === true) timer.unref();
+      };
+      this.#lines[lockStep?.kind ?? "other"].add(() => end("admitted"));
+      arm(timeoutMs);
+      unsubscribe = onAbort(signal, () => end("left"));
+    });
+    timer?.cancel();
+    unsubscribe();
+    if (isAdmitted) return;
+    signal?.throwIfAborted();
+    const detail = `${unsentDetail}: ${callsMax} other calls of this client were in flight`;
+    throw new BalsaError("TIMEOUT", detail, "not-applied");
+  }
+
+  /** A call in a slot has got its response. */
+  onResponse(): void {
+    this.#respondedAtMs = this.#clock.monotonic();
+  }
+
+  release(): void {
+    if (!this.#handOver()) this.#free += 1;
+  }
+
+  /** Gives every waiter a slot, beyond the limit. */
+  admitAll(): void {
+    while (this.#handOver()) this.#free -= 1;
+  }
+
+  #handOver(): boolean {
+    const { release, acquire, other } = this.#lines;
+    const order = this.#isLockNext ? [release, acquire, other] : [other, release, acquire];
+    const served = order.find((line) => line.handOver());
+    if (served === undefined) return false;
+    this.#isLockNext = served === other;
+    return true;
+  }
+}
+
+/**
+ * When the timeout of a call starts that was made at `startMs`. That of a lock's request starts again with its progress at
+ * `progressMs`, but no later than at the end of its caller's wait.
+ */
+export function timeoutStartOf(lockStep: Call["lockStep"], startMs: number, progressMs: number): number {
+  return lockStep === undefined ? startMs : Math.max(startMs, Math.min(progressMs, lockStep.deadlineMs));
+}
