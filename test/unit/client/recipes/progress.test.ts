@@ -195,45 +195,170 @@ for (const [name, { slots, runs, roundTrips, silenceMs, start }] of Object.entri
   });
 }
 
-const crowds = [1, 40].flatMap((locks) => [1, 20].map((holders) => ({ locks, holders })));
+/** A client whose calls are counted until they settle. */
+class Scene {
+  readonly app: App;
+  readonly failures: string[] = [];
+  readonly #world: SimulatedProcesses;
+  #open = 0;
+  #isOver = false;
 
-for (const { locks, holders } of crowds) {
-  const size = locks > 1 ? " @slow" : "";
+  private constructor(world: SimulatedProcesses) {
+    this.#world = world;
+    this.app = new App(world);
+  }
 
-  describe(`30 callers at each of ${locks} locks with ${holders} holders are admitted, and a get succeeds meanwhile${size}`, () => {
-    for (const [title, { oneWayMs = 1, writeMs = 0, silent, stepMs }] of Object.entries(conditions)) {
+  static async run({ oneWayMs = 1, writeMs = 0, silent }: Condition, body: (scene: Scene) => Promise<void>) {
+    const world = await SimulatedProcesses.start(Date.UTC(2030, 0));
+    const scene = new Scene(world);
+    await world.add().client.put("plain", "value");
+    Object.assign(scene.app, { oneWayMs, writeMs, silent });
+    try {
+      await body(scene);
+    } finally {
+      scene.#isOver = true;
+      scene.app.client.close();
+      await world.close();
+    }
+  }
+
+  track(call: Promise<unknown>): void {
+    this.#open += 1;
+    void call.catch((cause: unknown) => this.failures.push(String(cause))).finally(() => (this.#open -= 1));
+  }
+
+  /** Repeats the call in `count` loops, until the scene ends. */
+  loop(count: number, call: (at: number) => Promise<unknown>): void {
+    const repeat = async (at: number): Promise<void> => {
+      while (!this.#isOver) await call(at).catch((cause: unknown) => this.failures.push(String(cause)));
+    };
+    for (let at = 0; at < count; at++) void repeat(at);
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.app.clock.setTimer(ms, resolve));
+  }
+
+  advance(ms: number): Promise<void> {
+    return this.#world.clock.advance(ms);
+  }
+
+  /** Advances until the tracked calls have settled, which they must within `secondsMax`. */
+  async finish(secondsMax: number, onSecond: (seconds: number) => unknown = ignore): Promise<void> {
+    for (let seconds = 0; seconds < secondsMax && this.#open > 0; seconds++) {
+      await onSecond(seconds);
+      await this.advance(1_000);
+    }
+    expect(this.#open).to.equal(0);
+  }
+}
+
+const slowDisk = { writeMs: 1_500 };
+const onSlowDisk: Record<string, Condition> = { "with 1.5 s for each write": slowDisk };
+
+const crowds = [
+  ...[1, 40].flatMap((locks) => [1, 20].map((holders) => ({ locks, size: 30, holders, conditions }))),
+  // These have several times more requests than the client has slots.
+  { locks: 100, size: 10, holders: 1, conditions: onSlowDisk },
+  { locks: 200, size: 3, holders: 1, conditions: onSlowDisk },
+  { locks: 600, size: 1, holders: 1, conditions: onSlowDisk },
+  { locks: 100, size: 10, holders: 5, conditions: onSlowDisk },
+  { locks: 70, size: 12, holders: 20, conditions: onSlowDisk },
+];
+
+for (const { locks, size, holders, conditions } of crowds) {
+  const tag = locks > 1 ? " @slow" : "";
+
+  describe(`${size} callers at each of ${locks} locks with ${holders} holders are admitted, and a get succeeds meanwhile${tag}`, () => {
+    for (const [title, condition] of Object.entries(conditions)) {
       it(title, async function () {
         this.timeout(120_000);
-        const world = await SimulatedProcesses.start(Date.UTC(2030, 0));
-        const app = new App(world);
-        const { client } = app;
-        await world.add().client.put("plain", "value");
-        Object.assign(app, { oneWayMs, writeMs, silent });
-        const failures: string[] = [];
-        let [open, reads] = [0, 0];
-        const track = (call: Promise<unknown>): void => {
-          open += 1;
-          void call.catch((cause: unknown) => failures.push(String(cause))).finally(() => (open -= 1));
-        };
-        const work = () => new Promise<void>((resolve) => app.clock.setTimer(50, resolve));
-        try {
-          for (let at = 0; at < 30 * locks; at++) track(client.lock(`tenant/${at % locks}`, { holders }, work));
-          for (let seconds = 0; seconds < 3_000; seconds++) {
-            track(client.getText("plain").then((text) => (reads += Number(text === "value"))));
-            if (stepMs !== undefined && seconds === 1) await app.step(stepMs);
-            await world.clock.advance(1_000);
-            if (open === 0) break;
-          }
+        await Scene.run(condition, async (scene) => {
+          const { app, failures } = scene;
+          let reads = 0;
+          for (let at = 0; at < size * locks; at++)
+            scene.track(app.client.lock(`tenant/${at % locks}`, { holders }, () => scene.pause(50)));
+          await scene.finish(3_000, async (seconds) => {
+            scene.track(app.client.getText("plain").then((text) => (reads += Number(text === "value"))));
+            if (condition.stepMs !== undefined && seconds === 1) await app.step(condition.stepMs);
+          });
           // The silent request may fail its own caller.
-          expect(failures.length, failures[0]).to.be.at.most(silent === undefined ? 0 : 1);
+          expect(failures.length, failures[0]).to.be.at.most(condition.silent === undefined ? 0 : 1);
           expect(failures.filter((failure) => !failure.includes("lock"))).to.deep.equal([]);
-          expect(open).to.equal(0);
           expect(reads).to.be.above(0);
-        } finally {
-          client.close();
-          await world.close();
-        }
+        });
       });
     }
   });
 }
+
+describe("beside other calls of its client", () => {
+  it("a semaphore uses its 20 slots, while 64 other locks are taken in loops", () =>
+    Scene.run({ oneWayMs: 200 }, async (scene) => {
+      const { client } = scene.app;
+      let [inside, peak] = [0, 0];
+      scene.loop(64, (at) => client.lock(`user/${at}`, ignore));
+      const work = async (): Promise<void> => {
+        peak = Math.max(peak, ++inside);
+        await scene.pause(1_000);
+        inside -= 1;
+      };
+      for (let at = 0; at < 60; at++) scene.track(client.lock("api", { holders: 20 }, work));
+      await scene.finish(8);
+      expect([peak, scene.failures]).to.deep.equal([20, []]);
+    }));
+
+  it("a lock is taken and released, while 200 loops of get fill the client's slots", () =>
+    Scene.run({ oneWayMs: 100 }, async (scene) => {
+      const { client } = scene.app;
+      scene.loop(200, () => client.get("plain"));
+      scene.track(client.lock("a", ignore).then(async () => (await client.lock("a")).release()));
+      await scene.finish(3);
+      expect(scene.failures).to.deep.equal([]);
+    }));
+
+  it("a release goes ahead of the requests of 600 other locks", () =>
+    Scene.run({}, async (scene) => {
+      const { client } = scene.app;
+      const held = client.lock("a");
+      await scene.advance(10);
+      Object.assign(scene.app, slowDisk);
+      for (let at = 0; at < 600; at++) client.lock(`tenant/${at}`).catch(ignore);
+      await scene.advance(10);
+      scene.track((await held).release());
+      await scene.finish(4);
+      const current = client.keysPage({ prefix: "balsa/lock/a/" });
+      await scene.advance(2_000);
+      expect((await current).items).to.deep.equal([]);
+    }));
+
+  const limits: Record<string, [options: (signal: AbortSignal) => LockOptions, seconds: number]> = {
+    // The request that shows whether the lock is free still gets one timeout.
+    waitMs: [() => ({ waitMs: 500 }), 6],
+    timeoutMs: [() => ({ timeoutMs: 900 }), 1],
+    signal: [(signal) => ({ signal }), 1],
+  };
+  for (const [name, [optionsOf, seconds]] of Object.entries(limits))
+    it(`a caller's ${name} holds behind the requests of 1000 other locks`, () =>
+      Scene.run(slowDisk, async (scene) => {
+        const { client } = scene.app;
+        const cancellation = new AbortController();
+        for (let at = 0; at < 1_000; at++) client.lock(`tenant/${at}`).catch(ignore);
+        scene.track(client.lock("a", optionsOf(cancellation.signal)));
+        void scene.pause(900).then(() => cancellation.abort());
+        await scene.finish(seconds);
+        expect(scene.failures).to.have.length(1);
+      }));
+
+  it("the waiting requests of 600 locks fail together if nothing gets a response", () =>
+    Scene.run({ writeMs: 60_000 }, async (scene) => {
+      const { client } = scene.app;
+      for (let at = 0; at < 128; at++) client.put("plain", "new", { timeoutMs: 30_000 }).catch(ignore);
+      await scene.advance(1);
+      for (let at = 0; at < 600; at++) scene.track(client.lock(`tenant/${at}`));
+      await scene.advance(4_999);
+      expect(scene.failures).to.deep.equal([]);
+      await scene.finish(1);
+      expect(scene.failures.filter((failure) => failure.includes("before the request was sent"))).to.have.length(600);
+    }));
+});
