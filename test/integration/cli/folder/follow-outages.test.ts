@@ -88,7 +88,7 @@ describe("balsa follow, while its cluster fails", function () {
     for (const [at, key] of ["old", "new"].entries()) {
       await using node = await startNode({ http });
       await node.client.put(`c/${key}`, "v", long);
-      await running.prints("delivered", at + 1);
+      await running.prints("delivered 1 key", at + 1);
       expect(filesIn(join(directory, "current/"))).to.deep.equal({ [key]: "v\n" });
     }
   });
