@@ -70,6 +70,10 @@ describe("the console's cache group form", () => {
     }
   });
 
+  it("offers a prefix with spaces at its ends without escapes", () => {
+    expect(formOf(groupOf({ source: { store: { prefix: " a " } } })).prefix).to.equal(" a ");
+  });
+
   it("sends an edited prefix, and no hidden field", () => {
     const group = groupOf({ source: { store: { prefixBase64: "/wA=" } } });
     const form = { ...formOf(group), prefix: "users/", size: "", ttl: "nonsense" };

@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { utf8Of } from "../../../../client/inspect/key-bytes.ts";
 import { bytesIn } from "../../../../client/support/bytes.ts";
 import { visibleText } from "../../../ui/visible-text.ts";
 
@@ -64,7 +65,7 @@ export function formOf(group?: Group): GroupForm {
   return {
     name: group?.name ?? "",
     kind: group?.source.origin === undefined ? "store" : "origin",
-    prefix: visibleText((group && prefixOf(group)) ?? ""),
+    prefix: fieldTextOf((group && prefixOf(group)) ?? new Uint8Array()),
     url: group?.source.origin?.url ?? "",
     size: group === undefined ? "" : exactSize(group.bytesMax),
     ttl: group?.ttl ?? "",
@@ -93,6 +94,12 @@ export function settingsOf(form: GroupForm, original?: Group): GroupSettings {
     ...(options.followCacheControl && { followCacheControl: true }),
     ...(options.passContentType && { passContentType: true }),
   };
+}
+
+/** What the user types is literal, so only a prefix that a field cannot show is escaped. */
+function fieldTextOf(prefix: Uint8Array): string {
+  const text = utf8Of(prefix);
+  return text === undefined || /\p{C}/u.test(text) ? visibleText(prefix) : text;
 }
 
 function exactSize(bytes: number): string {
