@@ -140,7 +140,7 @@ describe("with a full pipe", function () {
 
   it("balsa lock releases its lock", async () => {
     await start("stdout", "lock held --ttl 1h", "exec yes");
-    expect(await stop()).to.equal(143);
+    expect(await stop()).to.equal("SIGTERM");
     await (await node.client.lock("held", { waitMs: 0 })).release();
   });
 });
