@@ -122,10 +122,10 @@ function Pager({ route, page }: { readonly route: KeysRoute; readonly page: RowP
         </span>
         {isPaged && (
           <div class="row">
-            <Button small disabled={route.from === undefined} busy={isBusy} onClick={openPrevious}>
+            <Button small repeatable disabled={route.from === undefined} busy={isBusy} onClick={openPrevious}>
               Previous
             </Button>
-            <Button small disabled={page.next === undefined} onClick={() => open(page.next)}>
+            <Button small repeatable disabled={page.next === undefined} onClick={() => open(page.next)}>
               Next
             </Button>
           </div>
