@@ -18,8 +18,10 @@ export interface AddressRequest {
   readonly peers: readonly string[];
   /** Whether the list cannot change, so that waiting for another is pointless. */
   readonly isFixed: boolean;
-  /** The advertised `http` address of this directory's last run. It is preferred among several local entries. */
+  /** The advertised `http` address with which the instance was last ready. It is preferred among several local entries. */
   readonly previous?: string | undefined;
+  /** The list of peers at that time. */
+  readonly previousPeers?: readonly string[] | undefined;
   /** Whether the options allow addresses outside loopback. Default: false. */
   readonly mayListenOutside?: boolean;
   /** Whether this process has been ready before, so that `previous` is known to work. Default: false. */
@@ -143,25 +145,36 @@ async function findInList(request: AddressRequest, network: Network): Promise<Se
 /**
  * The local address from which the others are reached. A route alone does not show it: until a private network is up,
  * the default route covers its addresses too. Behind NAT, though, no instance is listed under a local address, so one
- * has to be the first to listen.
+ * has to be the first to listen. It does so at once if a route has the address with which it was last ready.
  */
 async function findUnlisted(
   { remote, port, isNetworkUp }: { remote: readonly Address[]; port: number; isNetworkUp: boolean },
-  { previous, mayListenOutside = false, isTakeOver = false, wait, signal }: AddressRequest,
+  request: AddressRequest,
   network: Network,
 ): Promise<Search> {
+  const { previous, mayListenOutside = false, isTakeOver = false, wait, signal } = request;
   const at = (host?: string): Search => ({ candidates: host === undefined ? [] : [{ host, port, listenHost: host }] });
   const routed = remote[0] === undefined ? undefined : await network.sourceFor(remote[0].host);
-  const hasWorked = isTakeOver && routed !== undefined && formatAddress({ host: routed, port }) === previous;
-  if (isNetworkUp || hasWorked || !mayListenOutside || wait === undefined) return at(routed);
-  const accepted = await network.acceptedSource(remote, signal);
-  if (accepted !== undefined || routed === undefined || !wait.mayWaitFor("connection")) return at(accepted ?? routed);
+  if (isNetworkUp || !mayListenOutside || wait === undefined) return at(routed);
+  const sources = await Promise.all(remote.map(({ host }) => network.sourceFor(host)));
+  const proven = sources.find((host) => host !== undefined && formatAddress({ host, port }) === previous);
+  if (isTakeOver && proven !== undefined) return at(proven);
+  const known = (await network.acceptedSource(remote, signal)) ?? (mayHaveMoved(request) ? undefined : proven);
+  if (known !== undefined || routed === undefined || !wait.mayWaitFor("connection")) return at(known ?? routed);
   return {
     candidates: [],
     waitsFor:
       "the list of peers has no address of this machine, and no listed peer accepts a connection. " +
       `After ${waitLimit}, the instance uses ${routed}. Behind NAT, set advertiseHttp to avoid this wait`,
   };
+}
+
+/**
+ * Whether the cluster may have moved to another network, which is not up yet: every entry of the list has changed, and
+ * the instance was listed under its own address, so it was not behind NAT.
+ */
+function mayHaveMoved({ peers, previous = "", previousPeers = [] }: AddressRequest): boolean {
+  return previousPeers.includes(previous) && !peers.some((peer) => previousPeers.includes(peer));
 }
 
 /** Returns the addresses if both ports are free, else why one is not. */

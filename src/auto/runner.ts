@@ -496,9 +496,11 @@ export class InstanceRunner {
   async #awaitAddresses(list: PeerList): Promise<InstanceAddresses | null> {
     const { signal } = this.#interruption;
     const { directory, given, options } = this.#config;
+    const owner = await directory.readOwner();
     const request = {
       given,
-      previous: (await directory.readOwner())?.httpAddr,
+      previous: owner?.httpAddr,
+      previousPeers: owner?.listed,
       mayListenOutside: mayListenOutside(options),
       isTakeOver: this.#isReady,
       wait: new AddressWait(),

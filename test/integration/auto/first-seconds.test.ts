@@ -18,6 +18,7 @@ const cwd = fileURLToPath(new URL("../../../../", import.meta.url));
 
 const prelude = `
   import { execSync } from "node:child_process";
+  import { readFileSync, writeFileSync } from "node:fs";
   import { auto, startNode } from "balsa";
   import { untilTrue } from "${new URL("../../support/until.js", import.meta.url)}";
 
@@ -114,6 +115,21 @@ describe("an instance in its host's first seconds", function () {
       });
     });
   }
+
+  it("restarts without a wait at its last address, which the list lacks as behind NAT", async function () {
+    const program = `
+      // A first start behind NAT waits 30 s, so this one is listed, and its directory then gets the list of a NAT.
+      const nat = "198.51.100.1:8091";
+      await (await start({ peers: () => ["192.0.2.2:8091"] })).close();
+      const file = data + "/auto/owner.json";
+      writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file)), listed: [nat] }));
+      lines.length = 0;
+      const balsa = await start({ peers: () => [nat] });
+      print({ at: listening(), waits: lines.filter((line) => line.includes("no listed peer accepts")) });
+      await balsa.close();
+    `;
+    expect(await outputOf(this, uplink, program)).to.eql({ at: ["192.0.2.2:8091"], waits: [] });
+  });
 
   const withoutIpv6 = ["ip addr add 10.0.0.2 dev lo", "echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6"];
 

@@ -160,12 +160,55 @@ describe("the wait for an instance's addresses", () => {
       expect(await choose("app-1:81", fromDns, publicRoute)).to.equal(at("192.0.2.2"));
     });
 
-    it("is skipped by a take-over at the last address, but not by a restart", async () => {
-      const restart = { ...fromDns, previous: "192.0.2.2:81" };
-      const takeOver = { ...restart, isTakeOver: true };
+    const restart = (): Partial<AddressRequest> => ({ ...fromDns, previous: "192.0.2.2:81" });
+
+    it("is skipped by a take-over at the last address", async () => {
+      const takeOver = { ...restart(), isTakeOver: true };
       expect(await choose("app-1:81", takeOver, publicRoute)).to.equal(at("192.0.2.2"));
       expect(await choose("app-1:81", { ...takeOver, previous: "10.0.0.2:81" }, publicRoute)).to.match(waits);
-      expect(await choose("app-1:81", restart, publicRoute)).to.match(waits);
+    });
+
+    for (const [title, previousPeers] of [
+      ["behind NAT", ["10.0.0.1:81"]],
+      ["behind NAT whose public address has changed", ["10.0.0.7:81"]],
+      ["that the list has dropped", ["10.0.0.1:81", "192.0.2.2:81"]],
+      ["whose directory has no list", undefined],
+    ] as const) {
+      it(`is skipped by the restart of an instance ${title}`, async () => {
+        expect(await choose("10.0.0.1:81", { ...restart(), previousPeers }, publicRoute)).to.equal(at("192.0.2.2"));
+      });
+    }
+
+    it("is skipped by a restart whose last address is on the route to a later entry", async () => {
+      const sourceFor = async (ip: string): Promise<string> => (isIP(ip) === 6 ? "fd00::2" : "192.0.2.2");
+      const request = { ...fromDns, previous: "[fd00::2]:81" };
+      expect(await choose("app-1:81 [fd00::1]:81", request, { sourceFor })).to.equal(at("[fd00::2]"));
+    });
+
+    it("prefers the source of a connection to the last address", async () => {
+      const facts = { ...publicRoute, acceptedSource: async () => "10.0.0.2" };
+      expect(await choose("app-1:81", restart(), facts)).to.equal(at("10.0.0.2"));
+    });
+
+    it("applies to a restart on a machine with another address, as after a move of the directory", async () => {
+      const moved = { ...fromDns, previous: "192.0.2.9:81" };
+      expect(await choose("app-1:81", moved, publicRoute)).to.match(waits);
+      nowMs = 30_000;
+      expect(await choose("app-1:81", moved, publicRoute)).to.equal(at("192.0.2.2"));
+    });
+
+    it("ends for a restart when the link of its last address comes up", async () => {
+      const early = { ...fromDns, previous: "10.0.0.2:81" };
+      expect(await choose("app-1:81", early, { sourceFor: async () => undefined })).to.match(/no address of this/);
+      expect(await choose("app-1:81", early, publicRoute)).to.match(waits);
+      expect(await choose("app-1:81", early)).to.equal(at("10.0.0.2"));
+    });
+
+    it("applies to a restart after the list has moved to a network that is not up", async () => {
+      const moved = { ...restart(), previousPeers: ["192.0.2.1:81", "192.0.2.2:81"] };
+      const peers = "10.0.0.1:81 10.0.0.2:81";
+      expect(await choose(peers, moved, { ...publicRoute, isLocal: (ip) => ip === "192.0.2.2" })).to.match(waits);
+      expect(await choose(peers, moved)).to.equal(at("10.0.0.2"));
     });
 
     it("is skipped with advertiseHttp, beside a listed instance, and if only loopback is allowed", async () => {
