@@ -237,7 +237,8 @@ export class InstanceRunner {
     const series = seriesOf(backups.name ?? cluster.name, isAlone);
     const markers = this.#lastInstance?.finalMarkers ?? uncheckedMarkers;
     const files = { name: cluster.name, root: directory.root, secret: options.secret, hasLock: this.#hasLock };
-    return { ...files, ...markers, series, destination, time: this.#stopState.plan };
+    const backupMs = this.#lastInstance?.backupMs ?? 0;
+    return { ...files, ...markers, series, destination, time: this.#stopState.plan, backupMs };
   }
 
   markReady(atMs: number): void {

@@ -50,6 +50,15 @@ export function silenceMsOf(bytes: number): number {
   return Math.min(Math.max(1, Math.ceil(bytes / 2 ** 20)) * silenceMsPerMebibyte, silenceMsMax);
 }
 
+/**
+ * On a thin link, repeats take the bandwidth that a final backup needs to end in time. So its upload gets twice
+ * `backupMs`, the time of recent backups, as far as that leaves half of `remainingMs` to a repeat. Without `grace`,
+ * `remainingMs` is null, and the kill may be too near for a longer wait.
+ */
+export function finalSilenceMsOf(bytes: number, backupMs: number, remainingMs: number | null): number {
+  return Math.max(silenceMsOf(bytes), Math.floor(Math.min(2 * backupMs, (remainingMs ?? 0) / 2)));
+}
+
 export function firstAttempts(limits: AttemptLimits, nowMs: number): Attempts {
   return { ...limits, started: 0, running: 0, nextAtMs: nowMs, deadlineMs: null, failure: null };
 }

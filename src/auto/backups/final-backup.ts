@@ -25,7 +25,7 @@ import {
 import { withKeepAlive } from "../hand-over/with-keep-alive.ts";
 import { type FinalFile, saveFinalFile } from "../offline/thread.ts";
 import { leaveDeletedDirectory } from "../offline/working-directory.ts";
-import { type AttemptInput, firstAttempts, silenceMsOf, stepAttempts } from "./attempts.ts";
+import { type AttemptInput, finalSilenceMsOf, firstAttempts, stepAttempts } from "./attempts.ts";
 import { locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { type FinalMarkers, markersBefore } from "./starting.ts";
@@ -40,6 +40,8 @@ export interface FinalBackup extends FinalMarkers {
   /** Whether the process has the directory's lock. Otherwise the backup takes it, or is left to the process that has it. */
   readonly hasLock: boolean;
   readonly time: StopTime;
+  /** How long the slowest of the recent backups took. Default: 0. */
+  readonly backupMs?: number;
 }
 
 /** One attempt. It calls `onProgress` whenever it advances. */
@@ -93,7 +95,7 @@ async function saveFromFiles(
       const made = await retry(finalBackupMsMax, make);
       if (made.kind === "none") return null;
       if (made.kind === "impossible") throw new Error(made.reason);
-      await writeFinalBackup(store, made, markersBefore(made.name, final), retry);
+      await writeFinalBackup(store, made, final, retry);
       return made.name;
     });
   } finally {
@@ -116,11 +118,13 @@ async function withWorkFolder<Result>(root: string, work: (folder: string) => Pr
 async function writeFinalBackup(
   store: BackupStore,
   file: { name: string; path: string },
-  markers: readonly string[],
+  final: FinalBackup,
   retry: Retry,
 ): Promise<void> {
   const { size } = await stat(file.path);
-  await retry(silenceMsOf(size), async (signal, onProgress) => {
+  const markers = markersBefore(file.name, final);
+  const silenceMs = finalSilenceMsOf(size, final.backupMs ?? 0, msUntilKill(final.time, Date.now()));
+  await retry(silenceMs, async (signal, onProgress) => {
     await Promise.allSettled(markers.map((marker) => writeMarker(store, marker, signal)));
     onProgress();
     await store.write(file.name, chunksOf(file.path, signal, onProgress), signal);

@@ -12,12 +12,14 @@ import type { BackupStore } from "../backups/options.ts";
 import { type Folder, isFileName, objectOf, urlOf } from "./folder.ts";
 import { endpointAdvice, hedged, request, type S3 } from "./request.ts";
 import { upload } from "./upload.ts";
+import { UploadPace } from "./upload-pace.ts";
 
 /** Every listing has one of these. */
 const listingFields = ["IsTruncated", "NextContinuationToken", "KeyCount", "Contents", "Name"] as const;
 
 /** Each use of the store calls `connect`. */
 export function bucketStore(folder: Folder, connect: () => S3): BackupStore {
+  const pace = new UploadPace();
   return {
     location: urlOf(folder),
     async *list(signal) {
@@ -26,7 +28,7 @@ export function bucketStore(folder: Folder, connect: () => S3): BackupStore {
     async *read(name, signal) {
       yield* read(connect(), folder, name, signal);
     },
-    write: async (name, chunks, signal) => await upload(connect(), objectOf(folder, name), chunks, signal),
+    write: async (name, chunks, signal) => await upload(connect(), objectOf(folder, name), chunks, pace, signal),
     delete: async (name, signal) => await remove(connect(), folder, name, signal),
   };
 }

@@ -10,10 +10,10 @@ import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import { warnOnce } from "../../client/support/warn.ts";
-import { silenceMsOf } from "../backups/attempts.ts";
 import { parseBackupName } from "../decide/backup-name.ts";
 import type { S3Object } from "./folder.ts";
 import { request, type S3 } from "./request.ts";
+import type { UploadPace } from "./upload-pace.ts";
 
 const partsInFlightMax = 3;
 /** How long a failed upload waits for its requests in flight. */
@@ -34,12 +34,13 @@ export async function upload(
   s3: S3,
   object: S3Object,
   chunks: AsyncIterable<Uint8Array>,
+  pace: UploadPace,
   signal: AbortSignal,
 ): Promise<void> {
   const parts = partsOf(chunks);
   try {
     const first = await nextPart(parts, signal);
-    if (first.isLast) await uploadAtOnce(s3, object, first, signal);
+    if (first.isLast) await uploadAtOnce(s3, object, first, pace, signal);
     else await uploadInParts(s3, object, first, parts, signal);
   } finally {
     // Closes the source. Not awaited, because it queues behind a read that may never end.
@@ -48,15 +49,27 @@ export async function upload(
 }
 
 /** Later backups and change files wait for a periodic backup. Final backups and change files have their own repeats. */
-async function uploadAtOnce(s3: S3, object: S3Object, part: Part, signal: AbortSignal): Promise<void> {
+async function uploadAtOnce(
+  s3: S3,
+  object: S3Object,
+  part: Part,
+  pace: UploadPace,
+  signal: AbortSignal,
+): Promise<void> {
   const put = async (abortSignal: AbortSignal): Promise<void> => {
     const command = new s3.sdk.PutObjectCommand({ ...object, ...(await contentOf(s3, object, part)) });
     await s3.client.send(command, { abortSignal });
   };
   const isPeriodic = parseBackupName(posix.basename(object.Key))?.final === null;
   if (!isPeriodic) return await request("write", object, signal, put);
-  const silenceMs = silenceMsOf(part.bytes.length);
-  await request("write", object, signal, (limit) => repeatedOnce(put, silenceMs, limit), repeatMsMax);
+  // Only backups set the pace: the markers and change files between them are too small to show it.
+  const timedPut = async (abortSignal: AbortSignal): Promise<void> => {
+    const startMs = performance.now();
+    await put(abortSignal);
+    pace.record(part.bytes.length, performance.now() - startMs);
+  };
+  const silenceMs = pace.silenceMsOf(part.bytes.length);
+  await request("write", object, signal, (limit) => repeatedOnce(timedPut, silenceMs, limit), repeatMsMax);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
-import { silenceMsOf } from "../../../../src/auto/backups/attempts.ts";
+import { finalSilenceMsOf, silenceMsOf } from "../../../../src/auto/backups/attempts.ts";
 import { retrier } from "../../../../src/auto/backups/final-backup.ts";
 import { sleep } from "../../../../src/base/async/timer.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
@@ -11,14 +11,18 @@ describe("the attempts at a final backup's upload", () => {
   const fail = (): Promise<never> => Promise.reject(new Error("503"));
 
   /** Runs `attempt` with its number until the retries end. Times count from the start. */
-  async function run(attempt: (count: number, onProgress: () => void) => Promise<unknown>, graceMs?: number) {
+  async function run(
+    attempt: (count: number, onProgress: () => void) => Promise<unknown>,
+    graceMs?: number,
+    backupMs = 0,
+  ) {
     const clock = startClock();
     const startMs = performance.now();
     const elapsedMs = (): number => performance.now() - startMs;
     const seen = { startsMs: [] as number[], abortsMs: [] as number[], warnings: [] as string[] };
     let outcome: string | undefined;
     const retry = retrier({ graceMs, stopAtMs: null }, (reason) => seen.warnings.push(reason));
-    void retry(silenceMsOf(100), (signal, onProgress) => {
+    void retry(finalSilenceMsOf(100, backupMs, graceMs ?? null), (signal, onProgress) => {
       signal.addEventListener("abort", () => seen.abortsMs.push(elapsedMs()));
       return attempt(seen.startsMs.push(elapsedMs()), onProgress);
     })
@@ -51,6 +55,23 @@ describe("the attempts at a final backup's upload", () => {
     const { outcome, startsMs, abortsMs } = await run(() => sleep(8_000));
     expect([outcome, startsMs, abortsMs]).to.eql(["saved", [0, 5_000], [8_000, 8_000]]);
   });
+
+  it("leave a thin link to the first one, if recent backups were as slow", async () => {
+    const { outcome, startsMs } = await run(() => sleep(15_000), 40_000, 15_000);
+    expect([outcome, startsMs]).to.eql(["saved", [0]]);
+  });
+
+  for (const [title, graceMs, backupMs, repeatMs] of [
+    ["twice the time of recent backups", 60_000, 8_000, 16_000],
+    ["half of the grace period at most", 30_000, 500_000, 15_000],
+    ["5 s in a short grace period", 8_000, 500_000, 5_000],
+    ["5 s without grace, since the kill may be near", undefined, 500_000, 5_000],
+  ] as const) {
+    it(`are repeated after ${title}`, async () => {
+      const { outcome, startsMs } = await run((count) => (count === 1 ? hang() : Promise.resolve()), graceMs, backupMs);
+      expect([outcome, startsMs]).to.eql(["saved", [0, repeatMs]]);
+    });
+  }
 
   it("fail if all stay silent", async () => {
     expect(await run(hang)).to.include({ outcome: "Error: no response within 5 s", endMs: 35_000 });

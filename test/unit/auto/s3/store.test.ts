@@ -294,7 +294,7 @@ describe("s3Backups", () => {
 
     beforeEach(() => {
       [held, clock, sent] = [[], useFakeClock(), 0];
-      script = { put: Array<Handler>(3).fill((response) => void held.push(response)) };
+      script = { put: Array<Handler>(6).fill((response) => void held.push(response)) };
       const send = client.send.bind(client);
       client.send = ((...values: Parameters<typeof send>) => {
         sent += 1;
@@ -345,6 +345,52 @@ describe("s3Backups", () => {
       await advance(559_999);
       ok("")(await heldAt(0));
       expect([await failure, sent]).to.eql([undefined, 2]);
+    });
+
+    /** Uploads a file in `ms`, by the first request, and returns the number of requests. Resets `held` and `sent`. */
+    async function uploaded(bytes: number, ms: number, name = periodic): Promise<number> {
+      const written = store.write(name, streamOf(Buffer.alloc(bytes)), signal);
+      await heldAt(0);
+      await advance(ms);
+      await heldAt(sent - 1);
+      ok("")(await heldAt(0));
+      await written;
+      const requests = sent;
+      [held, sent] = [[], 0];
+      return requests;
+    }
+
+    async function expectRepeatAfter(silenceMs: number, bytes: number): Promise<void> {
+      const { failure } = await repeated(bytes, silenceMs);
+      ok("")(await heldAt(1));
+      expect(await failure).to.equal(undefined);
+      [held, sent] = [[], 0];
+    }
+
+    it("is sent once on a thin link, except the first, also with change files in between", async () => {
+      expect(await uploaded(600_000, 15_000)).to.equal(2);
+      await uploaded(200, 50, periodic.replace(".balsa", ".10-7.changes"));
+      expect([await uploaded(600_000, 15_000), await uploaded(900_000, 22_500)]).to.eql([1, 1]);
+    });
+
+    for (const [title, lastBytes, lastMs, bytes, silenceMs] of [
+      ["twice the time per byte of the last upload", 600_000, 15_000, 900_000, 45_000],
+      ["the usual time if the last upload was fast", 600_000, 10, 600_000, 5_000],
+      ["the usual time if the last upload was tiny", 200, 300, fullPart.length, 40_000],
+      ["twice the latency of a tiny upload", 2_000, 4_000, 200, 8_000],
+      ["a minute per MiB if the last upload has stalled", 200, 500_000, 200, 60_000],
+      ["8 minutes at most, so that the repeat fits into the limit", 200, 500_000, fullPart.length, 480_000],
+    ] as const) {
+      it(`is repeated after ${title}`, async () => {
+        await uploaded(lastBytes, lastMs);
+        await expectRepeatAfter(silenceMs, bytes);
+      });
+    }
+
+    it("does not count the wait for a silent request as the link's pace", async () => {
+      await uploaded(600_000, 15_000);
+      await expectRepeatAfter(30_000, 600_000);
+      await expectRepeatAfter(5_000, 600_000);
     });
 
     it("fails after 11 minutes if its repeat is silent too", async () => {
