@@ -10,7 +10,7 @@ import { baseOf, Endpoints, hasCredentials, prefixOf } from "../transport/endpoi
 import type { BufferedResponse } from "../transport/exchange.ts";
 import type { Transport } from "../transport/transport.ts";
 import { type Call, type CallHooks, read } from "./call.ts";
-import { Caller } from "./caller.ts";
+import { Caller, type CallerOptions } from "./caller.ts";
 import { clusterIdHeader } from "./known-cluster.ts";
 import { jsonObjectOf } from "./response.ts";
 
@@ -25,11 +25,17 @@ const request: Call = {
   background: true,
 };
 
-/** The caller of a client with these options. Throws an OptionError. */
-export function createCaller(options: ClientOptions, transport: Transport, hooks: CallHooks): Caller {
+/** Ignores `followMembers`, so the console's bundle omits the follower. Throws an OptionError. */
+export function callerOptionsOf(options: ClientOptions, transport: Transport, hooks: CallHooks): CallerOptions {
   const endpoints = new Endpoints(options.endpoints, transport.protocols, options);
   const { timeoutMs = 5_000, roundsMax = Number.POSITIVE_INFINITY } = options;
-  const config = { transport, hooks, endpoints, timeoutMs, roundsMax, token: options.token?.trim() };
+  return { transport, hooks, endpoints, timeoutMs, roundsMax, token: options.token?.trim() };
+}
+
+/** The caller of a client with these options. Throws an OptionError. */
+export function createCaller(options: ClientOptions, transport: Transport, hooks: CallHooks): Caller {
+  const config = callerOptionsOf(options, transport, hooks);
+  const { endpoints } = config;
   if (options.followMembers !== true) return new Caller(config);
   const proxy = endpoints.seeds.find((url) => prefixOf(url) !== "" || hasCredentials(url));
   if (proxy !== undefined)

@@ -4,9 +4,9 @@
  */
 
 import { type HistoryPage, type HistoryPageOptions, readHistoryPage } from "../../client/api/history.ts";
-import type { Caller } from "../../client/call/caller.ts";
+import { Caller } from "../../client/call/caller.ts";
 import { ClusterLink } from "../../client/call/cluster-link.ts";
-import { createCaller } from "../../client/call/member-follower.ts";
+import { callerOptionsOf } from "../../client/call/member-follower.ts";
 import { type ClientOptions, checkClientOptions } from "../../client/check/client-options.ts";
 import { KeyClient } from "../../client/key-client.ts";
 import { type QueueControls, queueControls } from "../../client/recipes/queue/work-queue.ts";
@@ -21,7 +21,7 @@ export class ConsoleClient extends KeyClient {
 
   constructor(options: Pick<ClientOptions, "endpoints" | "token">) {
     checkClientOptions(options);
-    const caller = createCaller(options, new FetchTransport(), {});
+    const caller = new Caller(callerOptionsOf(options, new FetchTransport(), {}));
     const link = new ClusterLink(caller, { session: false, repeatWrites: true });
     super(link);
     this.#caller = caller;
