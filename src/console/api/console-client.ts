@@ -7,7 +7,7 @@ import { type HistoryPage, type HistoryPageOptions, readHistoryPage } from "../.
 import { Caller } from "../../client/call/caller.ts";
 import { ClusterLink } from "../../client/call/cluster-link.ts";
 import { callerOptionsOf } from "../../client/call/member-follower.ts";
-import { type ClientOptions, checkClientOptions } from "../../client/check/client-options.ts";
+import type { ClientOptions } from "../../client/check/client-options.ts";
 import { KeyClient } from "../../client/key-client.ts";
 import { type QueueControls, queueControls } from "../../client/recipes/queue/work-queue.ts";
 import { TaskRequests } from "../../client/tasks/requests.ts";
@@ -20,7 +20,6 @@ export class ConsoleClient extends KeyClient {
   readonly #caller: Caller;
 
   constructor(options: Pick<ClientOptions, "endpoints" | "token">) {
-    checkClientOptions(options);
     const caller = new Caller(callerOptionsOf(options, new FetchTransport(), {}));
     const link = new ClusterLink(caller, { session: false, repeatWrites: true });
     super(link);
