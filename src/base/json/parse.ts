@@ -94,6 +94,8 @@ function findSyntaxError(text: string, searchedMax: number): JsonFault {
     const before = text.slice(0, at).trimEnd();
     if (before.endsWith(",") && /[\]}]/.test(text.charAt(at)))
       stop(before.length - 1, "a comma stands before the closing bracket");
+    // Python writes these by default.
+    if (/^-?(NaN|Infinity)\b/.test(text.slice(at, at + 10))) stop(at, "JSON has neither NaN nor Infinity");
     const isCutOff = at === text.length && before !== "";
     stop(at, reasons[printParseErrorCode(code)] + (isCutOff ? "; the text may have been cut off" : ""));
   };

@@ -201,7 +201,8 @@ describe("the items of a queue over HTTP", () => {
   it("names the cause of a syntax error, without a word of the value", async () => {
     const word = "column 7: unexpected word or character; a string needs double quotes";
     for (const [value, cause] of [
-      ...["NaN", "-Infinity", "True", "'a'", "secret"].map((each) => [each, word]),
+      ...["NaN", "-Infinity"].map((each) => [each, "column 7: JSON has neither NaN nor Infinity"]),
+      ...["NaNny", "True", "'a'", "secret"].map((each) => [each, word]),
       ["0123", "column 8: a comma is expected"],
     ]) {
       const detail = `the body is not JSON: line 1, ${cause}`;
