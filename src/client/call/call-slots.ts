@@ -39,7 +39,9 @@ class Line {
 
 export class CallSlots {
   readonly #clock: Clock;
-  readonly #lines = { release: new Line(), acquire: new Line(), other: new Line() };
+  readonly #releases = new Line();
+  readonly #lockSteps = new Line();
+  readonly #others = new Line();
   #free = callsMax;
   #isLockNext = true;
   /** When a call in a slot last got its response. */
@@ -78,7 +80,8 @@ export class CallSlots {
         timer = lockStep === undefined ? clock.setTimer(ms, onTimer) : setResponseTimer(clock, ms, onTimer);
         if (background === true) timer.unref();
       };
-      this.#lines[lockStep?.kind ?? "other"].add(() => end("admitted"));
+      const lockLine = lockStep?.isRelease === true ? this.#releases : this.#lockSteps;
+      (lockStep === undefined ? this.#others : lockLine).add(() => end("admitted"));
       arm(timeoutMs);
       unsubscribe = onAbort(signal, () => end("left"));
     });
@@ -105,19 +108,16 @@ export class CallSlots {
   }
 
   #handOver(): boolean {
-    const { release, acquire, other } = this.#lines;
-    const order = this.#isLockNext ? [release, acquire, other] : [other, release, acquire];
+    const ofLocks = [this.#releases, this.#lockSteps];
+    const order = this.#isLockNext ? [...ofLocks, this.#others] : [this.#others, ...ofLocks];
     const served = order.find((line) => line.handOver());
     if (served === undefined) return false;
-    this.#isLockNext = served === other;
+    this.#isLockNext = served === this.#others;
     return true;
   }
 }
 
-/**
- * When the timeout of a call starts that was made at `startMs`. That of a lock's request starts again with its progress at
- * `progressMs`, but no later than at the end of its caller's wait.
- */
+/** The start of a call's timeout. A lock's request restarts it at `progressMs`, but not after its caller's `waitMs`. */
 export function timeoutStartOf(lockStep: Call["lockStep"], startMs: number, progressMs: number): number {
   return lockStep === undefined ? startMs : Math.max(startMs, Math.min(progressMs, lockStep.deadlineMs));
 }

@@ -228,11 +228,11 @@ class Scene {
   }
 
   /** Repeats the call in `count` loops, until the scene ends. */
-  loop(count: number, call: (at: number) => Promise<unknown>): void {
-    const repeat = async (at: number): Promise<void> => {
-      while (!this.#isOver) await call(at).catch((cause: unknown) => this.failures.push(String(cause)));
+  loop(count: number, call: () => Promise<unknown>): void {
+    const repeat = async (): Promise<void> => {
+      while (!this.#isOver) await call().catch((cause: unknown) => this.failures.push(String(cause)));
     };
-    for (let at = 0; at < count; at++) void repeat(at);
+    for (let at = 0; at < count; at++) void repeat();
   }
 
   pause(ms: number): Promise<void> {
@@ -297,7 +297,10 @@ describe("beside other calls of its client", () => {
     Scene.run({ oneWayMs: 200 }, async (scene) => {
       const { client } = scene.app;
       let [inside, peak] = [0, 0];
-      scene.loop(64, (at) => client.lock(`user/${at}`, ignore));
+      for (let at = 0; at < 64; at++) {
+        scene.loop(1, () => client.lock(`user/${at}`, ignore));
+        await scene.advance(25);
+      }
       const work = async (): Promise<void> => {
         peak = Math.max(peak, ++inside);
         await scene.pause(1_000);
@@ -330,6 +333,13 @@ describe("beside other calls of its client", () => {
       const current = client.keysPage({ prefix: "balsa/lock/a/" });
       await scene.advance(2_000);
       expect((await current).items).to.deep.equal([]);
+    }));
+
+  it("200 free locks are taken with a waitMs of 0 on a slow disk", () =>
+    Scene.run(slowDisk, async (scene) => {
+      for (let at = 0; at < 200; at++) scene.track(scene.app.client.lock(`tenant/${at}`, { waitMs: 0 }, ignore));
+      await scene.finish(15);
+      expect(scene.failures).to.deep.equal([]);
     }));
 
   const limits: Record<string, [options: (signal: AbortSignal) => LockOptions, seconds: number]> = {
