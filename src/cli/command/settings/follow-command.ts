@@ -45,7 +45,8 @@ export async function runFollow(name: string, run: Run, flags: Flags): Promise<n
       return 1;
     }
     const target = { folder, versions, command, flags, foreground };
-    if (isRolledBack === true) notify(`an earlier delivery was cut short; ${await runAfterRollback(target)}`);
+    const cutShort = "an earlier delivery was cut short";
+    if (isRolledBack === true) notify(`${cutShort}; ${await runAfterRollback(cutShort, target)}`);
     const deliveries = new Deliveries({ deliver: () => deliver(followed.contents, target), notify });
     const followed: FollowedFolder = new FollowedFolder(client, name, signal, {
       onChange: () => deliveries.onChange(),
@@ -85,12 +86,13 @@ async function deliver(contents: FolderContents, target: Target): Promise<string
     notify(`delivered ${entries.length} ${entries.length === 1 ? "key" : "keys"} of revision ${revision}`);
     return undefined;
   } catch (cause) {
+    const reason = reasonOf(cause, target);
     const rollback = await target.versions?.rollBack().then(
-      async (hasMoved) => (hasMoved ? `; ${await runAfterRollback(target)}` : ""),
+      async (hasMoved) => (hasMoved ? `; ${await runAfterRollback(reason, target)}` : ""),
       (error: unknown) =>
         messageOf(error) === messageOf(cause) ? "" : `; the link was not reset: ${messageOf(error)}`,
     );
-    return `the delivery of revision ${revision} failed: ${reasonOf(cause, target)}${rollback ?? ""}`;
+    return `the delivery of revision ${revision} failed: ${reason}${rollback ?? ""}`;
   }
 }
 
@@ -118,10 +120,11 @@ async function runCommand({ command, flags, foreground }: Target): Promise<void>
 }
 
 /** The failed command may have stopped the program, or left it with bad settings. Resolves with the outcome as text. */
-async function runAfterRollback(target: Target): Promise<string> {
+async function runAfterRollback(reason: string, target: Target): Promise<string> {
   const restored = "the last good files are back";
   if (target.command.length === 0 || target.foreground.interrupted.aborted) return restored;
-  notify("running the command with the last good files");
+  // This run may hang, so the reason cannot wait for its outcome.
+  notify(`${reason}; running the command with the last good files`);
   return await runCommand(target).then(
     () => restored,
     (cause: unknown) => `${restored}, but with them ${reasonOf(cause, target)}`,

@@ -127,6 +127,17 @@ describe("balsa follow", function () {
     expect(current()).to.deep.equal({ a: "1\n" });
   });
 
+  it("reports a failure while the run with the restored files hangs, and stops that run on a signal", async () => {
+    await stage.put({ "c/a": "1" });
+    const script = `${checks.at(-1)} || { touch "$DIR/hangs"; exit 3; }; [ ! -e "$DIR/hangs" ] || exec sleep 60`;
+    const running = follow([...checks.slice(0, -1), script]);
+    await running.prints("delivered");
+    await stage.put({ "c/a": "bad" });
+    await running.prints("loaded 1", 2);
+    await running.prints("exit code 3; running the command with the last good files");
+    expect([await running.stop(), current()]).to.deep.equal([0, { a: "1\n" }]);
+  });
+
   /** Delivers 1, and then a value for which the command sends `signal` to `follow`. */
   async function interruptedBy(signal: string): Promise<Running> {
     await stage.put({ "c/a": "1" });
