@@ -150,7 +150,7 @@ export class ChildCommand {
       const child = spawn(program, args, {
         stdio: [stdin === undefined ? "inherit" : "pipe", "inherit", "inherit"],
         detached: this.#hasGroup,
-        env: { ...process.env, ...env },
+        env: mergeVariables(process.env, env),
       });
       this.#child = child;
       child.once("exit", (code, signal) => resolve(signal === null ? (code ?? 0) : exitCodeOf(signal)));
@@ -196,6 +196,17 @@ export class ChildCommand {
   }
 }
 
+/** Windows ignores the case of names. Of two spellings, Node.js would pass on the first in sort order. */
+export function mergeVariables(
+  inherited: NodeJS.ProcessEnv,
+  added: ChildOptions["env"],
+  platform: NodeJS.Platform = process.platform,
+): NodeJS.ProcessEnv {
+  const identityOf = (name: string): string => (platform === "win32" ? name.toUpperCase() : name);
+  const entries = [...Object.entries(inherited), ...Object.entries(added)];
+  return Object.fromEntries(new Map(entries.map((entry) => [identityOf(entry[0]), entry])).values());
+}
+
 function startFailureOf(cause: unknown, program: string, searchPath = ""): string {
   if (codeOf(cause) === "E2BIG") return "its variables and arguments together are larger than the system allows";
   if (codeOf(cause) !== "ENOENT") return messageOf(cause);
@@ -223,7 +234,19 @@ export function isTerminalClosed(): boolean {
  */
 export function raiseAtExit(signal: NodeJS.Signals | undefined): void {
   if (signal === undefined || !raisedSignals.includes(signal) || process.platform === "win32") return;
-  process.once("exit", () => process.removeAllListeners(signal).kill(process.pid, signal));
+  process.once("exit", () => {
+    makeStdioBlocking();
+    process.removeAllListeners(signal).kill(process.pid, signal);
+  });
+}
+
+/**
+ * Node.js makes its pipes non-blocking, and undoes that only at a regular exit. The next command of a script shares
+ * them, and would fail with EAGAIN. There is no public function for this.
+ */
+function makeStdioBlocking(): void {
+  for (const stream of [process.stdin, process.stdout, process.stderr])
+    (stream as { _handle?: { setBlocking?(isBlocking: boolean): void } | null })._handle?.setBlocking?.(true);
 }
 
 /** Ends this process at once, as `raiseAtExit` describes. */

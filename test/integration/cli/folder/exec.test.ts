@@ -4,7 +4,7 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { constants, existsSync, readFileSync } from "node:fs";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
@@ -183,6 +183,18 @@ describe("balsa exec", function () {
       const running = start(["exec", "c/", "--", "sh", "-c", script]);
       expect((await running.finish()).code ?? running.process.signalCode, script).to.equal(status);
     }
+  });
+
+  it("leaves blocking pipes to the next command of a script when it ends by a signal", async function () {
+    if (process.platform !== "linux") skip(this, "it reads /proc");
+    await stage.put({ "c/a": "1" });
+    const program = `process.stdin, process.stdout, process.stderr; process.kill(process.pid, "SIGHUP")`;
+    const words = [process.execPath, binary, "exec", "c/", "--endpoints", stage.node.httpUrl, "--", ...node, program];
+    const script = '"$@"; echo "status $?"; cat /proc/self/fdinfo/[012]';
+    const { stdout } = await new Running("sh", ["-c", script, "sh", ...words], { timeoutMs: 60_000 }).finish();
+    const flags = Array.from(stdout.matchAll(/^flags:\s+(\d+)/gm), ([, octal]) => Number(`0o${octal}`));
+    expect(stdout).to.include("status 129");
+    expect(flags.map((flag) => flag & constants.O_NONBLOCK)).to.deep.equal([0, 0, 0]);
   });
 
   it("exits 128 + n as PID 1", async function () {
