@@ -78,7 +78,7 @@ describe("the console's queues in Chromium", function () {
   after(() => Promise.all([browser?.close(), cluster?.close()]));
 
   beforeEach(async () => {
-    page = await browser.newPage({ reducedMotion: "reduce" });
+    page = await browser.newPage({ reducedMotion: "reduce", permissions: ["clipboard-read"] });
     problems = recordProblems(page, [origin]);
   });
 
@@ -235,5 +235,14 @@ describe("the console's queues in Chromium", function () {
     );
     expect((await dialog().boundingBox())?.width).to.be.above(1_000);
     expect(await dialog().evaluate((element) => element.scrollTop)).to.equal(0);
+  });
+
+  it("copies an item's value as it is stored, without indentation or escapes", async () => {
+    const value = { text: "❤️\u200b", list: [1] };
+    await client.queue("copied").add(value, { id: "one" });
+    await open("name=copied&id=one");
+    await button("Copy", dialog()).click();
+    await shows(dialog(), /^Copied$/);
+    expect(await page.evaluate("navigator.clipboard.readText()")).to.equal(JSON.stringify(value));
   });
 });

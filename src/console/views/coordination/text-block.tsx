@@ -4,16 +4,26 @@
  */
 
 import type { VNode } from "preact";
-import { textOf } from "../../../client/support/bytes.ts";
-import { formatBytes, KeyText } from "../../ui/index.ts";
+import { utf8Of } from "../../../client/inspect/key-bytes.ts";
+import { CopyButton, formatBytes, KeyText } from "../../ui/index.ts";
 import { indentJson, kindOf } from "../keys/model/value-text.ts";
 
 const shownLengthMax = 100_000;
 
-export function TextBlock({ title, value }: { readonly title: string; readonly value: string | Uint8Array }): VNode {
+interface TextProps {
+  readonly title: string;
+  readonly value: string | Uint8Array;
+  /** The text for "Copy". There is no button if it is empty. */
+  readonly stored?: string;
+}
+
+export function TextBlock({ title, value, stored = "" }: TextProps): VNode {
   return (
     <div>
-      <h3>{title}</h3>
+      <div class="section-head">
+        <h3>{title}</h3>
+        {stored !== "" && <CopyButton text={stored} />}
+      </div>
       <pre>
         <KeyText value={value} max={shownLengthMax} multiline />
       </pre>
@@ -21,8 +31,10 @@ export function TextBlock({ title, value }: { readonly title: string; readonly v
   );
 }
 
-/** Adds the size to the heading, and indents JSON. */
+/** Adds the size to the heading, indents JSON, and offers a copy of the stored text. */
 export function ValueBlock({ title, value }: { readonly title: string; readonly value: Uint8Array }): VNode {
-  const shown = kindOf(value) === "json" ? indentJson(textOf(value), shownLengthMax) : value;
-  return <TextBlock title={`${title}, ${formatBytes(value.length)}`} value={shown} />;
+  const kind = kindOf(value);
+  const stored = kind === "binary" ? "" : (utf8Of(value) ?? "");
+  const shown = kind === "json" ? indentJson(stored, shownLengthMax) : value;
+  return <TextBlock title={`${title}, ${formatBytes(value.length)}`} value={shown} stored={stored} />;
 }
