@@ -58,12 +58,14 @@ export class CallSlots {
     return true;
   }
 
-  /** Waits for a freed slot. Rejects with `TIMEOUT`, or with the reason of the call's signal. */
-  async wait({ lockStep, signal, background }: Call, timeoutMs: number): Promise<void> {
+  /** Waits for a freed slot, and resolves with the call's deadline. Rejects with `TIMEOUT`, or with its signal's reason. */
+  async wait({ lockStep, signal, background }: Call, timeoutMs: number): Promise<number> {
     const clock = this.#clock;
     const startMs = clock.monotonic();
-    const remainingMs = (): number =>
-      timeoutStartOf(lockStep, startMs, this.#respondedAtMs) + timeoutMs - clock.monotonic();
+    // Each response restarts the timeout of a lock's request. A failure does not, so an outage takes one timeout only.
+    const restartsUntilMs = lockStep?.deadlineMs ?? startMs;
+    const deadline = (): number => Math.max(startMs, Math.min(this.#respondedAtMs, restartsUntilMs)) + timeoutMs;
+    const remainingMs = (): number => deadline() - clock.monotonic();
     let state: "waiting" | "admitted" | "left" = "waiting";
     let timer: ClockTimer | undefined;
     let unsubscribe = (): void => undefined;
@@ -87,7 +89,7 @@ export class CallSlots {
     });
     timer?.cancel();
     unsubscribe();
-    if (isAdmitted) return;
+    if (isAdmitted) return deadline();
     signal?.throwIfAborted();
     const detail = `${unsentDetail}: ${callsMax} other calls of this client were in flight`;
     throw new BalsaError("TIMEOUT", detail, "not-applied");
@@ -115,9 +117,4 @@ export class CallSlots {
     this.#isLockNext = served === this.#others;
     return true;
   }
-}
-
-/** The start of a call's timeout. A lock's request restarts it at `progressMs`, but not after its caller's `waitMs`. */
-export function timeoutStartOf(lockStep: Call["lockStep"], startMs: number, progressMs: number): number {
-  return lockStep === undefined ? startMs : Math.max(startMs, Math.min(progressMs, lockStep.deadlineMs));
 }

@@ -300,6 +300,14 @@ describe("a burst of callers at one lock", () => {
     expect((await burst(1, { waitMs: 0 }, cutOff)).map(stateOf)).to.deep.equal(["holds"]);
   });
 
+  it("fails within one timeout of an outage, also at more locks than the client has slots", async () => {
+    own.disconnect();
+    let failed = 0;
+    for (const at of upTo(400)) own.client.lock(`tenant/${at}`).catch(() => (failed += 1));
+    await world.clock.advance(5_000);
+    expect(failed).to.equal(400);
+  });
+
   it("continues after callers that fail alone", async () => {
     const send = own.request.bind(own);
     const rejected = ["/lease", "/keys"];

@@ -292,7 +292,9 @@ for (const { locks, size, holders, conditions } of crowds) {
   });
 }
 
-describe("beside other calls of its client", () => {
+describe("beside other calls of its client @slow", function () {
+  this.timeout(120_000);
+
   it("a semaphore uses its 20 slots, while 64 other locks are taken in loops", () =>
     Scene.run({ oneWayMs: 200 }, async (scene) => {
       const { client } = scene.app;
@@ -359,6 +361,28 @@ describe("beside other calls of its client", () => {
         await scene.finish(seconds);
         expect(scene.failures).to.have.length(1);
       }));
+
+  it("callers whose waitMs ends in the client do not fail a caller without a limit", () =>
+    Scene.run(slowDisk, async (scene) => {
+      const { client } = scene.app;
+      for (let at = 0; at < 700; at++) client.lock(`tenant/${at}`).catch(ignore);
+      for (const waitMs of [500, 500]) client.lock("a", { holders: 2, waitMs }).catch(ignore);
+      scene.track(client.lock("a"));
+      await scene.finish(30);
+      expect(scene.failures).to.deep.equal([]);
+    }));
+
+  it("800 cancelled waiters reject within one timeout", () =>
+    Scene.run({}, async (scene) => {
+      const { client } = scene.app;
+      const cancellation = new AbortController();
+      client.lock("a").catch(ignore);
+      for (let at = 0; at < 800; at++) scene.track(client.lock("a", { signal: cancellation.signal }));
+      await scene.advance(2_000);
+      Object.assign(scene.app, slowDisk);
+      cancellation.abort();
+      await scene.finish(6);
+    }));
 
   it("the waiting requests of 600 locks fail together if nothing gets a response", () =>
     Scene.run({ writeMs: 60_000 }, async (scene) => {
