@@ -50,6 +50,13 @@ describe("a holder that was blocked", () => {
     expect(() => other.lost.throwIfAborted()).to.throw("is lost");
   });
 
+  it("cannot restart the ttl of its lease by repeating the call with an idempotencyKey", async () => {
+    const options = { timeoutMs: 1_000, idempotencyKey: "once" };
+    const cause = await client.leases.hold(ttlMs, options).catch((error: unknown) => error);
+    expect(cause).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+    expect(String(cause)).to.include("leases.hold does not take idempotencyKey");
+  });
+
   it("has not lost what it released before", async () => {
     const lock = await holders.lock();
     await lock.release();
