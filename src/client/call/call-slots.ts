@@ -44,11 +44,15 @@ export class CallSlots {
   readonly #others = new Line();
   #free = callsMax;
   #isLockNext = true;
-  /** When a call in a slot last got its response. */
   #respondedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** When a call in a slot last got its response. */
+  get respondedAtMs(): number {
+    return this.#respondedAtMs;
   }
 
   /** Takes a slot if one is free. */

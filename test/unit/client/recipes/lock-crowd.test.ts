@@ -10,6 +10,7 @@ import type { LockOptions } from "../../../../src/client/check/call-options.ts";
 import { textOf } from "../../../../src/client/index.ts";
 import type { Lock } from "../../../../src/client/recipes/lock.ts";
 import { CompleteResponse } from "../../../../src/client/transport/complete-response.ts";
+import { TransportError } from "../../../../src/client/transport/transport.ts";
 import { type SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
 import { testSeed } from "../../../support/host/seed.ts";
 import { warningsDuring } from "../../../support/warnings.ts";
@@ -306,6 +307,16 @@ describe("a burst of callers at one lock", () => {
     for (const at of upTo(400)) own.client.lock(`tenant/${at}`).catch(() => (failed += 1));
     await world.clock.advance(5_000);
     expect(failed).to.equal(400);
+  });
+
+  it("fails with the first requests that get no response, also if their waitMs has ended", async () => {
+    own.request = ({ cancellation }) =>
+      new Promise((_, reject) => cancellation.onEnd(() => reject(new TransportError("no response", true))));
+    let failed = 0;
+    for (const at of upTo(100)) own.client.lock("a", at < 8 ? { waitMs: 500 } : {}).catch(() => (failed += 1));
+    await world.clock.advance(6_000);
+    // The first failure alone shows no outage, so one more caller sends its request.
+    expect(failed).to.be.at.least(99);
   });
 
   it("continues after callers that fail alone", async () => {
