@@ -3,7 +3,7 @@
  * `.ci/explore`, after its build. The exit code is 1 if a step has failed, and 2 for invalid arguments.
  */
 
-import { randomInt } from "node:crypto";
+import { createHash, randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
@@ -12,10 +12,13 @@ import { messageOf } from "../../src/base/errors/caught.ts";
 import { positionOf, releases } from "../release/releases.ts";
 import { run } from "../stage/child.ts";
 import { DryRunner } from "./dry-runner.ts";
+import { type Progress, readProgress, SavingRunner, writeProgress } from "./progress.ts";
 import { type ReleaseSearch, searchForRelease } from "./release.ts";
 import { Report } from "./report.ts";
 import { ProcessRunner } from "./runner.ts";
 import { installTools, manifest, partsOf, type Step } from "./steps.ts";
+
+const progressPath = ".ci/explore-progress.json";
 
 const usage = `usage: .ci/explore [--plan] [PART...]
        .ci/explore [--plan] --since COMMIT
@@ -33,7 +36,10 @@ Each part takes less than two hours on two cores. Without a part, all run.
   --plan    print the commands, and run none
 
 TEST_SEED repeats a search. MINUTES (10) is the length of each timed command of a part.
-A failure does not end the search. The last lines name what was skipped, left out or failed.`;
+A failure does not end the search. The last lines name what was skipped, left out or failed.
+
+After an interruption, the same --since on the same code continues the search. To start a new one, delete
+${progressPath}.`;
 
 /** The folders of programs below the directory of `.ci/install-tools`. */
 const toolFolders = [
@@ -41,12 +47,14 @@ const toolFolders = [
   ...["nginx/usr/sbin", "traefik/bin", "runtimes/node_modules/.bin"],
 ];
 
+const buildSeconds = Number(process.env["BUILD_SECONDS"] ?? 0);
+
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 interface Request {
   readonly seed: number;
   readonly isPlan: boolean;
-  readonly search: ReleaseSearch | { readonly steps: readonly Step[] };
+  readonly search: (ReleaseSearch & { readonly progress: Progress }) | { readonly steps: readonly Step[] };
 }
 
 /** Undefined for `--help`. Throws for invalid arguments. */
@@ -61,7 +69,9 @@ async function parse(tools: Step): Promise<Request | undefined> {
   const request = { seed: Number(seedText), isPlan: values.plan === true };
   if (values.since !== undefined) {
     if (positionals.length > 0) throw new Error("--since takes no parts");
-    return { ...request, search: await searchSince(values.since, request.seed, tools) };
+    const search = await searchSince(values.since, request.seed, tools);
+    const progress = await progressSince(values.since, request.seed);
+    return { ...request, seed: progress.seed, search: { ...search, seed: progress.seed, progress } };
   }
   const minutes = Number(process.env["MINUTES"] || 10);
   if (!(minutes > 0)) throw new Error("MINUTES is a number above 0");
@@ -85,6 +95,16 @@ async function searchSince(commit: string, seed: number, tools: Step): Promise<R
   return { seed, tools, lastRelease, position, numstat };
 }
 
+/** The saved progress if it is of the same code and, with `TEST_SEED`, the same seed. Otherwise that of a new search. */
+async function progressSince(commit: string, seed: number): Promise<Progress> {
+  const { stdout: commits } = await run("git", ["rev-parse", "HEAD", `${commit}^{commit}`]);
+  const { stdout: uncommitted } = await run("git", ["diff", "HEAD"]);
+  const subject = createHash("sha256").update(commits).update(uncommitted).digest("hex");
+  const saved = readProgress(progressPath);
+  if (saved?.subject === subject && (!process.env["TEST_SEED"] || saved.seed === seed)) return saved;
+  return { subject, seed, seconds: buildSeconds, ended: [] };
+}
+
 async function printPlan({ search }: Request): Promise<void> {
   if ("steps" in search) {
     for (const { name } of search.steps) print(name);
@@ -106,11 +126,24 @@ async function explore({ seed, search }: Request, toolsDirectory: string): Promi
     ...toolFolders.map((to) => join(toolsDirectory, to)),
   ];
   const env = { ...process.env, PATH: path.join(delimiter) };
-  const runner = new ProcessRunner(env, print, Number(process.env["BUILD_SECONDS"] ?? 0));
+  const runner = new ProcessRunner(env, print, buildSeconds);
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => runner.interrupt());
   print(`TEST_SEED=${seed}`);
-  const report = "steps" in search ? await runAll(search.steps, runner) : await searchForRelease(search, runner);
-  for (const line of report.lines(seed, runner.now())) print(line);
+  if ("steps" in search) return conclude(await runAll(search.steps, runner), seed, runner.now());
+
+  const { progress, tools } = search;
+  if (progress.ended.length > 0)
+    print(`continuing at minute ${Math.floor(progress.seconds / 60)}, after ${progress.ended.length} steps`);
+  // The tools of the interrupted run are gone. Their second installation takes none of the search's time.
+  if (progress.ended.some(({ name }) => name === tools.name)) await runner.run(tools);
+  const saving = new SavingRunner(runner, progress, (next) => writeProgress(progressPath, next));
+  const hasPassed = conclude(await searchForRelease(search, saving), seed, saving.now());
+  rmSync(progressPath, { force: true });
+  return hasPassed;
+}
+
+function conclude(report: Report, seed: number, seconds: number): boolean {
+  for (const line of report.lines(seed, seconds)) print(line);
   return report.failed.length === 0;
 }
 

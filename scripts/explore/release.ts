@@ -157,8 +157,9 @@ class Schedule {
   /** Undefined if the step would not end by `end`. */
   async #run(step: TimedStep, end: number): Promise<Result | undefined> {
     const now = this.#runner.now();
-    if (now + step.seconds > end) return undefined;
-    const result = await this.#runner.run(step, Math.min(step.seconds + overrunSecondsMax, deadline - now));
+    let result = this.#runner.takeEarlierResult?.(step);
+    if (result === undefined && now + step.seconds > end) return undefined;
+    result ??= await this.#runner.run(step, Math.min(step.seconds + overrunSecondsMax, deadline - now));
     this.report.addSkips(step, result);
     return result;
   }

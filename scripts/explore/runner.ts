@@ -19,6 +19,8 @@ export interface Runner<Kind extends Step = Step> {
   now(): number;
   /** Stops the step after `secondsMax`, and then resolves within `stopSeconds`. */
   run(step: Kind, secondsMax?: number): Promise<Result>;
+  /** The result of a step that ended before an interruption. Each result is given once. */
+  takeEarlierResult?(step: Kind): Result | undefined;
 }
 
 /** The time for a stopped step to end its nodes and remove their directories. */

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type Deviation, DryRunner } from "../../../scripts/explore/dry-runner.ts";
+import { type Progress, readProgress, SavingRunner, writeProgress } from "../../../scripts/explore/progress.ts";
 import { type ReleaseSearch, searchForRelease, type TimedStep } from "../../../scripts/explore/release.ts";
 import { changedLines, essentials, scopes } from "../../../scripts/explore/scopes.ts";
 import { installTools, partsOf } from "../../../scripts/explore/steps.ts";
@@ -172,6 +173,58 @@ describe("the search before a release", () => {
   it("fails if it has no time for a step that every release runs", async () => {
     const { report } = await search({}, () => ({ seconds: 1e9 }));
     expect(report.failed).to.include(`${prove("linearizable")} (no time to start it)`);
+  });
+});
+
+describe("an interrupted search before a release", () => {
+  const options = { seed: 7, tools, lastRelease: "0.11.0", position: 0, numstat: everywhere };
+  const fresh: Progress = { subject: "code", seed: 7, seconds: 0, ended: [] };
+
+  async function continueAt(progress: Progress, deviationOf?: (step: TimedStep) => Deviation) {
+    const saves: Progress[] = [];
+    const dry = new DryRunner(deviationOf);
+    const runner = new SavingRunner(dry, progress, (next) => saves.push(next));
+    const report = await searchForRelease(options, runner);
+    return { saves, names: dry.runs.map(({ name }) => name), lines: report.lines(7, runner.now()) };
+  }
+
+  it("runs only the steps that had not ended, and has the same verdict, wherever it was cut off", async () => {
+    const deviations: Record<string, Deviation> = {
+      "npm run install-check": { outcome: "failed" },
+      [prove("heal")]: { outcome: "failed" },
+      [prove("soak")]: { skipped: ["no root"] },
+    };
+    const deviationOf = ({ name }: TimedStep): Deviation => deviations[name] ?? {};
+    const whole = await continueAt(fresh, deviationOf);
+    expect(whole.saves).to.have.length(whole.names.length);
+    expect(whole.lines.at(-1)).to.match(/^2 failed /);
+    for (const progress of whole.saves) {
+      const { names, lines } = await continueAt(progress, deviationOf);
+      const ended = progress.ended.map(({ name }) => name);
+      expect([...ended, ...names], `after ${ended.at(-1)}`).to.have.members(whole.names);
+      expect(lines, `after ${ended.at(-1)}`).to.deep.equal(whole.lines);
+    }
+  });
+
+  it("keeps a failure that would not repeat", async () => {
+    const failing = prove("heal");
+    const { saves } = await continueAt(fresh, ({ name }) => (name === failing ? { outcome: "failed" } : {}));
+    const { lines } = await continueAt(saves.find(({ ended }) => ended.at(-1)?.name === failing) ?? fresh);
+    expect(lines).to.include(`failed: ${failing}`);
+  });
+
+  it("reads the progress that it has written", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "balsa-progress-"));
+    try {
+      const path = join(folder, "progress.json");
+      expect(readProgress(path)).to.equal(undefined);
+      for (const progress of (await continueAt(fresh)).saves.slice(0, 2)) {
+        writeProgress(path, progress);
+        expect(readProgress(path)).to.deep.equal(progress);
+      }
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
   });
 });
 
