@@ -21,12 +21,15 @@ export interface BuildPaths {
   readonly root: string;
   /** Where to build. It must not exist yet, and the caller removes it. */
   readonly directory: string;
+  /** Reuses `node_modules` even with another lock file, so that no registry is needed. */
+  readonly sharesPackages?: boolean;
 }
 
 /** `against` is a git revision, or else a directory whose build is used as it is. Throws if it is neither. */
-export async function buildOf(against: string, { root, directory }: BuildPaths): Promise<Build> {
+export async function buildOf(against: string, paths: BuildPaths): Promise<Build> {
+  const { root } = paths;
   const commit = await commitOf(root, against);
-  if (commit !== undefined) return await buildRevision(commit, { root, directory });
+  if (commit !== undefined) return await buildRevision(commit, paths);
   if (!existsSync(join(against, "package.json")))
     throw new Error(`${against} is no revision of the repository in ${root}, and no directory that holds a build`);
   const binary = binaryIn(resolve(against));
@@ -44,17 +47,18 @@ export function entryUrl(directory: string, entry: string): string {
 }
 
 /** The full commit hash; undefined if the revision does not exist. */
-async function commitOf(root: string, revision: string): Promise<string | undefined> {
+export async function commitOf(root: string, revision: string): Promise<string | undefined> {
   const args = ["-C", root, "rev-parse", "--quiet", "--verify", "--end-of-options", `${revision}^{commit}`];
   const output = await runInGroup("git", args).catch(() => "");
   return output === "" ? undefined : output.trim();
 }
 
-async function buildRevision(commit: string, { root, directory }: BuildPaths): Promise<Build> {
+async function buildRevision(commit: string, { root, directory, sharesPackages = false }: BuildPaths): Promise<Build> {
   // Unlike a worktree, a clone leaves no trace in the repository if it is not cleaned up.
   await runInGroup("git", ["clone", "--quiet", "--shared", "--no-checkout", root, directory]);
   await runInGroup("git", ["-C", directory, "checkout", "--quiet", "--detach", commit]);
-  if (haveSamePackages(root, directory)) symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
+  if (sharesPackages || haveSamePackages(root, directory))
+    symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
   else await runInGroup("npm", ["ci", "--no-audit", "--no-fund"], directory);
   // `prepack` builds only the product, without the tests. Release 0.1 lacks it.
   const script = manifestIn(directory).scripts?.prepack === undefined ? "build" : "prepack";
