@@ -3,6 +3,7 @@
  * `balsa apply` and `balsa export --dir` on a real node.
  */
 
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -101,6 +102,30 @@ describe("balsa apply and export --dir", function () {
     for (const path of [empty, join(directory, "b")]) rmSync(path, { recursive: true });
     rmSync(join(directory, "a"), { recursive: true });
     expect([(await stage.run([...apply, "--yes"])).code, await stage.state()]).to.eql([0, { "c/limit": "2" }]);
+  });
+
+  it("apply deletes no key whose file a sparse checkout omits, and a preview only warns", async () => {
+    const keys = { "c/a/key": "1", "c/gone": "1", "c/module/key": "1", "c/é/key": "1" };
+    await stage.put(keys);
+    const root = stage.directoryWith({ "settings/a/key": "1", "settings/é/key": "1" });
+    const git = (...args: string[]) => execFileSync("git", ["-C", root, ...args], { stdio: "pipe" });
+    git("init");
+    git("add", ".");
+    git("update-index", "--add", "--cacheinfo", `160000,${"1".repeat(40)},settings/module`);
+    git("-c", "user.name=a", "-c", "user.email=a@example.com", "-c", "commit.gpgSign=false", "commit", "-m", "a");
+    const apply = ["apply", join(root, "settings"), "c/", "--delete"];
+    for (const [present, key] of [
+      ["settings/module", "c/é/key"],
+      ["settings/é", "c/module/key"],
+    ] as const) {
+      git("sparse-checkout", "set", "--no-cone", "settings/a", present);
+      const [preview, { code, err }] = [await stage.run([...apply, "--dry-run"]), await stage.run([...apply, "--yes"])];
+      expect([preview.code, code, await stage.state()], err).to.eql([3, 1, keys]);
+      for (const text of [preview.err, err]) expect(text).to.include(`sparse checkout omits the file of "${key}"`);
+    }
+    await stage.client.delete("c/module/key");
+    const { code } = await stage.run([...apply, "--yes"]);
+    expect([code, await stage.state()]).to.eql([0, { "c/a/key": "1", "c/é/key": "1" }]);
   });
 
   it("apply deletes beside an empty directory, and below one with a .gitkeep", async () => {
