@@ -137,6 +137,8 @@ describe("the formats of an import", () => {
       ['A=1\nB="$A"', /line 2: \$ could start a variable/],
       ["A=1\nB=x#y", /line 2: # could start a comment/],
       ['A=1\nB="C:\\temp"', /line 2: a backslash/],
+      ['A=1\nB="C:\\new"', /line 2: a backslash.*path.*in single quotes/],
+      ['A=1\nB=".\\reports"', /line 2: a backslash.*path/],
       ['A=1\nB="k7\\\\p"', /line 2: a backslash.*in single quotes/],
       ['A=1\nB="k7\\$q"', /line 2: a backslash.*in single quotes/],
       ["A=1\nB='Zq4'#t9'", /line 2: # after the closing quote/],

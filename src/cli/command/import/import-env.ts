@@ -10,6 +10,8 @@ import type { Warn } from "./import-entry.ts";
 import { ImportError, type ImportedItem } from "./import-line.ts";
 
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", '"': '"' };
+/** In `"C:\new"` and `".\reports"`, the backslash is hardly meant as an escape. */
+const windowsPath = /^(?:[A-Za-z]:|\.\.?)\\[nr]/;
 const badLinesMax = 20;
 
 /** A name that is set twice gets the later value. Throws an ImportError with a line for each bad one. */
@@ -95,6 +97,7 @@ function unquoted(line: string): string {
 }
 
 function unescaped(inside: string): string {
+  if (windowsPath.test(inside)) throw ambiguous("a backslash could be an escape or a part of a path", inside);
   const value = inside.replace(/\\(.)/gs, (_, character: string) => {
     const meaning = escapes[character];
     if (meaning === undefined) throw ambiguous("a backslash could be an escape or itself", inside);
