@@ -207,6 +207,16 @@ describe("the commands that inspect a cluster", () => {
       expect((await run("health", flags)).stderr).to.match(/ not checked for expiry: n2, n3\n$/);
     });
 
+    it("reports the expired certificate that keeps an endpoint from fetching a member's status", async () => {
+      relayErrors = [undefined, { kind: "failed", detail: "certificate has expired" }];
+      const flags = { endpoints: endpoints().slice(0, 1) };
+      const { result, stdout, stderr } = await run("health", flags);
+      expect([result, stderr]).to.deep.equal([3, ""]);
+      expect(stdout).to.match(/\ncertificate-expired \(n2\): .* has expired/);
+      extras = [{ tls: { http: { mode: "both" } } }];
+      expect(await run("health", flags)).to.include({ result: 0 });
+    });
+
     it("does not name a stopped member of a cluster without TLS", async () => {
       relayErrors = [undefined, { kind: "stopped", detail: "" }, { kind: "failed", detail: "it speaks TLS" }];
       const { stderr } = await run("health", { endpoints: endpoints().slice(0, 1) });

@@ -48,10 +48,21 @@ export function findingsIn({ statuses, missing }: Statuses, nowMs: number): Find
       } else if (expiring === true) notices.push(`${subject} expires at ${expiresAt}: ${renewal}`);
     }
   }
-  notices.push(...uncheckedCertificates({ statuses, missing }));
+  const expired = expiredAmong({ statuses, missing });
+  for (const { id } of expired) {
+    const detail = `the certificate of ${id} for clients, or its CA, has expired: ${ports[0].effect}`;
+    problems.push({ kind: "certificate-expired", nodes: [id], detail, advice: renewal });
+  }
+  notices.push(...uncheckedCertificates({ statuses, missing: missing.filter((one) => !expired.includes(one)) }));
   const clusterIds = new Set(statuses.map(({ clusterId }) => clusterId));
   for (const id of clusterIds) notices.push(...differences(statuses.filter(({ clusterId }) => clusterId === id)));
   return { problems, notices };
+}
+
+/** The members whose certificates an endpoint has rejected, with OpenSSL's text. Their mode is taken to be the others'. */
+function expiredAmong({ statuses, missing }: Statuses): Statuses["missing"] {
+  if (statuses.some(({ tls }) => fieldsOf(fieldsOf(tls)["http"])["mode"] === "both")) return [];
+  return missing.filter(({ failure }) => failure?.startsWith("certificate has expired"));
 }
 
 /** An expired certificate may be why a status is missing. Without TLS, a stopped member gets no notice. */
