@@ -236,6 +236,15 @@ describe("a call with a harmless mistake", () => {
     expect(Buffer.from(node.requests[from + 1]?.body ?? "").toString()).to.contain('"limit":3');
   });
 
+  it("obeys the signal of an AbortController or a Request that is given as its options", async () => {
+    const controller = new AbortController();
+    const all = [controller, new Request(node.endpoint, { signal: controller.signal })];
+    for (const options of all) expect(await client.get("k", options)).to.include({ modRevision: 3 });
+    const reason = new Error("cancelled");
+    controller.abort(reason);
+    for (const options of all) expect(await outcomeOf(client.get("k", options))).to.equal(reason);
+  });
+
   it("lists each range of an array that is mapped with it", async () => {
     const listPage = client.listPage.bind(client) as (range: object) => Promise<unknown>;
     for (const page of await Promise.all([{ prefix: "a" }, { prefix: "b" }].map(listPage)))
