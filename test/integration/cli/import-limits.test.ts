@@ -3,7 +3,10 @@
  * `balsa import` at the limits for keys and values.
  */
 
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, request } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -31,7 +34,7 @@ describe("an import into a node with etcd's port", () => {
     rmSync(directory, { recursive: true });
   });
 
-  function importInto({ httpUrl }: BalsaNode, values: Readonly<Record<string, string>>): Promise<CliResult> {
+  function importInto({ httpUrl }: { httpUrl: string }, values: Record<string, string>): Promise<CliResult> {
     const file = join(directory, "keys.jsonl");
     const lines = Object.entries(values).map(([key, value]) => JSON.stringify({ key, value }));
     writeFileSync(file, lines.join("\n"));
@@ -56,6 +59,32 @@ describe("an import into a node with etcd's port", () => {
     const { code, stderr } = await importInto(node, { larger: "v".repeat(etcdValueBytes + 1) });
     expect(code).to.equal(1);
     expect(stderr).to.match(/"larger" is too large: it has 1572858 bytes, .*--value-bytes-max/);
+  });
+
+  it("takes a value that fits a proxy's limit only as raw bytes", async () => {
+    const proxy = createServer((incoming, outgoing) => {
+      const { method, headers, url } = incoming;
+      if (Number(headers["content-length"]) > 200_000) incoming.resume().on("end", () => outgoing.writeHead(413).end());
+      else
+        incoming.pipe(
+          request(`${node.httpUrl}${url}`, { method, headers, agent: false }, (response) =>
+            response.pipe(outgoing.writeHead(response.statusCode ?? 502, response.headers)),
+          ),
+        );
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    try {
+      const target = { httpUrl: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+      const quotes = '"'.repeat(190_000);
+      const { code, stderr } = await importInto(target, { quotes });
+      expect(code, stderr).to.equal(0);
+      const item = await node.client.getItem("quotes");
+      expect([item?.value.length, item?.version]).to.eql([quotes.length, 1]);
+      const rejected = await importInto(target, { first: "1", second: "v".repeat(200_001) });
+      expect([rejected.code, await node.client.getText("first")]).to.eql([1, undefined]);
+    } finally {
+      proxy.close().closeAllConnections();
+    }
   });
 
   it("names a key that is too long, and stores nothing", async () => {

@@ -7,6 +7,7 @@ import { createReadStream, fstatSync, statSync } from "node:fs";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { keyBytesMax } from "../../../client/api/listing.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { nodeLimits } from "../../../cluster/options/defaults.ts";
 import { acceptsValue, tooLargeText } from "../folder/node-limits.ts";
 import { readImport } from "./import-input.ts";
 import { ImportError } from "./import-line.ts";
@@ -58,5 +59,21 @@ async function validate(chunks: Chunks, { client, prefix }: ImportTarget): Promi
     if (cause instanceof BalsaError && cause.code === "FORBIDDEN") return true;
     throw cause;
   });
-  if (!isAccepted) throw new ImportError(tooLargeText({ key, after: largest.value }));
+  if (!isAccepted && !(await acceptsPut(client, key, largest.value)))
+    throw new ImportError(tooLargeText({ key, after: largest.value }));
+}
+
+/**
+ * A proxy may reject the JSON of a value whose raw bytes it accepts, and the import sends a large value raw. No key meets
+ * this condition, so nothing is stored.
+ */
+async function acceptsPut(client: BalsaClient, key: Uint8Array, value: Uint8Array): Promise<boolean> {
+  if (value.length > nodeLimits.valueBytesMaxMax) return false;
+  try {
+    await client.put(key, value, { condition: { modRevision: 2 ** 48 } });
+  } catch (cause) {
+    if (cause instanceof BalsaError && cause.code === "VALUE_TOO_LARGE") return false;
+    if (!(cause instanceof BalsaError && cause.code === "PRECONDITION_FAILED")) throw cause;
+  }
+  return true;
 }
