@@ -7,8 +7,10 @@
 import { extname } from "node:path";
 import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { startBackgroundTimer, type Timer } from "../../base/async/timer.ts";
+import { type PacedStore, resetPace } from "../s3/upload-pace.ts";
 import { locationOf } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
+import { recoverySilenceMsMax, recoveryUploadMsMax } from "./recovering.ts";
 
 const quietMs = 30_000;
 /** Both exceed the limits of `balsa/s3`, whose errors are more precise. */
@@ -51,6 +53,16 @@ export function watchedStore(
     delete: (name, signal) => watch(`delete ${name}`, signal).run((own) => store.delete(name, own)),
   };
   return onListed === undefined ? watched : withCheckedListings(watched, warn, onListed);
+}
+
+/**
+ * No node runs during a recovery, so even a directory gets time limits. After a slow upload, a bucket's store would
+ * repeat a silent one only beyond the limit, and the recovery would lose the change files. So its pace is reset.
+ */
+export function recoveryStore(store: PacedStore, warn: WatchOptions["warn"], uploadBytes: number): BackupStore {
+  store[resetPace]?.();
+  const limits = { stallMs: recoverySilenceMsMax, uploadStallMs: recoveryUploadMsMax(uploadBytes) };
+  return watchedStore(store, { warn, hasTimeLimits: true, ...limits });
 }
 
 /**

@@ -8,17 +8,16 @@ import type { ReadableStream } from "node:stream/web";
 import type { ListObjectsV2Output } from "@aws-sdk/client-s3";
 import { onAbort } from "../../base/async/abort.ts";
 import { isError } from "../../base/errors/caught.ts";
-import type { BackupStore } from "../backups/options.ts";
 import { type Folder, isFileName, objectOf, urlOf } from "./folder.ts";
 import { endpointAdvice, hedged, request, type S3 } from "./request.ts";
 import { upload } from "./upload.ts";
-import { UploadPace } from "./upload-pace.ts";
+import { type PacedStore, resetPace, UploadPace } from "./upload-pace.ts";
 
 /** Every listing has one of these. */
 const listingFields = ["IsTruncated", "NextContinuationToken", "KeyCount", "Contents", "Name"] as const;
 
 /** Each use of the store calls `connect`. */
-export function bucketStore(folder: Folder, connect: () => S3): BackupStore {
+export function bucketStore(folder: Folder, connect: () => S3): PacedStore {
   const pace = new UploadPace();
   return {
     location: urlOf(folder),
@@ -30,6 +29,7 @@ export function bucketStore(folder: Folder, connect: () => S3): BackupStore {
     },
     write: async (name, chunks, signal) => await upload(connect(), objectOf(folder, name), chunks, pace, signal),
     delete: async (name, signal) => await remove(connect(), folder, name, signal),
+    [resetPace]: () => pace.reset(),
   };
 }
 

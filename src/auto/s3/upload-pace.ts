@@ -5,11 +5,20 @@
  */
 
 import { silenceMsOf } from "../backups/attempts.ts";
+import type { BackupStore } from "../backups/options.ts";
 
 /** A smaller upload counts as this size, because its time shows the link's latency, and not its bandwidth. */
 const bytesMin = 128 * 2 ** 10;
 /** The limit is at most a minute per started MiB, so that a stall does not disable the repeat of the next upload. */
 const stretchMax = 12;
+
+/** Registered, because the store may come from another copy of this module, by `balsa/s3`. */
+export const resetPace: unique symbol = Symbol.for("balsa.reset-upload-pace");
+
+export interface PacedStore extends BackupStore {
+  /** Makes the next upload repeat as soon as a process's first. Only a bucket's store has it. */
+  readonly [resetPace]?: () => void;
+}
 
 export class UploadPace {
   #msPerByte = 0;
@@ -17,6 +26,10 @@ export class UploadPace {
   /** `ms` is the time of the request that has succeeded, without the wait for an earlier one. */
   record(bytes: number, ms: number): void {
     this.#msPerByte = ms / Math.max(bytes, bytesMin);
+  }
+
+  reset(): void {
+    this.#msPerByte = 0;
   }
 
   /** Twice the expected time, but no less than before the first upload. */

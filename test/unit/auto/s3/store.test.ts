@@ -13,6 +13,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { s3ConfigOf } from "../../../../scripts/stage/s3-server.ts";
 import type { BackupStore } from "../../../../src/auto/backups/options.ts";
+import { recoveryStore } from "../../../../src/auto/backups/watched-store.ts";
 import { s3Backups } from "../../../../src/auto/s3/index.ts";
 import { partBytes, partsMax } from "../../../../src/auto/s3/upload.ts";
 import { messageOf } from "../../../../src/base/errors/caught.ts";
@@ -390,6 +391,12 @@ describe("s3Backups", () => {
     it("does not count the wait for a silent request as the link's pace", async () => {
       await uploaded(600_000, 15_000);
       await expectRepeatAfter(30_000, 600_000);
+      await expectRepeatAfter(5_000, 600_000);
+    });
+
+    it("is repeated within the time limit of a recovery, also after a slow upload", async () => {
+      await uploaded(600_000, 15_000);
+      store = recoveryStore(store, () => undefined, 600_000);
       await expectRepeatAfter(5_000, 600_000);
     });
 
