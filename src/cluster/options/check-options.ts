@@ -10,7 +10,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
 import { isObject } from "../../client/call/response.ts";
-import { classOf, isPlain } from "../../client/support/call-error.ts";
+import { classOf } from "../../client/support/call-error.ts";
 import { type ClusterOptions, perNodeOptions } from "./cluster-options.ts";
 import { nodeLimits } from "./defaults.ts";
 import {
@@ -26,6 +26,7 @@ import {
   type Expectation,
   fieldsOf,
   folderUrls,
+  isRecord,
   oneOf,
   rejectOption,
   stringsLike,
@@ -79,7 +80,7 @@ const nodeExpectations: Expectations<StartOptions> = {
   tokens: oneOf('"off", "accepted" or "required"', (value) => tokenModes.some((mode) => mode === value)),
   auditPrefixes: stringsLike("config/"),
   cacheOrigins: folderUrls,
-  caches: oneOf("{ thumbnails: (key) => valueOf(key) }, or { thumbnails: { load, ttlMs: 60_000 } }", isPlain),
+  caches: oneOf("{ thumbnails: (key) => valueOf(key) }, or { thumbnails: { load, ttlMs: 60_000 } }", isRecord),
   valueBytesMax: aNumber(0, valueBytesMaxMax),
   tickMs: anInteger(tickMsMin, tickMsMax),
   electionTimeoutTicks: anInteger(electionTimeoutTicksMin, electionTimeoutTicksMax),
@@ -230,8 +231,7 @@ function checkData(options: StartOptions): void {
 
 /** Also rejects a promise and a map, which would count as no options. */
 export function requireObject(caller: string, options: unknown, example: string): void {
-  const kind = classOf(options);
-  if (kind === "Object" || kind === "Module") return;
-  const given = isObject(options) ? `a ${kind}` : describeValue(options);
+  if (isRecord(options)) return;
+  const given = isObject(options) ? `a ${classOf(options)}` : describeValue(options);
   throw new StartError(`${caller} takes its options as an object, as ${example}, not ${given}`);
 }

@@ -7,6 +7,7 @@ import { parseAddress } from "../../base/address/address.ts";
 import { originUrl } from "../../base/cache/group-rules.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { quoted } from "../../base/errors/secret.ts";
+import { classOf } from "../../client/support/call-error.ts";
 
 /** Returns null for a valid value. Otherwise returns what is expected, as text that follows "has to be". */
 export type Expectation = (value: unknown) => string | null;
@@ -74,6 +75,11 @@ export function numberOfText<Value>(value: Value): Value | number {
 export function withNumbers<Options extends object>(options: Options, names: readonly (keyof Options)[]): Options {
   const texts = names.filter((name) => typeof options[name] === "string");
   return { ...options, ...Object.fromEntries(texts.map((name) => [name, numberOfText(options[name])])) };
+}
+
+/** Whether the value's fields can be options. A module's namespace counts, but a promise or a map does not. */
+export function isRecord(value: unknown): boolean {
+  return ["Object", "Module"].includes(classOf(value));
 }
 
 export function isStringList(value: unknown): value is readonly string[] {

@@ -9,8 +9,16 @@ import { isGroupName } from "../../base/cache/group-rules.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { loggerOf } from "../../base/logger.ts";
-import { isPlain } from "../../client/support/call-error.ts";
-import { aFunction, aNumber, anInteger, checkValues, describeValue, rejectOption, withNumbers } from "./expectation.ts";
+import {
+  aFunction,
+  aNumber,
+  anInteger,
+  checkValues,
+  describeValue,
+  isRecord,
+  rejectOption,
+  withNumbers,
+} from "./expectation.ts";
 import { checkNames } from "./option-names.ts";
 import type { CacheOptions, LoadCached, NodeOptions, ProgramCaches } from "./options.ts";
 
@@ -29,7 +37,7 @@ export function checkCaches(caches: ProgramCaches): void {
       throw new StartError(`caches has ${describeValue(name)}, which is no name of a cache group`);
     if (typeof cache === "function") continue;
     const option = `caches.${name}`;
-    if (!isPlain(cache)) rejectOption(option, cache, "a function, or { load, ttlMs: 60_000 }");
+    if (!isRecord(cache)) rejectOption(option, cache, "a function, or { load, ttlMs: 60_000 }");
     checkNames(option, cache, Object.keys(cacheExpectations));
     if (typeof cache.load !== "function") rejectOption(`${option}.load`, cache.load, "a function");
     checkValues(`${option}.`, limitsOf(cache), cacheExpectations);

@@ -193,6 +193,14 @@ describe("the options of startNode", () => {
     expect(programCachesOf(caches)[0]).to.include({ ttlMs: 5 });
   });
 
+  it("may have a module's namespace as the caches, and as one of them", async () => {
+    const moduleOf = (code: string): Promise<never> => import(`data:text/javascript,${code}`) as Promise<never>;
+    const groups = await moduleOf("export const a = () => 'A'");
+    const group = await moduleOf("export const load = () => 'A', ttlMs = 5");
+    expect(programCachesOf(checkNodeOptions({ caches: groups }).caches ?? {})[0]).to.include({ name: "a" });
+    expect(programCachesOf(checkNodeOptions({ caches: { a: group } }).caches ?? {})[0]).to.include({ ttlMs: 5 });
+  });
+
   it("may leave out whether a node that joins is a learner, also for its next start", async () => {
     const data = join(directory, "n2");
     await using first = await startNode();
