@@ -139,6 +139,22 @@ describe("sessionStore", () => {
     }
   }
 
+  it("saves a session that the app has read from its former store", async () => {
+    const former = new session.MemoryStore();
+    const own = sessionStore(cluster.client);
+    own.get = former.get.bind(former);
+    const options = { secret: "s", resave: false, saveUninitialized: false, genid: () => "a" };
+    const serveWith = (used: session.Store, user: string): Promise<string> =>
+      apps.serve(
+        express()
+          .use(session({ ...options, store: used }))
+          .use((request, response) => response.json(Object.assign(request.session, { user }).user)),
+      );
+    const visit = await logIn(await serveWith(former, "ann"));
+    await visit(await serveWith(own, "bob"));
+    expect(await store.userOf("a")).to.equal("bob");
+  });
+
   it("saves a result of get only while its session exists, or under another id", async () => {
     const own = sessionStore(cluster.client);
     const { set, destroy, userOf } = promised(own);
