@@ -35,3 +35,20 @@ jobs:
       - run: npm ci
       # Only root can mount disks and install Wine.
       - run: sudo env "PATH=$PATH" .ci/explore ${{ matrix.part }}
+
+  # A minor release of a framework can break an adapter.
+  newest:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          cache: npm
+      # It installs SeaweedFS and Redis for the tests.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: npm ci
+      - run: .ci/newest

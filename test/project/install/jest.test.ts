@@ -4,17 +4,14 @@
  * unreachable.
  */
 
-import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { build } from "esbuild";
 import { after, before, describe, it } from "mocha";
 import { run } from "../../../scripts/stage/child.ts";
-import { installPacked } from "./install-packed.ts";
-
-const root = fileURLToPath(new URL("../../../../", import.meta.url));
+import { asInstalled, installPacked } from "./install-packed.ts";
 
 /** Prints the names that each entry exports, after checking that `require` and `import` share one copy. */
 const listExports = `const assert = require("node:assert/strict");
@@ -92,7 +89,6 @@ describe("a CommonJS project", function () {
 
   before(async function () {
     cwd = await mkdtemp(join(tmpdir(), "balsa-jest-"));
-    const { devDependencies: versions } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
     const peers = [
       "@aws-sdk/client-s3",
       "@openfeature/server-sdk",
@@ -105,7 +101,7 @@ describe("a CommonJS project", function () {
       ...["jest-29@npm:jest@29", "jest-30@npm:jest@30"],
       // NestJS 12 is made of ES modules.
       ...["@nestjs/common@11", "@nestjs/core@11", "@nestjs/testing@11"],
-      ...peers.map((name) => `${name}@${versions[name]}`),
+      ...peers.map(asInstalled),
     ];
     await writeFile(join(cwd, "package.json"), '{"jest":{"testTimeout":60000}}');
     await writeFile(join(cwd, "list-exports.js"), listExports);

@@ -13,7 +13,7 @@ import { after, before, describe, it } from "mocha";
 import { Child, run } from "../../../scripts/stage/child.ts";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
 import { untilTrue } from "../../support/until.ts";
-import { installPacked } from "./install-packed.ts";
+import { asInstalled, installPacked } from "./install-packed.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 
@@ -107,10 +107,11 @@ describe("a NestJS app as three processes", function () {
 
   before(async function () {
     cwd = await mkdtemp(join(tmpdir(), "balsa-nestjs-"));
-    const manifest = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
-    const versions: Readonly<Record<string, string>> = manifest.devDependencies;
     const names = ["@nestjs/common", "@nestjs/core", "@nestjs/schedule", "@nestjs/throttler", "@types/node"];
-    const packages = [...names.map((name) => `${name}@${versions[name]}`), "@nestjs/platform-express@12"];
+    const packages = [
+      ...names.map(asInstalled),
+      asInstalled("@nestjs/core").replace(/core@(\d+).*/, "platform-express@$1"),
+    ];
     await writeFile(join(cwd, "package.json"), '{"type":"commonjs"}');
     await writeFile(join(cwd, "tsconfig.json"), JSON.stringify({ compilerOptions, files: ["main.ts"] }));
     await writeFile(join(cwd, "main.ts"), program);
