@@ -33,7 +33,7 @@ import {
   urls,
   withNumbers,
 } from "./expectation.ts";
-import { checkNames, suggestOption } from "./option-names.ts";
+import { checkNames, requireOwn, suggestOption } from "./option-names.ts";
 import { type BackupPlan, type Begin, backupEveryMsMin, type StartOptions } from "./options.ts";
 import { checkCaches } from "./program-caches.ts";
 import { tokenModes } from "./token-mode.ts";
@@ -131,6 +131,7 @@ const tlsExpectations: Readonly<Record<string, Expectation>> = {
 export function checkNodeOptions(options: StartOptions): StartOptions {
   requireObject("startNode", options, '{ data: "./data" }');
   checkNames("startNode", options, nodeOptionNames);
+  requireOwn("startNode", options, nodeOptionNames);
   const checked = checkNodeValues(options);
   checkData(options);
   return checked;
@@ -174,6 +175,7 @@ export function checkClusterOptions(options: ClusterOptions): ClusterOptions {
     throw new StartError(`startCluster does not take ${perNode}: it chooses one for each node`);
   const rejected: readonly string[] = [...perNodeOptions, "data", "peerTls"];
   checkNames("startCluster", options, ["nodes", ...nodeOptionNames.filter((name) => !rejected.includes(name))]);
+  requireOwn("startCluster", options, ["nodes", ...nodeOptionNames]);
   return checkNodeValues(withNumbers(options, ["nodes"]));
 }
 

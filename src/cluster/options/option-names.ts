@@ -76,6 +76,19 @@ export function checkNames(owner: string, options: object, known: readonly strin
   throw new StartError(`${owner} does not take ${name}. ${hint}`);
 }
 
+/**
+ * Options are copied by spreading, which would drop an inherited one, such as the getter `data` of a class. A `signal`
+ * may be inherited, as that of an `AbortController` is.
+ */
+export function requireOwn(owner: string, options: object, known: readonly string[]): void {
+  const own = Object.keys(options);
+  const name = known.find(
+    (each) => each !== "signal" && !own.includes(each) && Reflect.get(options, each) !== undefined,
+  );
+  if (name !== undefined)
+    throw new StartError(`${owner} cannot use ${name}, which its options only inherit. Copy it to a plain object`);
+}
+
 /** Returns the known option with this name or alias, or the closest match. */
 export function suggestOption(name: string, known: readonly string[]): string | undefined {
   if (known.includes(name)) return name;

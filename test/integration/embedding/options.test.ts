@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { checkAutoNames } from "../../../src/auto/check-options.ts";
 import { checkClusterOptions, checkNodeOptions } from "../../../src/cluster/options/check-options.ts";
 import type { ClusterOptions } from "../../../src/cluster/options/cluster-options.ts";
 import type { StartOptions } from "../../../src/cluster/options/options.ts";
@@ -191,6 +192,21 @@ describe("the options of startNode", () => {
     expect(checkNodeOptions(options).backups).to.include({ everyMs: 3_600_000, keep: 2 });
     const { caches = {} } = checkNodeOptions({ caches: { a: { load: () => "", ttlMs: "5" as never } } });
     expect(programCachesOf(caches)[0]).to.include({ ttlMs: 5 });
+  });
+
+  it("must not be inherited, which would lose the data directory", () => {
+    class Settings {
+      get data(): string {
+        return "./data";
+      }
+      get directory(): string {
+        return "./backups";
+      }
+    }
+    expect(() => checkNodeOptions(new Settings())).to.throw("startNode cannot use data");
+    expect(() => checkClusterOptions(Object.create({ nodes: 1 }))).to.throw("startCluster cannot use nodes");
+    expect(() => checkAutoNames(Object.assign(new Settings(), { name: "shop" }))).to.throw("auto cannot use data");
+    expect(() => checkAutoNames({ name: "shop", backups: new Settings() })).to.throw("backups cannot use directory");
   });
 
   it("may have a module's namespace as the caches, and as one of them", async () => {
