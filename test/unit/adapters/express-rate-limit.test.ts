@@ -219,6 +219,15 @@ describe("rateLimitStore", () => {
         .and.not.include("sk-1");
   });
 
+  it("rejects resetKey of a store without a limiter, which would reset nothing", async () => {
+    await warningsDuring(async () => {
+      for (const options of [{}, { syncEvery: "100ms" }]) {
+        const failure = await failureOf(rateLimitStore(cluster.client, options).resetKey("a"));
+        expect((failure as Error).message).to.include("Call resetKey on the limiter");
+      }
+    });
+  });
+
   it("takes any text as a key, and resets only its own counts", async () => {
     const [store, ...others] = [storeOf(), storeOf(30_000), storeOf(60_000, "rate-limits/logins/")] as const;
     for (const other of others) await other.increment("");
