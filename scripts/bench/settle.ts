@@ -17,7 +17,7 @@ export function processorMsOf(pids: readonly number[]): number {
 /** Resolves when these processes use little CPU time, or after `settleMsMax`. */
 export async function settle(pids: readonly number[]): Promise<void> {
   const deadline = performance.now() + settleMsMax;
-  for (let used = Number.POSITIVE_INFINITY; used > quietShareMax * pollMs && performance.now() < deadline; ) {
+  for (let used = Number.POSITIVE_INFINITY; used > quietShareMax * pollMs && performance.now() < deadline;) {
     const before = processorMsOf(pids);
     await sleep(pollMs);
     used = processorMsOf(pids) - before;

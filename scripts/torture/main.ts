@@ -103,7 +103,7 @@ async function run({ minutes, seed, nodes, only }: Options, stage: Stage): Promi
     return `${name}: ${why.join("; ")}`;
   });
   try {
-    for (const endAt = performance.now() + minutes * 60_000; performance.now() < endAt && possible.length > 0; ) {
+    for (const endAt = performance.now() + minutes * 60_000; performance.now() < endAt && possible.length > 0;) {
       const outcome = await torture.next();
       outcomes.push(outcome);
       const fault = faultOf(outcome);

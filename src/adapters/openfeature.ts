@@ -162,7 +162,7 @@ class BalsaFlagProvider implements FlagProvider {
 
   /** Never rejects. */
   async #loadLater(firstCause: unknown, signal: AbortSignal): Promise<void> {
-    for (let cause = firstCause; isTransient(cause) && !this.#link.closed; ) {
+    for (let cause = firstCause; isTransient(cause) && !this.#link.closed;) {
       await sleep(retryMs, signal, { clock: this.#link.clock, background: true });
       if (signal.aborted) return;
       try {

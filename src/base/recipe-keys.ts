@@ -59,14 +59,7 @@ export const groupAndBatchFolders: readonly string[] = [batchFolder, finallyFold
  * | `rateWindow` | accepted | empties it |
  */
 export type QueueKeyKind =
-  | "data"
-  | "record"
-  | "repeatRule"
-  | "repeatValue"
-  | "repeatProgress"
-  | "repeatEntry"
-  | "repeatSignal"
-  | "rateWindow";
+  "data" | "record" | "repeatRule" | "repeatValue" | "repeatProgress" | "repeatEntry" | "repeatSignal" | "rateWindow";
 
 /** By what follows `balsa/queue/<name>/`: a folder with its slash, or a whole name. */
 const queueKeyKinds = new Map<string, QueueKeyKind>([

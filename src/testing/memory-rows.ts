@@ -115,7 +115,7 @@ function* rowsOf(tree: Tree, scan: Scan): Generator<Row, void, void> {
   const to = keyName(scan.to);
   const [near, far] = scan.order === "asc" ? (["left", "right"] as const) : (["right", "left"] as const);
   const ancestors: TreeNode[] = [];
-  for (let node = tree; ; ) {
+  for (let node = tree; ;) {
     while (node !== null) {
       if (node.name < from) node = node.right;
       else if (node.name >= to) node = node.left;

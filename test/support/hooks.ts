@@ -9,7 +9,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { appendFileSync } from "node:fs";
 import { relative } from "node:path";
 import { inspect } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Context, RootHookObject, Suite } from "mocha";
 import { isSelected, type Split } from "../../scripts/test-suites.ts";
 import { cpuSeconds } from "./host/cpu-time.ts";

@@ -49,7 +49,7 @@ function onStream(redis: RedisServers, size: number): Call {
     const name = uniqueName();
     const received = new Set<number>();
     const read = async (): Promise<void> => {
-      for (let lastId = "0"; received.size < size; ) {
+      for (let lastId = "0"; received.size < size;) {
         const streams = await reader.xread("BLOCK", 0, "STREAMS", name, lastId);
         for (const [id, [, json = ""]] of streams?.[0]?.[1] ?? []) {
           received.add((JSON.parse(json) as Item).user);

@@ -95,7 +95,7 @@ export function transactCase({ balsa, etcd }: KeyStores, size: number): Case {
 async function readJson(client: Etcd3, prefix: string): Promise<Map<string, unknown>> {
   const values = new Map<string, unknown>();
   const { start, end } = Range.prefix(prefix);
-  for (let from = start; ; ) {
+  for (let from = start; ;) {
     const { kvs, more } = await client.kv.range({ key: from, range_end: end, limit: keysPerPage });
     for (const { key, value } of kvs) values.set(key.toString(), JSON.parse(value.toString()));
     const last = kvs.at(-1);

@@ -72,7 +72,7 @@ export function bullQueues(connection: Redis, pids: readonly number[]): Queues {
       counts: async () => (await queue.getJobCounts())["waiting"] ?? 0,
       countDelayed: () => queue.getDelayedCount(),
       async list() {
-        for (let found = 0; ; ) {
+        for (let found = 0; ;) {
           const { length } = await queue.getWaiting(found, found + jobsPerCall - 1);
           found += length;
           if (length < jobsPerCall) return found;

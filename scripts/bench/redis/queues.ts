@@ -49,7 +49,7 @@ export async function measureQueue(
   const runs = setups.map((setup): Run => ({ setup, workload, slices: [], length: firstLength }));
   const measure = workload.action === "add" ? measureLoad : measureWork;
   for (const run of runs) {
-    for (let done = 0; done < workload.warmUp; ) done += (await measure(run, warmUpSeconds)).latenciesMs.length;
+    for (let done = 0; done < workload.warmUp;) done += (await measure(run, warmUpSeconds)).latenciesMs.length;
   }
   for (let round = 0; round < rounds; round++) {
     for (const run of orderOf(runs, round)) {

@@ -38,7 +38,9 @@ export class ClientLoad {
   /** Alternates a write and a read that must see it. */
   async #run(key: string): Promise<void> {
     for (let round = 1; !this.#isStopped; round++) {
-      await this.#count(async () => void (await this.#client.put(key, String(round))));
+      await this.#count(async () => {
+        await this.#client.put(key, String(round));
+      });
       await this.#count(async () => {
         const value = await this.#client.getText(key);
         if (value !== String(round)) throw new Error(`${key} is ${value}, and ${round} was written`);

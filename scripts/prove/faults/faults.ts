@@ -90,8 +90,12 @@ function kill(name: string, killed: readonly StagedNode[], majority: boolean): F
     name,
     leavesMajority: majority,
     lastsMs: killedMs,
-    begin: async () => void (await Promise.all(killed.map((node) => node.kill()))),
-    end: async () => void (await Promise.all(killed.map((node) => node.start()))),
+    begin: async () => {
+      await Promise.all(killed.map((node) => node.kill()));
+    },
+    end: async () => {
+      await Promise.all(killed.map((node) => node.start()));
+    },
   };
 }
 

@@ -30,7 +30,7 @@ export const heal: Experiment = {
     });
     stage.defer(() => torture.close());
     const outcomes: Outcome[] = [];
-    for (const endAt = performance.now() + seconds * 1_000; performance.now() < endAt; ) {
+    for (const endAt = performance.now() + seconds * 1_000; performance.now() < endAt;) {
       outcomes.push(await torture.next());
     }
     return checksOf(outcomes);

@@ -52,7 +52,12 @@ async function clearCheck(oldClient: BalsaClient, newClient: BalsaClient): Promi
   const queue = newClient.queue<number>("cleared");
   await queue.addMany(Array.from({ length: clearedItems }, (_, value) => ({ value })));
   let runs = 0;
-  const task = oldClient.queue("cleared").work(() => void runs++, { onError: ignore });
+  const task = oldClient.queue("cleared").work(
+    () => {
+      runs++;
+    },
+    { onError: ignore },
+  );
   await eventually(giveUpMs, () => runs > 0);
   const removed = await queue.clear("waiting");
   await eventually(giveUpMs, async () => (await queue.counts()).running === 0);

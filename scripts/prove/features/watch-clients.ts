@@ -113,7 +113,9 @@ export class EventSourceClient implements WatchClient {
   constructor(name: string, url: string) {
     this.name = name;
     this.#source = new EventSource(url);
-    this.#source.addEventListener("open", () => void this.resumed++);
+    this.#source.addEventListener("open", () => {
+      this.resumed++;
+    });
     for (const kind of ["put", "delete"]) {
       this.#source.addEventListener(kind, ({ lastEventId, data }) => {
         this.seen.push(seenEvent(lastEventId, kind, String(data)));

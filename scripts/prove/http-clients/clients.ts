@@ -13,8 +13,8 @@ import { type Check, type Experiment, note, same } from "../experiment.ts";
 import { findBrowser, runInPage } from "./browser.ts";
 import { curlChecks, hasCurl } from "./curl.ts";
 import type { ClientLibrary } from "./libraries.ts";
-import { clientPackages } from "./packages.ts";
-import { quietWatchChecks } from "./watches.ts";
+import { clientLibraries } from "./packages.ts";
+import { quietWatchCheck } from "./watches.ts";
 
 const fileBytes = 300_000;
 const nodeCount = 3;
@@ -37,15 +37,13 @@ export const clients: Experiment = {
       mkdirSync(path);
       return path;
     };
-    const packages = await clientPackages(directory("packages"));
     const checks: Check[] = [];
-    for (const [at, library] of packages.libraries.entries())
+    for (const [at, library] of clientLibraries().entries())
       checks.push(...(await libraryChecks(library, `/key/clients/${at}`, first, last)));
-    if (packages.without !== "") checks.push(skipped("the newest got and eventsource", packages.without));
     if (!(await hasCurl())) checks.push(skipped("curl", "it is not on this machine"));
     else checks.push(...(await curlChecks([first.url, last.url], randomBytes(fileBytes), directory("curl"))));
     checks.push(await browserCheck(first, pagePort, directory("page")));
-    checks.push(...(await quietWatchChecks(packages, last, second)));
+    checks.push(await quietWatchCheck(last, second));
     return checks;
   },
 };

@@ -195,7 +195,9 @@ async function badClientChecks(nodes: readonly StagedNode[]): Promise<readonly C
 
 async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const seed = Number(process.env["BALSA_FUZZ_SEED"] ?? randomInt(1, 2 ** 31));
-  const usualMs = await longestDelayDuring(nodes, async () => void (await loadWith(nodes, 16)));
+  const usualMs = await longestDelayDuring(nodes, async () => {
+    await loadWith(nodes, 16);
+  });
   const sent: SendReport[] = [];
   let loaded: Loaded | undefined;
   const delayedMs = await longestDelayDuring(nodes, async () => {

@@ -83,6 +83,7 @@ export const ownBuffers: ThreadBuffers = {
   collectAll() {
     try {
       // V8's `kExternalAllocationSoftLimit`. Pages that are never touched take no memory.
+      // oxlint-disable-next-line typescript/no-meaningless-void-operator -- Only the allocation matters.
       void new ArrayBuffer(64 * mebibyte);
     } catch {
       // The address space is limited. V8's own collections remain.

@@ -98,7 +98,7 @@ export class TableWatch {
 function* inspectUnlessDeleted(path: string): Generator<void, string | null, void> {
   const blocks = inspectTableInSteps(path);
   try {
-    for (let bytes = 0; ; ) {
+    for (let bytes = 0; ;) {
       const block = blocks.next();
       if (block.done) return block.value;
       bytes += block.value;

@@ -73,7 +73,10 @@ export function secondaryStorage(client: StoreClient, options?: AdapterOptions):
         const end = clock.now() + millisecondsOf(ttl ?? Number.POSITIVE_INFINITY);
         await client.put(key, checkText("value", value), { expires: expiryOf(end) });
       }),
-    delete: (name) => withKey(name, async (key) => void (await client.delete(key))),
+    delete: (name) =>
+      withKey(name, async (key) => {
+        await client.delete(key);
+      }),
     increment: (name, ttl) => withKey(name, async (key) => (await counters.add(key, 1, millisecondsOf(ttl))).count),
   };
 }

@@ -116,9 +116,13 @@ function* withoutOldChanges(names: readonly string[]): Sliced<readonly string[]>
   yield* inSlices(covered, ({ timeMs }, at) => void (times[at] = timeMs));
   const fromMs = times.sort().at(-coveredChangesMax) ?? 0;
   const hidden = new Set<string>();
-  yield* inSlices(covered, ({ name, timeMs }) => void (timeMs < fromMs && hidden.add(name)));
+  yield* inSlices(covered, ({ name, timeMs }) => {
+    if (timeMs < fromMs) hidden.add(name);
+  });
   const shown: string[] = [];
-  yield* inSlices(names, (name) => void (hidden.has(name) || shown.push(name)));
+  yield* inSlices(names, (name) => {
+    if (!hidden.has(name)) shown.push(name);
+  });
   return shown;
 }
 

@@ -76,16 +76,7 @@ export interface RecoveryState {
 }
 
 type Moment =
-  | "started"
-  | "record"
-  | "led"
-  | "changed"
-  | "woken"
-  | "listRead"
-  | "polled"
-  | "noSlot"
-  | "standbyFailed"
-  | "retry";
+  "started" | "record" | "led" | "changed" | "woken" | "listRead" | "polled" | "noSlot" | "standbyFailed" | "retry";
 
 export interface LoopState {
   readonly config: LoopConfig;

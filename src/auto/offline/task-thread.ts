@@ -30,13 +30,10 @@ export interface TaskData<Plan> {
 }
 
 export type TaskResult<Value> =
-  | { readonly kind: "done"; readonly value: Value }
-  | { readonly kind: "failed"; readonly reason: string };
+  { readonly kind: "done"; readonly value: Value } | { readonly kind: "failed"; readonly reason: string };
 
 export type TaskMessage<Value> =
-  | { readonly kind: "started" }
-  | { readonly kind: "log"; readonly line: LogLine }
-  | TaskResult<Value>;
+  { readonly kind: "started" } | { readonly kind: "log"; readonly line: LogLine } | TaskResult<Value>;
 
 /** A blocked main thread cannot learn that a thread has failed to load, or has died, except by its silence. */
 const startMsMax = 10_000;

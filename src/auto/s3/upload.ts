@@ -246,7 +246,7 @@ async function* partsOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Part,
   let bytes = Buffer.allocUnsafe(partBytes(number));
   let filled = 0;
   for await (const chunk of chunks) {
-    for (let copied = 0; copied < chunk.length; ) {
+    for (let copied = 0; copied < chunk.length;) {
       if (filled === bytes.length) {
         yield { number, bytes, isLast: false };
         bytes = Buffer.allocUnsafe(partBytes(++number));

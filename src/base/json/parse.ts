@@ -87,7 +87,9 @@ function findSyntaxError(text: string, searchedMax: number): JsonFault {
   const onBegin = (at: number): void => {
     if (++depth > depthMax) stop(at, `objects and arrays are nested more than ${depthMax} deep`);
   };
-  const onEnd = (): void => void depth--;
+  const onEnd = (): void => {
+    depth--;
+  };
   const onError = (code: number, at: number, length: number): void => {
     // The cut may have caused this error.
     if (text.length > searchedMax && at + length >= searchedMax) stop(at);

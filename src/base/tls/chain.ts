@@ -45,7 +45,7 @@ export function validToMs(certificate: X509Certificate): number {
 function pathFrom(leaf: X509Certificate, others: readonly X509Certificate[]): readonly X509Certificate[] {
   const path = [leaf];
   const remaining = new Set(others.filter(({ fingerprint256 }) => fingerprint256 !== leaf.fingerprint256));
-  for (let last: X509Certificate | undefined = leaf; last !== undefined; ) {
+  for (let last: X509Certificate | undefined = leaf; last !== undefined;) {
     const issued: X509Certificate = last;
     if (issued.checkIssued(issued)) break; // Self-signed.
     last = [...remaining]

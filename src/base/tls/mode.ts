@@ -11,8 +11,7 @@ export const tlsModes: readonly TlsMode[] = ["off", "both", "required"];
 
 /** One port's TLS configuration, as plain data for a thread. Renewed credentials arrive over the control plane. */
 export type PortTls =
-  | { readonly mode: "off" }
-  | { readonly mode: "both" | "required"; readonly credentials: Credentials };
+  { readonly mode: "off" } | { readonly mode: "both" | "required"; readonly credentials: Credentials };
 
 /** Whether the cluster's secret secures the port. */
 export function hasSecret(tls: PortTls): boolean {

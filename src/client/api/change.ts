@@ -23,8 +23,7 @@ interface AnyChange {
 
 /** A change of one key. After a put, the new value is `item.value`; a delete has no `item`. */
 export type Change =
-  | (AnyChange & { readonly kind: "put"; readonly item: Item })
-  | (AnyChange & { readonly kind: "delete" });
+  (AnyChange & { readonly kind: "put"; readonly item: Item }) | (AnyChange & { readonly kind: "delete" });
 
 /**
  * The event's id must be valid. Throws a BalsaError `INTERNAL` for an unknown event kind: it may be a change, which must

@@ -45,7 +45,7 @@ export function folderBelow(prefix: Uint8Array, key: Uint8Array): Uint8Array | u
 /** The folders that lead to a prefix, and the prefix itself: `a/`, `a/b/` and `a/b/c` for `a/b/c`. */
 export function pathTo(prefix: Uint8Array): Uint8Array[] {
   const path: Uint8Array[] = [];
-  for (let step = noBytes; step.length < prefix.length; ) {
+  for (let step = noBytes; step.length < prefix.length;) {
     step = folderBelow(step, prefix) ?? prefix;
     path.push(step);
   }

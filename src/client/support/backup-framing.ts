@@ -28,7 +28,7 @@ export class BackupFraming {
 
   /** Throws if the bytes cannot belong to a backup. */
   add(chunk: Uint8Array): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const skipped = Math.min(this.#remaining, chunk.length - at);
       if (skipped === 0) this.#addByte(chunk[at] ?? 0, this.#bytes + at);
       else this.#remaining -= skipped;

@@ -143,7 +143,7 @@ export class TaskContext {
     const controller = new AbortController();
     const fire = (reason: unknown): void => this.inContext(() => controller.abort(reason));
     const unsubscribers = [stopped, lost].map((each) => onAbort(each, () => fire(each.reason)));
-    refreshBeforeReads(controller.signal, () => void lost.aborted);
+    refreshBeforeReads(controller.signal, () => lost.aborted);
     const release = (): void => {
       for (const unsubscribe of unsubscribers) unsubscribe();
     };

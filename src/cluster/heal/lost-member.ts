@@ -122,7 +122,7 @@ export class LostMember {
   /** Resolves once the cluster has removed the old incarnation, with the URL that confirmed the removal. */
   async remove(firstUrl: string): Promise<string> {
     const body = { id: this.#identity.nodeId };
-    for (let url = firstUrl; ; ) {
+    for (let url = firstUrl; ;) {
       const result = await this.#request("POST", url, "/remove", body, removeTimeoutMs).catch(messageOf);
       if (typeof result === "string") await this.#pause(`waiting to be refilled: ${result}`);
       else if (result.status === 200 || result.body["code"] === "MEMBER_NOT_FOUND") return url;

@@ -81,7 +81,7 @@ function* decodeParts(bytes: Uint8Array): Generator<string | number> {
   const whole = utf8Of(bytes);
   if (whole !== undefined) return yield whole;
   let text = "";
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes[at] ?? 0;
     const length = first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
     const character = utf8Of(bytes.subarray(at, at + length));

@@ -28,7 +28,7 @@ const payloadBytesMax = 16_384;
 /** Views of the complete frames. */
 export function framesIn(bytes: Buffer): readonly Buffer[] {
   const frames: Buffer[] = [];
-  for (let at = 0; at + frameHeaderBytes <= bytes.length; ) {
+  for (let at = 0; at + frameHeaderBytes <= bytes.length;) {
     const end = at + frameHeaderBytes + bytes.readUIntBE(at, 3);
     if (end > bytes.length) break;
     frames.push(bytes.subarray(at, end));

@@ -400,7 +400,7 @@ function writePieces(wire: Wire, pieces: Buffer[], onProgress: () => void): void
   pieces.reverse();
   const writeBurst = (): void => {
     onProgress();
-    for (let free = burstBytes; free > 0; ) {
+    for (let free = burstBytes; free > 0;) {
       const piece = pieces.pop();
       if (piece === undefined || (pieces.length === 0 && piece.length <= free)) return wire.end(piece);
       if (piece.length > free) pieces.push(piece.subarray(free));

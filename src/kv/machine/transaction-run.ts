@@ -291,7 +291,7 @@ export function* forEachRecord(
   visit: (found: Keyed<ValueRecord>) => boolean,
 ): Steps<void> {
   let remaining = range;
-  for (let visited = 0, bytes = 0; ; ) {
+  for (let visited = 0, bytes = 0; ;) {
     try {
       for (const found of source.records(remaining, order)) {
         if (!visit(found)) return;

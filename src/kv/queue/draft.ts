@@ -233,7 +233,7 @@ class TakeRun {
   *#fillFrom(range: NameRange): Steps<void> {
     const head = this.#keys.headOf(range);
     const renamed = this.#renamed.filter((name) => name >= range[0] && name < range[1]).reverse();
-    for (let at = 0, skipped = 0; this.#free.length > 0 && !this.#isAtBound; ) {
+    for (let at = 0, skipped = 0; this.#free.length > 0 && !this.#isAtBound;) {
       if (at === head.names.length) yield* this.#keys.load(head, at + 1);
       const stored = skipped < skippedKeysMax ? head.names[at] : undefined;
       const moved = renamed.at(-1);

@@ -38,10 +38,7 @@ export interface RangeDelete {
 }
 
 export type RangeOperation =
-  | RangePut
-  | RangeRead
-  | RangeDelete
-  | { readonly kind: "txn"; readonly transaction: RangeTransaction };
+  RangePut | RangeRead | RangeDelete | { readonly kind: "txn"; readonly transaction: RangeTransaction };
 
 /** Atomic, in one revision. Each operation sees the effects of the earlier ones. */
 export interface RangeTransaction {

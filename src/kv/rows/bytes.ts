@@ -55,7 +55,7 @@ export function joinWithLengths(items: readonly Uint8Array[], headerBytes = 0): 
 /** The inverse of `joinWithLengths`. The items are views. */
 export function splitByLengths(joined: Uint8Array, headerBytes = 0): Uint8Array[] {
   const items: Uint8Array[] = [];
-  for (let at = headerBytes; at < joined.length; ) {
+  for (let at = headerBytes; at < joined.length;) {
     const end = at + 2 + (((joined[at] ?? 0) << 8) | (joined[at + 1] ?? 0));
     items.push(joined.subarray(at + 2, end));
     at = end;

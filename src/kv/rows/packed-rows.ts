@@ -103,7 +103,7 @@ export class PackedRows<Packed extends RowChange = RowChange> implements RowChan
 }
 
 function* rowsOf<Packed extends RowChange>({ bytes: { buffer }, view, unpacked, used }: Block): Generator<Packed> {
-  for (let at = 0, next = 0; at < used; ) {
+  for (let at = 0, next = 0; at < used;) {
     // The constructor takes about half the time of `subarray`.
     const key = new Uint8Array(buffer, at + headerBytes, view.getUint32(at));
     const length = view.getUint32(at + 4);

@@ -52,13 +52,13 @@ export type CallFailure = "refused" | "silent" | "tooLarge" | "certificate" | "b
 export class CallError extends Error {
   readonly reason: CallFailure;
   /** The code of the underlying error, such as `CERT_HAS_EXPIRED`. Unlike the message, it never names the server. */
-  readonly code: string | undefined;
+  readonly code?: string;
 
   constructor(reason: CallFailure, message: string, code?: string) {
     super(message);
     this.name = "CallError";
     this.reason = reason;
-    this.code = code;
+    if (code !== undefined) this.code = code;
   }
 }
 

@@ -84,7 +84,7 @@ export class PacedReader {
   /** The recipe's names in key order. Reads only the first few keys of each. */
   async *names(recipe: Recipe): AsyncGenerator<Named> {
     const { from: base, to } = rangeBelow(kindPrefixOf(recipe));
-    for (let from: Uint8Array | undefined = base; from !== undefined; ) {
+    for (let from: Uint8Array | undefined = base; from !== undefined;) {
       const items = this.#items({ from, to }, false);
       let folder: Uint8Array | undefined;
       let keys = 0;

@@ -154,7 +154,7 @@ export class MemoryGate {
     const keysMax = read ? machineLimits.scannedKeysMax : machineLimits.deletedKeysMax;
     const cursor = view.range({ range, revision: view.revision, order: "asc", values });
     try {
-      for (let keys = 0; keys <= keysMax && bytes <= this.#bytesMax && write.request.isOpen; ) {
+      for (let keys = 0; keys <= keysMax && bytes <= this.#bytesMax && write.request.isOpen;) {
         const { items, done } = await cursor.next(step);
         keys += items.length;
         for (const item of items) {

@@ -29,8 +29,7 @@ import { type BackupLease, blockKinds } from "./format.ts";
 import { type BackupInput, Source } from "./source.ts";
 
 export type ChangesBlock =
-  | { readonly kind: "keys"; readonly keys: readonly ChangedKey[] }
-  | Exclude<BackupBlock, { readonly kind: "keys" }>;
+  { readonly kind: "keys"; readonly keys: readonly ChangedKey[] } | Exclude<BackupBlock, { readonly kind: "keys" }>;
 
 const blockOrder: readonly number[] = [blockKinds.keys, blockKinds.leases, blockKinds.metadata, blockKinds.end];
 const skipBytes = 64 * 1024;
@@ -60,7 +59,7 @@ export class ChangesFile {
     const source = this.#source;
     let lastKey: ChangedKey | undefined;
     let lastLease: BackupLease | undefined;
-    for (let section = 0; ; ) {
+    for (let section = 0; ;) {
       const at = source.offset;
       const blockError = (what: string) => source.formatError(`is damaged: the block at byte ${at} ${what}`);
       const fail = (what: string): never => {

@@ -90,7 +90,7 @@ export class Source {
   /** Returns the next bytes without consuming them; fewer only at the end. */
   async peek(bytes: number): Promise<Buffer> {
     const parts: Uint8Array[] = [this.#buffered];
-    for (let filled = this.#buffered.byteLength; filled < bytes; ) {
+    for (let filled = this.#buffered.byteLength; filled < bytes;) {
       const next = await this.#chunks.next();
       if (next.done === true) break;
       parts.push(next.value);

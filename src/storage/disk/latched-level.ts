@@ -20,8 +20,11 @@ interface IteratorSource {
 
 const inherited = Level.prototype as unknown as IteratorSource;
 
-export class LatchedLevel<Key, Value> extends Level<Key, Value> implements IteratorSource {
+class Latched<Key, Value> extends Level<Key, Value> implements IteratorSource {
   _iterator(options: unknown): unknown {
     return uninterrupted(() => inherited._iterator.call(this, options));
   }
 }
+
+/** Has the type of `Level`, because the types of `level` do not accept a subclass with a further method in its place. */
+export const LatchedLevel: typeof Level = Latched as unknown as typeof Level;

@@ -144,7 +144,7 @@ export class DiskLogFiles implements LogFiles {
 
 /** The writes are synchronous: they only fill the page cache, which costs less than a round trip to the thread pool. */
 async function writeZeros(file: FileHandle, bytes: number): Promise<void> {
-  for (let position = 0; position < bytes; ) {
+  for (let position = 0; position < bytes;) {
     if (position % zerosPerStep === 0) await setImmediate();
     if (position > 0 && position % zerosPerSync === 0) await file.datasync();
     position += writeSync(file.fd, zeros, 0, Math.min(zeros.length, bytes - position), position);

@@ -101,7 +101,7 @@ function inspect(file: number): SnapshotHeader {
   const fileHash = createHash("sha256");
   let offset = 0;
   const fill = (target: Uint8Array): Uint8Array => {
-    for (let filled = 0; filled < target.length; ) {
+    for (let filled = 0; filled < target.length;) {
       const read = readSync(file, target, filled, target.length - filled, offset + filled);
       if (read === 0) throw new SnapshotFormatError("it is cut off");
       filled += read;

@@ -107,7 +107,7 @@ class Source {
 
   async take(bytes: number): Promise<Uint8Array> {
     const taken = new Uint8Array(bytes);
-    for (let filled = 0; filled < bytes; ) {
+    for (let filled = 0; filled < bytes;) {
       const { bytesRead } = await reading(this.#path, () =>
         this.#file.read(taken, filled, bytes - filled, this.#offset + filled),
       );

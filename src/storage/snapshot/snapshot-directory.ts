@@ -192,7 +192,7 @@ export class SnapshotDirectory {
       const { size } = await file.stat();
       if (offset >= size) return null;
       const bytes = new Uint8Array(Math.min(bytesMax, size - offset));
-      for (let filled = 0; filled < bytes.length; ) {
+      for (let filled = 0; filled < bytes.length;) {
         const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, offset + filled);
         if (bytesRead === 0) throw new StorageError(`the snapshot ${path} shrank while it was read`);
         filled += bytesRead;

@@ -111,7 +111,9 @@ describe("startCluster with audited prefixes", function () {
     await using cluster = await startCluster({
       nodes: 2,
       auditPrefixes: ["c/"],
-      log: (id, { fields }) => void ("keys" in fields && lines.push(`${id} ${fields["keys"]} ${fields["revision"]}`)),
+      log: (id, { fields }) => {
+        if ("keys" in fields) lines.push(`${id} ${fields["keys"]} ${fields["revision"]}`);
+      },
     });
     for (const { id, client } of cluster.nodes) await client.put(`c/${id}`, "");
     await untilTrue("both writes are logged", () => lines.length >= 2);

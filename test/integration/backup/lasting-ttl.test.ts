@@ -39,7 +39,9 @@ async function idle(client: BalsaClient, key: string): Promise<number> {
 
 async function leasesIn(path: string): Promise<readonly BackupLease[]> {
   const leases: BackupLease[] = [];
-  await readBackup(path, (block) => void (block.kind === "leases" && leases.push(...block.leases)));
+  await readBackup(path, (block) => {
+    if (block.kind === "leases") leases.push(...block.leases);
+  });
   return leases;
 }
 

@@ -306,7 +306,9 @@ describe("a restore with --replace", function () {
     await client.deleteRange({ prefix: "" });
     let transactions = 0;
     const { url } = await proxyTo({
-      resetAfter: (chunk) => void (isTransaction(chunk) && ++transactions === 2 && child.process.kill("SIGINT")),
+      resetAfter: (chunk) => {
+        if (isTransaction(chunk) && ++transactions === 2) child.process.kill("SIGINT");
+      },
     });
     const child = start("balsa", [...replaceArgs(url), "--yes"]);
     const { code, stdout, stderr } = await child.finish();

@@ -181,7 +181,7 @@ describe("balsa serve", function () {
     node.stall("ingress", stallMs);
     // Responses are immediate until the thread is blocked; then one has to wait. The test times out if no response
     // waits, or if one never arrives. The intervals leave no gap, in which a pause of this process could hide the stall.
-    for (let waitedMs = 0; waitedMs < stallMs / 2; ) {
+    for (let waitedMs = 0; waitedMs < stallMs / 2;) {
       expect((await fetch(`${http}/livez`)).status).to.equal(200);
       waitedMs = performance.now() - previousAt;
       previousAt += waitedMs;

@@ -65,7 +65,9 @@ describe("the client of three nodes", () => {
           return created;
         },
         now: () => Date.now(),
-        until: async (what, condition) => void (await until(what, async () => (await condition()) || undefined)),
+        until: async (what, condition) => {
+          await until(what, async () => (await condition()) || undefined);
+        },
       });
     });
   }

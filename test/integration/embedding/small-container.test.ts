@@ -27,7 +27,9 @@ describe("a node in a container of 256 MiB", function () {
     const warnings: string[] = [];
     const node = await startNode({
       valueBytesMax: 8 * mebibyte,
-      log: ({ level, message }) => void (level === "warn" && warnings.push(message)),
+      log: ({ level, message }) => {
+        if (level === "warn") warnings.push(message);
+      },
     });
     try {
       const options = { timeoutMs: 30_000 };

@@ -44,7 +44,7 @@ describe("etcd: leases", function () {
     }
     expect((await leaseClient.leaseLeases()).leases.map(({ ID }) => ID)).to.deep.equal(ids.toReversed());
     const listed: string[] = [];
-    for (let cursor: unknown = ""; typeof cursor === "string"; ) {
+    for (let cursor: unknown = ""; typeof cursor === "string";) {
       const response = await fetch(`${shared.node.httpUrl}/lease?limit=1${cursor === "" ? "" : `&cursor=${cursor}`}`);
       const page = (await response.json()) as { leases: { id: string }[]; cursor: unknown };
       listed.push(...page.leases.map(({ id }) => id));

@@ -79,7 +79,9 @@ describe("nodes that have all moved at once", function () {
 
   it("warn that a directory of another cluster does not join", async () => {
     const warnings: string[] = [];
-    const log: StartOptions["log"] = ({ message }) => void (/does not join/.test(message) && warnings.push(message));
+    const log: StartOptions["log"] = ({ message }) => {
+      if (/does not join/.test(message)) warnings.push(message);
+    };
     const bootstrap = { begin: { kind: "bootstrap" } } as const;
     const joining = ({ httpUrl }: BalsaNode) =>
       ({ begin: { kind: "join", url: httpUrl, learner: true }, log }) as const;

@@ -85,7 +85,13 @@ describe("the documented proxies", function () {
     const change = watch.next();
     const queue = direct.queue("mails");
     let runs = 0;
-    const work = () => client.queue("mails").work(() => void runs++, { rate: { max: 3, per: "1h" } });
+    const work = () =>
+      client.queue("mails").work(
+        () => {
+          runs++;
+        },
+        { rate: { max: 3, per: "1h" } },
+      );
     const workers = [work()];
     await queue.add("before");
     await untilTrue("the first item runs", () => runs === 1);

@@ -7,12 +7,7 @@ import type { InstanceRecord, NodeIdentity, Vote } from "../../../src/auto/decid
 import { type CoreNode, textOf } from "../../support/core-node.ts";
 
 export type Invariant =
-  | "one cluster"
-  | "one outcome"
-  | "fresh identity"
-  | "no write lost"
-  | "voter count"
-  | "forms when faults stop";
+  "one cluster" | "one outcome" | "fresh identity" | "no write lost" | "voter count" | "forms when faults stop";
 
 export class Violation extends Error {
   readonly invariant: Invariant;

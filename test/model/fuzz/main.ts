@@ -47,7 +47,7 @@ async function work({ names, seed, minutes, current }: Work): Promise<Report> {
   const now = new Float64Array(current);
   const timed = targets.map(withTimeLimit);
   const counts = new Map(names.map((name) => [name, { tried: 0, refused: 0 }]));
-  for (const endAt = performance.now() + minutes * 60_000; performance.now() < endAt; ) {
+  for (const endAt = performance.now() + minutes * 60_000; performance.now() < endAt;) {
     for (const name of names) {
       const target = timed.find((one) => one.name === name) as Target;
       const count = counts.get(name) ?? { tried: 0, refused: 0 };
@@ -87,7 +87,7 @@ async function watch(requested: Omit<Work, "current">): Promise<number> {
       process.stdout.write(`${why}\n`);
       void worker.terminate().then(() => resolve(1));
     };
-    worker.on("error", (error) => fail(error.message));
+    worker.on("error", (error: Error) => fail(error.message));
     worker.on("message", (message: "alive" | Report) => {
       if (message === "alive") return expectWord();
       clearTimeout(silence);

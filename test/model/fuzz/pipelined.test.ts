@@ -55,7 +55,7 @@ async function sendInPieces(slow: SlowNode, [first = "", ...others]: string[], r
   socket.write(first);
   await sendRequest(port, "GET", "/livez");
   const text = others.join("");
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const end = at + 1 + random.below(random.pick([10, 300, 20_000]));
     socket.write(text.slice(at, end));
     at = end;

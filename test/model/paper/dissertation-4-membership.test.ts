@@ -276,7 +276,7 @@ describe("dissertation §4.2.4 and §4.4, availability during changes", () => {
     const cluster = ledByA();
     cluster.add("d", configurationOf(["a", "b", "c"]));
     cluster.change("a", change);
-    for (let delivered = 0; delivered < deliveries; ) {
+    for (let delivered = 0; delivered < deliveries;) {
       for (const node of cluster.nodes) {
         cluster.endStep(node);
         cluster.work(node);

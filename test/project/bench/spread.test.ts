@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { formatSpread, spreadOf } from "../../../scripts/bench/spread.ts";
 
@@ -32,8 +32,8 @@ describe("the spread of a ratio", () => {
     });
   }
 
-  it("holds the median within its bounds, and half of the values in the middle", () => {
-    fc.assert(
+  it("holds the median within its bounds, and half of the values in the middle", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.double({ min: 0.01, max: 100, noNaN: true }), { minLength: 1, maxLength: 60 }),
         (values) => {

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { checkHistory, type Decision } from "../../../scripts/history/check.ts";
 import { counterexampleOf } from "../../../scripts/history/counterexample.ts";
@@ -187,9 +187,9 @@ describe("the linearizability checker", () => {
     });
   }
 
-  it("agrees with brute force on tiny histories of any kind", () => {
+  it("agrees with brute force on tiny histories of any kind", async () => {
     const verdicts = { [yes]: 0, [no]: 0, undecided: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(anyTinyHistory, (history) => {
         const { verdict: decision } = checkHistory(history);
         verdicts[decision] += 1;
@@ -200,8 +200,8 @@ describe("the linearizability checker", () => {
     expect(Math.min(verdicts[yes], verdicts[no]), "both verdicts are met").to.be.greaterThan(100);
   });
 
-  it("accepts whatever clients of an atomic register can see", () => {
-    fc.assert(
+  it("accepts whatever clients of an atomic register can see", async () => {
+    await fc.assert(
       fc.property(linearizableHistory, (history) => {
         expect(checkHistory(history).verdict).to.equal(yes);
       }),
@@ -209,8 +209,8 @@ describe("the linearizability checker", () => {
     );
   });
 
-  it("rejects such a history when one read returns a value that was never written, and names that read", () => {
-    fc.assert(
+  it("rejects such a history when one read returns a value that was never written, and names that read", async () => {
+    await fc.assert(
       fc.property(linearizableHistory, fc.nat(), (history, pick) => {
         const reads = history.operations.filter(({ action, to }) => action.kind === "get" && to !== never);
         const chosen = reads[pick % reads.length];
@@ -226,8 +226,8 @@ describe("the linearizability checker", () => {
     );
   });
 
-  it("rejects a sequential history in which one read returns an older value", () => {
-    fc.assert(
+  it("rejects a sequential history in which one read returns an older value", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 2, max: 60 }), fc.nat(), fc.nat(), (puts, pick, back) => {
         const at = 1 + (pick % (puts - 1));
         const stale = back % at;
@@ -278,8 +278,8 @@ describe("the linearizability checker", () => {
 });
 
 describe("the non-linearizable part of a history", () => {
-  it("is not linearizable by itself, whatever surrounds it", () => {
-    fc.assert(
+  it("is not linearizable by itself, whatever surrounds it", async () => {
+    await fc.assert(
       fc.property(anyTinyHistory, (history) => {
         fc.pre(!isLinearizable(history));
         const { operations, optional, fromBeginning } = counterexampleOf(history.operations, history.initial);

@@ -3,7 +3,7 @@
  * Histories for tests: shorthands, random histories, and random linearizable histories.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Action, History, Operation, Value } from "../../../scripts/history/operation.ts";
 
 export const never: number = Number.POSITIVE_INFINITY;

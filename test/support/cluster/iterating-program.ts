@@ -14,7 +14,9 @@ const threads = new Threads({
   handlers: {
     keep: (realPath) => handles.acquire(realPath),
     release: (realPath) => handles.release(realPath),
-    listening: () => void iterating++,
+    listening: () => {
+      iterating++;
+    },
     log: () => undefined,
   },
 });

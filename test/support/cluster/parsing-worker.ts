@@ -19,7 +19,7 @@ runActor<string | undefined>(async (context) => {
     socket.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     if (++rounds === 3) supervisor.listening(0);
     if (rounds === 3 && way === "fail") context.fail(new Error("planted"));
-    for (const endMs = performance.now() + microtaskMs; performance.now() < endMs; );
+    for (const endMs = performance.now() + microtaskMs; performance.now() < endMs;);
     setImmediate(() => void Promise.resolve().then(work));
   };
   setImmediate(work);

@@ -121,7 +121,10 @@ class Recorder {
     Reflect.set(owner, name, function (this: unknown, ...args: unknown[]) {
       return around((...others) => original.apply(this, others.length > 0 ? others : args), args, this);
     });
-    this.#restorers.push(() => void (isOwn ? Reflect.set(owner, name, original) : Reflect.deleteProperty(owner, name)));
+    this.#restorers.push(() => {
+      if (isOwn) Reflect.set(owner, name, original);
+      else Reflect.deleteProperty(owner, name);
+    });
   }
 
   /** Searches by inode, because the descriptor may be older than the recording. Undefined outside the root. */

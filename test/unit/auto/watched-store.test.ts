@@ -89,7 +89,9 @@ describe("a store that hangs and ignores its signal", () => {
     async function* read(): AsyncGenerator<Uint8Array> {
       for (let count = 0; count < 100; count++) yield await pass(29_000).then(() => Buffer.of(count));
     }
-    const write: BackupStore["write"] = async (_name, chunks) => void (await Readable.from(chunks).toArray());
+    const write: BackupStore["write"] = async (_name, chunks) => {
+      await Readable.from(chunks).toArray();
+    };
     const store = watched({ read, write });
     await store.write("b.balsa", store.read("a.balsa", signal), signal);
     expect([warnings, clock.countTimers()]).to.eql([[], 0]);

@@ -3,7 +3,7 @@
  * Generators of random commands: few keys, few leases, and times that advance and sometimes jump.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encode } from "../../../src/base/cbor/codec.ts";
 import type {
   Command,

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { isAllowed, type Permissions, rangesOutside } from "../../../src/kv/permission.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
@@ -28,8 +28,8 @@ function isWithin(key: readonly number[], { from, to }: KeyRange): boolean {
 }
 
 describe("permission for a range", () => {
-  it("is granted if and only if every possible key in it has one of the prefixes", () => {
-    fc.assert(
+  it("is granted if and only if every possible key in it has one of the prefixes", async () => {
+    await fc.assert(
       fc.property(fc.array(word, { minLength: 1, maxLength: 5 }), range, (prefixes, requested) => {
         const inside = keys.filter((key) => isWithin(key, requested));
         const isEach = inside.every((key) =>
@@ -56,8 +56,8 @@ describe("permission for a range", () => {
 });
 
 describe("the complement of a set of prefixes", () => {
-  it("is every key that has none of them, once and in order", () => {
-    fc.assert(
+  it("is every key that has none of them, once and in order", async () => {
+    await fc.assert(
       fc.property(fc.array(word, { maxLength: 5 }), (prefixes) => {
         const gaps = rangesOutside(prefixes);
         const misplaced = keys.filter((key) => {

@@ -3,7 +3,7 @@
  * Range transactions: shorthands, and generators over the keys and values of `commands.ts`.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { rangeOfKey } from "../../../src/kv/permission.ts";
 import type { RangeCompare } from "../../../src/kv/ranges/compare.ts";
 import { sortTargets } from "../../../src/kv/ranges/selection.ts";

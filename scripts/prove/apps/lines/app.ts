@@ -15,7 +15,9 @@ process.once("disconnect", () => process.exit(1));
 const client = new BalsaClient({ endpoints });
 let shouldCrash = false;
 process.once("SIGUSR2", () => (shouldCrash = true));
-const onFront = (): void => void (shouldCrash && process.kill(process.pid, "SIGKILL"));
+const onFront = (): void => {
+  if (shouldCrash) process.kill(process.pid, "SIGKILL");
+};
 const task = startWorker(client, { name, random: new Random(Number(seed)), sleep, onFront });
 process.once("SIGTERM", () => void task.stop().then(() => process.exit(0)));
 process.stdout.write(`ready id=${name} http=- raft=-\n`);

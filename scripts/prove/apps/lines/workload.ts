@@ -51,7 +51,10 @@ export function startWorker(client: BalsaClient, spec: WorkerSpec): Task {
     if (random.below(2) === 0) job.signal.throwIfAborted();
     const ending = random.pick(["fail", "fail", "return", "return", "done", "add"]);
     if (ending === "fail") throw new Error("a planned failure");
-    if (ending === "return") return void (await client.txn({ then: [record("returned")] }));
+    if (ending === "return") {
+      await client.txn({ then: [record("returned")] });
+      return;
+    }
     const next = random.pick([line, random.pick(lines)]);
     const additions = ending === "add" ? [addOperation(queue, { line: next }, { orderingKey: next })] : [];
     await job.done([record("done"), ...additions]);
@@ -103,7 +106,8 @@ export class Caller {
     const operations = () => items.map(({ value, ...options }) => addOperation(queue, value, options));
     if (call === "failing txn") {
       const never = { key: `${ledgerPrefix}absent`, target: "version", op: ">", operand: 0 } as const;
-      return void (await client.txn({ if: [never], then: operations() }));
+      await client.txn({ if: [never], then: operations() });
+      return;
     }
     if (call === "txn") await client.txn({ then: operations() });
     else if (call === "addMany") await queue.addMany(items);

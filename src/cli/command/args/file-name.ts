@@ -98,7 +98,7 @@ export function readSmallFile(path: string, use: string): Buffer {
 
 function readToEnd(fd: number): Buffer {
   const buffer = Buffer.allocUnsafe(smallFileBytesMax + 1);
-  for (let filled = 0; filled < buffer.byteLength; ) {
+  for (let filled = 0; filled < buffer.byteLength;) {
     try {
       const bytes = readSync(fd, buffer, filled, buffer.byteLength - filled, null);
       if (bytes === 0) return Buffer.from(buffer.subarray(0, filled));

@@ -169,7 +169,7 @@ function openBackupOf(file: FileHandle, name: string, size: number): OpenBackup 
 }
 
 async function* chunksOf(file: FileHandle): AsyncGenerator<Uint8Array, void, void> {
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(chunkBytes), 0, chunkBytes, position);
     if (bytesRead === 0) return;
     position += bytesRead;

@@ -9,7 +9,7 @@ import { existsSync } from "node:fs";
 import { constants } from "node:os";
 import { delimiter, join } from "node:path";
 import { isatty } from "node:tty";
-import spawn from "cross-spawn";
+import { spawn } from "cross-spawn";
 import { onAbort } from "../../../base/async/abort.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import { codeOf, messageOf } from "../../../base/errors/caught.ts";
@@ -155,8 +155,7 @@ export class ChildCommand {
       this.#child = child;
       child.once("exit", (code, signal) => resolve(signal === null ? (code ?? 0) : exitCodeOf(signal)));
       child.on("error", (cause) => {
-        // If cmd.exe finds no such command, cross-spawn emits ENOENT instead of the exit.
-        if (child.pid === undefined || codeOf(cause) === "ENOENT") reject(cause);
+        if (child.pid === undefined) reject(cause);
       });
       // The child may exit without reading its input.
       child.stdin?.on("error", () => undefined);

@@ -62,7 +62,7 @@ export function shareStderr(): void {
 }
 
 async function writeAll(fd: number, bytes: Uint8Array): Promise<void> {
-  for (let offset = 0; offset < bytes.byteLength; ) {
+  for (let offset = 0; offset < bytes.byteLength;) {
     try {
       offset += (await inThreadPool(promisify(write)(fd, bytes, offset))).bytesWritten;
     } catch (cause) {

@@ -116,7 +116,7 @@ export class Session {
     awaitSpace?: OnFullDisk["awaitSpace"],
   ): Promise<{ readonly response: R; readonly isRepeat: boolean }> {
     let isRepeat = false;
-    for (let requestsAfterStop = 0; ; ) {
+    for (let requestsAfterStop = 0; ;) {
       if (this.interrupt.aborted) requestsAfterStop += 1;
       try {
         return { response: await send(), isRepeat };

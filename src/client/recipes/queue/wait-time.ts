@@ -47,7 +47,7 @@ export async function oldestDueTime(layout: QueueLayout, unsettled: Unsettled, r
   for (const { value } of held) pending.delete(runningOf(value)?.id ?? "");
   for (const name of pending.values()) names.push(name);
   const end = endOfFolder(layout.waiting);
-  for (let key = await readFirst({ start: layout.waiting, end }); key !== undefined; ) {
+  for (let key = await readFirst({ start: layout.waiting, end }); key !== undefined;) {
     const name = textOf(key).slice(layout.waiting.length);
     names.push(name);
     key = await readFirst({ start: layout.waiting + startOfNextPriority(name), end });

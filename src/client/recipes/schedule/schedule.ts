@@ -236,7 +236,7 @@ class Runner {
   async #sleepUntilTick(task: TaskContext, from: number): Promise<void> {
     const { ticks } = this.#config;
     this.#awaited = ticks.after(from);
-    for (let before = from, sleptMs = 0; !task.signal.aborted; ) {
+    for (let before = from, sleptMs = 0; !task.signal.aborted;) {
       const now = this.#clock.now();
       if (now < before) {
         this.#awaited = ticks.after(now - sleptMs);

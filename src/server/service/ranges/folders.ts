@@ -65,7 +65,7 @@ export class FolderCursor implements RangeCursor {
 
   async next({ rowsMax, bytesMax }: StepBounds): Promise<RangeStep> {
     const items: KeyItem[] = [];
-    for (let rows = 0, bytes = 0; bytes < bytesMax; ) {
+    for (let rows = 0, bytes = 0; bytes < bytesMax;) {
       const wanted = Math.min(this.#rowsPerRead, rowsMax);
       if (rows + wanted > rowsMax) break;
       const step = await this.#cursor.next({ rowsMax: wanted, bytesMax: bytesMax - bytes });

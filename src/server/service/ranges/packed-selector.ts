@@ -145,7 +145,7 @@ function pack(items: readonly KeyItem[]): Uint8Array {
 /** Empties the run. */
 function* unpack(run: Run, hasValues: boolean): Generator<KeyItem, void> {
   for (let bytes = run.shift(); bytes !== undefined; bytes = run.shift())
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const valueAt = at + headerBytes + uint32At(bytes, at);
       const end = valueAt + uint32At(bytes, at + 4);
       const item = {

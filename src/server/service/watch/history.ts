@@ -25,8 +25,7 @@ const readsMax = 8;
  * The result of one read: whether it reached the end of the history, or the size of the change that exceeds the budget.
  */
 type ReadResult =
-  | { readonly kind: "delivered"; readonly caughtUp: boolean }
-  | { readonly kind: "full"; readonly bytes: number };
+  { readonly kind: "delivered"; readonly caughtUp: boolean } | { readonly kind: "full"; readonly bytes: number };
 
 export class WatchHistory {
   readonly #backend: Backend;

@@ -9,9 +9,7 @@ import { isRevisionEnd, type WatchOptions } from "./watcher.ts";
 
 /** `compacted`: some of the requested changes are gone. `replaced`: a snapshot replaced the state, so read again. */
 export type WatchRead =
-  | ({ readonly kind: "changes" } & ChangesRead)
-  | { readonly kind: "compacted" }
-  | { readonly kind: "replaced" };
+  ({ readonly kind: "changes" } & ChangesRead) | { readonly kind: "compacted" } | { readonly kind: "replaced" };
 
 /**
  * Where the readable history begins. `stored`: with whatever this node still stores, even if it was just compacted; for

@@ -167,7 +167,7 @@ export class HistoryReader {
     if (last === undefined) return;
     yield last;
     if (last.first.revision !== revision) return;
-    for (let low = 0, high = last.first.ordinal; low < high; ) {
+    for (let low = 0, high = last.first.ordinal; low < high;) {
       const middle = (low + high) >>> 1;
       const chunk = await this.chunkBefore({ revision, ordinal: middle + 1 });
       if (chunk === undefined) break;
@@ -176,7 +176,7 @@ export class HistoryReader {
       if (end !== undefined && compareBytes(end.key, key) < 0) low = Math.max(middle, end.ordinal) + 1;
       else high = chunk.first.revision === revision ? chunk.first.ordinal : 0;
     }
-    for (let { first } = last; first.revision === revision && first.ordinal > 0; ) {
+    for (let { first } = last; first.revision === revision && first.ordinal > 0;) {
       const chunk = await this.chunkBefore(first);
       if (chunk === undefined) return;
       yield chunk;

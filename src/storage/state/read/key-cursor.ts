@@ -86,7 +86,7 @@ export class KeyCursor implements RowCursor {
 
   async next(rowsMax: number): Promise<readonly Row[]> {
     const { jumpRows } = this.#source.runs.limits;
-    for (const before = this.rowsRead; this.#buffered.length === 0 && !this.#isAtEnd; ) {
+    for (const before = this.rowsRead; this.#buffered.length === 0 && !this.#isAtEnd;) {
       const run = this.#known.length === 0 ? null : await this.#runHere();
       if (run !== null && this.#rowsUntilJump <= 0) await this.#jump(run);
       // A caller that wants one key must not read the tombstones before it one at a time.

@@ -43,7 +43,7 @@ export class RangeReader implements RecordCursor {
     const items: KeyItem[] = [];
     let bytes = 0;
     let searchSteps = 0;
-    for (let rows = this.#searching === null ? 0 : 1; ; ) {
+    for (let rows = this.#searching === null ? 0 : 1; ;) {
       if (this.#searching !== null) {
         const { key, search } = this.#searching;
         for (; !search.found; searchSteps++) {

@@ -94,7 +94,7 @@ export class Ledger {
 
 /** The owner rows in the range, a page at a time. */
 export async function* ownersIn(level: StateStorage, range: typeof ownerRange): AsyncIterable<readonly Row[]> {
-  for (let { from } = range; ; ) {
+  for (let { from } = range; ;) {
     const rows = await level.read({ from, to: range.to, rowsMax: ownersPerRead, bytesMax: Number.POSITIVE_INFINITY });
     const last = rows.at(-1);
     if (last === undefined) return;

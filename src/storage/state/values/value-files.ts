@@ -102,7 +102,7 @@ export class ValueFiles {
     try {
       const { file, descriptor } = this.#active ?? this.#create();
       const offset = file.bytes;
-      for (let at = 0; at < value.length; ) {
+      for (let at = 0; at < value.length;) {
         const written = writeSync(descriptor, value, at, value.length - at, file.bytes);
         at += written;
         file.bytes += written;

@@ -54,7 +54,7 @@ export class RecordSum {
 export async function inspectRecords(storage: Pick<StateStorage, "read">, meta: Hashed): Promise<string | null> {
   const sum = new RecordSum();
   const range = rangeOf(rowPrefixes.current);
-  for (let { from } = range; ; ) {
+  for (let { from } = range; ;) {
     const rows = await storage.read({ from, to: range.to, ...readLimits, allowsGaps: true });
     sum.add(rows);
     const last = rows.at(-1);

@@ -49,7 +49,7 @@ export async function verifyAndRedo(
 async function dropHistoryAhead(storage: StateStorage, found: StateMeta): Promise<Verification> {
   const { to } = rangeOf(rowPrefixes.history);
   let from = historyKey({ revision: found.revision + 1, ordinal: 0 });
-  for (let meta = found; ; ) {
+  for (let meta = found; ;) {
     const chunks = await storage.read({ from, to, rowsMax: 16, bytesMax: Number.POSITIVE_INFINITY, allowsGaps: true });
     const last = chunks.at(-1);
     if (last === undefined) return { kind: "prefix", meta };

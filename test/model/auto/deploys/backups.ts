@@ -223,7 +223,7 @@ export class SimBackups {
   /** A short run gathers few files, so far fewer than usual are shown. */
   #listingOf(names: readonly string[]): Listing {
     const limit = this.#destination.store.plan.ignoresDeletions && { supersededMax: 3 };
-    for (const work = condensedListing(names, { ...this.config, ...limit }); ; ) {
+    for (const work = condensedListing(names, { ...this.config, ...limit }); ;) {
       const slice = work.next();
       if (slice.done === true) return { ...slice.value, ownOlder: [] };
     }

@@ -55,7 +55,7 @@ function* perform(task: Exclude<LeavingTask, { kind: "end" }>, host: HandOver): 
     case "survey": {
       if (task.requestsRemoval) member.startLeaving();
       member.state.isAwaited ||= task.requestsRemoval;
-      for (const untilMs = world.nowMs + task.afterMs; world.nowMs < untilMs && !hasLeft(); ) yield;
+      for (const untilMs = world.nowMs + task.afterMs; world.nowMs < untilMs && !hasLeft();) yield;
       if (hasLeft()) return { kind: "removalEnded", hasLeft: true };
       const polls = yield* pollOthers(host);
       return { kind: "surveyed", polls, view: host.observe(), isRunning: member.core.alive };

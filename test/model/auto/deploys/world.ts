@@ -132,7 +132,7 @@ export function readList({ plan, nowMs, listings, isDeploying }: World, phase: n
 }
 
 export function* pause(world: World, ms: number): Work<void> {
-  for (const untilMs = world.nowMs + ms; world.nowMs < untilMs; ) yield;
+  for (const untilMs = world.nowMs + ms; world.nowMs < untilMs;) yield;
 }
 
 export function randomId(random: Random): string {

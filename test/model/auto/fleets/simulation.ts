@@ -42,7 +42,7 @@ export function simulateFleets(seed: number, options: FleetsOptions = {}): Fleet
   const stage = new Stage(plan, random, ledger, options.log);
   let violation: string | null = null;
   try {
-    for (const run = play(stage, plan, ledger); run.next().done !== true; ) stage.tick();
+    for (const run = play(stage, plan, ledger); run.next().done !== true;) stage.tick();
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     violation = error.message;

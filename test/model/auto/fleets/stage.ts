@@ -113,7 +113,7 @@ export class Stage {
   /** The operator helps meanwhile. Returns whether production serves. */
   *untilServing(): Work<boolean> {
     const { production } = this;
-    for (const endMs = this.nowMs + servingMsMax; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + servingMsMax; this.nowMs < endMs;) {
       if (yield* this.until(() => production.isServing, patienceMs)) return true;
       const processes = this.operator.attend(production);
       if (processes.length === 0) continue;

@@ -114,7 +114,7 @@ export class TranscriptCluster {
     const show = (header: string, body: readonly string[]): void => {
       lines.push(`> ${header}`, ...body.map(indented));
     };
-    for (let worked = true; worked; ) {
+    for (let worked = true; worked;) {
       worked = false;
       for (const node of nodes) {
         if (!node.hasReady()) continue;

@@ -4,7 +4,7 @@
  * a reference after each.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { Stage } from "../../../../scripts/stage/stage.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";

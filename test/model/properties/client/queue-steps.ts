@@ -3,7 +3,7 @@
  * The random steps and rules of the queue's model test.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Addition, Backoff, Own, Rules } from "./queue-reference.ts";
 
 export type RunEnd = "finish" | "done" | "error" | "permanent" | "full";

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { decode, encode } from "../../../../src/base/cbor/codec.ts";
 import { machineLimits } from "../../../../src/kv/limits.ts";
@@ -57,8 +57,8 @@ function replicatedRows(rows: Rows): unknown {
 }
 
 describe("the state machine against a naive model", () => {
-  it("gives every command the model's result, and holds the same keys, leases and limits", () => {
-    fc.assert(
+  it("gives every command the model's result, and holds the same keys, leases and limits", async () => {
+    await fc.assert(
       fc.property(entries, batchSizes, (log, sizes) => {
         const rows = new Rows();
         const model = new Model();
@@ -87,8 +87,8 @@ describe("the state machine against a naive model", () => {
     );
   });
 
-  it("has a history whose changes turn each state into the next", () => {
-    fc.assert(
+  it("has a history whose changes turn each state into the next", async () => {
+    await fc.assert(
       fc.property(entries, batchSizes, (log, sizes) => {
         const rows = new Rows();
         const model = new Model();
@@ -134,8 +134,8 @@ function expectLeases(rows: Rows, model: Model): void {
 }
 
 describe("determinism", () => {
-  it("gives the same rows, results and hash however the log is split into batches", () => {
-    fc.assert(
+  it("gives the same rows, results and hash however the log is split into batches", async () => {
+    await fc.assert(
       fc.property(entries, batchSizes, (log, sizes) => {
         const [one, other] = [new Rows(), new Rows(machineLimits, 2)];
         expect(applyInBatches(one, log, [1])).to.deep.equal(applyInBatches(other, log, sizes));
@@ -148,9 +148,9 @@ describe("determinism", () => {
     );
   });
 
-  it("does not depend on batch limits or on trimmed history", () => {
+  it("does not depend on batch limits or on trimmed history", async () => {
     const limits = { bytesMax: 500, ageMax: Number.MAX_SAFE_INTEGER, revisionsMin: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(entries, batchSizes, (log, sizes) => {
         const [one, other] = [new Rows(), new Rows()];
         const outcomes = applyInBatches(one, log, sizes);
@@ -172,8 +172,8 @@ describe("determinism", () => {
     );
   });
 
-  it("has a hash that is the sum over the current records", () => {
-    fc.assert(
+  it("has a hash that is the sum over the current records", async () => {
+    await fc.assert(
       fc.property(entries, (log) => {
         const rows = new Rows();
         rows.apply(log);
@@ -188,8 +188,8 @@ describe("determinism", () => {
 });
 
 describe("commands and results", () => {
-  it("survive a round trip through the wire format", () => {
-    fc.assert(
+  it("survive a round trip through the wire format", async () => {
+    await fc.assert(
       fc.property(entries, (log) => {
         const rows = new Rows();
         for (const entry of log) {

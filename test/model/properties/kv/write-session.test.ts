@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import type { Operation, SessionPosition } from "../../../../src/kv/command.ts";
 import { type MachineLimits, machineLimits, sessionNumberMax, sessionNumbersMax } from "../../../../src/kv/limits.ts";
@@ -211,9 +211,9 @@ function replay(rows: Rows, model: Model, log: readonly MachineEntry[], batch: n
 }
 
 describe("write sessions against a naive model", () => {
-  it("give every write the model's result, and store what the model stores", () => {
+  it("give every write the model's result, and store what the model stores", async () => {
     const limits: MachineLimits = machineLimits;
-    fc.assert(
+    await fc.assert(
       fc.property(histories, fc.integer({ min: 1, max: 9 }), (steps, batch) => {
         const [rows, model, tops] = [new Rows(limits), new Model(limits), new Map<number, number>()];
         let time = 0;

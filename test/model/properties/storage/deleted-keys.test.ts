@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { planTrim } from "../../../../src/kv/machine/trim.ts";

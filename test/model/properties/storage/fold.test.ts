@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { emptyMeta, exchangeHash } from "../../../../src/kv/rows/meta.ts";
 import { encodeValue } from "../../../../src/kv/rows/record.ts";

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { afterRevision, metaKey, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";

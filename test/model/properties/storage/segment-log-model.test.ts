@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import type { SnapshotMetadata, TermRun } from "../../../../src/raft/types.ts";
 import type { PackedEntry } from "../../../../src/storage/format/entries.ts";

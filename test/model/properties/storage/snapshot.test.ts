@@ -1,7 +1,7 @@
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import type { MachineEntry } from "../../../../src/kv/machine/machine.ts";
 import { rowPrefixes } from "../../../../src/kv/rows/keys.ts";
@@ -171,7 +171,7 @@ describe("an incoming snapshot", () => {
     mangle: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes,
   ): Promise<boolean> {
     const id = { index: made.meta.appliedIndex, term: made.meta.appliedTerm };
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const chunk = await made.directory.readChunk(id, offset, 1000);
       if (chunk === null) throw new Error("the file is there");
       const bytes = mangle(chunk.bytes);

@@ -158,7 +158,7 @@ async function find(
   { firstSeed, seedsMax, endsAt: allEndAt, passesBaseline }: Search,
 ): Promise<Pick<Found, "seeds" | "invariant">> {
   const endsAt = Math.min(allEndAt, performance.now() + findWallMsMax);
-  for (let tried = 0; ; ) {
+  for (let tried = 0; ;) {
     const options = ["--seeds", `${seedsMax - tried}`, "--first", `${firstSeed + tried}`, "--once", "--brief"];
     const wallMsMax = Math.max(1, endsAt - performance.now());
     const { output } = await withBug(copy, bug, () => copy.run("dist/test/model/sim/main.js", options, wallMsMax));

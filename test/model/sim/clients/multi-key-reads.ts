@@ -73,7 +73,7 @@ export class MultiKeyRead {
     const query: RangeQuery = { range: workload.range(random), order: "asc", revision, values: true };
     const cursor = view.range(query);
     const items: KeyItem[] = [];
-    for (let done = false; !done; ) {
+    for (let done = false; !done;) {
       const step = await cursor.next(stepBounds);
       items.push(...step.items);
       ({ done } = step);

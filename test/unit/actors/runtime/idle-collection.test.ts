@@ -28,7 +28,14 @@ describe("the collection of an idle thread", () => {
   async function collectionsAfter(periods: readonly ("idle" | "light" | "busy")[], heap = new HeapDouble()) {
     const clock = fakeClock();
     let drops = 0;
-    collectWhenIdle({ dropCaches: () => void drops++ }, heap);
+    collectWhenIdle(
+      {
+        dropCaches: () => {
+          drops++;
+        },
+      },
+      heap,
+    );
     const counts: number[] = [];
     for (const period of periods) {
       if (period !== "idle") heap.garbageBytes += 20 * mebibyte;

@@ -129,7 +129,7 @@ function list(prefix: string, order: Order = "asc", limit = 100): TransactionOpe
 async function expectKeys(view: ReadView, count: number, order: Order, revision = view.revision): Promise<void> {
   const cursor = view.range({ range: keys("a/*"), order, revision, values: true });
   let found = 0;
-  for (let done = false; !done; ) {
+  for (let done = false; !done;) {
     const step = await cursor.next({ rowsMax: 1, bytesMax: 1e6 });
     found += step.items.length;
     done = step.done;

@@ -144,7 +144,7 @@ async function startWithSnapshot(): Promise<{
 /** Returns the number of bytes received. */
 async function transfer(leader: Harness, follower: Harness, snapshot: SnapshotMetadata): Promise<number> {
   const { lastIncludedIndex, lastIncludedTerm } = snapshot;
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     leader.raft.edge.send([
       { kind: "readSnapshotChunk", to: "n2", lastIncludedIndex, lastIncludedTerm, offset, bytesMax: 1000 },
     ]);

@@ -103,7 +103,7 @@ export class TestNode {
    * wait.
    */
   async event<Event extends LinkEvent>(wanted: (event: LinkEvent) => event is Event, since = 0): Promise<Event> {
-    for (let at = since; ; ) {
+    for (let at = since; ;) {
       for (; at < this.events.length; at += 1) {
         const event = this.events[at];
         if (event !== undefined && wanted(event)) return event;
@@ -139,7 +139,7 @@ export class TestNode {
     const isMessages = (event: LinkEvent): event is Extract<LinkEvent, { kind: "messages" }> =>
       event.kind === "messages";
     const come: PeerMessage[] = [];
-    for (let since = 0; come.length < count; ) {
+    for (let since = 0; come.length < count;) {
       const event = await this.event(isMessages, since);
       since = this.events.indexOf(event) + 1;
       come.push(...event.messages);

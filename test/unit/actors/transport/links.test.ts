@@ -257,7 +257,7 @@ for (const way of connectionModes) {
       const frame = encodeFrame([new Uint8Array(256 * 1024)]);
       let taken = 0;
       // The kernel accepts a few MiB in each event-loop iteration.
-      for (let rejectedInRow = 0; rejectedInRow < 50; ) {
+      for (let rejectedInRow = 0; rejectedInRow < 50;) {
         if (n1.links.send("n2", frame)) {
           taken += 1;
           rejectedInRow = 0;

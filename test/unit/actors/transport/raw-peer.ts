@@ -32,7 +32,7 @@ export class RawPeer {
     open.push(this.socket);
     const reader = new FrameReader(2 ** 24);
     this.socket.on("error", () => undefined);
-    this.socket.on("data", (chunk) => {
+    this.socket.on("data", (chunk: Buffer) => {
       this.#frames.push(...reader.push(chunk));
       this.#wake();
     });

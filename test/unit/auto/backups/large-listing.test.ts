@@ -77,7 +77,7 @@ describe("a destination from which nothing was deleted", function () {
 
   it("is pruned in rounds to the backups of the intervals and the recent states", async () => {
     const files = new Set([...ran(1, null), ...minutes(4 * 24 * 60)]);
-    for (let expired: readonly string[] = [""]; expired.length > 0; ) {
+    for (let expired: readonly string[] = [""]; expired.length > 0;) {
       expired = look(await listingOf(files)).member?.expired ?? [];
       for (const name of expired) files.delete(name);
     }

@@ -41,7 +41,7 @@ class Destination {
   }
 
   run(ms: number, bytes = 1): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) this.save(61 * second, bytes);
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) this.save(61 * second, bytes);
   }
 
   /** The cluster saves a final backup, and another is founded from it. */

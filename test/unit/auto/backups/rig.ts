@@ -101,7 +101,7 @@ export class Rig {
 
   /** Stops early once `each` returns true, and returns whether it has. */
   run(ms: number, each: (step: BackupsStep) => unknown = () => false): boolean {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += tickMs;
       const due = this.#pending.filter(({ atMs }) => atMs <= this.nowMs);
       this.#pending = this.#pending.filter((request) => !due.includes(request));

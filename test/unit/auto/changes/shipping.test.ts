@@ -46,7 +46,9 @@ class ShipRig extends Rig {
   /** The pauses between the attempts to save a backup, rounded down to 5 s. */
   savePauses(ms: number): number[] {
     const times: number[] = [];
-    this.run(ms, () => void (this.count("save") > times.length && times.push(this.nowMs)));
+    this.run(ms, () => {
+      if (this.count("save") > times.length) times.push(this.nowMs);
+    });
     return times.slice(1).map((atMs, at) => Math.floor((atMs - (times[at] ?? 0)) / 5_000) * 5);
   }
 
@@ -113,7 +115,7 @@ describe("the names of change files", () => {
 
   it("are hidden in a long listing only if a backup covers them, and no disk was rolled back", () => {
     const hiddenOf = (names: string[]): number | undefined => {
-      for (const work = condensedListing(names, { name: "app", isAlone: false, keep: 7, everyMs: day }); ; ) {
+      for (const work = condensedListing(names, { name: "app", isAlone: false, keep: 7, everyMs: day }); ;) {
         const slice = work.next();
         if (slice.done === true) return slice.value.hidden;
       }

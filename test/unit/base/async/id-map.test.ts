@@ -4,9 +4,9 @@ import { describe, it } from "mocha";
 import { IdMap } from "../../../../src/base/async/id-map.ts";
 
 describe("IdMap", () => {
-  it("behaves as a Map of the same entries", () => {
+  it("behaves as a Map of the same entries", async () => {
     const step = tuple(constantFrom("add", "delete", "get"), nat({ max: 12 }));
-    assertThat(
+    await assertThat(
       property(array(step, { maxLength: 200 }), (steps) => {
         const model = new Map<number, string>();
         const byId = new IdMap<string>();

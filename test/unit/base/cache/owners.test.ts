@@ -4,7 +4,7 @@
  */
 
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { ownerOf } from "../../../../src/base/cache/owners.ts";
 
@@ -18,8 +18,8 @@ describe("the owner of a key", () => {
     expect(ownerOf("k", [])).to.equal(undefined);
   });
 
-  it("does not depend on the order of the members", () => {
-    fc.assert(
+  it("does not depend on the order of the members", async () => {
+    await fc.assert(
       fc.property(memberIds, keys, (ids, requested) => {
         const reversed = membersOf(ids.toReversed());
         for (const key of requested) expect(ownerOf(key, membersOf(ids))?.id).to.equal(ownerOf(key, reversed)?.id);
@@ -27,8 +27,8 @@ describe("the owner of a key", () => {
     );
   });
 
-  it("changes only for the keys of a leaving member, and those that a joining member takes over", () => {
-    fc.assert(
+  it("changes only for the keys of a leaving member, and those that a joining member takes over", async () => {
+    await fc.assert(
       fc.property(memberIds, keys, (ids, requested) => {
         const [gone = "", ...rest] = ids;
         for (const key of requested) {

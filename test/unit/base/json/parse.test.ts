@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { parseJsonText } from "../../../../src/base/json/parse.ts";
 
@@ -66,7 +66,7 @@ describe("JSON", () => {
     });
   }
 
-  it("has a known cause whenever it cannot be parsed", () => {
+  it("has a known cause whenever it cannot be parsed", async () => {
     const characters = [
       ..."{}[],:\"\\ \n\t/*#'0123456789.-+eEtrufalsn".split(""),
       "true",
@@ -81,7 +81,7 @@ describe("JSON", () => {
       const from = at % (json.length + 1);
       return json.slice(0, from) + more + json.slice(from + cut);
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(noise, fc.json(), damaged), (text) => {
         if (isJson(text)) expect(whyOf(text)).to.equal(undefined);
         else expect(whyOf(text)).to.match(/^line \d+, column \d+: (?!the error is here|it cannot be parsed)/);

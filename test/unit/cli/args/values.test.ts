@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { parseTimeMs } from "../../../../src/base/json/time.ts";
 import { timeOf } from "../../../../src/cli/command/args/option.ts";
@@ -15,7 +15,7 @@ import { callCli } from "../../../support/cluster/call-cli.ts";
 describe("a time on the command line", () => {
   const imported = (expires: string) => itemOf({ key: "k", value: "v", expires }).expires?.getTime();
 
-  it("means the same in each spelling, for --expires, --at and an import", () => {
+  it("means the same in each spelling, for --expires, --at and an import", async () => {
     const property = fc.property(fc.nat(2 ** 31 - 1), fc.integer({ min: -1439, max: 1439 }), (minutes, offset) => {
       const isoOf = (minute: number): string => new Date(minute * 60_000).toISOString();
       const [utc, local] = [isoOf(minutes), isoOf(minutes + offset).slice(0, 16)];
@@ -27,7 +27,7 @@ describe("a time on the command line", () => {
       for (const text of [utc, utc.toLowerCase(), utc.replace(/[-:.]/g, ""), ...zoned])
         expect([timeOf(text), parsePastTimeMs(text, 0), imported(text)], text).to.deep.equal([ms, ms, ms]);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it("is rejected as an expiry if it lacks a zone, or does not exist", () => {
@@ -45,7 +45,7 @@ describe("a time on the command line", () => {
 });
 
 describe("a size", () => {
-  it("is its number times its unit, rounded down", () => {
+  it("is its number times its unit, rounded down", async () => {
     const binary = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, Ti: 2 ** 40, Mi: 2 ** 20, " gib": 2 ** 30 };
     const property = fc.property(fc.nat(8_000), (count) => {
       for (const unit of ["", "B", " B"]) expect(parseBytes(`0${count}${unit}`)).to.equal(count);
@@ -54,7 +54,7 @@ describe("a size", () => {
         expect(parseBytes(`${count / 100}${unit}`), unit).to.equal(Number(BigInt(count * size) / 100n));
       }
     });
-    fc.assert(property, { examples: [[410]] });
+    await fc.assert(property, { examples: [[410]] });
   });
 
   it("is rejected if it is ambiguous or too large", () => {

@@ -5,7 +5,7 @@
 
 import { Readable } from "node:stream";
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { parsePastTimeMs } from "../../../../src/cli/command/args/time.ts";
 import { Comparison, type Scope } from "../../../../src/cli/command/backup/comparison.ts";

@@ -60,7 +60,7 @@ describe("the writer of --replace on a full disk", function () {
       await using comparison = await compare();
       const writing = writer.write(comparison);
       const ended = writing.catch(() => undefined).then(() => true);
-      for (let second = 0; !(await Promise.race([ended, setImmediate(false)])); ) {
+      for (let second = 0; !(await Promise.race([ended, setImmediate(false)]));) {
         if (clock.countTimers() === 0) continue;
         await eachSecond(++second);
         clock.tick(1_000);

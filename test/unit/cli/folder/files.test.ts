@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, syml
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type FileContent, filesOf, valueOfText } from "../../../../src/cli/command/folder/file-format.ts";
 import { FolderError } from "../../../../src/cli/command/folder/folder-error.ts";

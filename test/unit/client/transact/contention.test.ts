@@ -42,7 +42,10 @@ describe("transact on a busy key", () => {
     let runs = 0;
     const slow = client.transact(async (tx) => {
       await count(tx);
-      if (++runs === 1) return void (await other.increment("a"));
+      if (++runs === 1) {
+        await other.increment("a");
+        return;
+      }
       repeated.open();
       await resumed.opened;
     });
@@ -87,7 +90,10 @@ describe("transact with a run that hangs", () => {
       let runs = 0;
       const run = async (tx: OpenTransaction): Promise<void> => {
         await count(tx);
-        if (++runs === 1) return void (await other.increment("a"));
+        if (++runs === 1) {
+          await other.increment("a");
+          return;
+        }
         hanging.open();
         await resumed.opened;
         tx.put("late", "1");

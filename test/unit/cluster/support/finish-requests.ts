@@ -23,10 +23,10 @@ const holders: Record<string, () => Start> = {
   "a signal that calls share": () => {
     const { signal } = new AbortController();
     onAbort(signal, () => undefined);
-    return (_, ballast) => onAbort(signal, () => void ballast);
+    return (_, ballast) => onAbort(signal, () => ballast);
   },
   "the signals of attempts": () => (_, ballast) => {
-    refreshBeforeReads(new AbortController().signal, () => void ballast);
+    refreshBeforeReads(new AbortController().signal, () => ballast);
     return () => undefined;
   },
   "the transport and the port to the own node": () => {
@@ -53,7 +53,7 @@ const holders: Record<string, () => Start> = {
     const node = { leadership: { leaderId: "n1" }, readable: true, appliedIndex: 0 };
     const reads = new ConfirmedReads({ node, out: { toRaft: [] } } as unknown as IngressContext);
     return (readId, ballast) => {
-      reads.barrier(() => void ballast);
+      reads.barrier(() => ballast);
       reads.flush();
       return () => reads.onGranted({ kind: "readGranted", readId, readIndex: 0 });
     };

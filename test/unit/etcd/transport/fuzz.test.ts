@@ -75,7 +75,7 @@ const formats: readonly Format[] = [
 function receive(below: Below, format: Format, layout: Layout, bytes: Buffer): Fields[] {
   const [splitter, chunkBytesMax] = [format.splitter(), 1 + below(2) * below(600)];
   const messages: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 1 + below(chunkBytesMax);
     splitter.push(bytes.subarray(at, end));
     at = end;

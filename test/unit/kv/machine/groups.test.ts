@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import type { Operation } from "../../../../src/kv/command.ts";
 import type { TransactionOperation } from "../../../../src/kv/transaction.ts";
@@ -203,7 +203,7 @@ describe("batches in the state machine", () => {
     expect(stage.keys(other)).to.deep.equal({ "finally/third/Yg": "7" });
   });
 
-  it("reach one state with groups however the log is batched, even with keys that no queue wrote", () => {
+  it("reach one state with groups however the log is batched, even with keys that no queue wrote", async () => {
     const id = fc.constantFrom("1", "2", "3", "4", "5", "6");
     const name = fc.oneof(
       fc
@@ -230,7 +230,7 @@ describe("batches in the state machine", () => {
       { weight: 3, arbitrary: fc.array(writes, { maxLength: 3 }).map((each): Operation => txn(...each.flat())) },
       fc.nat(30).map((finished) => takeOf([0, 1].map((slot) => ({ slot, finished })))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (operations) => {
         const [single, batched] = [new Stage(), new Stage()];
         for (const operation of operations) single.apply(operation);

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import type { Condition } from "../../../../src/kv/command.ts";
 import {
@@ -286,8 +286,8 @@ describe("state hash checkpoints", () => {
     expect(checkpoints).to.deep.equal([{ index: 2, revision: 2, stateHash: upTo.meta.stateHash }]);
   });
 
-  it("are the same however the log is split into batches", () => {
-    fc.assert(
+  it("are the same however the log is split into batches", async () => {
+    await fc.assert(
       fc.property(entries, batchSizes, fc.integer({ min: 1, max: stateHashPeriodMs }), (log, sizes, stepMs) => {
         // Time advances by one step per entry, so that periods end at every position.
         const stamped = log.map((entry, at) => ({ ...entry, time: at * stepMs }));

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { RangeSet } from "../../../../src/kv/rows/range-set.ts";
 import { isInRange } from "../../../../src/kv/transaction.ts";
@@ -9,8 +9,8 @@ const key = fc.constantFrom(...keys);
 const range = fc.record({ from: key, to: fc.option(key, { freq: 20 }) });
 
 describe("a set of ranges", () => {
-  it("has the keys of the ranges that were added, and finds the first one in any range", () => {
-    fc.assert(
+  it("has the keys of the ranges that were added, and finds the first one in any range", async () => {
+    await fc.assert(
       fc.property(fc.array(range, { maxLength: 8 }), range, (added, wanted) => {
         const set = new RangeSet();
         for (const each of added) set.add(each);

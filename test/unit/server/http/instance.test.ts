@@ -8,7 +8,9 @@ describe("GET /cluster/instance", () => {
     let wakes = 0;
     const backend = Object.assign(new ManualBackend(), {
       instanceStatus: () => ({}),
-      wakeInstance: () => void wakes++,
+      wakeInstance: () => {
+        wakes++;
+      },
     });
     const server = new ManualServer(backend, manualOptions);
     const url = `http://127.0.0.1:${await server.listen("127.0.0.1", 0)}/cluster/instance`;

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
 import { isInRange, rangeOfPrefix } from "../../../../src/kv/transaction.ts";
@@ -17,8 +17,8 @@ function nameOf({ from, to }: KeyRange): string {
 }
 
 describe("a tree of ranges", () => {
-  it("finds the same ranges as a linear scan", () => {
-    fc.assert(
+  it("finds the same ranges as a linear scan", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.array(key, { maxLength: 20 }), (steps, keys) => {
         const tree = new RangeTree<string>();
         const all = new Map<string, KeyRange>();

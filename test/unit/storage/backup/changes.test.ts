@@ -138,7 +138,11 @@ describe("change files", () => {
       const numbers = Array.from({ length: 20_001 }, (_, at) => (at * 7_919) % 10_007);
       const compare = (one: number, other: number): number => one - other;
       let pauses = 0;
-      expect(await sortInSteps(numbers, compare, async () => void pauses++)).to.deep.equal(numbers.toSorted(compare));
+      expect(
+        await sortInSteps(numbers, compare, async () => {
+          pauses++;
+        }),
+      ).to.deep.equal(numbers.toSorted(compare));
       expect(pauses).to.be.above(4);
     });
   });

@@ -4,7 +4,7 @@
  * commands of all kinds, with numbers and lengths around every CBOR head width.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Command, Condition, Idempotency, Operation, SessionPosition } from "../../../../src/kv/command.ts";
 import { comparesMax, operationsMax, sessionNumberMax } from "../../../../src/kv/limits.ts";
 import type { RangeCompare } from "../../../../src/kv/ranges/compare.ts";

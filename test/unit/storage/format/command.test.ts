@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { decode, encode } from "../../../../src/base/cbor/codec.ts";
 import { AssertionError } from "../../../../src/base/errors/assert.ts";
@@ -63,8 +63,8 @@ const transaction: Command = {
 };
 
 describe("commands as bytes", () => {
-  it("match the generic encoder for every operation, and round-trip", () => {
-    fc.assert(
+  it("match the generic encoder for every operation, and round-trip", async () => {
+    await fc.assert(
       fc.property(anyCommand, (command) => {
         const encoded = encodeCommand(command);
         expect(hex(encoded)).to.equal(hex(encode(wireOf(command))));
@@ -156,9 +156,9 @@ describe("bytes that are not a command", () => {
     ]);
   });
 
-  it("are, with any byte changed, either rejected or read as the generic decoder does", () => {
+  it("are, with any byte changed, either rejected or read as the generic decoder does", async () => {
     const byte = fc.integer({ min: 0, max: 255 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         anyCommand,
         fc.array(fc.tuple(fc.nat(), byte), { minLength: 1, maxLength: 3 }),

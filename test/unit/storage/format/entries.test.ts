@@ -169,8 +169,8 @@ describe("a packed run", () => {
   );
   const run = array(tuple(whole, whole, integer({ min: 0, max: 2 }), payload), { minLength: 1, maxLength: 300 });
 
-  it("matches the generic encoder and decoder", () => {
-    assertThat(
+  it("matches the generic encoder and decoder", async () => {
+    await assertThat(
       property(run, (packed: PackedEntry[]) => {
         const bytes = encodePacked(packed);
         expect(Buffer.from(bytes).equals(encode(packed))).to.equal(true);

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { AssertionError } from "../../../../src/base/errors/assert.ts";
 import { RecordAddresses } from "../../../../src/storage/log/record-addresses.ts";
@@ -25,8 +25,8 @@ function addressesOf(records: readonly Address[]): RecordAddresses {
 }
 
 describe("the address of a log record", () => {
-  it("is known for every entry, whatever is appended, dropped and compacted", () => {
-    fc.assert(
+  it("is known for every entry, whatever is appended, dropped and compacted", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const addresses = new RecordAddresses(startIndex);
         let start = startIndex;

@@ -136,7 +136,7 @@ export async function allChanges(
   ranges: KeyRange[] | null,
 ): Promise<KeyChange[]> {
   const changes: KeyChange[] = [];
-  for (let position = after; ; ) {
+  for (let position = after; ;) {
     const read = await view.changes({ after: position, ranges, bytesMax: 1 });
     changes.push(...read.changes);
     if (!read.more) return changes;

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { hashOfKey } from "../../../../src/storage/state/cache/key-hash.ts";
 import { RecentRows } from "../../../../src/storage/state/cache/recent-rows.ts";
@@ -87,12 +87,12 @@ describe("recently written rows", () => {
     expect(given).to.deep.equal(bytes("1"));
   });
 
-  it("are always the latest for their key, in any order of writes", () => {
+  it("are always the latest for their key, in any order of writes", async () => {
     const write = fc.record({
       key: fc.nat({ max: 20 }).map((number) => `k${number}`),
       row: fc.option(fc.nat({ max: 4_200 }).map((length) => length)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write, { maxLength: 60 }), (writes) => {
         const rows = new RecentRows(ringBytes);
         const last = new Map<string, string | null>();

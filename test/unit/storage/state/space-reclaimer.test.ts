@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { compareBytes, currentKey, historyKey } from "../../../../src/kv/rows/keys.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
@@ -151,9 +151,9 @@ describe("the space of overwritten values", () => {
 });
 
 describe("a key between two others", () => {
-  it("is above the first and below the second, until none exists", () => {
+  it("is above the first and below the second, until none exists", async () => {
     const key = fc.uint8Array({ minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(key, key, (one, other) => {
         const [low, high] = compareBytes(one, other) <= 0 ? [one, other] : [other, one];
         const middle = between(low, high);

@@ -67,7 +67,7 @@ async function* linesIn(
   for (const key of shorter) yield await client.getItem(key);
   const end = to === undefined ? endOfFolder(lines) : `${lines}${to}.`;
   // Pages at the newest revision, so no compaction ends the listing.
-  for (let start = lines + (from ?? ""); start < end; ) {
+  for (let start = lines + (from ?? ""); start < end;) {
     const { items, cursor } = await client.listPage({ start, end });
     yield* items;
     const final = items.at(-1);

@@ -148,10 +148,17 @@ export class ItemWatch {
         onRevision: (_, changes) => {
           for (const change of changes) this.#onChange(change);
         },
-        onConnection: (isConnected) => void (isConnected ? unconnected.delete(prefix) : unconnected.add(prefix)),
-        onShortage: ({ message }) => void (isFirst(prefix) && warn(`finished(): ${message}`)),
+        onConnection: (isConnected) => {
+          if (isConnected) unconnected.delete(prefix);
+          else unconnected.add(prefix);
+        },
+        onShortage: ({ message }) => {
+          if (isFirst(prefix)) warn(`finished(): ${message}`);
+        },
         poll: () => isFirst(prefix) && this.#poll(),
-        onEnd: (cause) => void (epoch === this.#epoch && this.#onEnd(cause)),
+        onEnd: (cause) => {
+          if (epoch === this.#epoch) this.#onEnd(cause);
+        },
       }),
     );
   }

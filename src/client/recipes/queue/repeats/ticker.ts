@@ -111,7 +111,7 @@ export class Ticker {
     }
     const end = keys.entry(now + 1, "");
     const later = { range: { start: end, end: keys.entry(never, ""), limit: 1, values: false } };
-    for (let range: KeyRange = { start: keys.entries, end }; ; ) {
+    for (let range: KeyRange = { start: keys.entries, end }; ;) {
       const then = [{ range: { ...range, limit: pageSize, values: false } }, later];
       const { results, revision } = await runtime.txn({ then }, { signal: task.signal });
       this.#unsubscribe ??= this.#subscribe(revision);

@@ -44,7 +44,7 @@ describeEachMode("http: GET /snapshot", () => {
   }
 
   async function until(condition: () => boolean): Promise<void> {
-    for (const deadline = performance.now() + 10_000; !condition(); ) {
+    for (const deadline = performance.now() + 10_000; !condition();) {
       if (performance.now() > deadline) throw new Error("the condition did not come true in time");
       await sendRequest(node.port, "GET", "/livez");
     }

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { itemObject, itemText } from "../../../../../src/server/parse/item-json.ts";
 
@@ -23,14 +23,14 @@ describe("http: an item of a listing as text", () => {
     });
   }
 
-  it("equals the JSON encoding for any item", () => {
+  it("equals the JSON encoding for any item", async () => {
     const mostlyText = fc.oneof(
       fc.uint8Array(),
       fc.string({ unit: "binary" }).map((text) => new Uint8Array(Buffer.from(text))),
       fc.string().map((text) => new Uint8Array(Buffer.from(text))),
     );
     const whole = fc.nat({ max: Number.MAX_SAFE_INTEGER });
-    fc.assert(
+    await fc.assert(
       fc.property(
         mostlyText,
         fc.record({

@@ -49,7 +49,12 @@ describe("the option uniqueFor", () => {
   it("makes addMany safe to repeat after its items are done", async () => {
     const items = Array.from({ length: 300 }, (_, at) => ({ value: at, id: `row/${at}`, uniqueFor: "1h" }));
     let runs = 0;
-    stage.work(() => void runs++, { concurrency: 50 });
+    stage.work(
+      () => {
+        runs++;
+      },
+      { concurrency: 50 },
+    );
     await stage.queue.addMany(items.slice(0, 200));
     await stage.settle();
     const results = await stage.queue.addMany(items);
