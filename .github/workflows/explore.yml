@@ -26,7 +26,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       # It installs node.exe for the experiment on Windows, and servers for the tests.
       - if: matrix.part == 'apps' || matrix.part == 'suites'
@@ -46,7 +46,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       # It installs SeaweedFS and Redis for the tests.
       - uses: mamba-org/setup-micromamba@v2

@@ -1,6 +1,6 @@
 # One node. From the root of the repository, or of the installed package: docker build -f scripts/deploy/Dockerfile -t balsa .
 
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY . .
 # A repository has all sources, and perhaps an outdated build. The package has the build, and a few sources for its docs.
@@ -8,7 +8,7 @@ COPY . .
 # Neither keeps those tools in its manifest: npm would omit the S3 SDK, which is one of them, when a user adds it.
 RUN if [ -d src/cli ]; then rm -rf dist && npm ci && node scripts/build.mjs product && npm prune --omit=dev && npm pkg delete devDependencies; else npm pkg delete devDependencies && npm install --omit=dev; fi
 
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /opt/balsa
 COPY --from=build /build/package.json ./
 COPY --from=build /build/node_modules ./node_modules

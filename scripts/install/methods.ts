@@ -18,8 +18,6 @@ export interface InstallMethod {
   /** Files of the project, by name; `<git>` stands for the git URL with its commit. */
   readonly files?: Readonly<Record<string, string>>;
   readonly program: string;
-  /** The lowest release of Node on which the package manager can do this, and why. */
-  readonly needsNode?: { readonly release: number; readonly why: string };
 }
 
 const pnpm10 = { spec: "pnpm@10", command: "pnpm/bin/pnpm.cjs" };
@@ -62,7 +60,6 @@ export const installMethods: readonly InstallMethod[] = [
     from: "git",
     add: ["add"],
     program: nodeProgram,
-    needsNode: { release: 22, why: "Yarn 1 ignores package-lock.json and takes development tools that need Node 22" },
   },
   {
     name: "yarn4-tarball",

@@ -32,10 +32,6 @@ export async function install(command: readonly string[], cwd: string): Promise<
 
 /** Installs the package and runs the test programs. Rejects if a step fails. */
 export async function tryInstall(method: InstallMethod, source: Source): Promise<void> {
-  const { needsNode } = method;
-  if (needsNode !== undefined && Number(process.versions.node.split(".")[0]) < needsNode.release) {
-    throw new Skipped(needsNode.why);
-  }
   const tool = await toolOf(method, source);
   const files = Object.entries(method.files ?? {}).map(([name, text]) => [name, text.replace("<git>", source.gitUrl)]);
   const cwd = await makeProject(join(source.directory, method.name), "module", Object.fromEntries(files));
@@ -52,7 +48,7 @@ export async function tryInstall(method: InstallMethod, source: Source): Promise
 /** Compiles a small program under each module resolution mode of these TypeScript releases. */
 export async function checkTypes(source: Source, releases: readonly number[] = [5, 7]): Promise<void> {
   const cwd = await makeProject(join(source.directory, "types"), "module", { "typed.ts": typedProgram });
-  const tools = ["@types/node@20", ...releases.map((release) => `typescript-${release}@npm:typescript@${release}`)];
+  const tools = ["@types/node@26", ...releases.map((release) => `typescript-${release}@npm:typescript@${release}`)];
   await install(["npm", "install", "--no-bin-links", "--prefer-offline", source.tarball, ...tools], cwd);
   for (const one of typesCases.filter(({ typescript }) => releases.includes(typescript))) {
     await writeManifest(cwd, one.packageType);

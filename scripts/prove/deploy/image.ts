@@ -15,7 +15,7 @@ import type { Stage } from "../../stage/stage.ts";
 import { type Check, type Experiment, note, same } from "../experiment.ts";
 import { root, succeeds } from "./tools.ts";
 
-const base = "docker.io/library/node:24-slim";
+const base = "docker.io/library/node:26-slim";
 const user = 1000;
 
 export const image: Experiment = {

@@ -37,7 +37,7 @@ describe("a process that may not write", () => {
   }
 
   describe("under --permission", () => {
-    const flag = process.versions.node.startsWith("20.") ? "--experimental-permission" : "--permission";
+    const flag = "--permission";
     const reading = [flag, "--allow-fs-read=*"];
     const grants = ["--allow-fs-write=*", "--allow-worker", "--allow-addons", "--allow-child-process"];
     const network = process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : [];

@@ -27,7 +27,7 @@ interface Export {
   readonly resourceSpans: readonly { readonly scopeSpans: readonly { readonly spans: readonly Span[] }[] }[];
 }
 
-const packages = ["api@1.9.1", "sdk-node@0.223.3", "auto-instrumentations-node@0.81.2"];
+const packages = ["api@1.10.0", "sdk-node@0.303.0", "auto-instrumentations-node@0.85.0"];
 
 /** Starts everything inside one trace, and stays until it has polled its peer again. */
 const app = `import { subscribe } from "node:diagnostics_channel";
