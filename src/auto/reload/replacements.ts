@@ -3,7 +3,7 @@
  * With `reload`: the registrations of one client, and which earlier ones a new registration replaces.
  */
 
-import { setImmediate } from "node:timers";
+import { realTimers } from "../../base/async/real-timers.ts";
 import type { Claim, ClaimKind } from "../../client/support/claims.ts";
 import { captureOrigin, isNewVersion, isSamePath, type Origin } from "./origin.ts";
 
@@ -56,7 +56,7 @@ export class Replacements {
     return () => {
       if (!isOpen) return;
       isOpen = false;
-      setImmediate(() => {
+      realTimers.setImmediate(() => {
         this.#openCalls -= 1;
         if (this.#openCalls === 0) this.#batch += 1;
       });

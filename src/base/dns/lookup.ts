@@ -12,13 +12,15 @@
 // The default export has an app's replacement of `lookup`, which a named import would miss.
 import dns, { type LookupOptions } from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
-// Other threads wait for these timers, so a test's fake ones must not replace them.
-import { clearInterval, setInterval } from "node:timers";
 import { types } from "node:util";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { timerMsMax } from "../async/clock.ts";
+import { realTimers } from "../async/real-timers.ts";
 import { type Found, LookupMemory } from "./lookup-memory.ts";
 import { type Lookup, LookupQueue, patienceMsMax, type QueueClock, tickMs } from "./lookup-queue.ts";
+
+// Other threads wait for these timers, so a test's fake ones must not replace them.
+const { clearInterval, setInterval } = realTimers;
 
 /** Several releases may run in one process, so another layout of the memory needs another key. */
 const memoryKey = "balsa.lookups.2";

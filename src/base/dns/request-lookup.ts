@@ -9,7 +9,7 @@
 
 import type { Agent, ClientRequest } from "node:http";
 import type { LookupFunction, Socket } from "node:net";
-import { setTimeout } from "node:timers";
+import { realTimers } from "../async/real-timers.ts";
 import { codeOf } from "../errors/caught.ts";
 import { addressesOf, holdThread, startLookup } from "./lookup.ts";
 import type { Found } from "./lookup-memory.ts";
@@ -90,7 +90,7 @@ function verify(socket: Socket, agent: Agent, fresh: Promise<Found>, repeat: () 
     (addresses) => retireUnlessAt(addresses, socket, agent),
     (cause: unknown) => {
       if (absenceCodes.includes(codeOf(cause))) retireUnlessAt([], socket, agent);
-      else setTimeout(() => socket.destroyed || verify(socket, agent, repeat(), repeat), freshMs).unref();
+      else realTimers.setTimeout(() => socket.destroyed || verify(socket, agent, repeat(), repeat), freshMs).unref();
     },
   );
 }

@@ -10,7 +10,7 @@
 import { constants, existsSync, readlinkSync, type Stats } from "node:fs";
 import { access, cp, type FileHandle, mkdir, open, readFile, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
-import { setTimeout } from "node:timers/promises";
+import { realTimers } from "../../base/async/real-timers.ts";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
 
@@ -172,7 +172,7 @@ export async function retryWhileBusy(call: () => Promise<void>): Promise<void> {
     } catch (cause) {
       if (!busyCodes.includes(errorCode(cause))) throw cause;
     }
-    await setTimeout(pauseMs);
+    await realTimers.sleep(pauseMs);
   }
   await call();
 }
