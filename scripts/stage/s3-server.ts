@@ -45,13 +45,9 @@ export async function s3ServerProblem(): Promise<string | undefined> {
   }
 }
 
-/**
- * Also sets variables for this process and its later children: the SDK then neither looks for an instance's
- * credentials, nor warns that it will drop Node.js 20.
- */
+/** Also sets a variable for this process and its later children, so the SDK looks for no instance's credentials. */
 export function s3ConfigOf(endpoint: string, user: string): S3Config {
   process.env["AWS_EC2_METADATA_DISABLED"] = "true";
-  process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] = "true";
   const credentials = { accessKeyId: user, secretAccessKey: `secret-of-${user}` };
   return { endpoint, region: "us-east-1", forcePathStyle: true, credentials };
 }
@@ -68,7 +64,6 @@ export function s3VariablesOf({ endpoint, region, credentials }: S3Config): Reco
     AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
     AWS_SESSION_TOKEN: "",
     AWS_EC2_METADATA_DISABLED: "true",
-    AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: "true",
   };
 }
 

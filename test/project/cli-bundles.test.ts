@@ -26,7 +26,7 @@ function read(path: string): string {
 }
 
 /** The bundles that the binary loads for these arguments. No command runs. */
-function bundlesFor(args: readonly string[]): readonly string[] {
+function bundlesFor(args: readonly string[], overrides: object = {}): readonly string[] {
   const loaded: string[] = [];
   const require = (path: string): object => {
     loaded.push(basename(path));
@@ -35,7 +35,7 @@ function bundlesFor(args: readonly string[]): readonly string[] {
   runInNewContext(read("../../src/cli/main.js"), {
     require,
     exports: {},
-    process: { env: {}, argv: ["", "", ...args] },
+    process: { env: {}, argv: ["", "", ...args], versions: process.versions, ...overrides },
   });
   return loaded;
 }
@@ -60,6 +60,14 @@ function wordsOf(command: Command): readonly string[] {
 }
 
 describe("the bundles of the command line", () => {
+  it("are not loaded by an older Node.js, which gets the version that it needs", () => {
+    const errors: string[] = [];
+    const stderr = { write: (text: string) => errors.push(text) };
+    expect(bundlesFor(["get"], { versions: { node: "24.16.0" }, stderr })).to.deep.equal([]);
+    expect(errors.join()).to.include("Node.js 24.16.0, and Balsa needs version 26 or later");
+    expect(bundlesFor(["get"], { versions: { node: "24.3.0", bun: "1.5.0" } })).to.deep.equal([basicBundle]);
+  });
+
   it("run a command from the full bundle exactly if the small one lacks its code", () => {
     const all = actions();
     expect(all.size).to.be.above(50);

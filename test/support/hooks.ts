@@ -5,7 +5,6 @@
  * With `TEST_CPU_TIMES=FILE`, a parallel run appends the seconds of CPU time of each test file to that file.
  */
 
-import { AsyncLocalStorage } from "node:async_hooks";
 import { appendFileSync } from "node:fs";
 import { relative } from "node:path";
 import { inspect } from "node:util";
@@ -25,18 +24,6 @@ recordWarnings(() => currentTest);
 
 fc.configureGlobal({ seed: testSeed });
 
-/**
- * A task's run that a test never ends leaves its storage enabled. Before Node 24, that would slow every promise of all
- * later files in this process.
- */
-const usedStorages = new Set<AsyncLocalStorage<unknown>>();
-AsyncLocalStorage.prototype.run = new Proxy(Reflect.get(AsyncLocalStorage.prototype, "run"), {
-  apply(run, storage: AsyncLocalStorage<unknown>, args): unknown {
-    usedStorages.add(storage);
-    return Reflect.apply(run, storage, args);
-  },
-});
-
 export const mochaHooks: RootHookObject = {
   beforeAll(this: Context): void {
     // Mocha ignores these, and removes all listeners after each file of a parallel run.
@@ -53,8 +40,6 @@ export const mochaHooks: RootHookObject = {
   // Not after each test: if that hook fails, mocha drops the remaining tests.
   async afterAll(this: Context): Promise<void> {
     recordCpuTime(this.runnable().parent?.suites[0]?.file);
-    for (const storage of usedStorages) storage.disable();
-    usedStorages.clear();
     const warnings = await takeUnexpectedWarnings();
     if (warnings.length > 0) throw new Error(`unexpected process warnings:\n${warnings.join("\n")}`);
   },

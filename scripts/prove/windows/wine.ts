@@ -12,14 +12,14 @@ import { Skipped } from "../../install/project.ts";
 import { run } from "../../stage/child.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
 
-/** Node.js 24 crashes at its start under Wine 8. */
-const nodeMajor = 22;
+const nodeMajor = 26;
 const installMsMax = 900_000;
 const stepMsMax = 180_000;
 
 /** Holds node.exe and Wine's prefix between runs. */
 const tools = resolve(process.env["WINE_TOOLS"] ?? join(homedir(), ".cache", "balsa-wine"));
-const nodeExe = join(tools, "conda", "node.exe");
+const nodeFolder = join(tools, `node-${nodeMajor}`);
+const nodeExe = join(nodeFolder, "node.exe");
 
 const environment: NodeJS.ProcessEnv = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(BALSA_|NODE_|npm_)|DISPLAY$/.test(name))),
@@ -121,6 +121,9 @@ export async function startWine(stage: Stage): Promise<StartNode> {
   stage.log("starting Wine");
   // This also creates the prefix. Node.js rejects Windows 7, which is the default of Wine 8.
   await start(["winecfg", "-v", "win10"], stage.directory).succeeded();
+  // Node.js 24 crashes at its start under Wine 8.
+  if ((await start([nodeExe, "--eval", ""], stage.directory).ended()) !== 0)
+    throw new Skipped(`Node.js ${nodeMajor} does not start under ${await wineVersion()}`);
   const preloadFile = join(stage.directory, "preload.cjs");
   writeFileSync(preloadFile, preload);
   return (args, cwd, env) => start([nodeExe, "--require", `Z:${preloadFile}`, ...args], cwd, env);
@@ -143,14 +146,7 @@ async function installTools(stage: Stage): Promise<void> {
   // The smaller download comes first.
   if (!existsSync(nodeExe)) {
     const source = ["--platform", "win-64", "--override-channels", "-c", "conda-forge", "--no-deps"];
-    await install("node.exe", "micromamba", [
-      "create",
-      "-y",
-      "-p",
-      join(tools, "conda"),
-      ...source,
-      `nodejs=${nodeMajor}`,
-    ]);
+    await install("node.exe", "micromamba", ["create", "-y", "-p", nodeFolder, ...source, `nodejs=${nodeMajor}`]);
   }
   if ((await wineVersion()) !== undefined) return;
   if (process.getuid?.() !== 0) throw new Skipped("Wine is not on the PATH, and only root can install it");

@@ -2,10 +2,10 @@
  * @module
  * Makes V8 free a busy thread's dead buffers by young collections, which are cheap.
  *
- * A thread that passes buffers on allocates little on its heap, so young collections are rare. On Node.js 20, V8
- * then collects only once the buffers have grown by 64 MiB, and glibc keeps each thread's peak. Later versions start a
- * full collection whenever they have grown by about the heap's size. No option of a thread changes these amounts, and
- * no function starts a collection without a long pause. So the thread allocates what makes V8 start an ordinary one.
+ * A thread that passes buffers on allocates little on its heap, so young collections are rare. V8 then starts a full
+ * collection whenever the buffers have grown by about the heap's size, and glibc keeps each thread's peak. No option of
+ * a thread changes that amount, and no function starts a collection without a long pause. So the thread allocates what
+ * makes V8 start an ordinary one.
  */
 
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";

@@ -2,7 +2,7 @@
  * @module
  * Terminates actor threads, each only when its `TerminationLatch` allows it.
  *
- * Node.js 20 may abort the whole process if a thread is terminated at the wrong moment:
+ * Node.js may abort the whole process if a thread is terminated at the wrong moment (seen in version 20):
  *
  * - within a call of `fs/promises` (`req_wrap_async != nullptr` in node_file.cc), of which a start makes many;
  * - within a microtask, if an HTTP request is read before the event loop stops (`on_message_begin` in

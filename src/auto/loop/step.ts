@@ -4,7 +4,6 @@
  * `Instance` and the simulation of deploys both run it.
  */
 
-import { merged } from "../../client/support/merged.ts";
 import { unobserved } from "../../cluster/join/observation.ts";
 import { twinOf } from "../decide/copies.ts";
 import { isReplacing } from "../decide/late-deploy.ts";
@@ -27,7 +26,7 @@ const retryMsMax = 30_000;
 
 /** Changes `state` in place. The caller sends `tick` at `state.dueAtMs`, until the phase is `ended`. */
 export function stepLoop(state: LoopState, input: Input, context: Context): readonly Effect[] {
-  const step: Step = merged(context, { state, effects: [] });
+  const step: Step = { ...context, state, effects: [] };
   onInput(step, input);
   updateResting(step);
   while (state.task === null) {

@@ -4,7 +4,6 @@
  */
 
 import type { InstanceReport } from "../../actors/runtime/context.ts";
-import { merged } from "../../client/support/merged.ts";
 import { viewsOf } from "../backups/seeking.ts";
 import { alarmsOf, type BackupAlarms } from "../backups/step.ts";
 import { twinOf } from "../decide/copies.ts";
@@ -72,13 +71,14 @@ export function reportOf(state: LoopState, context: Context): Report {
   const copy = state.node?.isNew === true &&
     progress !== null && { appliedIndex: progress.appliedIndex, awaitsSnapshot };
   return {
-    status: merged(statusOf(situation), {
+    status: {
+      ...statusOf(situation),
       ...(rejection && { rejection }),
       ...(notes.length > 0 && { recoveryNotes: notes }),
       ...(copy && { copy }),
       isBackingUp,
       isComparing,
-    }),
+    },
     alarm: twoClustersAlarmOf(state, situation),
     backupAlarm: backupAlarmsOf(state)?.lackedBackup ?? null,
     clusterVersionLimit: clusterVersionLimit(situation),

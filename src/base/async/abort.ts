@@ -57,8 +57,8 @@ export interface JoinedSignal {
 }
 
 /**
- * Replaces AbortSignal.any, which on Node.js 20 leaves an entry in each source signal for as long as that lives. This
- * leaves nothing once it has fired or is released.
+ * Replaces AbortSignal.any, whose result, while it has a listener, lives as long as its sources. This leaves nothing
+ * once it has fired or is released.
  */
 export function joinSignals(signals: readonly (AbortSignal | null | undefined)[]): JoinedSignal {
   const joined = new AbortController();

@@ -106,10 +106,7 @@ export class Contender {
     }
   }
 
-  /**
-   * Like `callBack`, for a callback that reads. It gets a scope only under contention, since before Node 24 a scope
-   * slows every promise of the process.
-   */
+  /** Like `callBack`, for a callback that reads. It gets a scope only under contention, when a call may queue. */
   callRun<T>(run: () => T): Promise<Awaited<T>> {
     this.#mayQueue = this.#conflicts > 0 || this.link.contendedKeys.size > 0;
     return this.#mayQueue ? scopes.runAs(this, () => this.callBack(run)) : this.callBack(run);

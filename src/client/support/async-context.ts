@@ -11,7 +11,6 @@ interface Resource {
 export interface AsyncStorage<Store> {
   run<T>(store: Store, callback: () => T): T;
   getStore(): Store | undefined;
-  disable?(): void;
 }
 
 interface AsyncHooks {
@@ -33,8 +32,7 @@ export function captureContext(): RunInContext {
   const { AsyncResource } = asyncHooks;
   if (AsyncResource === undefined) return (callback) => callback();
   const captured = new AsyncResource("Balsa");
-  // Before Node 24, `enterWith` changes the current resource, so each callback gets its own.
-  return (callback) => captured.runInAsyncScope(() => new AsyncResource("Balsa").runInAsyncScope(callback));
+  return (callback) => captured.runInAsyncScope(callback);
 }
 
 /** Returns a function that calls `callback` in the context of this call. */

@@ -11,7 +11,6 @@ import { patienceMsMax, patienceMsMin } from "../../base/dns/lookup-queue.ts";
 import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
-import { merged } from "../support/merged.ts";
 import { portOf, prefixOf } from "./endpoints.ts";
 import type { TransportRequest } from "./transport.ts";
 
@@ -103,7 +102,7 @@ function start(
     port: portOf(endpoint),
     path: `${prefixOf(endpoint)}${path}`,
     method,
-    headers: merged(headers, body === undefined ? {} : { "content-length": String(body.byteLength) }),
+    headers: { ...headers, ...(body !== undefined && { "content-length": String(body.byteLength) }) },
   };
   try {
     return guardRequest(startRequest(options));

@@ -50,10 +50,7 @@ export interface ListenerOptions extends GuardOptions {
 const http2Start = "PRI";
 /** HTTP/2's default of 64 KiB for a whole connection would let one large request delay all others. */
 const connectionWindowBytes = 4 * 1024 * 1024;
-/**
- * A connection that cancels calls faster is closed. Go's client cancels one for each `KeepAliveOnce`. Node.js 20 ignores
- * these options, and allows 1000 at once and 33 a second.
- */
+/** A connection that cancels calls faster is closed. Go's client cancels one for each `KeepAliveOnce`. */
 const cancellationLimits = { streamResetBurst: 10_000, streamResetRate: 1_000 };
 const drainPollMs = 10;
 const browserHost = /^(\[[\da-f:.]+\]|[^:/?#@[\]%]+)(:\d*)?$/i;

@@ -10,8 +10,6 @@
  * has the maximum length, and lies in a list instead.
  */
 
-/// <reference lib="es2024.arraybuffer" />
-
 import { copyOf, pieceBytesMax } from "./bytes.ts";
 import type { RowChange, RowChanges } from "./row.ts";
 

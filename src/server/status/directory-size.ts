@@ -29,7 +29,7 @@ export class DirectorySize {
     return this.#bytes;
   }
 
-  /** Avoids `fs/promises`: Node.js 20 may abort the process if a thread is terminated within one of its calls. */
+  /** Avoids `fs/promises`: Node.js may abort the process if a thread is terminated within one of its calls. */
   async #measure(): Promise<number> {
     let bytes = 0;
     for (const name of await promisify(readdir)(this.#path).catch(() => []))

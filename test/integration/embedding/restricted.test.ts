@@ -37,15 +37,13 @@ describe("a process that may not write", () => {
   }
 
   describe("under --permission", () => {
-    const flag = "--permission";
-    const reading = [flag, "--allow-fs-read=*"];
+    const reading = ["--permission", "--allow-fs-read=*"];
     const grants = ["--allow-fs-write=*", "--allow-worker", "--allow-addons", "--allow-child-process"];
-    const network = process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : [];
     const calls = ["startNode()", "startCluster()", 'auto({ name: "shop" })'];
 
     for (const [granted, flags] of [
       ["only reading", reading],
-      ["everything", [...reading, ...grants, ...network]],
+      ["everything", [...reading, ...grants, "--allow-net"]],
     ] as const)
       it(`gets the same remedy from every start, if ${granted} is allowed`, async () => {
         const errors = await errorsOf(calls, flags);

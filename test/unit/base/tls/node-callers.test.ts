@@ -54,7 +54,7 @@ describe("the identity of a caller", () => {
     expect(callers.idOf(await connectionOf([makeNodeCertificate(namesake, "n1")]))).to.equal(undefined);
   });
 
-  it("is none for a resumed session without a certificate, which Node.js 20 counts as authorized", async () => {
+  it("is none for a resumed session without a certificate", async () => {
     const { cert, key } = n1;
     const server = createServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false });
     open.push(server.listen(0, "127.0.0.1"));
@@ -68,7 +68,6 @@ describe("the identity of a caller", () => {
     const [socket] = await accepted;
     open.push(socket);
     expect(socket.isSessionReused()).to.equal(true);
-    if (process.versions.node.startsWith("20.")) expect(socket.authorized).to.equal(true);
     expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
   });
 
