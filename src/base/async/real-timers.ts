@@ -1,7 +1,7 @@
 /**
  * @module
  * Timers that a test's fake ones do not replace. Those replace the globals, and may also replace the exports of
- * `node:timers`, even where a module has already imported them.
+ * `node:timers`, even where a module has already imported them. Fakes that precede Balsa's import stay in effect.
  */
 
 import { clearInterval, setImmediate, setInterval, setTimeout } from "node:timers";

@@ -32,7 +32,8 @@ export function captureContext(): RunInContext {
   const { AsyncResource } = asyncHooks;
   if (AsyncResource === undefined) return (callback) => callback();
   const captured = new AsyncResource("Balsa");
-  return (callback) => captured.runInAsyncScope(callback);
+  // With `--no-async-context-frame`, `enterWith` changes the current resource, so each callback gets its own.
+  return (callback) => captured.runInAsyncScope(() => new AsyncResource("Balsa").runInAsyncScope(callback));
 }
 
 /** Returns a function that calls `callback` in the context of this call. */

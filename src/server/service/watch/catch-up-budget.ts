@@ -11,7 +11,7 @@
  * free, so that no budget is too small for a change.
  */
 
-import { setTimeout } from "node:timers/promises";
+import { realTimers } from "../../../base/async/real-timers.ts";
 import { Semaphore } from "../../../base/async/semaphore.ts";
 import type { Watcher } from "./watcher.ts";
 
@@ -64,7 +64,7 @@ export class CatchUpBudget {
     try {
       while (!watcher.ended && !this.#fits(watcher, bytes)) {
         for (const other of this.#unsent.keys()) if (other.unsent > this.share) other.shortenStallTimeout();
-        await setTimeout(remeasureIntervalMs, undefined, { ref: false });
+        await realTimers.sleep(remeasureIntervalMs, undefined, { ref: false });
         this.#remeasure();
       }
     } finally {
