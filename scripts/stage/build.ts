@@ -21,8 +21,6 @@ export interface BuildPaths {
   readonly root: string;
   /** Where to build. It must not exist yet, and the caller removes it. */
   readonly directory: string;
-  /** Reuses `node_modules` even with another lock file, so that no registry is needed. */
-  readonly sharesPackages?: boolean;
 }
 
 /** `against` is a git revision, or else a directory whose build is used as it is. Throws if it is neither. */
@@ -53,13 +51,12 @@ export async function commitOf(root: string, revision: string): Promise<string |
   return output === "" ? undefined : output.trim();
 }
 
-async function buildRevision(commit: string, { root, directory, sharesPackages = false }: BuildPaths): Promise<Build> {
+async function buildRevision(commit: string, { root, directory }: BuildPaths): Promise<Build> {
   // Unlike a worktree, a clone leaves no trace in the repository if it is not cleaned up.
   await runInGroup("git", ["clone", "--quiet", "--shared", "--no-checkout", root, directory]);
   await runInGroup("git", ["-C", directory, "checkout", "--quiet", "--detach", commit]);
-  if (sharesPackages || haveSamePackages(root, directory))
-    symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
-  else await runInGroup("npm", ["ci", "--no-audit", "--no-fund"], directory);
+  if (haveSamePackages(root, directory)) symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
+  else await runInGroup("npm", ["ci", "--prefer-offline", "--no-audit", "--no-fund"], directory);
   // `prepack` builds only the product, without the tests. Release 0.1 lacks it.
   const script = manifestIn(directory).scripts?.prepack === undefined ? "build" : "prepack";
   await runInGroup("npm", ["run", script], directory);

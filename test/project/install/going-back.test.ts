@@ -15,7 +15,7 @@ import { Stage, type StagedNode } from "../../../scripts/stage/stage.ts";
 import { BalsaClient } from "../../../src/client/index.ts";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import { skip, skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
+import { skip, skipOnWindows } from "../../support/host/platform.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
@@ -94,11 +94,11 @@ describe("release 0.13, restored from a backup of this build", () => {
 
   before(async function () {
     this.timeout(600_000);
-    skipOnWindows(this, symbolicLinks);
+    skipOnWindows(this, "process groups");
     if ((await commitOf(root, release.commit)) === undefined) skip(this, `the clone lacks ${release.commit}`);
     stage = new Stage();
     const [directory, file] = [join(stage.directory, "old"), join(stage.directory, "backup.balsa")];
-    const { binary } = await buildOf(release.commit, { root, directory, sharesPackages: true });
+    const { binary } = await buildOf(release.commit, { root, directory });
     OldClient = (await importFrom<{ BalsaClient: typeof BalsaClient }>(directory, "balsa/client")).BalsaClient;
 
     const [source, target] = await stage.createNodes(2);
