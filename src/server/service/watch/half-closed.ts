@@ -5,7 +5,8 @@
  * fails. Node.js does not notice the reset earlier, because it no longer reads.
  */
 
-import { setImmediate, setTimeout } from "node:timers/promises";
+import { setImmediate } from "node:timers/promises";
+import { realTimers } from "../../../base/async/real-timers.ts";
 import { TimeSlice } from "../../../base/async/time-slice.ts";
 import type { Watcher } from "./watcher.ts";
 
@@ -56,7 +57,7 @@ export class HalfClosed {
         if (!watcher.ended && watcher.backlog === 0) this.#write(watcher);
         if (slice.isExpired) await slice.next();
       }
-      await setTimeout(pauseMs, undefined, { ref: false });
+      await realTimers.sleep(pauseMs, undefined, { ref: false });
       for (const watcher of remaining) if (watcher.ended) this.#watchers.delete(watcher);
       remaining = remaining.filter((watcher) => !watcher.ended);
     }
