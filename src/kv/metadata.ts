@@ -115,8 +115,8 @@ export function readMetadata(rows: RowReader, crc32: Crc32): readonly MetadataIt
   );
 }
 
-/** The rows for items that were all put by the entry at `index`. `items` must be sorted by name. */
-export function rowsOfMetadata(items: readonly PlainMetadataItem[], index: number, crc32: Crc32): readonly Row[] {
+/** `items` must be sorted by name. */
+export function rowsOfMetadata(items: readonly MetadataItem[], crc32: Crc32): readonly Row[] {
   return metadataSpaces.flatMap((space) => {
     const own = items.filter((item) => item.space === space);
     if (own.length === 0) return [];
@@ -125,7 +125,7 @@ export function rowsOfMetadata(items: readonly PlainMetadataItem[], index: numbe
     const namesKey = metadataNamesKey(space);
     return [
       { key: namesKey, value: encodeNames(namesKey, { names, bytes }, crc32) },
-      ...own.map(({ name, value }) => {
+      ...own.map(({ name, value, index }) => {
         const key = metadataKey({ space, name });
         return { key, value: encodeMetadataItem(key, { value, index }, crc32) };
       }),

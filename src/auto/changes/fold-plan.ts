@@ -17,7 +17,7 @@ import {
   restorableCluster,
 } from "../history/history.ts";
 import { allChanges, type Chain, chainFrom, changesOf, endOf } from "./chain.ts";
-import { foldNameOf, type NamedChanges } from "./names.ts";
+import { foldNameOf, foldNamesOf, type NamedChanges } from "./names.ts";
 
 type Names = ReadonlySet<string>;
 
@@ -45,7 +45,8 @@ function periodicChain(names: Names, cluster: ClusterHistory, unusable: Names): 
   const base = latestPeriodic(cluster);
   if (base === undefined || unusable.has(base.name)) return null;
   // No restore would take such a fold, so it would be made again and again.
-  const isAbandoned = (file: NamedChanges): boolean => names.has(foldNameOf(file) + abandonedSuffix);
+  const isAbandoned = (file: NamedChanges): boolean =>
+    foldNamesOf(file).some((fold) => names.has(fold + abandonedSuffix));
   const files = changesOf(names, cluster.clusterId).files.filter((one) => !unusable.has(one.name) && !isAbandoned(one));
   const chain = chainFrom(base, files);
   return chain.files.length === 0 ? null : chain;

@@ -42,9 +42,25 @@ export function parseChangesName(name: string): NamedChanges | null {
   return { ...fold, name, final: null, after: Number(after), revision: Number(revision) };
 }
 
-/** The name of the periodic backup that results from folding a chain which ends in this file. */
+/**
+ * The name of the periodic backup that results from folding a chain which ends in this file. Its time is 1 ms after the
+ * file's. Releases before 0.15 use the file's own time for a fold with less content, and founders that load one name
+ * must get the same content.
+ */
 export function foldNameOf(file: Pick<NamedChanges, "name">): string {
-  return file.name.replace(endPattern, backupSuffix);
+  const earlier = earlierFoldNameOf(file);
+  const facts = parseBackupName(earlier);
+  const [series] = earlier.split(".", 1);
+  return facts === null ? earlier : formatBackupName(series as Series, { ...facts, timeMs: facts.timeMs + 1 });
+}
+
+/** The names that such a fold has in any release. */
+export function foldNamesOf(file: Pick<NamedChanges, "name">): readonly string[] {
+  return [foldNameOf(file), earlierFoldNameOf(file)];
+}
+
+function earlierFoldNameOf({ name }: Pick<NamedChanges, "name">): string {
+  return name.replace(endPattern, backupSuffix);
 }
 
 /** Whether this is a change file, or the marker of one. */

@@ -4,7 +4,7 @@
  * founding or an old disk has to wait, what to write and to prune, and what to report (src/auto/DESIGN.md, "Backups").
  */
 
-import { changesSuffix, foldNameOf } from "../changes/names.ts";
+import { changesSuffix, foldNamesOf } from "../changes/names.ts";
 import { lateSuffix, type NamedBackup, resumedSuffix, tagOf } from "../decide/backup-name.ts";
 import { originOf } from "../decide/restore.ts";
 import type { BackupView, Lineage } from "../decide/types.ts";
@@ -139,7 +139,7 @@ function assessFounding(own: History, listing: Listing, { isAlone, foundingId }:
 
 /** A founding uploads its fold after the wait for a quiet destination, which must not start again. */
 function withoutFolds(names: readonly string[]): string[] {
-  const folds = new Set(names.filter((name) => name.endsWith(changesSuffix)).map((name) => foldNameOf({ name })));
+  const folds = new Set(names.filter((name) => name.endsWith(changesSuffix)).flatMap((name) => foldNamesOf({ name })));
   return names.filter((name) => !folds.has(name));
 }
 

@@ -27,6 +27,7 @@ import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts"
 import { claimDirectory } from "../host/directory-claim.ts";
 import { createLogAfter } from "./inline-log.ts";
 import { openJobPool } from "./job-pool.ts";
+import { type Revocations, withLaterRevocations } from "./later-backup.ts";
 
 export interface RestoreOptions {
   readonly backup: BackupInput;
@@ -72,7 +73,7 @@ async function restoreInto(directory: DataDirectory, survey: ScannedBackup, node
   const clusterId = randomBytes(16).toString("hex");
   const identity = { nodeId, clusterId, incarnation: newIncarnation(), begin: { kind: "bootstrap" } } as const;
   try {
-    await fillFromBackup(directory, survey, identity);
+    await fillFromBackup(directory, survey, identity, withLaterRevocations({}, survey.verified.revoked ?? [], nodeId));
     await writeIdentity(directory, identity);
   } catch (cause) {
     for (const name of await readdir(directory.path))
@@ -144,9 +145,6 @@ function isLostAndFound(name: string): boolean {
 
 // A recovered cluster keeps its policy, and the revoked node ids, so that the certificate of a removed node stays invalid.
 // They are saved beside the backup in `recovery/`, where an interrupted recovery finds them again.
-
-/** The ids and the policy, with a cluster version that supports them. Empty if there are none. */
-export type Revocations = Pick<Configuration, "level" | "revoked" | "policy">;
 
 export async function saveRevocations(root: string, { level, revoked, policy }: Revocations): Promise<void> {
   const kept = revoked === undefined && policy === undefined ? {} : { level, revoked, policy };

@@ -25,6 +25,7 @@ import {
 } from "../rows/keys.ts";
 import type { StateMeta } from "../rows/meta.ts";
 import { type Crc32, RecordFormatError } from "../rows/record.ts";
+import type { Row } from "../rows/row.ts";
 import type { StagedRows } from "../rows/staged-rows.ts";
 
 /** Encodes and decodes the wire form of results. Must produce the same bytes on every node. */
@@ -40,6 +41,16 @@ export interface SavedResult {
   readonly revision: number;
 }
 
+/** The content of a record's two rows, except for its number. */
+export interface IdempotencyRecord extends Pick<Idempotency, "key" | "requestHash"> {
+  /** The store's revision after the command. */
+  readonly revision: number;
+  /** As from `encodeSavedResult`. */
+  readonly result: Uint8Array;
+  /** The cluster time of the command. */
+  readonly time: number;
+}
+
 /** Saves the results of commands that may be retried. */
 export interface ResultStore<Repeatable extends Idempotency> {
   /** The command's first result, or why it must not run; undefined if it should run. */
@@ -51,6 +62,7 @@ export interface ResultStore<Repeatable extends Idempotency> {
 
 const formatVersion = 1;
 const headerBytes = 5 + requestHashBytes + 16;
+const queueKeyBytes = 9;
 const queueHeaderBytes = 12;
 /** Old records removed per new one. More are removed only if there is no capacity otherwise. */
 const expiredPerCommand = 4;
@@ -88,12 +100,11 @@ export class IdempotencyTable implements ResultStore<Idempotency> {
     const rowKey = idempotencyRecordKey(key);
     const row = this.#rows.get(rowKey);
     if (row === undefined) return undefined;
-    this.#verify(rowKey, row, headerBytes);
-    if (row[4] !== formatVersion) throw new RecordFormatError(`an idempotency record of format ${row[4] ?? 0}`);
-    if (compareBytes(row.subarray(5, 5 + requestHashBytes), requestHash) !== 0) return "mismatch";
-    const wire = this.#codec.decode(row.subarray(headerBytes));
+    const saved = decodeRecordRow(rowKey, row, this.#crc32);
+    if (compareBytes(saved.requestHash, requestHash) !== 0) return "mismatch";
+    const wire = this.#codec.decode(saved.result);
     if (!Array.isArray(wire)) throw new RecordFormatError("an idempotency record without a result");
-    return { result: resultFromWire(wire), revision: uint64At(row, 13 + requestHashBytes) };
+    return { result: resultFromWire(wire), revision: saved.revision };
   }
 
   /** Expires old records. The last record admitted may exceed the limit. */
@@ -108,9 +119,9 @@ export class IdempotencyTable implements ResultStore<Idempotency> {
       const queueKey = idempotencyQueueKey(this.#from);
       const queued = this.#rows.get(queueKey);
       if (queued === undefined) throw new RecordFormatError(`idempotency record ${this.#from} is not in the queue`);
-      this.#verify(queueKey, queued, queueHeaderBytes);
-      if (uint64At(queued, 4) > time - this.#limits.sessionAgeMin) return;
-      const rowKey = idempotencyRecordKey(queued.subarray(queueHeaderBytes));
+      const oldest = decodeQueueRow(queueKey, queued, this.#crc32);
+      if (oldest.time > time - this.#limits.sessionAgeMin) return;
+      const rowKey = idempotencyRecordKey(oldest.key);
       const row = this.#rows.get(rowKey);
       if (row === undefined) throw new RecordFormatError(`idempotency record ${this.#from} is not there`);
       this.#bytes -= bytesOf(rowKey, row) + bytesOf(queueKey, queued);
@@ -125,30 +136,70 @@ export class IdempotencyTable implements ResultStore<Idempotency> {
   }
 
   save({ key, requestHash }: Idempotency, { result, revision }: SavedResult, time: number): void {
-    const number = this.#end++;
     const bytes = encodeSavedResult(result, this.#codec, this.#limits.sessionResultBytesMax);
-    const rowKey = idempotencyRecordKey(key);
-    const row = new Uint8Array(headerBytes + bytes.length);
-    row[4] = formatVersion;
-    row.set(requestHash, 5);
-    putUint64(row, 5 + requestHashBytes, number);
-    putUint64(row, 13 + requestHashBytes, revision);
-    row.set(bytes, headerBytes);
-    putUint32(row, 0, this.#crc32(row.subarray(4), this.#crc32(rowKey)));
-    const queueKey = idempotencyQueueKey(number);
-    const queued = new Uint8Array(queueHeaderBytes + key.length);
-    putUint64(queued, 4, time);
-    queued.set(key, queueHeaderBytes);
-    putUint32(queued, 0, this.#crc32(queued.subarray(4), this.#crc32(queueKey)));
-    this.#rows.set(rowKey, row);
-    this.#rows.set(queueKey, queued);
-    this.#bytes += bytesOf(rowKey, row) + bytesOf(queueKey, queued);
+    for (const row of rowsOfRecord(this.#end++, { key, requestHash, revision, result: bytes, time }, this.#crc32)) {
+      this.#rows.set(row.key, row.value);
+      this.#bytes += bytesOf(row.key, row.value);
+    }
   }
+}
 
-  #verify(rowKey: Uint8Array, row: Uint8Array, bytesMin: number): void {
-    if (row.length < bytesMin || uint32At(row, 0) !== this.#crc32(row.subarray(4), this.#crc32(rowKey)))
-      throw new RecordFormatError("the checksum of an idempotency record is wrong");
-  }
+/** The record's own row, and its row in the expiry queue. */
+export function rowsOfRecord(number: number, record: IdempotencyRecord, crc32: Crc32): readonly Row[] {
+  const { key, requestHash, revision, result, time } = record;
+  const rowKey = idempotencyRecordKey(key);
+  const row = new Uint8Array(headerBytes + result.length);
+  row[4] = formatVersion;
+  row.set(requestHash, 5);
+  putUint64(row, 5 + requestHashBytes, number);
+  putUint64(row, 13 + requestHashBytes, revision);
+  row.set(result, headerBytes);
+  putUint32(row, 0, crc32(row.subarray(4), crc32(rowKey)));
+  const queueKey = idempotencyQueueKey(number);
+  const queued = new Uint8Array(queueHeaderBytes + key.length);
+  putUint64(queued, 4, time);
+  queued.set(key, queueHeaderBytes);
+  putUint32(queued, 0, crc32(queued.subarray(4), crc32(queueKey)));
+  return [
+    { key: rowKey, value: row },
+    { key: queueKey, value: queued },
+  ];
+}
+
+/** What the record adds to `idempotencyBytes`: its two rows, with their keys. */
+export function recordBytesOf({ key, result }: Pick<IdempotencyRecord, "key" | "result">): number {
+  return 1 + key.length + headerBytes + result.length + (queueKeyBytes + queueHeaderBytes + key.length);
+}
+
+/** Throws `RecordFormatError` when the row does not verify. */
+export function decodeRecordRow(
+  rowKey: Uint8Array,
+  row: Uint8Array,
+  crc32: Crc32,
+): Pick<IdempotencyRecord, "requestHash" | "revision" | "result"> & { readonly number: number } {
+  verify(rowKey, row, headerBytes, crc32);
+  if (row[4] !== formatVersion) throw new RecordFormatError(`an idempotency record of format ${row[4] ?? 0}`);
+  return {
+    requestHash: row.subarray(5, 5 + requestHashBytes),
+    number: uint64At(row, 5 + requestHashBytes),
+    revision: uint64At(row, 13 + requestHashBytes),
+    result: row.subarray(headerBytes),
+  };
+}
+
+/** Throws `RecordFormatError` when the row does not verify. */
+export function decodeQueueRow(
+  queueKey: Uint8Array,
+  row: Uint8Array,
+  crc32: Crc32,
+): Pick<IdempotencyRecord, "key" | "time"> {
+  verify(queueKey, row, queueHeaderBytes, crc32);
+  return { key: row.subarray(queueHeaderBytes), time: uint64At(row, 4) };
+}
+
+function verify(rowKey: Uint8Array, row: Uint8Array, bytesMin: number, crc32: Crc32): void {
+  if (row.length < bytesMin || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
+    throw new RecordFormatError("the checksum of an idempotency record is wrong");
 }
 
 /** Encodes a result for saving. Only transactions and takes return stored data; every other result is small. */

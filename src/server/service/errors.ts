@@ -96,7 +96,7 @@ const notAnIntegerDetails = {
 const metadataFullDetail = "the storage for tokens and cache groups is full: remove unused ones";
 
 const sessionExpiredDetail =
-  "the write session has expired, or no longer accepts this write's number. This request was not executed, but an earlier attempt may have been";
+  "the write session has expired or no longer accepts this write's number, or the outcome under this idempotency key names a lease from before a restore. This request was not executed, but an earlier attempt may have been";
 
 function mismatchDetail(isInSession: boolean): string {
   return `this ${isInSession ? "number of the session" : "Idempotency-Key"} was sent with another request`;

@@ -23,6 +23,7 @@ import {
   blockHeadBytes,
   blockKinds,
   checksumOf,
+  digestOf,
   formatVersion,
   lineBytesMax,
   magicPrefix,
@@ -100,15 +101,17 @@ export class BackupFile {
       } else if (kind === blockKinds.revoked) {
         revoked = list.map((id) => (isNodeId(id) ? id : fail(blockError("holds an invalid node id"))));
       } else {
-        const [expectedKeys, expectedLeases, expectedDigest] = list;
+        const [expectedKeys, expectedLeases, expectedDigest, sealed] = list;
         if (expectedKeys !== keys || expectedLeases !== leases)
           throw blockError(
             `counts ${String(expectedKeys)} keys and ${String(expectedLeases)} leases, and ${keys} and ${leases} are there`,
           );
         if (!isBytes(expectedDigest) || !digest.equals(expectedDigest))
           throw blockError("has a checksum that does not match the file");
+        const idempotency =
+          sealed === undefined ? undefined : (partsOf(sealed) ?? fail(blockError("holds damaged idempotency records")));
         await readTrailer(source);
-        return { keys, leases, ...(revoked && { revoked }) };
+        return { keys, leases, ...(revoked && { revoked }), ...(idempotency && { idempotency }) };
       }
     }
   }
@@ -257,6 +260,12 @@ export function metadataItemOf(item: unknown): PlainMetadataItem | undefined {
   const space = metadataSpaces.find((each) => metadataSpaceCodes[each] === code);
   const isValid = isBytes(name) && name.byteLength > 0 && name.byteLength <= metadataNameBytesMax && isBytes(value);
   return isValid && space !== undefined ? { space, name, value } : undefined;
+}
+
+function partsOf(item: unknown): readonly Uint8Array[] | undefined {
+  if (!Array.isArray(item) || !item.every(isBytes)) return undefined;
+  const [digest, ...parts] = item;
+  return digest !== undefined && digestOf(parts).equals(digest) ? parts : undefined;
 }
 
 function fail(error: Error): never {

@@ -16,14 +16,18 @@
  * |
  * | | with `keepsTtls`, a key's own `ttl` that was never renewed has a fourth item: the remaining time in ms |
  * | `s` | cluster metadata, after all leases: `[kind, name, document]`; kind 1: tokens, 2: cache groups |
- * | `r` | the ids of revoked nodes, after the metadata; only in a final backup of `auto` |
+ * | `r` | the ids of revoked nodes, after the metadata, if there are any |
  * | `e` | the end: `[keys, leases, sha-256 of all bytes before this block]` |
+ * | | with idempotency records, a fourth item: their sha-256, and then the parts that `idempotency.ts` describes |
  *
  * A lease id outside 0 to 2^53 - 1 is 8 bytes (`leaseIdToWire`), and sorts by them.
+ *
+ * Releases before 0.15 ignore the fourth item of the end, but would reject a block of another kind.
  *
  * It is independent of the data directory's formats, so that backups stay readable when those change.
  */
 
+import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import type { KeyRecord } from "../../kv/rows/record.ts";
@@ -55,11 +59,17 @@ export interface BackupLease {
   readonly remainingMs?: number | undefined;
 }
 
-export interface BackupTotals {
-  readonly keys: number;
-  readonly leases: number;
+/** What a backup holds beyond the content of change files. */
+export interface BackupTail {
   /** The ids of revoked nodes, if the backup has any. */
   readonly revoked?: readonly string[];
+  /** The encoded idempotency records, if the backup has any. Only a restore decodes them. */
+  readonly idempotency?: readonly Uint8Array[];
+}
+
+export interface BackupTotals extends BackupTail {
+  readonly keys: number;
+  readonly leases: number;
 }
 
 /** The version that is written. Each earlier one has a subset of its content, and is read in the same way. */
@@ -74,4 +84,8 @@ export const lineBytesMax = 4096;
 
 export function checksumOf(kind: number, payload: Uint8Array): number {
   return crc32(payload, crc32(Uint8Array.of(kind)));
+}
+
+export function digestOf(parts: readonly Uint8Array[]): Buffer {
+  return parts.reduce((hash, part) => hash.update(part), createHash("sha256")).digest();
 }

@@ -8,7 +8,7 @@ import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { BackupFile } from "./backup-file.ts";
 import { type ChangesBlock, ChangesFile, compareKeys, compareLeases } from "./changes-file.ts";
 import type { ChangedKey, ChangesHeader } from "./changes-format.ts";
-import type { BackupHeader, BackupLease } from "./format.ts";
+import type { BackupHeader, BackupLease, BackupTail } from "./format.ts";
 import { BackupFormatError, UnknownVersionError } from "./source.ts";
 
 /** A layer does not verify, or is not the file that was expected. */
@@ -27,16 +27,18 @@ export class DamagedLayerError extends Error {
 
 interface LayerFile<Header> {
   readonly header: Header;
-  blocks(): AsyncIterator<ChangesBlock, unknown, void>;
+  blocks(): AsyncIterator<ChangesBlock, BackupTail | void, void>;
   close(): Promise<void>;
 }
 
 /** An open file, of which one block is in memory. */
 export class Layer<Header extends BackupHeader = BackupHeader> {
   readonly header: Header;
+  /** Valid after `finish`. Empty for a change file. */
+  tail: BackupTail = {};
   readonly #path: string;
   readonly #file: LayerFile<Header>;
-  readonly #blocks: AsyncIterator<ChangesBlock, unknown, void>;
+  readonly #blocks: AsyncIterator<ChangesBlock, BackupTail | void, void>;
   /** The first block of a later section. */
   #ahead: ChangesBlock | undefined;
 
@@ -84,7 +86,9 @@ export class Layer<Header extends BackupHeader = BackupHeader> {
     this.#ahead = undefined;
     if (ahead !== undefined) return ahead;
     const next = await orDamaged(this.#path, this.#blocks.next());
-    return next.done === true ? undefined : next.value;
+    if (next.done !== true) return next.value;
+    this.tail = next.value ?? this.tail;
+    return undefined;
   }
 }
 

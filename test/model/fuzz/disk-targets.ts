@@ -4,13 +4,16 @@
  */
 
 import { crc32 } from "node:zlib";
+import { encode } from "../../../src/base/cbor/codec.ts";
 import { decodeLease, encodeLease } from "../../../src/kv/machine/lease.ts";
+import { resultToWire } from "../../../src/kv/result.ts";
 import { encodeChunk } from "../../../src/kv/rows/history.ts";
 import { leaseKey } from "../../../src/kv/rows/keys.ts";
 import { decodeBatchRow, decodeMeta, emptyMeta, encodeBatchRow, encodeMeta } from "../../../src/kv/rows/meta.ts";
 import { decodeRecord, encodeDeleted, encodeValue } from "../../../src/kv/rows/record.ts";
 import { ChangesEncoder } from "../../../src/storage/backup/changes-format.ts";
 import { BackupEncoder } from "../../../src/storage/backup/chunks.ts";
+import { decodeIdempotency } from "../../../src/storage/backup/idempotency.ts";
 import { findFault, firstLink, openRecord, sealRecord } from "../../../src/storage/log/record.ts";
 import {
   decodeSegmentHead,
@@ -22,6 +25,7 @@ import {
 } from "../../../src/storage/log/segments/segment.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { decodeSlot, encodeSlot } from "../../../src/storage/log/watermark/mark.ts";
+import { restoredResult } from "../../../src/storage/snapshot/restored-result.ts";
 import { decodeChunk } from "../../support/kv/decoded-chunk.ts";
 import { append, commands, snapshotAt, texts } from "../../unit/storage/log/fixtures.ts";
 import { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
@@ -36,6 +40,14 @@ const chunk = encodeChunk({ revision: 6, ordinal: 0 }, [{ key, after, before }],
 const largeRow = encodeValue(key, { ...record, value: Buffer.alloc(100) }, crc32).row;
 const indexedChunk = encodeChunk({ revision: 6, ordinal: 0 }, [{ key, after, before: largeRow }], 1_000, crc32, 2);
 const lease = { ttlMs: 5_000, implicit: true, renewedTime: 77, renewal: 2, keys: 1, bytes: 3 };
+
+const savedResult = encode(
+  resultToWire({ kind: "txn", succeeded: true, results: [{ kind: "get", item: { ...record, key, leaseId: 0 } }] }),
+);
+const idempotencyParts = [
+  encode([[Buffer.alloc(16, 1), 7]]),
+  encode([key, Buffer.from("other")].map((each) => [each, Buffer.alloc(16, 2), 5, savedResult, 1_000])),
+];
 
 const start = firstLink({ index: 7, term: 2, time: 10 });
 const mark = Buffer.from("ba01020304050607", "hex");
@@ -77,6 +89,15 @@ export const diskTargets: readonly Target[] = [
     valid: [encodeBatchRow(3, 99, crc32)],
     read: (bytes) => orRejected(rowErrors, () => decodeBatchRow(3, bytes, crc32)),
     isSealed: true,
+  },
+  {
+    name: "the idempotency records of backups, behind their checksum",
+    valid: [Buffer.concat(idempotencyParts)],
+    read: (bytes) => {
+      const tokenBytes = idempotencyParts[0]?.length;
+      const saved = decodeIdempotency([bytes.subarray(0, tokenBytes), bytes.subarray(tokenBytes)]);
+      return saved?.records.map(({ result }) => restoredResult(result, (revision) => revision + 100)) ?? rejected;
+    },
   },
   {
     name: "the watermark",
@@ -188,5 +209,5 @@ export function sampleBackup(): Uint8Array {
   const leases = [{ leaseId: 128, ttlMs: 5_000, implicit: false }];
   const settings = [{ space: "caches", name: Buffer.from("group"), value: Buffer.from("settings") }] as const;
   const blocks = [encoder.head(header), encoder.keys(keys), encoder.leases(leases), encoder.metadata(settings)];
-  return Buffer.concat([...blocks, encoder.end()]);
+  return Buffer.concat([...blocks, ...encoder.tail({ revoked: ["n4"], idempotency: idempotencyParts })]);
 }

@@ -1,14 +1,14 @@
 /**
  * @module
- * "Going back" of docs/operate/upgrade.md: release 0.13, built from git, restores a backup of this build that has no
- * groups or batches. Its command line, node and client do everything after the backup.
+ * "Going back" of docs/operate/upgrade.md: releases 0.13 and 0.14, built from git, restore a backup of this build that
+ * has no groups or batches. Their command line, node and client do everything after the backup.
  */
 
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { releaseOf } from "../../../scripts/release/releases.ts";
+import { type Release, releaseOf } from "../../../scripts/release/releases.ts";
 import { buildOf, commitOf, importFrom } from "../../../scripts/stage/build.ts";
 import { run } from "../../../scripts/stage/child.ts";
 import { Stage, type StagedNode } from "../../../scripts/stage/stage.ts";
@@ -19,7 +19,6 @@ import { skip, skipOnWindows } from "../../support/host/platform.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
-const release = releaseOf("0.13.0");
 const expires = new Date("2060-01-01T00:00:00Z");
 const bytes = Uint8Array.of(0, 255, 128);
 const everySecond = "* * * * * *";
@@ -72,7 +71,7 @@ interface Stored {
 
 async function store({ url }: StagedNode): Promise<Stored> {
   await using client = new BalsaClient({ endpoints: [url] });
-  await client.put("app/text", "blue");
+  await client.put("app/text", "blue", { idempotencyKey: "in-the-end-block" });
   await client.put("app/bytes", bytes);
   await client.put("expiring", "soon", { expires });
   await client.put("leased", "held", { lease: (await client.leases.grant("1h")).id });
@@ -84,7 +83,10 @@ async function store({ url }: StagedNode): Promise<Stored> {
   };
 }
 
-describe("release 0.13, restored from a backup of this build", () => {
+for (const release of ["0.13.0", "0.14.0"].map(releaseOf))
+  describe(`release ${release.version}, restored from a backup of this build`, () => describeRestored(release));
+
+function describeRestored(release: Release): void {
   let stage: Stage | undefined;
   let restored: StagedNode;
   let OldClient: typeof BalsaClient;
@@ -168,4 +170,4 @@ describe("release 0.13, restored from a backup of this build", () => {
     expect(since).to.equal(stored.schedule.since);
     expect(Date.parse(last)).to.be.above(Date.parse(stored.schedule.last));
   });
-});
+}

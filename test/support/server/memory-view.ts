@@ -10,10 +10,13 @@ import { machineLimits } from "../../../src/kv/limits.ts";
 import { type AppliedBatch, applyBatch, type MachineEntry } from "../../../src/kv/machine/machine.ts";
 import type { ChangedMetadataItem } from "../../../src/kv/metadata.ts";
 import type { Result } from "../../../src/kv/result.ts";
-import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
+import { metaKey } from "../../../src/kv/rows/keys.ts";
+import { emptyMeta, encodeMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { ReadAhead } from "../../../src/kv/rows/read-ahead.ts";
 import { type KeyRead, type ReadView, ReadViewClosedError, type StateView } from "../../../src/kv/state-view.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
+import { inlineJobs } from "../../../src/storage/snapshot/jobs.ts";
+import { restoreSnapshot } from "../../../src/storage/snapshot/restore-snapshot.ts";
 import { RowStateView } from "../../../src/storage/state/read/row-state-view.ts";
 import type { RowView } from "../../../src/storage/state/state-storage.ts";
 import { MemoryStateStorage } from "../memory-state-storage.ts";
@@ -70,6 +73,17 @@ export class MemoryView implements StateView {
 
   close(): Promise<void> {
     return this.#view.close();
+  }
+
+  /** Fills an empty state from a snapshot file, and continues from its cluster time. */
+  async install(path: string): Promise<StateMeta> {
+    const { meta } = await restoreSnapshot(path, (rows) => this.#storage.write(rows), inlineJobs);
+    await this.#storage.write([{ key: metaKey, value: encodeMeta(meta, crc32) }]);
+    this.#meta = meta;
+    this.#cells.compactedRevision = meta.compactedRevision;
+    this.#cells.revisionApplied = meta.revision;
+    this.timeMs = meta.time;
+    return meta;
   }
 
   /** Makes open scans find their state replaced. */

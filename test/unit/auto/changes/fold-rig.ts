@@ -10,7 +10,7 @@ import { type ChangesFacts, formatChangesName } from "../../../../src/auto/chang
 import { backup, clusterOf, series } from "../backups/files.ts";
 import { Rig } from "../backups/rig.ts";
 
-/** A change file of the first cluster. Its fold is `backup(1, index)`. */
+/** A change file of the first cluster. Its fold is `foldAt(index)`. */
 export function changes(after: number, index: number, more: Partial<ChangesFacts> = {}): string {
   const facts = { line: 1, generation: 1, clusterId: clusterOf(1), term: 2, index, timeMs: 0, after, revision: index };
   return formatChangesName(series, { ...facts, ...more });
@@ -20,7 +20,7 @@ export function abandoned(...names: string[]): string[] {
   return names.flatMap((name) => [name, `${name}.abandoned`]);
 }
 
-export const foldAt = (index: number): string => backup(1, index);
+export const foldAt = (index: number): string => backup(1, index, { timeMs: 1 });
 
 export interface Fold {
   readonly name: string;

@@ -33,6 +33,10 @@ describe("the chain that a founding folds", () => {
     expect(endOf(...crashed, ...chain, ...abandoned(foldAt(9)))).to.equal(foldAt(6));
   });
 
+  it("respects the marker of a fold by 0.14, whose name has the change file's own time", () => {
+    expect(endOf(...crashed, ...chain, ...abandoned(backup(1, 9)))).to.equal(foldAt(6));
+  });
+
   it("is of the cluster that would be restored", () => {
     expect(endOf(...crashed, ...chain, ...ran(2, from(1, 1)))).to.equal(foldAt(9));
     expect(endOf(...crashed, ...chain, ...ran(2, from(1, 1)), backup(2, 1))).to.equal(null);

@@ -87,6 +87,6 @@ describe("change files that a cluster lacks", () => {
   it("are not taken for those of an earlier rollback that reached further", () => {
     const rig = rolledBack(...abandoned(backup(1, 15), changes(1, 6, { timeMs: 7 })));
     rig.run(minute);
-    expect(rig.folds.map(({ name }) => name)).to.eql([backup(1, 6, { timeMs: 7 })]);
+    expect(rig.folds.map(({ name }) => name)).to.eql([backup(1, 6, { timeMs: 8 })]);
   });
 });

@@ -84,7 +84,7 @@ describe("the names of change files", () => {
   it("hold the span and the revision, and lead to the fold's name", () => {
     const name = changes(3, 7, { revision: 5 });
     expect(parseChangesName(name)).to.include({ after: 3, index: 7, revision: 5, clusterId: clusterOf(1) });
-    expect([parseBackupName(name), foldNameOf({ name })]).to.eql([null, backup(1, 7)]);
+    expect([parseBackupName(name), foldNameOf({ name })]).to.eql([null, backup(1, 7, { timeMs: 1 })]);
   });
 
   it("exclude markers, empty spans and other files", () => {

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { writeRestoredNode } from "../../../../src/auto/offline/node-files.ts";
+import { encode } from "../../../../src/base/cbor/codec.ts";
 import { fillFromBackup } from "../../../../src/cluster/offline/restore.ts";
 import type { PlainMetadataItem } from "../../../../src/kv/metadata.ts";
 import type { RowChange } from "../../../../src/kv/rows/row.ts";
@@ -49,16 +50,17 @@ interface Content {
   readonly key?: BackupKey;
   readonly lease?: BackupLease;
   readonly item?: PlainMetadataItem;
+  readonly idempotency?: readonly Uint8Array[];
 }
 
-function backupOf({ key = backupKey("a", "1"), lease, item }: Content): Buffer {
+function backupOf({ key = backupKey("a", "1"), lease, item, idempotency }: Content): Buffer {
   const encoder = new BackupEncoder();
   return Buffer.concat([
     encoder.head({ clusterId: "c".repeat(32), revision: 7, time: backupTime, appliedIndex: 9, keepsTtls: true }),
     encoder.keys([key]),
     ...(lease === undefined ? [] : [encoder.leases([lease])]),
     ...(item === undefined ? [] : [encoder.metadata([item])]),
-    encoder.end(),
+    encoder.end(idempotency),
   ]);
 }
 
@@ -137,5 +139,20 @@ describe("a new cluster starts with the same bytes as under 0.13", () => {
     }
     expect(snapshots[0]).to.equal("5110ad1dfa3e40fc");
     expect(snapshots[1]).to.not.equal(snapshots[0]);
+  });
+
+  it("in the snapshot from a backup with idempotency records, unless every founder supports cluster version 17", async () => {
+    const file = join(await temporaryDirectory(), "backup");
+    const record = [Buffer.from("payment"), Buffer.alloc(16, 1), 7, encode([1, 7]), 2_000];
+    await writeFile(file, backupOf({ idempotency: [encode([]), encode([record])] }));
+    const snapshots = [];
+    for (const clusterVersionMax of [16, 17]) {
+      const root = await temporaryDirectory();
+      const founding = { clusterId, voters, clients: [], ...policy, clusterVersionMax };
+      await writeRestoredNode({ root, file, founding, nodeId: "a", startMs, secret: undefined });
+      snapshots.push(await snapshotHash(root));
+    }
+    // The first is that of a plain key. The second is what 0.15 writes.
+    expect(snapshots).to.deep.equal(["8f09eff5024251de", "b61cf79c44fe9693"]);
   });
 });
