@@ -34,6 +34,7 @@ import { LeaseFiles } from "./restart/lease-files.ts";
 import { startReleasing } from "./restart/release.ts";
 import { InstanceRunner, type RunnerConfig } from "./runner.ts";
 import { aloneLine } from "./setup/alone.ts";
+import { isProjectDirectory } from "./setup/project-directory.ts";
 
 /** How long `close` waits for tasks whose `run` ignores its signal. Their turns then end with their leases. */
 const tasksStopMsMax = 10_000;
@@ -85,7 +86,11 @@ export class AutoProcess implements ExitHook {
         ...(defaultLog && { log: defaultLog.log }),
       });
       const directory = await InstanceDirectory.open(options.data);
-      const environment = { ...singleNodeEnvironment, ...overrides };
+      const isPrivate = checked.access === "private";
+      const localToken = checked.access && (await (isPrivate ? directory.ensureToken() : directory.readToken()));
+      if (isPrivate && localToken && isProjectDirectory(options.data, ".", process.env))
+        defaultLog?.linkConsoleWith(localToken);
+      const environment = { ...singleNodeEnvironment, localToken, isPrivate, ...overrides };
       const { node, handOver, ...shared } = checked;
       const given = givenAddresses(node);
       const config = { ...shared, given, options, environment, directory, startedAtMs: Date.now() };
@@ -191,6 +196,7 @@ export class AutoProcess implements ExitHook {
       runner.markReady(Date.now());
       signal?.throwIfAborted();
       client = await makeClusterClient(options, {
+        token: this.#config.environment.localToken,
         seedSource: () => runner.endpoints,
         localNode: () => runner.instance?.localNode,
         intercept: this.#holdsFailures ? this.#failures.intercept : undefined,

@@ -1,6 +1,7 @@
 /**
  * @module
- * The client that `auto` returns. It authenticates as the instance does: by the secret, or by its node certificate.
+ * The client that `auto` returns. It authenticates as the instance does: by the secret, by its node certificate, or by
+ * the token in its directory.
  */
 
 import { NodeAgents } from "../base/tls/node-agents.ts";
@@ -15,6 +16,8 @@ import { NodeCredentials } from "../cluster/host/node-credentials.ts";
 import type { NodeOptions } from "../cluster/options/options.ts";
 
 interface ClusterSources extends Pick<CallHooks, "successorSource" | "intercept"> {
+  /** The token that the processes of a single app share. */
+  readonly token?: string | undefined;
   /** Where members were last seen. It is called again when no known member responds. */
   readonly seedSource: () => readonly string[];
   /** The node in this process, while it can serve. */
@@ -30,14 +33,14 @@ export interface LocalNode {
 export async function makeClusterClient(options: NodeOptions, sources: ClusterSources): Promise<BalsaClient> {
   const { secret, tls } = options;
   const usesFiles = tls !== undefined && tls.mode !== "off";
-  const { seedSource, successorSource, intercept, localNode } = sources;
+  const { token, seedSource, successorSource, intercept, localNode } = sources;
   const network = usesFiles ? await certificateTransport(options) : new NodeTransport({}, { secret });
   const transport = new LocalTransport(network, ({ origin }) => {
     const node = localNode();
     return node?.origin === origin ? node.port : undefined;
   });
   const hooks = { seedSource, successorSource, intercept, homeSource: () => localNode()?.origin };
-  return new BalsaClient({ endpoints: seedSource(), followMembers: true, secret }, transport, hooks);
+  return new BalsaClient({ endpoints: seedSource(), followMembers: true, secret, token }, transport, hooks);
 }
 
 /** Trusts and presents what a node does in its own requests, and follows renewed files. */

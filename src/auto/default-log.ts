@@ -16,6 +16,7 @@ export class DefaultLog {
   readonly #write: (text: string) => void;
   readonly #timer = startBackgroundTimer(() => this.#endQuiet(), quietMs);
   #phase: "quiet" | "waiting" | "ready" = "quiet";
+  #consoleFragment = "";
   #waitsFor = "waiting: the instance is starting";
 
   constructor(write: (text: string) => void = writeToStderr) {
@@ -25,13 +26,19 @@ export class DefaultLog {
   readonly log = ({ level, message, fields }: LogLine): void => {
     if (level === "warn" || level === "error")
       this.#write(`balsa: ${level === "warn" ? "warning" : level}: ${message}`);
-    else if (message.startsWith(alonePrefix)) this.#write(`balsa: ${message}`);
+    else if (message.startsWith(alonePrefix))
+      this.#write(`balsa: ${message}${message.endsWith("/ui") ? this.#consoleFragment : ""}`);
     else if (message.startsWith(auditedWrite)) this.#write(`balsa: ${message}: ${auditText(fields)}`);
     else if (message.startsWith("waiting: ")) {
       this.#waitsFor = message;
       if (this.#phase === "waiting") this.#write(`balsa: ${message}`);
     }
   };
+
+  /** Adds the token to the console's link, as a fragment, which reaches no server. A program's `log` never gets it. */
+  linkConsoleWith(token: string): void {
+    this.#consoleFragment = `#token=${token}`;
+  }
 
   /** Call it when `auto` has resolved or rejected. */
   endStart(): void {

@@ -116,13 +116,14 @@ export class Instance {
     const local = new LocalAccess(environment.localToken ?? newLocalToken(), config.directoryWatch);
     this.#config = config;
     this.#log = loggerOf(config.options.log);
-    this.#polls = new Polls(credentials, () => this.#step({ kind: "pollChanged" }));
+    this.#polls = new Polls(credentials, () => this.#step({ kind: "pollChanged" }), [], this.#pollToken);
     this.#backups = this.#newBackups();
     this.#state = loopOf(config, this.#polls, this.#backups);
     this.#origin = new URL(this.#polls.urlOf(config.cluster.httpAddr)).origin;
     const onRequest = (order: RecoveryOrder): void => this.#step({ kind: "recoveryRequested", order });
     const report = (): ReturnType<typeof reportOf> => reportOf(this.#state, this.#context());
-    this.#server = new StatusServer(options, credentials, report, { local, onRequest });
+    const privateDirectory = environment.isPrivate === true ? config.directory.root : undefined;
+    this.#server = new StatusServer(options, credentials, report, { local, onRequest, privateDirectory });
     this.#otherFamily = new OtherFamily({ http: options.http, isGiven: config.isHttpGiven, warn: this.#log.warn });
     this.#nodeHost = {
       environment: { ...environment, localToken: local.token },
@@ -227,6 +228,7 @@ export class Instance {
       interim: typeof interim?.destination === "string" ? interim : null,
       contact,
       polls: currentPolls(this.#state),
+      pollToken: this.#pollToken,
       own: ownProcess(this.#state),
       dns: list.dnsSource,
       tls: { http: credentials.of("http"), peer: credentials.of("peer") },
@@ -266,6 +268,12 @@ export class Instance {
   /** Reads the list once more. A function of the program cannot be awaited while the process exits. */
   async refreshList(): Promise<void> {
     await sleep(listReadMs, undefined, { until: this.#config.list.refresh() });
+  }
+
+  /** A private instance polls only itself. */
+  get #pollToken(): string | undefined {
+    const { isPrivate, localToken } = this.#config.environment;
+    return isPrivate === true ? localToken : undefined;
   }
 
   /** The I/O of the loop's current node. */
@@ -466,7 +474,8 @@ export class Instance {
     const { cluster, options, credentials } = this.#config;
     const { name, expect, httpAddr, raftAddr } = cluster;
     const url = localUrl(options.http, credentials.of("http").mode);
-    return { name, expect, id, url, httpAddr, raftAddr, endpoints: this.#urlsOf(members), listed, isLone };
+    const isPrivate = this.#config.environment.isPrivate === true;
+    return { name, expect, id, url, httpAddr, raftAddr, endpoints: this.#urlsOf(members), listed, isLone, isPrivate };
   }
 
   #urlsOf(addresses: readonly string[]): readonly string[] {

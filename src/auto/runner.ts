@@ -5,7 +5,6 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { Agent } from "node:https";
 import { onAbort } from "../base/async/abort.ts";
 import { withCleanup } from "../base/async/cleanup.ts";
 import { type ClockTimer, systemClock } from "../base/async/clock.ts";
@@ -13,10 +12,10 @@ import { sleep } from "../base/async/timer.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { codeOf, messageOf } from "../base/errors/caught.ts";
 import { type Logger, loggerOf } from "../base/logger.ts";
+import { removeLocalEndpoint } from "../cluster/host/local-access.ts";
 import { NodeCredentials } from "../cluster/host/node-credentials.ts";
 import { isTestRunner } from "../cluster/host/process.ts";
 import { requireSyncAllowed } from "../cluster/host/runtime.ts";
-import { exchangeJson } from "../cluster/join/http-exchange.ts";
 import { leaveMsMax } from "../cluster/options/defaults.ts";
 import type { NodeOptions } from "../cluster/options/options.ts";
 import { loadLevel } from "../cluster/package-files.ts";
@@ -48,6 +47,7 @@ import { Instance } from "./instance.ts";
 import { type LeaveOutcome, removalMs } from "./loop/leaving.ts";
 import { listFailureOf } from "./loop/list.ts";
 import { isLineDue, newWaitLog } from "./loop/wait-log.ts";
+import { isReady, predatesToken } from "./owner-probes.ts";
 import { AddressWait } from "./setup/address-wait.ts";
 import { chooseAloneAddresses } from "./setup/alone.ts";
 
@@ -55,9 +55,6 @@ const retryMs = 200;
 const conflictsMax = 8;
 /** How long a process that stops waits for its directory's node to start, so that the node can hand over. */
 export const takeOverMsMax: number = leaveMsMax;
-
-/** Skips verification: the request stays on this machine, and carries no credentials. */
-const probeAgent = new Agent({ rejectUnauthorized: false });
 
 export interface RunnerConfig
   extends Pick<
@@ -81,6 +78,7 @@ export interface AbandonedStart {
   /** The last known list of peers. */
   readonly addresses: readonly string[];
   readonly time: StopTime;
+  readonly isPrivate: boolean;
 }
 
 /** How a take-over that another thread has finished ends. */
@@ -127,12 +125,15 @@ export class InstanceRunner {
   #isOwner = false;
   /** Set when the wait for a take-over has timed out. */
   #hasGivenUp = false;
+  /** Whether a node that this process starts requires the directory's token. */
+  #isPrivate: boolean;
   #onReady: (owner: Owner) => void = () => undefined;
 
   constructor(config: RunnerConfig, host?: RunnerHost) {
     this.#config = config;
     this.#log = loggerOf(config.options.log);
     this.#host = host;
+    this.#isPrivate = config.environment.isPrivate === true;
     this.#directoryWatch = DirectoryWatch.open(config.directory.root);
     this.replaced = this.#directoryWatch.replaced;
     onAbort(this.replaced, () => this.#interruption.abort());
@@ -291,7 +292,8 @@ export class InstanceRunner {
     this.#abandonment.node.abort();
     const list = new PeerList(this.#config.peers, this.#knownPeers);
     list.refreshNow();
-    return { hasLock: this.#hasLock, openDatabases, addresses: list.addresses, time: this.#stopState.plan };
+    const time = this.#stopState.plan;
+    return { hasLock: this.#hasLock, openDatabases, addresses: list.addresses, time, isPrivate: this.#isPrivate };
   }
 
   /** Instead of `run`: finishes an abandoned take-over, and stops. */
@@ -426,10 +428,9 @@ export class InstanceRunner {
     const { directory, cluster } = this.#config;
     if (this.#isReady && this.#nodeObstacle === null) this.siblings.offer();
     this.#owner = (await directory.readOwner()) ?? this.#owner;
-    if (this.#isReady) return;
     const owner = this.#owner;
-    // The file may be from an earlier run, and another cluster may have its port by now.
-    if (owner === null || !(await isReadyAt(owner.url, await directory.readClusterId()))) {
+    if (this.#isReady) return await this.#stayOpenAfter(owner);
+    if (owner === null || !(await isReady(owner, await directory.readClusterId()))) {
       this.#logWaiting(`another process runs the instance in ${directory.root}, and is not ready`);
       return;
     }
@@ -439,13 +440,27 @@ export class InstanceRunner {
         `another process uses ${directory.root} for "${owner.name}" with expect ${owner.expect}, not for "${name}" with expect ${expect}`,
       );
     }
+    await this.#stayOpenAfter(owner);
     this.#log.info(`another process runs the instance in ${directory.root}: this one is a client`);
     if (this.#nodeObstacle === null) this.siblings.offer();
     this.#onReady(owner);
   }
 
+  /** During a reload, further processes of the owner's release may still run when this one takes over. */
+  async #stayOpenAfter(owner: Owner | null): Promise<void> {
+    if (!this.#isPrivate || owner === null || owner.isPrivate !== undefined) return;
+    if (!(await predatesToken(owner, await this.#config.directory.readClusterId()))) return;
+    this.#isPrivate = false;
+    this.#log.warn(
+      "an earlier release runs this app's node, so it stays open to all local users until the next restart",
+    );
+  }
+
   async #runInstance(): Promise<void> {
     const { peers, cluster, given, isAlone, backups, environment, directory, startedAtMs } = this.#config;
+    const isPrivate = this.#isPrivate;
+    // Beside the lock, the file of a killed node would have commands send the token to its former port.
+    if (isPrivate) removeLocalEndpoint(directory.root);
     const alone = isAlone ? await chooseAloneAddresses(given, await directory.readOwner()) : null;
     const source = alone === null ? peers : ({ kind: "list", addresses: [alone.advertiseHttp] } as const);
     const list = new PeerList(source, this.#knownPeers);
@@ -460,12 +475,18 @@ export class InstanceRunner {
     // Peers and clients may call this instance by any listed name.
     const names = peers.kind === "dns" ? [peers.host] : list.addresses.filter((address) => /^[^[]*[a-z]/.test(address));
     const allowedHosts = [...this.#config.options.allowedHosts, ...names];
-    const options = { ...this.#config.options, ...addresses, data: directory.root, id: record.id, allowedHosts };
+    const own = {
+      data: directory.root,
+      id: record.id,
+      allowedHosts,
+      ...(isPrivate && { tokens: "required" as const }),
+    };
+    const options = { ...this.#config.options, ...addresses, ...own };
     const credentials = await NodeCredentials.read(options, { admitsAnyNode: true });
     this.#instance = new Instance({
       cluster: { ...cluster, httpAddr: addresses.advertiseHttp, raftAddr: addresses.advertiseRaft },
       options,
-      environment: { ...environment, abandoned: this.#abandonment.node.signal },
+      environment: { ...environment, isPrivate, abandoned: this.#abandonment.node.signal },
       directory,
       directoryWatch: this.#directoryWatch,
       record,
@@ -535,9 +556,4 @@ function obstacleToNode(): StartError | null {
     if (cause instanceof StartError) return cause;
     throw cause;
   }
-}
-
-async function isReadyAt(url: string, clusterId: string | undefined): Promise<boolean> {
-  const options = { timeoutMs: 1_000, clusterId, ...(url.startsWith("https:") && { agent: probeAgent }) };
-  return (await exchangeJson("GET", `${url}/readyz`, undefined, options).catch(() => null))?.status === 200;
 }

@@ -10,6 +10,7 @@ import type { InstanceReport, RecoveryOrder } from "../actors/runtime/context.ts
 import { parseAddress } from "../base/address/address.ts";
 import { assert } from "../base/errors/assert.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
+import { directoryHeaderOf, tokenAdvice } from "../base/http/private-node.ts";
 import { NodeCallers } from "../base/tls/node-callers.ts";
 import type { LocalAccess } from "../cluster/host/local-access.ts";
 import { json, MainServer, problem, type Reply, readPathOf } from "../cluster/host/main-server.ts";
@@ -26,6 +27,8 @@ export interface RecoveryAccess {
   /** Has the token of the instance's nodes. */
   readonly local: LocalAccess;
   readonly onRequest: (order: RecoveryOrder) => void;
+  /** Set for a single app, whose user has no other credentials than the token in this directory. */
+  readonly privateDirectory: string | undefined;
 }
 
 export class StatusServer {
@@ -64,6 +67,8 @@ export class StatusServer {
       throw new StartError(`http ${http} cannot be used: ${errorCode(cause)}`, { cause });
     });
     this.#server = server;
+    const directory = this.#recovery?.privateDirectory;
+    if (directory !== undefined) await this.publishIn(directory);
   }
 
   /** Lasts until `close`. Does nothing unless it is open. */
@@ -113,11 +118,18 @@ export class StatusServer {
     // Tokens are stored in the state, so only a certificate can be verified here.
     const { socket } = request;
     if (this.#options.tokens === "required" && this.#callers.idOf(socket) === undefined && !this.#isOwner(request))
+      return this.#unauthenticated();
+    return { ...json(200, this.#report().status), keepAlive: true };
+  }
+
+  #unauthenticated(): Reply {
+    const directory = this.#recovery?.privateDirectory;
+    if (directory === undefined)
       return problem(
         "UNAUTHENTICATED",
         "this instance runs no node, and accepts only the secret or a node's certificate",
       );
-    return { ...json(200, this.#report().status), keepAlive: true };
+    return { ...problem("UNAUTHENTICATED", tokenAdvice(directory)), header: directoryHeaderOf(directory) };
   }
 
   #requestRecovery(request: IncomingMessage, query: string): Reply {

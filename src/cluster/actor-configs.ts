@@ -36,6 +36,7 @@ export interface NodeConfig {
   readonly seed: number;
   readonly localTokenHash: Uint8Array;
   readonly hasProgram: boolean;
+  readonly isPrivate?: boolean;
   readonly nodeTokenFile?: string | undefined;
   readonly connections: ConnectionBounds;
   /** The container's memory limit, or Infinity. */
@@ -100,7 +101,7 @@ function raftConfig(config: NodeConfig): RaftConfig {
     // The queue must hold the largest frame with its length field.
     peerQueueBytesMax: Math.max(frameBytesMax + 4, memoryScale * peerQueueBytesMax),
     frameBytesMax,
-    peerConnectionsMax: connections.peerConnectionsMax,
+    peerConnectionsMax: config.isPrivate === true ? 0 : connections.peerConnectionsMax,
     unidentifiedConnectionsMax: connections.unidentifiedConnectionsMax,
   };
 }
@@ -135,6 +136,7 @@ function ingressConfig(config: NodeConfig): IngressConfig {
     programCaches: programCachesOf(options.caches ?? {}),
     localTokenHash: config.localTokenHash,
     hasProgram: config.hasProgram,
+    privateDirectory: config.isPrivate === true ? config.directory.path : undefined,
     ...(options.nodeToken === undefined ? {} : { nodeToken: options.nodeToken }),
     nodeTokenFile: config.nodeTokenFile,
     cacheConnectionsMax: connections.cacheConnectionsMax,

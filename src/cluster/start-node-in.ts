@@ -54,7 +54,9 @@ export interface NodeEnvironment {
    */
   readonly hasProgram: boolean;
   /** The local token. Default: a new random one. */
-  readonly localToken?: string;
+  readonly localToken?: string | undefined;
+  /** Whether it is the node of a single app: it takes no peers, and a 401 names the directory with its token. */
+  readonly isPrivate?: boolean;
   /** The file that `nodeToken` was read from. It may be replaced while the node runs. */
   readonly nodeTokenFile?: string | undefined;
   /** Aborts when the process exits, and another thread starts the node again. It releases the directory. */

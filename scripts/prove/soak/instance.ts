@@ -19,9 +19,9 @@ export function readSettings(): AppSettings {
   return JSON.parse(process.env["APP_SETTINGS"] ?? "") as AppSettings;
 }
 
-/** With the default limits, history and log would grow for much longer than the run. */
+/** The apps also have plain clients. With the default limits, history and log would grow for much longer than the run. */
 export function startInstance({ address, data }: AppSettings): Promise<AutoInstance> {
   const limits = { historyBytesMax: 2 * 2 ** 20, snapshotLogBytes: 8 * 2 ** 20 };
   const caches = { [cacheGroup]: (key: string) => key };
-  return auto({ name: "soak", peers: [address], http: address, expect: 1, data, caches, ...limits });
+  return auto({ name: "soak", peers: [address], http: address, expect: 1, tokens: "off", data, caches, ...limits });
 }

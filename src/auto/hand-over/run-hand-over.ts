@@ -31,6 +31,7 @@ export interface ExitPlan {
   readonly own: OwnProcess;
   /** One for each listed address. */
   readonly polls: readonly Poll[];
+  readonly pollToken: string | undefined;
   /** Set if the thread can read the list again. */
   readonly dns: DnsSource | undefined;
   readonly tls: Readonly<Record<TlsPort, PortTls>>;
@@ -44,7 +45,7 @@ export async function runHandOver(plan: ExitPlan, write: (line: LogLine) => void
   const credentials = { of: (port: TlsPort): PortTls => tls[port] };
   const addresses = plan.polls.map(({ address }) => address);
   const list = new PeerList(plan.dns ?? { kind: "list", addresses }, addresses);
-  const polls = new Polls(credentials, () => undefined, plan.polls);
+  const polls = new Polls(credentials, () => undefined, plan.polls, plan.pollToken);
   const calls = new NodeCalls(credentials, plan.nodeToken, plan.nodeTokenFile, { keepAlive: true });
   calls.setOwn(contact.own, contact.localToken);
   const stop = new AbortController();

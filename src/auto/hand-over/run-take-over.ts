@@ -13,11 +13,12 @@ import type { TakeOverPlan } from "./take-over.ts";
 export async function runTakeOver(plan: TakeOverPlan, log: (line: LogLine) => void): Promise<Resumed> {
   const load = (): Promise<never> => Promise.reject(new Error("the process exits"));
   const caches = Object.fromEntries(Object.entries(plan.caches).map(([name, limits]) => [name, { ...limits, load }]));
+  const { hasProgram, localToken, isPrivate } = plan;
   const runner = new InstanceRunner({
     ...plan,
     peers: plan.peers ?? { kind: "function", read: () => plan.addresses },
     options: { ...plan.options, caches, log },
-    environment: { ...singleNodeEnvironment, hasProgram: plan.hasProgram },
+    environment: { ...singleNodeEnvironment, hasProgram, localToken, isPrivate },
     directory: await InstanceDirectory.open(plan.root),
   });
   // Without the lock, the marker is the last owner's, and has to stay.

@@ -24,6 +24,7 @@ export interface TakeOverPlan
   /** Null if the list comes from a function. `addresses` then stands for it. */
   readonly peers: DnsSource | { readonly kind: "list"; readonly addresses: readonly string[] } | null;
   readonly hasProgram: boolean;
+  readonly localToken: string | undefined;
 }
 
 export function startTakeOver(config: RunnerConfig, runner: InstanceRunner, write: (line: LogLine) => void): ExitPoll {
@@ -59,5 +60,6 @@ function planOf(config: RunnerConfig, abandoned: AbandonedStart): TakeOverPlan {
     peers: peers.kind === "function" ? null : peers,
     backups: typeof backups?.destination === "string" ? backups : undefined,
     hasProgram: config.environment.hasProgram,
+    localToken: config.environment.localToken,
   };
 }

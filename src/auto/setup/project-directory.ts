@@ -31,6 +31,11 @@ export async function listProjectDirectories(cwd: string, env: Variables): Promi
   return names.filter((name) => !name.startsWith(".")).map((name) => join(folder, name));
 }
 
+/** Whether `makeProjectDirectory` could have returned this path. */
+export function isProjectDirectory(directory: string, cwd: string, env: Variables): boolean {
+  return dirname(resolve(cwd, directory)) === projectFolder(cwd, env);
+}
+
 /** For a result of `makeProjectDirectory`. */
 export function isTestDirectory(directory: string): boolean {
   return basename(dirname(directory)) === testFolder;

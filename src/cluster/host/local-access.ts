@@ -7,9 +7,9 @@
  */
 
 import { createHash, randomBytes } from "node:crypto";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, realpathSync, rmSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
@@ -75,6 +75,17 @@ export function readLocalEndpoint(directory: string): LocalEndpoint {
   } catch (cause) {
     throw new StartError(`no node can be reached by the directory ${directory}: ${messageOf(cause)}`, { cause });
   }
+}
+
+/** Like `readLocalEndpoint`, and names the directory that really has the file, behind any links. Throws any error. */
+export function findLocalEndpoint(path: string): LocalEndpoint & { readonly directory: string } {
+  const directory = dirname(realpathSync(join(path, fileName)));
+  return { ...readLocalEndpoint(directory), directory };
+}
+
+/** Removes the file that a killed node has left. Only for the process that has the directory. */
+export function removeLocalEndpoint(directory: string): void {
+  rmSync(join(directory, fileName), { force: true });
 }
 
 /**

@@ -30,6 +30,8 @@ export interface Reply {
   readonly status: number;
   readonly type: string;
   readonly body: string;
+  /** The name and the value of a further header. */
+  readonly header?: readonly [string, string];
   /** Whether the connection may carry another request. Default: false. */
   readonly keepAlive?: boolean;
 }
@@ -117,9 +119,10 @@ export class MainServer {
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
-    const { status, type, body, keepAlive = false } = this.#guardedReply(request);
+    const { status, type, body, header, keepAlive = false } = this.#guardedReply(request);
     if (keepAlive) clearTimeout(this.#timers.get(request.socket));
     const headers = { "Content-Type": type, "Cache-Control": "no-store", ...(!keepAlive && { Connection: "close" }) };
+    if (header !== undefined) response.setHeader(...header);
     response.writeHead(status, headers).end(body);
   }
 

@@ -28,16 +28,38 @@ const connecting: Connection = { state: "connecting", detail: "" };
 
 export function App(): VNode {
   const connection = useNodeConnection();
-  const [{ token, round }, setToken] = useState(() => ({ token: readStored("sessionStorage", "token"), round: 0 }));
+  const [{ token, round }, setToken] = useState(() => ({
+    token: takeLinkedToken() ?? readStored("sessionStorage", "token"),
+    round: 0,
+  }));
   const changeToken = (next: string | undefined): void => {
     writeStored("sessionStorage", "token", next);
-    setToken({ token: next, round: round + 1 });
+    setToken((last) => ({ token: next, round: last.round + 1 }));
   };
+  // In a tab that shows the console already, the link loads no page.
+  useEffect(() => {
+    const followLink = (): void => {
+      const linked = takeLinkedToken();
+      if (linked !== undefined) changeToken(linked);
+    };
+    followLink();
+    addEventListener("hashchange", followLink);
+    return () => removeEventListener("hashchange", followLink);
+  }, []);
   return (
     <ConnectionContext.Provider value={connection}>
       <WithToken key={round} token={token} onToken={changeToken} />
     </ConnectionContext.Provider>
   );
+}
+
+/** Moves the token of the link that `auto` prints from the address to the tab's storage. */
+function takeLinkedToken(): string | undefined {
+  const [, token] = /^#token=(.+)$/.exec(location.hash) ?? [];
+  if (token === undefined) return undefined;
+  writeStored("sessionStorage", "token", token);
+  history.replaceState(null, "", location.pathname + location.search);
+  return token;
 }
 
 /** A node that stops being ready is reported only if that outlasts an ordinary election. */

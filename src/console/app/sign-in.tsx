@@ -50,7 +50,8 @@ export function SignIn({ hasEnded, onSignIn, onCancel }: SignInProps): VNode {
             onInput={setText}
             hint={
               <>
-                <code>balsa token create</code> prints one. It stays in this tab until you close it.
+                <code>balsa token create</code> prints one, and a single app has one in <code>auto/token</code> of its
+                directory. It stays in this tab until you close it.
               </>
             }
             mono

@@ -5,6 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { ambientFields } from "../../base/http/cors.ts";
+import { directoryHeaderOf, tokenAdvice } from "../../base/http/private-node.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import { Guard } from "../listener/guard.ts";
 import type { Service } from "../service/service.ts";
@@ -81,7 +82,7 @@ export class Router {
     if (request.httpVersionMajor !== 1) throw new BalsaError("BAD_REQUEST", "only HTTP/1.0 and HTTP/1.1 are supported");
     if (url.charCodeAt(0) !== 0x2f) throw new BalsaError("BAD_REQUEST", "the request target is not a path");
     if (isPreflight(request)) return respondToPreflight(exchange);
-    const { tokens } = this.#context.options;
+    const { tokens, privateDirectory } = this.#context.options;
     // Where tokens are required, only authenticated callers learn the cluster id.
     if (tokens !== "required") identifyCluster(exchange, this.#clusterId);
     const queryAt = url.indexOf("?");
@@ -101,6 +102,8 @@ export class Router {
     if (endpoint.scope === "none") return endpoint.handler(this.#context, exchange, query);
     if (endpoint.withoutCredentials !== undefined && this.#service.auth.lacksCredentials(exchange))
       return endpoint.withoutCredentials(this.#context, exchange, query);
+    if (privateDirectory !== undefined && this.#service.auth.lacksCredentials(exchange))
+      return exchange.reject("UNAUTHENTICATED", tokenAdvice(privateDirectory), directoryHeaderOf(privateDirectory));
     const target = { path, query, id: found.id };
     const call = this.#service.auth.authenticate(exchange);
     if (call !== undefined) return this.#onCall(call, endpoint, target);

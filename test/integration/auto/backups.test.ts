@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { expect } from "chai";
 import { formatBackupName, rankBackups, seriesOf, tagOf } from "../../../src/auto/decide/backup-name.ts";
+import { InstanceDirectory } from "../../../src/auto/directory.ts";
 import { newSecret, secretCaPem } from "../../../src/base/tls/secret-credentials.ts";
 import type { AutoInstance } from "../../../src/index.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
@@ -164,7 +165,8 @@ describe("the backups of auto", function () {
     await untilTrue("the pruning", () => rankBackups(store.files.keys()).length === 2);
     const { alarms } = await client.status(client.endpoints[0] ?? expect.fail());
     expect(alarms).to.have.nested.property("[0].kind", "unrestored-backup");
-    const metrics = await (await fetch(`http://${instances.address(0)}/metrics`)).text();
+    const headers = { authorization: `Bearer ${await new InstanceDirectory(instances.data(0)).readToken()}` };
+    const metrics = await (await fetch(`http://${instances.address(0)}/metrics`, { headers })).text();
     expect(metrics.match(/^balsa_alarm.* 1$/gm)).to.eql(['balsa_alarm{kind="unrestored-backup"} 1']);
     expect([...store.files.keys()]).to.include.members([name, `${name}.late`]);
   });

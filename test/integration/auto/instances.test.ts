@@ -260,7 +260,7 @@ describe("instances of auto", () => {
   });
 
   it("share a directory: one runs the node, and another takes over", async () => {
-    const options = { peers: instances.addresses(0), expect: 1 } as const;
+    const options = { peers: instances.addresses(0), expect: 1, tokens: "off" } as const;
     const both = await instances.startAll([0, 0], options);
     const [follower, owner] = both.toSorted((one, other) => one.role.localeCompare(other.role)) as [
       AutoInstance,

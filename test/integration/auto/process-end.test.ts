@@ -18,7 +18,7 @@ describe("an app with a voter whose process ends", () => {
 
   beforeEach(async () => {
     instances = await Instances.create(2);
-    staying = await instances.start(0, { peers: instances.addresses(0), expect: 1, tickMs: 100 });
+    staying = await instances.start(0, { peers: instances.addresses(0), expect: 1, tickMs: 100, tokens: "off" });
   });
 
   afterEach(async () => {

@@ -73,8 +73,9 @@ describe("auto, when a process that ran alone has ended", function () {
   }
 
   async function connect(): Promise<BalsaClient> {
-    const owner = await new InstanceDirectory(join(root, "data")).readOwner();
-    const client = new BalsaClient({ endpoints: [owner?.url ?? expect.fail("no owner")] });
+    const directory = new InstanceDirectory(join(root, "data"));
+    const [owner, token] = [await directory.readOwner(), await directory.readToken()];
+    const client = new BalsaClient({ endpoints: [owner?.url ?? expect.fail("no owner")], token });
     clients.push(client);
     return client;
   }
@@ -168,7 +169,8 @@ describe("auto, when a process that ran alone has ended", function () {
         process.on("SIGINT", () => process.exit());
         process.on("exit", () => { console.log("exiting"); for (;;); });
         const { url } = JSON.parse(readFileSync("data/auto/owner.json"));
-        new BalsaClient({ endpoints: [url] }).lock("plain", { ttl });`,
+        const token = readFileSync("data/auto/token", "utf8").trim();
+        new BalsaClient({ endpoints: [url], token }).lock("plain", { ttl });`,
     });
     await untilPrinted(holder, "singleton", "tick", "lock", "item 1");
     const held = await leasesOf(client);

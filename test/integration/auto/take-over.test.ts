@@ -70,7 +70,12 @@ describe("a process that exits while it takes over a directory", function () {
 
   /** The apps are the second voter. The first keeps its quorum only if they hand their vote back. */
   async function expectHandOver(options: string, ...endings: readonly string[]): Promise<void> {
-    const { client } = await instances.start(0, { peers: instances.addresses(0), expect: 1, tickMs: 100 });
+    const { client } = await instances.start(0, {
+      peers: instances.addresses(0),
+      expect: 1,
+      tickMs: 100,
+      tokens: "off",
+    });
     const output = await endAll(options, ...endings);
     expect(output)
       .to.include("has left its cluster")
@@ -116,7 +121,12 @@ describe("a process that exits while it takes over a directory", function () {
   });
 
   it("hands nothing over if another process stays", async () => {
-    const { client } = await instances.start(0, { peers: instances.addresses(0), expect: 1, tickMs: 100 });
+    const { client } = await instances.start(0, {
+      peers: instances.addresses(0),
+      expect: 1,
+      tickMs: 100,
+      tokens: "off",
+    });
     const owner = await startApp(`peers: ${bothPeers()}`, "");
     const before = (await client.members.list()).map(({ id }) => id);
     // Whichever of the two takes the lock first exits.

@@ -90,7 +90,7 @@ describe("the preload of the tracing guide", function () {
   });
 
   it("loads on one thread, and exports only the app's work", async () => {
-    await instances.start(0, { peers: instances.addresses(0), expect: 1, tickMs: 100 });
+    await instances.start(0, { peers: instances.addresses(0), expect: 1, tickMs: 100, tokens: "off" });
     const [peers, http, data] = [instances.addresses(0, 1), instances.address(1), instances.data(1)];
     const options = JSON.stringify({ name: "shop", expect: 1, peers, http, data });
     const env = {

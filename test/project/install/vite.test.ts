@@ -32,7 +32,7 @@ await vite.listen();
 console.log(vite.resolvedUrls.local[0]);`;
 
 const balsaModule = (edit: number): string => `import { auto } from "balsa";
-export const { client } = await auto({ name: "shop", reload: true });
+export const { client } = await auto({ name: "shop", reload: true, tokens: "off" });
 export const shared = await client.follow("shared/");
 export const edit = ${edit};`;
 

@@ -16,7 +16,7 @@ export interface LinkLimits {
    * contents.
    */
   readonly queueBytesMax: number;
-  /** Accepted connections that have completed the handshake. */
+  /** Accepted connections that have completed the handshake. With 0, every connection is closed without a response. */
   readonly connectionsMax: number;
   /** Further connections that have not sent a handshake yet. A new one evicts the oldest. */
   readonly unidentifiedConnectionsMax: number;

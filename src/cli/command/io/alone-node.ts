@@ -11,10 +11,10 @@ import { BalsaClient, type ClientOptions } from "../../../client/balsa-client.ts
 import { clusterIdHeader } from "../../../client/call/known-cluster.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import type { Transport } from "../../../client/transport/transport.ts";
-import { type LocalEndpoint, readLocalEndpoint } from "../../../cluster/host/local-access.ts";
 import type { Variables } from "../../../cluster/options/variables.ts";
 import { UsageError } from "../args/resolve.ts";
 import { listeningAmong, probeTimeoutMs } from "./listening.ts";
+import { OwnerTransport, runningEndpointOf } from "./owner-transport.ts";
 
 /** Undefined if no app runs here, or if one of the default endpoints responds. Throws a UsageError if several run. */
 export async function findAloneNode(
@@ -35,20 +35,17 @@ export class AloneNode {
   readonly directory: string;
   readonly url: string;
   readonly #clusterId: string;
-  #token: string;
 
-  constructor(directory: string, { url, token }: LocalEndpoint, clusterId: string) {
+  constructor(directory: string, url: string, clusterId: string) {
     this.directory = directory;
     this.url = url;
-    this.#token = token;
     this.#clusterId = clusterId;
   }
 
   /** Uses the directory's local token, so it needs no secret. Like `makeLocalClient`, it verifies no certificate. */
   connect(options: Pick<ClientOptions, "timeoutMs" | "roundsMax">): BalsaClient {
-    const transport = this.restrict(new NodeTransport({ rejectUnauthorized: false }));
-    const tokenSource = { read: () => Promise.resolve(this.#currentToken()) };
-    return new BalsaClient({ ...options, endpoints: [this.url] }, transport, { tokenSource });
+    const transport = this.restrict(new OwnerTransport(new NodeTransport({ rejectUnauthorized: false }), this));
+    return new BalsaClient({ ...options, endpoints: [this.url] }, transport);
   }
 
   /** Names the cluster in every request. Another cluster that takes the port during a command then rejects them. */
@@ -60,29 +57,14 @@ export class AloneNode {
       close: () => network.close(),
     };
   }
-
-  /** A restart of the app changes the token, and a watch outlasts restarts. */
-  #currentToken(): string {
-    try {
-      const { url, token } = readLocalEndpoint(this.directory);
-      if (url === this.url) this.#token = token;
-    } catch {
-      // The app is stopped, so the request reports that no node responds.
-    }
-    return this.#token;
-  }
 }
 
 /** Rejects or resolves with undefined unless a process has this directory's lock, and its cluster responds. */
 async function runningNodeOf(directory: string): Promise<AloneNode | undefined> {
-  const endpoint = readLocalEndpoint(directory);
-  const files = new InstanceDirectory(directory);
-  // A copy of a project has the address and the cluster id of the original. Only the lock tells them apart.
-  const release = await files.tryLock();
-  await release?.();
-  const clusterId = await files.readClusterId();
-  if (release !== null || clusterId === undefined) return undefined;
-  const node = new AloneNode(directory, endpoint, clusterId);
+  const endpoint = await runningEndpointOf(directory);
+  const clusterId = await new InstanceDirectory(directory).readClusterId();
+  if (endpoint === undefined || clusterId === undefined) return undefined;
+  const node = new AloneNode(directory, endpoint.url, clusterId);
   await using client = node.connect({ timeoutMs: probeTimeoutMs, roundsMax: 1 });
   return (await client.status(new URL(node.url)))["clusterId"] === clusterId ? node : undefined;
 }

@@ -24,6 +24,7 @@ import { adviceOn } from "./advice.ts";
 import { findAloneNode } from "./alone-node.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import { findLocalPeers } from "./local-peers.ts";
+import { OwnerTransport } from "./owner-transport.ts";
 import type { OutputFormat } from "./print.ts";
 import { type Progress, withProgressText } from "./progress.ts";
 import { safeText } from "./terminal.ts";
@@ -93,11 +94,11 @@ export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: Lo
   const isGiven = settings.isListGiven("endpoints");
   const alone = isGiven ? undefined : await findAloneNode(".", process.env, endpoints);
   if (alone !== undefined) printNotice(`using the node of ${alone.directory} at ${alone.url}`);
-  if (alone !== undefined && [secret, tls, token].every((credential) => credential === undefined))
-    return alone.connect({ timeoutMs, roundsMax });
+  const isAnonymous = [secret, tls, token].every((credential) => credential === undefined);
+  if (alone !== undefined && isAnonymous) return alone.connect({ timeoutMs, roundsMax });
   const peers = isGiven || alone !== undefined ? undefined : await searchPeers(endpoints);
   const network = new NodeTransport({}, { ...tls, secret });
-  const transport = alone?.restrict(network) ?? network;
+  const transport = alone?.restrict(network) ?? (isAnonymous ? new OwnerTransport(network) : network);
   const options = {
     endpoints: alone === undefined ? (peers ?? endpoints) : [alone.url],
     tls,

@@ -5,6 +5,7 @@
  */
 
 import type { LogFields } from "../../../actors/runtime/context.ts";
+import { directoryHeaderOf } from "../../../base/http/private-node.ts";
 import type { Permissions } from "../../../kv/permission.ts";
 import { badRequest, checkedKey, encodeText, Fields } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
@@ -56,12 +57,20 @@ export function getIdentity(context: Context, call: ExchangeCall, { query }: Tar
 }
 
 export function getUnauthenticated(context: Context, exchange: Exchange, query: string): void {
-  sendIdentity(context, exchange, query, unauthenticated);
+  const { privateDirectory } = context.options;
+  const headers = privateDirectory === undefined ? [] : directoryHeaderOf(privateDirectory);
+  sendIdentity(context, exchange, query, unauthenticated, headers);
 }
 
-function sendIdentity({ service }: Context, exchange: Exchange, query: string, identity: Identity): void {
+function sendIdentity(
+  { service }: Context,
+  exchange: Exchange,
+  query: string,
+  identity: Identity,
+  headers: string[] = [],
+): void {
   parseQuery(query, []);
-  exchange.json(200, { kind: identity.kind, ...tokenObject(identity), tokens: service.tokens.mode });
+  exchange.json(200, { kind: identity.kind, ...tokenObject(identity), tokens: service.tokens.mode }, headers);
 }
 
 function validateChange(exchange: Exchange, query: string): void {

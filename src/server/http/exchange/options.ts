@@ -8,6 +8,8 @@ import type { GuardOptions } from "../../listener/guard.ts";
 
 export interface HttpOptions extends GuardOptions, FixedOptions {
   readonly tokens: TokenMode;
+  /** Set for the node of a single app: the directory in which the app's user finds the token. */
+  readonly privateDirectory?: string | undefined;
   /** The directory with the web console's files. Undefined turns the console off. */
   readonly consoleDirectory?: string | undefined;
   /** The console of the playground that started this node. The node's own console redirects there. */
