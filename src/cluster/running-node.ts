@@ -225,6 +225,16 @@ export class RunningNode implements BalsaNode {
     return this.#threads.readChanges(request);
   }
 
+  /** See `Threads.pollChanges`. */
+  pollChanges(request: ChangesRequest): () => ChangesResult | null {
+    return this.#threads.pollChanges(request);
+  }
+
+  /** See `Threads.pollDrain`. */
+  pollDrain(): () => boolean {
+    return this.#threads.pollDrain();
+  }
+
   /**
    * For a main thread that will not return to its event loop: has the cluster time recorded, so that leases keep their
    * remaining time. Returns a function that tells whether the process may end.
@@ -274,11 +284,11 @@ export class RunningNode implements BalsaNode {
     return this.stop();
   }
 
-  /** Like `close`. `requestsMsMax` shortens the wait for open requests. */
-  stop(requestsMsMax?: number): Promise<void> {
+  /** Like `close`. `requestsMsMax` shortens the wait for open requests. `onDrained` runs after that wait. */
+  stop(requestsMsMax?: number, onDrained?: () => Promise<void>): Promise<void> {
     // An orderly stop writes files. If the check finds another directory, the node has failed by now.
     this.#directoryWatch.isReplaced();
-    this.#closing ??= this.#close(requestsMsMax);
+    this.#closing ??= this.#close(requestsMsMax, onDrained);
     return this.#closing;
   }
 
@@ -336,11 +346,11 @@ export class RunningNode implements BalsaNode {
     await this.#threads.setAddresses({ httpAdvertise, raftAdvertise });
   }
 
-  async #close(requestsMsMax: number | undefined): Promise<void> {
+  async #close(requestsMsMax: number | undefined, onDrained?: () => Promise<void>): Promise<void> {
     this.messagePort.isOpen = false;
     this.#cancellation.abort();
     try {
-      await this.#threads.stop(stopOrder, stopGraceMs, requestsMsMax);
+      await this.#threads.stop(stopOrder, stopGraceMs, requestsMsMax, onDrained);
       await this.#release();
       await this.#joining;
       this.#settleClosed.resolve();

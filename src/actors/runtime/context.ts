@@ -104,7 +104,9 @@ export interface RunningActor {
   expectPeers?(peers: readonly PeerAddress[]): void;
   /** Ingress and raft only. Replaces what the node knows about the instance of `auto` that runs it. */
   setInstance?(report: InstanceReport): void;
-  /** Ingress only. Encodes a change file, also while `stop` waits for requests. Rejects afterwards. */
+  /** Ingress only. The first part of `stop`: afterwards, it acknowledges nothing. */
+  drain?(requestsMsMax?: number): Promise<void>;
+  /** Ingress only. Encodes a change file, also after `drain`. Rejects once it has stopped. */
   readChanges?(request: ChangesRequest): Promise<ChangesResult>;
 }
 

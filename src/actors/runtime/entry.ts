@@ -13,7 +13,14 @@ import { endpointOf, remoteOf } from "./endpoint.ts";
 import { canCollect, collectWhenIdle } from "./idle-collection.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { SharedCounters } from "./shared-counters.ts";
-import { failureOf, type SupervisorControl, type ThreadControl, type ThreadData, type ThreadFailed } from "./thread.ts";
+import {
+  failureOf,
+  type PolledCall,
+  type SupervisorControl,
+  type ThreadControl,
+  type ThreadData,
+  type ThreadFailed,
+} from "./thread.ts";
 
 /** Runs the actor of this thread until main stops it or it fails. A worker entry calls it once. */
 export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {
@@ -30,7 +37,9 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
   const supervisor = supervisorOf(main, counters, fail);
   watchEventLoop(counters, `loopDelay:${data.name}`, (lateMs) => logStall(supervisor, data.name, lateMs));
   const started = start(contextOf<Config>(data, forms, { counters, supervisor, fail }));
-  expose(controlOf(started), endpointOf(data.control));
+  const control = controlOf(started);
+  expose(control, endpointOf(data.control));
+  if (data.name === "ingress") parentPort?.on("message", (call: PolledCall | null) => respond(control, call));
   started.then((actor) => process.prependListener("exit", () => actor.onThreadExit?.())).catch(fail);
   started.then(() => main.started()).catch(fail);
   // A collection on the raft thread would delay heartbeats.
@@ -89,6 +98,7 @@ function logStall(supervisor: Supervisor, name: ActorName, lateMs: number): void
 function controlOf(started: Promise<RunningActor>): ThreadControl {
   return {
     stop: async (requestsMsMax) => (await started).stop(requestsMsMax),
+    drain: async (requestsMsMax) => (await started).drain?.(requestsMsMax),
     exit: () => process.exit(1),
     stall(milliseconds) {
       // Blocks only after this call has returned its response. Then nothing runs on this thread until the time has
@@ -104,6 +114,13 @@ function controlOf(started: Promise<RunningActor>): ThreadControl {
       (await started).readChanges?.(request) ?? Promise.reject(new RangeError("only ingress reads changes")),
     expectPeers: async (peers) => (await started).expectPeers?.(peers),
   };
+}
+
+/** A preloaded module of the program may get messages of its own here. */
+function respond(control: ThreadControl, call: PolledCall | null): void {
+  if (call?.kind !== "drain" && call?.kind !== "readChanges") return;
+  const result = call.kind === "drain" ? control.drain(0) : control.readChanges(call.request);
+  void result.catch(() => null).then((value) => call.port.postMessage(value ?? null));
 }
 
 function portTo(data: ThreadData, peer: string): MessagePort {

@@ -43,6 +43,7 @@ export function isActorThread(): boolean {
 
 /** The main thread's calls to an actor thread (over Comlink). */
 export interface ThreadControl {
+  drain(requestsMsMax?: number): Promise<void>;
   stop(requestsMsMax?: number): Promise<void>;
   /** Ends the thread without stopping its actor. Never responds. */
   exit(): void;
@@ -56,6 +57,12 @@ export interface ThreadControl {
   setInstance(report: InstanceReport): Promise<void>;
   readChanges(request: ChangesRequest): Promise<ChangesResult>;
 }
+
+/** A call from a main thread that is blocked, and so cannot use Comlink. The result, or null, is posted to `port`. */
+export type PolledCall = { readonly port: MessagePort } & (
+  | { readonly kind: "drain" }
+  | { readonly kind: "readChanges"; readonly request: ChangesRequest }
+);
 
 /** An actor thread's calls to the main thread (over Comlink). */
 export interface SupervisorControl {

@@ -4,7 +4,13 @@
  * ends unexpectedly.
  */
 
-import { MessageChannel, type MessagePort, type ResourceLimits, Worker } from "node:worker_threads";
+import {
+  MessageChannel,
+  type MessagePort,
+  type ResourceLimits,
+  receiveMessageOnPort,
+  Worker,
+} from "node:worker_threads";
 import { expose, type Remote } from "comlink";
 import { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
@@ -34,6 +40,7 @@ import {
   type Failure,
   failureOf,
   isThreadFailed,
+  type PolledCall,
   type SupervisorControl,
   type ThreadControl,
   type ThreadData,
@@ -156,13 +163,29 @@ export class Threads {
     return this.#actor(name).hasStarted();
   }
 
-  /** Stops the actors one by one, in the given order. An actor that exits instead counts as stopped. */
-  async stop(order: readonly ActorName[], graceMs: number, requestsMsMax?: number): Promise<void> {
+  /**
+   * Stops the actors one by one, in the given order. An actor that exits instead counts as stopped. `onDrained` runs once
+   * ingress acknowledges nothing more, and can still read changes.
+   */
+  async stop(
+    order: readonly ActorName[],
+    graceMs: number,
+    requestsMsMax?: number,
+    onDrained?: () => Promise<void>,
+  ): Promise<void> {
     this.#startShutdown();
     for (const name of order) {
       const { worker, control } = this.#actor(name);
+      const stop = async (): Promise<void> => {
+        if (name === "ingress" && onDrained !== undefined)
+          await control
+            .drain(requestsMsMax)
+            .then(onDrained)
+            .catch(() => undefined);
+        await control.stop(requestsMsMax);
+      };
       await Promise.race([
-        whileAlive(worker, control.stop(requestsMsMax)).catch(() => undefined),
+        whileAlive(worker, stop()).catch(() => undefined),
         sleep(graceMs, undefined, { background: true }),
       ]);
     }
@@ -229,6 +252,27 @@ export class Threads {
 
   readChanges(request: ChangesRequest): Promise<ChangesResult> {
     return this.#callActor<ChangesResult>("ingress", (control) => control.readChanges(request));
+  }
+
+  /** Like `readChanges`, for a main thread that is blocked. The function gives the result once, and otherwise null. */
+  pollChanges(request: ChangesRequest): () => ChangesResult | null {
+    const poll = this.#pollIngress((port) => ({ kind: "readChanges", request, port }));
+    return () => {
+      const response = poll();
+      return response === undefined ? null : ((response.message as ChangesResult | null) ?? { kind: "behind" });
+    };
+  }
+
+  /** For a main thread that is blocked: has ingress end its requests now. The function gives true once, when it has. */
+  pollDrain(): () => boolean {
+    const poll = this.#pollIngress((port) => ({ kind: "drain", port }));
+    return () => poll() !== undefined;
+  }
+
+  #pollIngress(callTo: (port: MessagePort) => PolledCall): () => { readonly message: unknown } | undefined {
+    const { port1, port2 } = new MessageChannel();
+    this.#actor("ingress").worker.postMessage(callTo(port2), [port2]);
+    return () => receiveMessageOnPort(port1);
   }
 
   /** Rejects if the thread ends before it responds. */

@@ -19,6 +19,8 @@ export interface ThreadTask {
   readonly thread: "hand-over" | "take-over" | "offline";
   /** Plain data. */
   readonly plan: object;
+  /** The ports in `plan`. */
+  readonly transferList?: readonly MessagePort[];
 }
 
 /** The thread's `workerData`. */
@@ -100,11 +102,17 @@ function ended(reason: string): TaskResult<never> {
   return { kind: "failed", reason: withPreloads(reason, threadOptions(loadsPreloads)) };
 }
 
-function startThread({ thread, plan }: ThreadTask): { readonly worker: Worker; readonly port: MessagePort } {
+function startThread({ thread, plan, transferList = [] }: ThreadTask): {
+  readonly worker: Worker;
+  readonly port: MessagePort;
+} {
   shareLookups();
   const resourceLimits = resourceLimitsOf("task", readContainerBytes());
   const { port1, port2 } = new MessageChannel();
   const workerData: TaskData<object> = { plan, dnsServers: programServers(), port: port2 };
   const options = { name: `balsa-${thread}`, ...threadOptions(loadsPreloads), resourceLimits, workerData };
-  return { worker: new Worker(threadEntry(thread), { ...options, transferList: [port2] }), port: port1 };
+  return {
+    worker: new Worker(threadEntry(thread), { ...options, transferList: [port2, ...transferList] }),
+    port: port1,
+  };
 }
