@@ -4,7 +4,8 @@ const Bull = require("bull");
 const { move } = require("./move-jobs.mjs");
 
 const old = new Bull("visits", process.argv[2]);
-const client = new BalsaClient({ endpoints: [process.argv[3]], secret: process.env.BALSA_SECRET });
+const { BALSA_SECRET: secret, BALSA_TOKEN: token } = process.env;
+const client = new BalsaClient({ endpoints: [process.argv[3]], secret, token });
 void move(old, old.client, client).then((report) => {
   console.log(report); // The numbers of moved and failed jobs, and the ids of the repeats.
   client.close();

@@ -4,9 +4,9 @@
 //   export SESSION_SECRET=$(openssl rand -hex 32)
 //   PORT=3001 node app.mjs & PORT=3002 node app.mjs & PORT=3003 node app.mjs &
 //
-// The three processes share one node in .balsa. Set NODE_URL to the URL that they print, and then:
+// The three processes share one node in .balsa. In the same folder, run:
 //
-//   curl -X PUT --data-binary '"Good morning"' $NODE_URL/key/flags/greeting
+//   npx balsa put flags/greeting '"Good morning"'
 //   curl 127.0.0.1:3002/
 //   curl -c jar -b jar -X POST 127.0.0.1:3001/cart/tea
 //   curl -c jar -b jar -X POST 127.0.0.1:3003/orders

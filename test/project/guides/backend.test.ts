@@ -49,8 +49,8 @@ async function start(): Promise<void> {
     return server.output("stdout").includes("listening");
   };
   await untilTrue("the server listens", isListening, waitMs);
-  const [endpoint = ""] = /http:\/\/127\.0\.0\.1:\d+/.exec(String(server.output("both"))) ?? [];
-  client = new BalsaClient({ endpoints: [endpoint], timeoutMs: 30_000 });
+  const [, endpoint = "", token] = /(http:\S+)\/ui#token=(\S+)/.exec(String(server.output("both"))) ?? [];
+  client = new BalsaClient({ endpoints: [endpoint], token, timeoutMs: 30_000 });
 }
 
 async function kill(): Promise<void> {
