@@ -29,6 +29,11 @@ export function stoppingKeepAliveName(
   return formatMarker(series, { kind: "alive", clusterId, node: tagOf(nodeId), count: Math.floor(wallMs / 1_000) });
 }
 
+/** Whether a keep-alive file with this count is from a node that stops. As a time in milliseconds, it would be before 1974. */
+export function isStoppingCount(count: number): boolean {
+  return count < 1e11;
+}
+
 /** Returns whether the node has written such a file since `sinceMs`, and otherwise writes one. */
 export function ensureKeepAlive(step: BackupsStep, sinceMs: number): boolean {
   const { state, node, situation, nowMs } = step;

@@ -22,8 +22,8 @@ export interface BackupStore {
 
 /**
  * The backups of a cluster of `auto`. Give either `directory` or `store`. A call takes the fields that it leaves out
- * from the variables of `balsa serve`, such as `BALSA_BACKUP_DIR`. For an instance that runs alone, `restore`,
- * `continuous` and `tokens` default to false.
+ * from the variables of `balsa serve`, such as `BALSA_BACKUP_DIR`. For an instance that runs alone without `data`,
+ * `restore`, `continuous` and `tokens` default to false.
  */
 export interface AutoBackups {
   /** A directory, which is created if missing, or `s3://bucket/prefix`, which needs `@aws-sdk/client-s3`. */

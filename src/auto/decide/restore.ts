@@ -46,7 +46,7 @@ export function obstacleToRestore(situation: Situation, peers: readonly Viewer[]
   const plan = restorePlan(situation, peers);
   const inUse = plan?.isComplete === true || situation.backups.hasWaited ? null : describeQuietWait(situation);
   if (inUse !== null && situation.destination?.isInUse === true) return inUse;
-  if (plan === null) return situation.destination?.isBackupRequired === true ? describeMissing(situation) : inUse;
+  if (plan === null) return obstacleToEmptyStart(situation) ?? inUse;
   const { backup, holders } = plan;
   const other = all.find(({ backups }) => backups === undefined);
   if (other !== undefined) return `${other.httpAddr} lacks backups.restore, and would not start from ${backup.name}`;
@@ -55,9 +55,10 @@ export function obstacleToRestore(situation: Situation, peers: readonly Viewer[]
   return inUse;
 }
 
-function describeMissing({ options, destination }: Situation): string {
+function obstacleToEmptyStart({ options, destination }: Situation): string | null {
+  if (destination?.isBackupRequired !== true) return destination?.lostData ?? null;
   return (
-    `${destination?.location} holds no backup of "${options.name}", and backups.required (BALSA_BACKUP_REQUIRED) ` +
+    `${destination.location} holds no backup of "${options.name}", and backups.required (BALSA_BACKUP_REQUIRED) ` +
     "forbids starting empty. Check the name and the destination, or put the backups there. For a first deploy, turn it off"
   );
 }
@@ -74,12 +75,13 @@ function describeQuietWait({ options, destination }: Situation): string {
 }
 
 /** Whether the proposal starts from a backup at least as advanced as all that this instance sees, and can load it. */
-export function acceptsOrigin({ backups, destination, record }: Situation, { voters, lineage }: Founding): boolean {
+export function acceptsOrigin(situation: Situation, { voters, lineage }: Founding): boolean {
+  const { backups, record } = situation;
   const name = lineage?.restore?.backup ?? null;
   if (backups === undefined) return name === null;
   const [best] = rankBackups(backups.names);
   const offered = name === null ? null : parseBackupName(name);
-  if (offered === null) return best === undefined && destination?.isBackupRequired !== true;
+  if (offered === null) return best === undefined && obstacleToEmptyStart(situation) === null;
   if (voters.some(({ id }) => id === record.id) && backups.verified !== name) return false;
   const [first] = rankBackups([...backups.names, offered.name]).filter((each) => each.name === name);
   return best === undefined || (first !== undefined && compareProgress(first, best) >= 0);

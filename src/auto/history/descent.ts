@@ -29,6 +29,18 @@ export function lackedBackups(history: History, cluster: ClusterHistory): NamedB
 }
 
 /**
+ * The position up to which `cluster` includes every log of `ancestor`; null if the origin markers prove none. After a
+ * rollback of its disks, the ancestor has used its positions twice, so they prove nothing.
+ */
+export function includedEnd(history: History, cluster: ClusterHistory, ancestor: ClusterHistory): LogPosition | null {
+  const parents = ancestry(history, cluster).flatMap(({ origin }) => origin?.parent ?? []);
+  const end = parents.find(({ clusterId }) => clusterId === ancestor.clusterId);
+  const isRolledBack =
+    ancestor.abandoned.length > 0 || ancestor.backups.some((backup) => followsRollback(backup, ancestor, history));
+  return end === undefined || isRolledBack ? null : end;
+}
+
+/**
  * Whether a backup lies beyond the position that `child` was restored from, and yet holds no further acknowledged write.
  *
  * A final backup holds its voter's whole log, which may end in entries that were never committed. If `child` was

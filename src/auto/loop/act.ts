@@ -17,7 +17,7 @@ import { type Action, type Situation } from "../decide/types.ts";
 import { versionError } from "../decide/versions.ts";
 import { foundingLine } from "../founding-line.ts";
 import { announce } from "./announce.ts";
-import { checkStart, recordedNode } from "./backups.ts";
+import { awaitedBackup, checkStart, onStartLogEnd, recordedNode } from "./backups.ts";
 import { stableMsOf } from "./list.ts";
 import { joiningNode, type NodeState } from "./node.ts";
 import { slotDelayMs, startRound } from "./poll-book.ts";
@@ -73,10 +73,11 @@ function startNode(step: Step, node: NodeState, decided: Doable, situation: Situ
   if (check.kind === "wait") return check;
   if (check.kind === "giveWay") return { kind: "write", record: forgottenRecord(situation, node.clusterId) };
   if (check.kind === "start") enqueue(step, { kind: "closeServer" }, { kind: "startNode" });
-  else {
+  else if (check.kind === "checking") {
     refresh(step);
     step.state.dueAtMs = step.nowMs + startCheckMs;
-  }
+  } else if (node.creation === null) enqueue(step, { kind: "readLogEnd", isForStart: true });
+  else onStartLogEnd(step, node.logEnd); // A node without files has an empty log.
   return null;
 }
 
@@ -148,7 +149,7 @@ function perform(step: Step, action: Doable): void {
     case "wait":
     case "run":
       if (action.kind === "client") state.memberAddresses = action.addresses;
-      announce(step, action.kind === "wait" ? action.reason : action.waitsFor);
+      announce(step, action.kind === "wait" ? action.reason : (action.waitsFor ?? awaitedBackup(step)));
       state.dueAtMs = nowMs + decisionPauseMsOf(state, nowMs);
   }
 }

@@ -7,14 +7,16 @@ import {
   decideStart,
   type FinalMarkers,
   finalMarkersOf,
+  onLogEndRead,
   onNodeStart,
   type StartDecision,
   uncheckedMarkers,
 } from "../backups/starting.ts";
 import type { BackupsContext, BackupsInput, BackupsState, BackupsStep } from "../backups/state.ts";
 import { stepBackups, stepStopping } from "../backups/step.ts";
+import { awaitedFirstBackup } from "../changes/first-backup.ts";
 import { peersOf } from "../decide/survey.ts";
-import type { Situation } from "../decide/types.ts";
+import type { LogPosition, Situation } from "../decide/types.ts";
 import type { Context, LoopState, Step } from "./state.ts";
 import { situationOf } from "./views.ts";
 
@@ -33,6 +35,17 @@ export function checkStart(step: Step): StartDecision {
   const decision: StartDecision = needsCheck ? withBackups(step, backups, decideStart) : { kind: "start" };
   if (decision.kind === "start") withBackups(step, backups, onNodeStart);
   return decision;
+}
+
+/** `position` is null if the log cannot be read. */
+export function onStartLogEnd({ state: { backups } }: Step, position: LogPosition | null): void {
+  if (backups !== null) onLogEndRead(backups, position);
+}
+
+/** Why an instance that is otherwise ready still waits, or null. A node from the directory has its data on disk. */
+export function awaitedBackup(step: Step): string | null {
+  const { backups, isNewcomer, isReady } = step.state;
+  return backups === null || isReady || !isNewcomer ? null : withBackups(step, backups, awaitedFirstBackup);
 }
 
 /** What the final backup needs from the loop. */

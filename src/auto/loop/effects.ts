@@ -68,6 +68,8 @@ export type Task =
     }
   /** Read the end of the stopped node's log. */
   | { readonly kind: "readLogEnd"; readonly attempts: readonly Attempt[]; readonly voters: readonly string[] }
+  /** The same for the check before its start. */
+  | { readonly kind: "readLogEnd"; readonly isForStart: true }
   /** Make the stopped node the only voter of a new cluster, with the data of the downloaded `backup` or its own. */
   | {
       readonly kind: "replaceCluster";

@@ -91,7 +91,7 @@ export function performRecovery(step: Step, next: Exclude<NextRecoveryStep, { ki
   }
 }
 
-export function onLogEnd(step: Step, task: Extract<FinishedTask, { kind: "readLogEnd" }>): void {
+export function onLogEnd(step: Step, task: Extract<FinishedTask, { kind: "readLogEnd"; attempts: unknown }>): void {
   const { record, node, queue } = step.state;
   assert(record.stage.kind === "settled" && node !== null, "only a member stops voting");
   const stop = { attempts: task.attempts, logEnd: { ...task.position, nodeId: node.id, voters: task.voters } };

@@ -12,7 +12,7 @@ import { listStableMs } from "../decide/survey.ts";
 import type { InstanceRecord } from "../decide/types.ts";
 import { act, giveUpStandby, retire, startLeaving } from "./act.ts";
 import { onAnnounced, publish } from "./announce.ts";
-import { onBackupsInput } from "./backups.ts";
+import { onBackupsInput, onStartLogEnd } from "./backups.ts";
 import { close, markClosing, onLeaveEnded } from "./closing.ts";
 import type { Effect, Failure, FinishedTask, Input } from "./effects.ts";
 import { stableMsOf } from "./list.ts";
@@ -166,7 +166,7 @@ function onFinished(step: Step, task: FinishedTask): void {
     case "announce":
       return onAnnounced(step, task);
     case "readLogEnd":
-      return onLogEnd(step, task);
+      return "isForStart" in task ? onStartLogEnd(step, task.position) : onLogEnd(step, task);
     case "replaceCluster":
       return onConversion(step, task.rejection);
     case "leave":
@@ -221,6 +221,10 @@ function onFailure(step: Step, failure: Failure): void {
   state.queue = [];
   if (phase !== "starting" && phase !== "running") return endWith(state, failure);
   if (task?.kind === "startNode" && failure.kind === "removed") return retire(step);
+  if (task !== null && "isForStart" in task) {
+    log(step, "warn", `cannot compare this node's log with the later cluster: ${failure.message}`);
+    return onStartLogEnd(step, null);
+  }
   if (task?.kind === "readLogEnd" && state.recovery.request !== null) rejectRecovery(step, failure.message);
   if (state.isStopRequested) return;
   if (node?.isStandby === true && node.isNew && !node.isRunning && task?.kind !== "retireNode") {

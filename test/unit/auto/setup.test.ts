@@ -164,7 +164,7 @@ describe("auto without peers", () => {
       expect(backups).to.eql({ ...read, keep: 9, restore: false });
     });
 
-    it("has restore, continuous and tokens by default only with peers, and false turns each off", async () => {
+    it("has restore, continuous and tokens by default only with peers or data, and false turns each off", async () => {
       const switchesOf = async (env: Variables): Promise<unknown[]> => {
         const { backups } = await complete({ BALSA_BACKUP_DIR: cwd, ...env });
         return [backups?.restore, backups?.continuous ?? false, backups?.tokens];
@@ -173,6 +173,7 @@ describe("auto without peers", () => {
       expect(await switchesOf({ ...variables, BALSA_BACKUP_TOKENS: "false" })).to.eql([true, true, false]);
       expect(await switchesOf({ ...variables, BALSA_BACKUP_CONTINUOUS: "false" })).to.eql([true, false, false]);
       expect(await switchesOf({ ...variables, BALSA_BACKUP_RESTORE: "0" })).to.eql([false, false, false]);
+      expect(await switchesOf({ BALSA_DATA: "own" })).to.eql([true, true, true]);
       expect(await switchesOf({})).to.eql([false, false, false]);
       expect(await switchesOf({ BALSA_BACKUP_RESTORE: "true" })).to.eql([true, false, false]);
     });

@@ -45,7 +45,7 @@ export class SimBackups {
   ) {
     const { isAlone, everyMs, hasInterval, keep, recentBytes, continuous } = destination.plan;
     const series = seriesOf("app", isAlone);
-    const isDefault = continuous === true && !isAlone && destination.isRestoreExplicit !== true;
+    const isDefault = continuous === true && destination.isRestoreExplicit !== true;
     const given = isDefault ? {} : { restore: true, continuous: continuous === true };
     const options = { everyMs: hasInterval ? everyMs : undefined, keep, recentBytes, ...given };
     const place = { location: "the bucket", commandTarget: "s3://bucket" };

@@ -89,6 +89,8 @@ export class Store {
   readonly damaged: Set<StoredBackup> = new Set();
   /** How far all wall clocks have jumped ahead. It lets hours pass in a short run. */
   skippedMs = 0;
+  /** When the latest keep-alive or change file that has arrived was sent, including `skippedMs`. */
+  signOfLifeAtMs: number = -Infinity;
   readonly #episodes: Episode[] = [];
   readonly #random: Random;
   readonly #log: (line: string) => void;
@@ -175,8 +177,10 @@ export class Store {
   write(sender: Sender, name: string, contents: Contents | null, reply: Reply): void {
     const isRejected = this.rejectsNextBackup && contents?.finalOf === null && contents.changed === undefined;
     if (isRejected) this.rejectsNextBackup = false;
+    const sentAtMs = this.#nowMs + this.skippedMs;
     const apply = (): string | null => {
       if (isRejected) return "slow down";
+      if (/\.(alive|changes)$/.test(name)) this.signOfLifeAtMs = Math.max(this.signOfLifeAtMs, sentAtMs);
       if (this.plan.isLocked && this.files.has(name)) return "access is denied";
       if (!this.files.has(name)) this.add(name, contents);
       return null;

@@ -15,12 +15,20 @@ import { brokenPromise } from "./recent-states.ts";
 
 /** How long a founding without complete final backups waits, less the time that an instance takes to notice. */
 const uploadWaitMs = 29_000;
+/** The same once the destination has had no sign of life for `silenceMs`. */
+const shortUploadWaitMs = 14_000;
+const silenceMs = 59_000;
 /** A fault of the store may hide a running cluster from a founding that ends this much later. */
 const foundingMs = 45_000;
 /** The time by which a founding has seen that a node saves its final backup. */
 const noticeMs = 10_000;
 /** A recovery lists the destination at most this long before it converts, even with a slow store. */
 const searchMs = 10_000;
+
+/** Whether the cluster is of an app that runs alone, and has warned that it starts empty beside another. */
+function hasBypassed(cluster: Cluster): boolean {
+  return cluster.isAlone && hasWarned(cluster, /^this instance runs alone, and starts empty/);
+}
 
 export class Checker implements Witness {
   readonly continuous: ContinuousChecker;
@@ -87,7 +95,7 @@ export class Checker implements Witness {
     if (!isAlone && parent?.isAlone === true) ledger.fail("separate series", `${id} starts from a laptop's backup`);
     const [previous] = ledger.ranked(isAlone);
     ledger.clusters.set(id, cluster);
-    if (previous !== undefined && !isRecovery && !ledger.hasForked && !isUnmarked(previous))
+    if (previous !== undefined && !isRecovery && !ledger.hasForked && !isUnmarked(previous) && !hasBypassed(cluster))
       this.#checkOrigin(world, cluster, previous);
     if (isRecovery && parent !== undefined) this.#checkRecovery(cluster, parent);
   }
@@ -182,7 +190,8 @@ export class Checker implements Witness {
       if (arrivedAtMs < cluster.foundedAtMs && ledger.acknowledgedAmong(writes).some(isMissed))
         ledger.fail("best backup", `${cluster.id} lacks writes of ${name}`);
     const waitedMs = cluster.foundedAtMs - (this.#listedAtMs.get(world)?.get(previous.id) ?? -Infinity);
-    if (waitedMs < uploadWaitMs && previous.acknowledged.some(isMissed))
+    const isSilent = cluster.foundedAtMs + this.#store.skippedMs - this.#store.signOfLifeAtMs >= silenceMs;
+    if (waitedMs < (isSilent ? shortUploadWaitMs : uploadWaitMs) && previous.acknowledged.some(isMissed))
       ledger.fail("uploads get their time", `${cluster.id} lacks writes, and has waited only ${waitedMs} ms`);
     if (this.#store.faultMsSince(cluster.foundedAtMs - foundingMs, ["down", "hung", "slow"]) > 0) return;
     for (const { writes, madeAtMs, finalOf } of this.#store.finalUploads)
@@ -236,7 +245,7 @@ export class Checker implements Witness {
     ledger.hasForked = true;
     const upSinceMs = cluster.upSinceMs ?? this.#nowMs;
     const isHidden = (sinceMs: number): boolean => this.#store.faultMsSince(sinceMs, ["down", "hung", "slow"]) > 0;
-    if (isUnmarked(successor) || isUnmarked(cluster)) return;
+    if (isUnmarked(successor) || isUnmarked(cluster) || hasBypassed(successor)) return;
     if (upSinceMs > successor.rankedAtMs + foundingMs / 9) {
       if (!isHidden(upSinceMs - foundingMs))
         ledger.fail("old disks serve no old data", `${clusterId} acknowledges ${write} after ${successor.id}`);

@@ -127,14 +127,15 @@ export class ContinuousChecker {
   }
 
   /**
-   * Whether a line names a file that has this write. True if no change file has ever had it, or if those files were
-   * pruned for a backup that the operator has since moved away.
+   * Whether a line names a file that has this write. True if no change file has ever had it, or if the operator has moved
+   * those files away, or the backup for which they were pruned.
    */
   isNamed(write: string): boolean {
     const store = this.#store;
-    const isMovedAway = store.arrived.some(({ name, writes }) => this.#ledger.movedAway.has(name) && writes.has(write));
+    const { movedAway } = this.#ledger;
+    const isMovedAway = store.arrived.some(({ name, writes }) => movedAway.has(name) && writes.has(write));
     const holders = store.arrivedChanges.filter(
-      ({ name, writes }) => writes.has(write) && (!isMovedAway || store.files.has(name)),
+      ({ name, writes }) => writes.has(write) && !movedAway.has(name) && (!isMovedAway || store.files.has(name)),
     );
     if (holders.length === 0) return true;
     const warnings = [...this.#ledger.warnings].join("\n");

@@ -1,11 +1,22 @@
 import { expect } from "chai";
 import { before, describe, it } from "mocha";
-import { storyNames } from "./plan.ts";
+import { type FleetsPlan, storyNames } from "./plan.ts";
 import { findFleetsBug, fleetsBugs } from "./planted.ts";
 import { changesBugs } from "./planted-changes.ts";
 import { type FleetsResult, simulateFleets } from "./simulation.ts";
 
 const seeds = 30;
+
+/** Runs seeds from `first` on, until the log of one matches. Any change of timing gives each seed another course. */
+function runUntilLogged(pattern: RegExp, plan: Partial<FleetsPlan>, first: number): FleetsResult {
+  for (let seed = first; seed < first + 300; seed++) {
+    const lines: string[] = [];
+    const result = simulateFleets(seed, { plan, log: (line) => lines.push(line) });
+    expect(result.violation, `seed ${seed}`).to.equal(null);
+    if (pattern.test(lines.join("\n"))) return result;
+  }
+  return expect.fail(`no seed logs ${pattern}`);
+}
 
 describe("simulated fleets on one destination", function () {
   this.timeout(300_000);
@@ -35,9 +46,8 @@ describe("simulated fleets on one destination", function () {
   });
 
   it("serve again if the operator follows the alarm about a second cluster", () => {
-    const lines: string[] = [];
-    expect(simulateFleets(646_608_238, { plan: {}, log: (line) => lines.push(line) }).violation).to.equal(null);
-    expect(lines.some((line) => line.includes("They never merge"))).to.equal(true);
+    const outdatedList = { replicas: 2, expect: 1, dnsCacheMs: 5_000, reusesAddresses: true, bootMs: 300 } as const;
+    runUntilLogged(/They never merge/, { ...outdatedList, faultRate: 0, stories: ["rollback"] }, 70);
   });
 
   it("report the loss if, without `grace`, the kill comes during the wait for an open request", () => {
@@ -45,8 +55,11 @@ describe("simulated fleets on one destination", function () {
   });
 
   it("lose only the last second in that case with continuous backup", () => {
-    const { violation, counts } = simulateFleets(841_405, { continuous: true });
-    expect([violation, counts.boundedLosses > 0]).to.eql([null, true]);
+    const early = { hasOpenRequest: true, hasGrace: false, graceMs: 2_000, endings: ["close"] } as const;
+    const plan = { ...early, continuous: true, faultRate: 0, replicas: 1, stories: ["redeploy"] } as const;
+    const results = [1, 2, 3, 4, 5, 6].map((seed) => simulateFleets(seed, { plan }));
+    expect(results.flatMap(({ violation }) => violation ?? [])).to.eql([]);
+    expect(results.some(({ counts }) => counts.boundedLosses > 0)).to.equal(true);
   });
 
   it("report the loss if the only backup with the writes of pruned change files is damaged", () => {
@@ -55,25 +68,20 @@ describe("simulated fleets on one destination", function () {
   });
 
   it("fold the change files again if the operator moves their damaged result away", () => {
-    const lines: string[] = [];
-    const plan = { continuous: true, stories: ["killAll", "damage"] } as const;
-    const { violation, counts } = simulateFleets(44, { plan, log: (line) => lines.push(line) });
-    expect(violation).to.equal(null);
-    expect(counts.lost, "the writes of the second before the kill").to.be.at.most(2);
-    expect(lines.join("\n")).to.match(/the operator moves (\S+) away.*saved the result as \1/s);
+    const plan = { continuous: true, faultRate: 0, stories: ["killAll", "damage"] } as const;
+    const sameKeys = /(restored \d+ keys from the backup (\S+))\. .*moves \2 away.*saved the result as \2.*\1/s;
+    runUntilLogged(sameKeys, plan, 25);
   });
 
   it("serve again if a late upload has the name of a damaged backup that was moved away", () => {
-    const lines: string[] = [];
-    expect(simulateFleets(264_662_406, { log: (line) => lines.push(line) }).violation).to.equal(null);
-    expect(lines.join("\n")).to.match(/the operator moves (\S+) away.*the store has \1/s);
+    const plan = { replicas: 1, faults: ["late"], faultRate: 1, graceMs: 30_000, stories: ["damage"] } as const;
+    runUntilLogged(/the operator moves (\S+) away.*the store has \1/s, plan, 6);
   });
 
   it("serve again if the store hangs for the whole grace period, and the kill is late", () => {
-    const lines: string[] = [];
-    const { violation, plan } = simulateFleets(945_393_870, { continuous: true, log: (line) => lines.push(line) });
-    expect([violation, plan.lateKillMs]).to.eql([null, 290_000]);
-    expect(lines.some((line) => line.includes("ends its final backup: failed"))).to.equal(true);
+    const lateKill = { lateKillMs: 290_000, hasGrace: true, graceMs: 30_000, endings: ["ignore"] } as const;
+    const plan = { continuous: true, replicas: 3, faults: ["hung"], faultRate: 1, stories: ["redeploy"] } as const;
+    runUntilLogged(/ends its final backup: failed/, { ...lateKill, ...plan }, 1);
   });
 
   it("keep every owed write with continuous backup, through rollbacks, kills and damage", () => {
@@ -87,6 +95,21 @@ describe("simulated fleets on one destination", function () {
         results.some(({ counts }) => counts[kind] > 0),
         kind,
       ).to.equal(true);
+  });
+
+  it("need no choice for an old disk that a running cluster includes, or for two apps that run alone", () => {
+    const healthy = { continuous: true, faultRate: 0, isLocked: false, uploadMs: 100, dataMegabytes: 1 } as const;
+    const plan = { ...healthy, replicas: 3, expect: 3, graceMs: 60_000, endings: ["close"] } as const;
+    for (const [story, line] of [
+      ["oldHost", "has given up the cluster"],
+      ["twoLoneApps", "runs alone, and starts empty"],
+    ] as const) {
+      const lines: string[] = [];
+      const log = (one: string): void => void lines.push(one);
+      const { violation, counts } = simulateFleets(1, { plan: { ...plan, stories: [story] }, log });
+      expect([violation, counts.choices]).to.eql([null, 0]);
+      expect(lines.join("\n")).to.include(line);
+    }
   });
 
   it("repeat the same events for the same seed", () => {

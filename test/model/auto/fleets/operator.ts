@@ -42,7 +42,9 @@ export class Operator {
       backups.isRestoreExplicit = true;
       return fleet.running.filter(({ disk }) => disk.record?.stage.kind !== "settled");
     }
+    const [, series] = /To start empty, move the files (\S+)\* away/.exec(advice) ?? [];
     if (damaged !== undefined) this.#moveAway(fleet, damaged);
+    else if (series !== undefined) this.#moveAllAway(fleet, series, advice);
     else if (choices.length > 0) this.#choose(fleet, this.#random.pick(choices), advice);
     else if (advice.includes("balsa recover")) this.#recover(fleet, hosts);
     if (advice.includes("restart all on empty directories")) return [...fleet.running];
@@ -78,6 +80,11 @@ export class Operator {
     this.#store.files.delete(name);
     this.#ledger.movedAway.add(name);
     this.counts.removals += 1;
+  }
+
+  #moveAllAway(fleet: Fleet, prefix: string, advice: string): void {
+    this.#ledger.warnings.add(advice);
+    for (const name of [...this.#store.files.keys()]) if (name.startsWith(prefix)) this.#moveAway(fleet, name);
   }
 
   #choose({ world }: Fleet, clusterId: string, advice: string): void {

@@ -33,7 +33,14 @@ export const storyNames = [
 const continuousStories = ["briefRollback", "briefRollback", "killAll", "damagedChanges"] as const;
 /** In these, shipping waits for a backup. Half of the runs with continuous backup end with one. */
 const waitingStories = ["rejectedFirstBackup", "compaction"] as const;
-export type StoryName = (typeof storyNames | typeof continuousStories | typeof waitingStories)[number];
+/** One run in four ends with one of these. */
+const lastStories = ["oldHost", "oldHost", "twoLoneApps"] as const;
+export type StoryName = (
+  | typeof storyNames
+  | typeof continuousStories
+  | typeof waitingStories
+  | typeof lastStories
+)[number];
 
 /** These need a list that can show further processes. */
 const listStories: readonly StoryName[] = ["surge", "stuckNewcomer", "changedSecret"];
@@ -72,6 +79,14 @@ export function withContinuous(plan: FleetsPlan, seed: number, isOn?: boolean): 
   const historyWrites = random.pick([20, 1e9, 1e9]);
   if (stories.length > 0 && random.below(2) === 0) stories.push(random.pick(waitingStories));
   return { ...plan, continuous: true, historyWrites, stories };
+}
+
+/** It has a random stream of its own, too. Only apps with the defaults start beside each other. */
+export function withLastStory(plan: FleetsPlan, seed: number): FleetsPlan {
+  const random = new Random(Math.imul(seed, 0x27d4eb2f));
+  const story = random.pick(lastStories);
+  const isPossible = story === "oldHost" ? plan.replicas >= 3 : plan.continuous === true;
+  return isPossible && random.below(4) === 0 ? { ...plan, stories: [...plan.stories, story] } : plan;
 }
 
 /** `given` replaces parts of what is drawn. */

@@ -7,7 +7,7 @@ import { Random } from "../../../../scripts/stage/random.ts";
 import { copyMsOf } from "../deploys/plan.ts";
 import type { Work } from "../deploys/world.ts";
 import { type Invariant, Ledger, Violation } from "./ledger.ts";
-import { drawFleetsPlan, drawSlowStops, type FleetsPlan, withContinuous } from "./plan.ts";
+import { drawFleetsPlan, drawSlowStops, type FleetsPlan, withContinuous, withLastStory } from "./plan.ts";
 import { Stage } from "./stage.ts";
 import { stories } from "./stories.ts";
 
@@ -36,7 +36,8 @@ export interface FleetsResult {
 export function simulateFleets(seed: number, options: FleetsOptions = {}): FleetsResult {
   const random = new Random(Math.imul(seed, 0x9e3779b1));
   const drawn = drawFleetsPlan(random, options.plan ?? drawSlowStops(new Random(Math.imul(seed, 0x85ebca6b))));
-  const plan = options.plan === undefined ? withContinuous(drawn, seed, options.continuous) : drawn;
+  const plan =
+    options.plan === undefined ? withLastStory(withContinuous(drawn, seed, options.continuous), seed) : drawn;
   options.log?.(JSON.stringify(plan));
   const ledger = new Ledger(options.only);
   const stage = new Stage(plan, random, ledger, options.log);

@@ -5,6 +5,7 @@
 
 import type { Core } from "../deploys/cores.ts";
 import type { Disk, Work } from "../deploys/world.ts";
+import type { Fleet } from "./fleet.ts";
 import type { StoryName } from "./plan.ts";
 import type { Stage } from "./stage.ts";
 import { noteRollback, snapshotOf } from "./volumes.ts";
@@ -69,6 +70,43 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     yield* stage.stop(production);
     // Some of the old disks may be gone.
     production.start({ disks: disks.slice(random.pick([0, 0, 1])), count: disks.length });
+  },
+
+  /** After a deploy on empty disks, one process is replaced by one on a disk from before the deploy. */
+  *oldHost(stage) {
+    const { production, cores, ledger } = stage;
+    const disk = (yield* stage.stop(production)).find(({ core }) => core !== null);
+    production.start();
+    if (!(yield* stage.untilServing()) || !disk?.core) return;
+    const { core } = disk;
+    const logged = ledger.acknowledgedAmong(cores.writesOf(core, "logged"));
+    yield* stage.stop(production, { processes: stage.voters().slice(0, 1) });
+    const processes = production.start({ disks: [disk] });
+    const serves = yield* stage.until(() => production.isServing, 60_000);
+    const [cluster] = ledger.ranked(false);
+    const lost = logged.find((write) => cluster !== undefined && !ledger.has(cluster, write));
+    if (disk.replaced === core && lost !== undefined && !ledger.hasForked)
+      ledger.fail("no write is lost", `the disk with ${lost} was given up without a choice`);
+    if (serves) return;
+    // The operator keeps the cluster that runs.
+    yield* stage.stop(production, { processes, ending: "kill" });
+    production.start({ count: 1 });
+  },
+
+  /** A second app with the defaults runs alone beside the first. No operator helps it. */
+  *twoLoneApps(stage) {
+    const apps: Fleet[] = [];
+    const { nowMs, store, ledger } = stage;
+    for (const name of ["first", "second"]) {
+      const app = stage.newFleet(name, true);
+      apps.push(app);
+      app.start();
+      const serves = yield* stage.until(() => app.isServing, 60_000);
+      if (!serves && store.faultMsSince(nowMs) === 0 && store.damaged.size === 0)
+        ledger.fail("serves in the end", `an app that runs alone waits: ${app.running[0]?.instance?.lastWait}`);
+      yield* stage.pause(stage.random.below(15_000));
+    }
+    for (const app of apps) yield* stage.stop(app);
   },
 
   /** Some or all processes are killed in the middle of a founding, and may lose their disks. */
@@ -291,6 +329,7 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     yield* stage.stop(stage.production);
     const leader = yield* startWithoutFault(stage);
     if (leader === undefined) return;
+    requireFirstBackup(stage, leader);
     yield* stage.pause(4_000 + random.below(8_000));
     cores.compactedRevisions.set(leader.clusterId, cores.revisionOf(leader));
     stage.log(`the history is compacted up to ${cores.revisionOf(leader)}`);
@@ -305,6 +344,12 @@ function* startWithoutFault(stage: Stage): Work<Core | undefined> {
   production.start();
   if (!(yield* stage.untilServing()) || store.faultMsSince(nowMs) > 0) return undefined;
   return cores.leaders.find((leader) => production.running.some(({ instance }) => instance?.core === leader));
+}
+
+/** Call it once the new processes are ready. An upload of half a second fits even into their shorter wait. */
+function requireFirstBackup({ store, ledger }: Stage, { clusterId }: Core): void {
+  if (store.plan.uploadMs <= 500 && !store.arrived.some((backup) => backup.clusterId === clusterId))
+    ledger.fail("a kill costs a second", `${clusterId} is ready before its first backup`);
 }
 
 /** Shipping has `waitMs` and the time of three uploads to get the backup that it needs. */

@@ -224,7 +224,7 @@ describe("a founding with restore", () => {
   });
 
   it("counts neither the time in which a peer blocks it, nor that in which the store is down", () => {
-    const rig = new Rig(crashed);
+    const rig = new Rig([...crashed, backup(1, 2, { timeMs: 2 * minute })]);
     rig.others = [down(2)];
     rig.found(minute);
     rig.others = [];
@@ -276,8 +276,8 @@ describe("a founding with restore that finds no backup", () => {
     return rig.lines.filter((line) => line.startsWith("error"));
   }
 
-  it("starts empty with one error if any file shows that a cluster has run", () => {
-    for (const trace of [marker("started", 1), alive(1, "n1", 5), originMarker(2, from(1, 5)), `${backup(1, 1)}.old`]) {
+  it("starts empty with one error if a file shows that a cluster has run, but not that it had a backup", () => {
+    for (const trace of [marker("started", 1), alive(1, "n1", 5), `${backup(1, 1)}.old`]) {
       const errors = errorsOf([trace]);
       expect(errors).to.have.length(1);
       expect(errors[0]).to.include("starts empty").and.include(trace).and.include("backups.required");

@@ -1,0 +1,198 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
+import { onLogEndRead } from "../../../../src/auto/backups/starting.ts";
+import { awaitedFirstBackup } from "../../../../src/auto/changes/first-backup.ts";
+import type { LogPosition, Poll } from "../../../../src/auto/decide/types.ts";
+import { abandoned, changes, FoldRig, foldAt } from "../changes/fold-rig.ts";
+import { hosting, member } from "../fixtures.ts";
+import { alive, backup, clusterOf, from, marker, originMarker, ran, series } from "./files.ts";
+import { crashed, minute, Rig, stopped } from "./rig.ts";
+
+const epochMs = Date.UTC(2030, 0);
+
+function voterOf(clusterId: string, { hasLeader = true, readyAtMs = null as number | null } = {}): Poll {
+  return hosting(2, [1, 2, 3], { clusterId, hasLeader }, { stage: { ...member, clusterId }, readyAtMs });
+}
+
+function parentOf({ record: { stage } }: Rig): string | null {
+  return (stage.kind === "settled" ? stage : expect.fail("no founding")).lineage?.origin?.parent?.clusterId ?? null;
+}
+
+const warningsOf = ({ lines }: Rig): string[] => lines.filter((line) => /^(warn|error)/.test(line));
+
+describe("a founder's wait for the first backup", () => {
+  function founder(files: readonly string[], saveMs: number, continuous = true): Rig {
+    const rig = new Rig(files, { continuous });
+    expect(rig.found(minute)).to.equal(true);
+    return Object.assign(rig, { isVoter: true, saveMs });
+  }
+
+  function waitedMs(rig: Rig): number {
+    const fromMs = rig.nowMs;
+    rig.run(minute, (step) => awaitedFirstBackup(step) === null);
+    return rig.nowMs - fromMs;
+  }
+
+  it("ends once the backup is stored, or has failed", () => {
+    const rig = founder(stopped, 4_000);
+    expect(waitedMs(rig)).to.be.within(4_000, 5_000);
+    expect(rig.backups).to.equal(3);
+    for (const request of ["save", "list"] as const) {
+      const failing = founder(stopped, 0);
+      failing.failing.add(request);
+      expect(waitedMs(failing), request).to.be.at.most(1_000);
+    }
+  });
+
+  it("takes at most 10 s, and 2 s after a wait for a quiet destination", () => {
+    for (const files of [[], stopped]) expect(waitedMs(founder(files, minute))).to.be.within(10_000, 10_500);
+    for (const files of [crashed, ran(1, null)]) expect(waitedMs(founder(files, minute))).to.be.within(2_000, 2_500);
+  });
+
+  it("ends once a peer of its cluster is ready", () => {
+    const rig = founder([], minute);
+    const { clusterId } = rig.step.node ?? expect.fail("no node");
+    rig.others = [voterOf(clusterId)];
+    expect(awaitedFirstBackup(rig.step)).to.include("saving its first backup in /my backups");
+    rig.others = [voterOf(clusterOf(1), { readyAtMs: 1 })];
+    expect(awaitedFirstBackup(rig.step)).to.not.equal(null);
+    rig.others = [voterOf(clusterId, { readyAtMs: 1 })];
+    expect(awaitedFirstBackup(rig.step)).to.equal(null);
+  });
+
+  it("is not needed without continuous", () => {
+    expect(awaitedFirstBackup(founder([], minute, false).step)).to.equal(null);
+  });
+});
+
+describe("a founding beside traces of data", () => {
+  for (const trace of [changes(1, 3), originMarker(2, from(1, 5))])
+    it(`waits for the backups that precede a file *.${trace.split(".").at(-1)}, and names the way out`, () => {
+      const rig = new FoldRig([...ran(1, null), trace]);
+      expect(rig.found(2 * minute)).to.equal(false);
+      expect(rig.lines.at(-1)).to.include(trace).and.include(`move the files ${series}.* away`);
+      rig.files.add(backup(1, 1));
+      expect(rig.found(minute)).to.equal(true);
+      expect(parentOf(rig)).to.equal(clusterOf(1));
+    });
+
+  it("starts empty once they are gone, and after a first deploy that was killed before its backup", () => {
+    const rig = new Rig([changes(1, 3)]);
+    expect(rig.found(minute)).to.equal(false);
+    rig.files.clear();
+    expect(rig.found(4_000)).to.equal(true);
+    expect(new Rig([...ran(1, null), alive(1, "n1", 5)]).found(minute)).to.equal(true);
+  });
+});
+
+describe("the wait for a quiet destination", () => {
+  const stopping = (timeMs: number): string =>
+    stoppingKeepAliveName(series, { clusterId: clusterOf(1), nodeId: "n1" }, timeMs);
+
+  function waitedS(files: readonly string[], each: (rig: Rig) => unknown = () => undefined): number {
+    const rig = Object.assign(new FoldRig([...crashed, ...files]), { nowMs: epochMs });
+    rig.found(2 * minute, () => each(rig));
+    return (rig.nowMs - epochMs) / 1_000;
+  }
+
+  it("takes 15 s if no file is younger than a minute, and the fold does not prolong it", () => {
+    const timeMs = epochMs - minute;
+    expect(waitedS([alive(1, "n1", timeMs), stopping(timeMs)])).to.be.within(15, 19);
+    const rig = Object.assign(new FoldRig([...crashed, changes(1, 3)]), { nowMs: epochMs });
+    expect([rig.found(20_000), rig.restored]).to.eql([true, foldAt(3)]);
+  });
+
+  it("takes 30 s beside any younger file, or one with a future time", () => {
+    for (const timeMs of [epochMs - 20_000, epochMs + 10 * minute])
+      for (const file of [
+        alive(1, "n1", timeMs),
+        stopping(timeMs),
+        backup(1, 2, { timeMs }),
+        changes(1, 3, { timeMs }),
+        marker("started", timeMs),
+      ])
+        expect(waitedS([file]), file).to.be.within(30, 35);
+  });
+
+  it("takes 30 s after a file has arrived, whatever its writer's clock shows", () => {
+    const arrive = (rig: Rig): unknown => rig.nowMs === epochMs + 10_000 && rig.files.add(alive(1, "n1", epochMs / 2));
+    expect(waitedS([], arrive)).to.be.within(40, 45);
+  });
+});
+
+describe("an old directory beside a later cluster", () => {
+  const later = [...stopped, ...ran(2, from(1, 5))];
+
+  function decisionOf(files: readonly string[], others: Poll[], logEnd: LogPosition | null): string {
+    const rig = Object.assign(new Rig(files).settle(1, false), { others });
+    if (rig.start(2_000).kind === "readLogEnd") onLogEndRead(rig.state, logEnd);
+    return rig.start(2_000).kind;
+  }
+
+  const running = [voterOf(clusterOf(2))];
+  const end = { term: 2, index: 5 };
+
+  it("gives way if that cluster is listed, runs, and includes its whole log", () => {
+    expect(decisionOf(later, running, end)).to.equal("giveWay");
+    expect(decisionOf([...later, ...ran(3, from(2, 1))], [voterOf(clusterOf(3))], end)).to.equal("giveWay");
+  });
+
+  it("waits for a choice if its log goes further, or cannot be read", () => {
+    for (const logEnd of [{ term: 2, index: 6 }, { term: 3, index: 4 }, null])
+      expect(decisionOf(later, running, logEnd)).to.equal("wait");
+  });
+
+  it("waits if that cluster is not listed, or has no leader", () => {
+    for (const others of [[], [voterOf(clusterOf(2), { hasLeader: false })]])
+      expect(decisionOf(later, others, end)).to.equal("wait");
+  });
+
+  it("waits if that cluster does not descend from its own, or if its own was rolled back", () => {
+    expect(decisionOf([...stopped, ...ran(2, null)], running, end)).to.equal("wait");
+    expect(decisionOf([...later, ...abandoned(backup(1, 4))], running, end)).to.equal("wait");
+  });
+});
+
+describe("an instance that runs alone with the defaults of peers", () => {
+  const lone = { isAlone: true, isRestoreImplied: true };
+  const withoutRestore = (generation: number): string[] => [originMarker(generation, null, 0), backup(generation, 1)];
+
+  it("restores a cluster that has stopped, or was killed", () => {
+    for (const files of [stopped, crashed]) {
+      const rig = new Rig(files, lone);
+      expect(rig.found(minute)).to.equal(true);
+      expect(parentOf(rig)).to.equal(clusterOf(1));
+    }
+  });
+
+  for (const [found, files, isRunning] of [
+    ["a cluster with this name that still runs", crashed, true],
+    ["two clusters", [...withoutRestore(1), ...withoutRestore(2)], false],
+    ["saved without backups.restore", withoutRestore(1), false],
+  ] as const)
+    it(`starts empty with a warning of "${found}", unless restore is explicit or required`, () => {
+      const found5s = (rig: Rig): boolean =>
+        rig.found(5_000, () => isRunning && rig.files.add(alive(1, "n1", epochMs + rig.nowMs)));
+      const rig = new Rig(files, lone);
+      expect([found5s(rig), parentOf(rig), rig.start(3_000).kind]).to.eql([true, null, "start"]);
+      expect(warningsOf(rig)).to.have.length(1);
+      expect(warningsOf(rig)[0]).to.include("warn this instance runs alone, and starts empty").and.include(found);
+      for (const config of [{ isAlone: true }, { ...lone, required: true }])
+        expect(found5s(new Rig(files, config))).to.equal(false);
+    });
+
+  it("waits for the final backup of a node that stops", () => {
+    const rig = new Rig(crashed, lone);
+    const node = { clusterId: clusterOf(1), nodeId: "n1" };
+    const beat = (): unknown => rig.files.add(stoppingKeepAliveName(series, node, epochMs + rig.nowMs));
+    expect(rig.found(20_000, beat)).to.equal(false);
+  });
+
+  it("starts from its disk beside a later cluster, and warns", () => {
+    const rig = new Rig([...stopped, ...ran(2, from(1, 5))], lone).settle(1, false);
+    expect(rig.start(2_000).kind).to.equal("start");
+    expect(rig.named(".resumed")).to.have.length(1);
+    expect(warningsOf(rig).join()).to.match(/^warn this instance runs alone, and starts from its disk.*backups choose/);
+  });
+});
