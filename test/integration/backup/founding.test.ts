@@ -72,7 +72,7 @@ describe("a founding with a destination", function () {
   });
 
   it("is joined by an instance on a directory of the cluster that it has restored", async () => {
-    const single = { expect: 1, backups: { store } } as const;
+    const single = { expect: 1, tokens: "off", backups: { store } } as const;
     await (await instances.start(0, { ...single, peers: instances.addresses(0) })).close();
     const later = await instances.start(1, { ...single, peers: instances.addresses(1) });
     await later.client.put("order", "paid");
