@@ -29,11 +29,16 @@ function start(options: Partial<AutoOptions> = {}): Promise<AutoInstance> {
   return instances.start(0, { peers: instances.addresses(0), expect: 1, ...options });
 }
 
-function send(path: string, init: RequestInit = {}): Promise<Response> {
+interface Init {
+  readonly method?: string;
+  readonly headers?: Record<string, string>;
+}
+
+function send(path: string, init: Init = {}): Promise<Response> {
   return fetch(`http://${instances.address(0)}${path}`, { ...init, headers: { connection: "close", ...init.headers } });
 }
 
-const statusOf = async (path: string, init?: RequestInit): Promise<number> => (await send(path, init)).status;
+const statusOf = async (path: string, init?: Init): Promise<number> => (await send(path, init)).status;
 const logged = (text: string): Promise<unknown> =>
   untilTrue(text, () => instances.lines.some((line) => line.includes(text)));
 

@@ -221,7 +221,7 @@ describe("instances of auto", () => {
 
   it("join as a new member on a directory from before their node existed", async () => {
     const options = { peers: instances.addresses(0, 1), expect: 1 } as const;
-    const { client } = await instances.start(0, { ...options, peers: instances.addresses(0) });
+    const { client } = await instances.start(0, { ...options, peers: instances.addresses(0), tokens: "off" });
     const ids = async (): Promise<string[]> => (await client.members.list()).map(({ id }) => id);
     await (await instances.start(1, options)).close();
     await cp(instances.data(1), instances.data(2), { recursive: true });
@@ -234,7 +234,7 @@ describe("instances of auto", () => {
 
   it("repair a lost identity, and rejoin as a newcomer if they were dropped with damaged files", async () => {
     const options = { peers: instances.addresses(0, 1), expect: 1 } as const;
-    const { client } = await instances.start(0, { ...options, peers: instances.addresses(0) });
+    const { client } = await instances.start(0, { ...options, peers: instances.addresses(0), tokens: "off" });
     await client.put("greeting", "hello");
     await (await instances.start(1, options)).close();
     const dropped = (await readdir(join(instances.data(1), "auto"))).find((name) => name.startsWith("dropped-"));
@@ -249,7 +249,7 @@ describe("instances of auto", () => {
 
   it("rejoin as a newcomer after they lost both the identity and the watermark", async () => {
     const options = { peers: instances.addresses(0, 1), expect: 1 } as const;
-    await instances.start(0, { ...options, peers: instances.addresses(0) });
+    await instances.start(0, { ...options, peers: instances.addresses(0), tokens: "off" });
     await (await instances.start(1, options)).close();
     const auto = join(instances.data(1), "auto");
     const dropped = (await readdir(auto)).find((name) => name.startsWith("dropped-")) ?? "";
