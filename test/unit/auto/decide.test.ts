@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { formatBackupName, seriesOf } from "../../../src/auto/decide/backup-name.ts";
 import { alarmOf, decide, statusOf } from "../../../src/auto/decide/decide.ts";
 import { formatRecord, parseRecord, parseStatus } from "../../../src/auto/decide/format.ts";
 import { awaitsOtherVoters } from "../../../src/auto/decide/founding.ts";
@@ -283,6 +284,25 @@ describe("the formats of an instance", () => {
       expect(parseRecord(formatRecord(record))).to.deep.equal(record);
     }
     expect(parseStatus(JSON.stringify({ ...status, later: 1 }))).to.deep.equal(status);
+  });
+
+  it("hide the record from earlier releases while other voters rely on its restore of idempotency records", () => {
+    const facts = { line: 1, generation: 1, clusterId: theirs, term: 2, index: 9, timeMs: 1e12, final: null };
+    const backup = formatBackupName(seriesOf("shop", false), facts);
+    const lineage = { line: 1, generation: 2, restore: { backup, isComplete: true, startMs: 2e12 } };
+    function hidden(changes: Partial<Founding>, instance = 1): boolean[] {
+      const own = { ...founding, lineage, clusterVersionMax: 17, ...changes };
+      return [promised, settled].map((each) => {
+        const record = recordOf(instance, { ...each, founding: own });
+        expect(parseRecord(formatRecord(record))).to.deep.equal(record);
+        return !Object.hasOwn(JSON.parse(formatRecord(record)), "stage");
+      });
+    }
+    expect(hidden({})).to.eql([true, true]);
+    const empty = { ...lineage, restore: { ...lineage.restore, backup: null } };
+    for (const changes of [{ clusterVersionMax: 16 }, { lineage: empty }, { voters: founding.voters.slice(0, 1) }])
+      expect(hidden(changes)).to.eql([false, false]);
+    expect(hidden({ clients: [{ id: idOf(4), round: 1 }] }, 4)).to.eql([false, false]);
   });
 
   it("reject a status in which any one field is missing or has another type", () => {
