@@ -16,9 +16,9 @@ export function withAccess(checked: CheckedOptions, env: Variables): CheckedOpti
   const { secret, tls, tokens, insecure } = checked.node;
   if (secret !== undefined || insecure === true) return checked;
   if (checked.isAlone === true || listsOnlyItself(checked)) {
-    if (tls !== undefined || etcdListenOf(checked.node) !== undefined) return checked;
-    if (tokens === undefined) return { ...checked, access: "private" };
-    return tokens === "off" ? { ...checked, access: "opened" } : checked;
+    if (tls !== undefined || (tokens ?? "off") !== "off") return checked;
+    const isOpened = tokens === "off" || etcdListenOf(checked.node) !== undefined;
+    return { ...checked, access: isOpened ? "opened" : "private" };
   }
   const production = signOfProduction(env);
   if (production === undefined || tokens !== undefined) return checked;

@@ -14,6 +14,7 @@ export function directoryHeaderOf(directory: string): [string, string] {
 export function tokenAdvice(directory: string): string {
   return (
     `the node of a single app requires a token. The app's user can read it in the file auto/token of ${directory}: ` +
-    "send it as Authorization: Bearer <token>. BALSA_TOKENS=off opens the node to all local users, and to peers"
+    "send it as Authorization: Bearer <token>. BALSA_TOKENS=off opens the node to all local users, and to peers. " +
+    'With temporary: true, pass tokens: "off" instead'
   );
 }

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { InstanceDirectory } from "../../../../src/auto/directory.ts";
 import { withAccess } from "../../../../src/auto/setup/access.ts";
 import { completeSetup } from "../../../../src/auto/setup/complete.ts";
+import { tokenAdvice } from "../../../../src/base/http/private-node.ts";
 import { newSecret } from "../../../../src/base/tls/secret-credentials.ts";
 import type { Variables } from "../../../../src/cluster/options/variables.ts";
 import { failureOf } from "../../../support/until.ts";
@@ -35,15 +36,19 @@ describe("access to an app's node", () => {
 
   it("follows any setting about access", async () => {
     const tls = { cert: "node.crt", key: "node.key" };
-    for (const setting of [
-      { secret: newSecret() },
-      { tls },
-      { tokens: "accepted" },
-      { insecure: true },
-      { etcd: true },
-    ])
+    for (const setting of [{ secret: newSecret() }, { tls }, { tokens: "accepted" }, { insecure: true }])
       expect(await accessOf({ ...itself, ...setting }), Object.keys(setting).join()).to.equal(undefined);
+  });
+
+  it("lets a process that opens the node use the token of a sibling, as during a reload", async () => {
     expect(await accessOf({}, { BALSA_TOKENS: "off" })).to.equal("opened");
+    expect(await accessOf({ ...itself, etcd: true })).to.equal("opened");
+  });
+
+  it("opens a temporary instance only by its option, which a 401 names", async () => {
+    expect(await accessOf({ temporary: true }, { BALSA_TOKENS: "off" })).to.equal("private");
+    expect(await accessOf({ temporary: true, tokens: "off" })).to.equal("opened");
+    expect(tokenAdvice(data)).to.include('With temporary: true, pass tokens: "off"');
   });
 
   it("is open where there may be peers, and in production only by choice", async () => {
