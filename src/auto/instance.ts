@@ -24,7 +24,8 @@ import { Backups, requireNoRestore } from "./backups/backups.ts";
 import { type CheckedBackups } from "./backups/check-options.ts";
 import { type InterimBackup, saveBeforePassingOn, saveInterimBackup } from "./backups/interim-backup.ts";
 import type { FinalMarkers } from "./backups/starting.ts";
-import { initialBackups } from "./backups/state.ts";
+import { type BackupsInput, initialBackups, type StoreEffect } from "./backups/state.ts";
+import { redundantRevisionOf } from "./changes/outage.ts";
 import type { LocalNode } from "./client.ts";
 import { seriesOf } from "./decide/backup-name.ts";
 import type { DepartingNode } from "./decide/departure.ts";
@@ -32,7 +33,9 @@ import { type InstanceOptions, type InstanceRecord } from "./decide/types.ts";
 import { type InstanceDirectory, type Owner } from "./directory.ts";
 import { type PeerList } from "./discovery.ts";
 import type { Ending, LeaveLimits } from "./hand-over/ending.ts";
+import type { ExitShipper } from "./hand-over/exit-shipping.ts";
 import { leave, pollOthers } from "./hand-over/leave.ts";
+import { toPortable } from "./hand-over/portable.ts";
 import { type ExitPlan } from "./hand-over/run-hand-over.ts";
 import { type Siblings } from "./hand-over/siblings.ts";
 import { withKeepAlive } from "./hand-over/with-keep-alive.ts";
@@ -41,6 +44,7 @@ import { listReadMs } from "./loop/act.ts";
 import { finalMarkers } from "./loop/backups.ts";
 import { mayVote, slowestBackupMs } from "./loop/closing.ts";
 import type { Announcement, Effect, FinishedTask, Input, Task } from "./loop/effects.ts";
+import { stepExit } from "./loop/exiting.ts";
 import { type LeaveOutcome } from "./loop/leaving.ts";
 import { observationPauseMsOf } from "./loop/resting.ts";
 import { type Context, type LoopState, newLoop } from "./loop/state.ts";
@@ -196,7 +200,7 @@ export class Instance {
       return state.result.outcome;
     } finally {
       signal.removeEventListener("abort", stop);
-      this.#backups?.end();
+      this.#backups?.stop();
       this.#polls.close();
       await this.#server.close();
       await this.#node?.stop(this.#config.requestsMsMax());
@@ -225,7 +229,7 @@ export class Instance {
     return {
       departing,
       limits: this.#config.leaveLimits(),
-      interim: typeof interim?.destination === "string" ? interim : null,
+      interim: interim && toPortable(interim),
       contact,
       polls: currentPolls(this.#state),
       pollToken: this.#pollToken,
@@ -236,6 +240,33 @@ export class Instance {
       nodeTokenFile: environment.nodeTokenFile,
       root: directory.root,
     };
+  }
+
+  /** What shipping needs while the process exits; null if no thread can reach the destination. `log` must not throw. */
+  exitShipper(log: Logger): ExitShipper | null {
+    const [backups, plan] = [this.#backups, this.#config.backups];
+    const target = backups && plan && toPortable({ ...plan, series: backups.config.series });
+    if (!backups || !target) return null;
+    const step = (input: BackupsInput): StoreEffect[] =>
+      stepExit(this.#state, input, this.#context()).flatMap((effect) => {
+        if (effect.kind === "log") log[effect.level](effect.message);
+        else if (effect.kind === "showSaved") backups.perform(effect);
+        else return [effect];
+        return [];
+      });
+    // The changes of a node that runs are read again.
+    const unsent = this.#node?.isRunning === true ? null : backups.unsent;
+    return { target, node: this.#shippingNode, unsent, step };
+  }
+
+  /** The last change file's upload outlasts `run`, so that the final backup does not wait for it. This ends it. */
+  endShipping(): void {
+    this.#backups?.end();
+  }
+
+  /** See `redundantRevisionOf`. */
+  get redundantRevision(): number | null {
+    return this.#state.backups && redundantRevisionOf(this.#state.backups);
   }
 
   /** See `RunningNode.prepareExit`. */
@@ -427,7 +458,7 @@ export class Instance {
         if (this.#config.backups?.continuous) node?.running?.counters.set("backupContinuous", 1);
         break;
       case "stopNode":
-        await node?.stop(this.#config.requestsMsMax());
+        await node?.stop(this.#config.requestsMsMax(), () => this.#onDrained());
         break;
       case "removeFiles":
         await removeDurably(task.path);
@@ -441,6 +472,11 @@ export class Instance {
         break;
     }
     return task;
+  }
+
+  async #onDrained(): Promise<void> {
+    this.#step({ kind: "backups", input: { kind: "drained" } });
+    await this.#backups?.awaitReads();
   }
 
   async #leave(departing: DepartingNode): Promise<LeaveOutcome> {

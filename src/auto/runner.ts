@@ -30,6 +30,8 @@ import { emptyRecord } from "./decide/types.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
 import { PeerList } from "./discovery.ts";
 import { drainMsMax, type FinalOutcome, type StopTime, waitMsMax } from "./hand-over/ending.ts";
+import type { ExitShipper } from "./hand-over/exit-shipping.ts";
+import { keepPortable } from "./hand-over/portable.ts";
 import { Siblings } from "./hand-over/siblings.ts";
 import {
   isSuspended,
@@ -104,6 +106,8 @@ export class InstanceRunner {
   readonly #log: Logger;
   readonly #nodeObstacle = obstacleToNode();
   readonly #stop = new AbortController();
+  /** Aborts after the final backup. */
+  readonly #ended = new AbortController();
   /** `attempt` releases the instance's lock while it is being taken, and `node` releases the node's lock. */
   readonly #abandonment = { attempt: new AbortController(), node: new AbortController() };
   readonly #waitLog = newWaitLog();
@@ -198,12 +202,19 @@ export class InstanceRunner {
   async run(): Promise<void> {
     this.#directoryWatch.start();
     this.notify({ kind: "tick" });
+    const { backups } = this.#config;
+    if (backups?.restore === true) void keepPortable(backups.destination, this.#ended.signal);
     try {
       await this.#runUntilStopped();
     } finally {
       this.#tickTimer?.cancel();
       const saved = this.#stop.signal.aborted ? this.#step({ kind: "idle" }) : Promise.resolve();
-      await withCleanup(saved, () => this.#unlock()).finally(() => this.#directoryWatch.close());
+      const end = (): Promise<void> => {
+        this.#ended.abort();
+        this.#lastInstance?.endShipping();
+        return this.#unlock();
+      };
+      await withCleanup(saved, end).finally(() => this.#directoryWatch.close());
     }
   }
 
@@ -230,6 +241,11 @@ export class InstanceRunner {
     return isDue ? this.describeFinalBackup() : null;
   }
 
+  /** See `Instance.exitShipper`. An instance that has ended may still have been uploading. */
+  exitShipper(log: Logger): ExitShipper | null {
+    return this.replaced.aborted ? null : (this.#lastInstance?.exitShipper(log) ?? null);
+  }
+
   /** Null without `restore`. */
   describeFinalBackup(): FinalBackup | null {
     const { cluster, backups, directory, isAlone, options } = this.#config;
@@ -238,8 +254,8 @@ export class InstanceRunner {
     const series = seriesOf(backups.name ?? cluster.name, isAlone);
     const markers = this.#lastInstance?.finalMarkers ?? uncheckedMarkers;
     const files = { name: cluster.name, root: directory.root, secret: options.secret, hasLock: this.#hasLock };
-    const backupMs = this.#lastInstance?.backupMs ?? 0;
-    return { ...files, ...markers, series, destination, time: this.#stopState.plan, backupMs };
+    const { backupMs = 0, redundantRevision = null } = this.#lastInstance ?? {};
+    return { ...files, ...markers, series, destination, time: this.#stopState.plan, backupMs, redundantRevision };
   }
 
   markReady(atMs: number): void {
@@ -483,6 +499,7 @@ export class InstanceRunner {
     };
     const options = { ...this.#config.options, ...addresses, ...own };
     const credentials = await NodeCredentials.read(options, { admitsAnyNode: true });
+    this.#lastInstance?.endShipping();
     this.#instance = new Instance({
       cluster: { ...cluster, httpAddr: addresses.advertiseHttp, raftAddr: addresses.advertiseRaft },
       options,

@@ -19,6 +19,8 @@ export interface AttemptLimits {
   readonly graceMs: number | undefined;
   /** When the grace period ends. Null without `grace`. */
   readonly killAtMs: number | null;
+  /** Whether the first failure or silence is the end. Default: false. */
+  readonly isOnce?: boolean;
 }
 
 export interface Attempts extends AttemptLimits {
@@ -89,7 +91,8 @@ function afterFailure(state: Attempts, failure: string, nowMs: number): Attempts
   return { ...state, running, nextAtMs, deadlineMs, failure };
 }
 
-function deadlineOf({ deadlineMs, killAtMs, graceMs }: Attempts, nowMs: number): number {
+function deadlineOf({ deadlineMs, killAtMs, graceMs, isOnce }: Attempts, nowMs: number): number {
   if (deadlineMs !== null) return deadlineMs;
+  if (isOnce === true) return nowMs;
   return killAtMs !== null && nowMs < killAtMs - reportMs ? killAtMs - reportMs : nowMs + (graceMs ?? retryMsDefault);
 }

@@ -7,12 +7,13 @@
 import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
 import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import { finalBackupMsMax } from "../../cluster/options/defaults.ts";
+import { headerOf } from "../changes/transfer.ts";
 import type { Series } from "../decide/backup-name.ts";
 import { InstanceDirectory } from "../directory.ts";
 import {
@@ -26,7 +27,7 @@ import { withKeepAlive } from "../hand-over/with-keep-alive.ts";
 import { type FinalFile, saveFinalFile } from "../offline/thread.ts";
 import { leaveDeletedDirectory } from "../offline/working-directory.ts";
 import { type AttemptInput, finalSilenceMsOf, firstAttempts, stepAttempts } from "./attempts.ts";
-import { locationOf, openDestination, writeMarker } from "./destination.ts";
+import { directoryStore, locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { type FinalMarkers, markersBefore } from "./starting.ts";
 
@@ -42,11 +43,13 @@ export interface FinalBackup extends FinalMarkers {
   readonly time: StopTime;
   /** How long the slowest of the recent backups took. Default: 0. */
   readonly backupMs?: number;
+  /** See `redundantRevisionOf`. Default: null. */
+  readonly redundantRevision?: number | null;
 }
 
 /** One attempt. It calls `onProgress` whenever it advances. */
 type Attempt<Result> = (signal: AbortSignal, onProgress: () => void) => Promise<Result>;
-type Retry = <Result>(silenceMs: number, attempt: Attempt<Result>) => Promise<Result>;
+type Retry = <Result>(silenceMs: number, attempt: Attempt<Result>, isOnce?: boolean) => Promise<Result>;
 
 /** A longer backup is logged as a warning, since it delays the end of the process. */
 const quietMs = 5_000;
@@ -124,11 +127,18 @@ async function writeFinalBackup(
   const { size } = await stat(file.path);
   const markers = markersBefore(file.name, final);
   const silenceMs = finalSilenceMsOf(size, final.backupMs ?? 0, msUntilKill(final.time, Date.now()));
-  await retry(silenceMs, async (signal, onProgress) => {
+  const upload: Attempt<void> = async (signal, onProgress) => {
     await Promise.allSettled(markers.map((marker) => writeMarker(store, marker, signal)));
     onProgress();
     await store.write(file.name, chunksOf(file.path, signal, onProgress), signal);
-  });
+  };
+  await retry(silenceMs, upload, await isRedundant(file.path, final));
+}
+
+async function isRedundant(path: string, { redundantRevision = null }: FinalBackup): Promise<boolean> {
+  if (redundantRevision === null) return false;
+  const header = await headerOf(directoryStore(dirname(path)), basename(path), new AbortController().signal);
+  return header?.revision === redundantRevision;
 }
 
 /** The file is opened only when the store starts to read it. */
@@ -143,9 +153,9 @@ async function* chunksOf(path: string, signal: AbortSignal, onProgress?: () => v
 export function retrier(time: StopTime, onFirstRetry: (reason: string) => void): Retry {
   const remainingMs = msUntilKill(time, Date.now());
   const limits = { graceMs: time.graceMs, killAtMs: remainingMs === null ? null : performance.now() + remainingMs };
-  return async <Result>(silenceMs: number, attempt: Attempt<Result>): Promise<Result> => {
+  return async <Result>(silenceMs: number, attempt: Attempt<Result>, isOnce = false): Promise<Result> => {
     const cancellations: AbortController[] = [];
-    let state = firstAttempts({ ...limits, silenceMs }, performance.now());
+    let state = firstAttempts({ ...limits, silenceMs, isOnce }, performance.now());
     let success = null as { readonly result: Result } | null;
     let wake = (): void => undefined;
     const report = (input: AttemptInput): void => {

@@ -5,7 +5,8 @@
  */
 
 import { onFolded } from "../changes/folding.ts";
-import { onHeaderRead, onShipped, ship } from "../changes/shipping.ts";
+import { noteWrite, savedRevisionOf } from "../changes/outage.ts";
+import { forgetRequests, onHeaderRead, onShipped, ship } from "../changes/shipping.ts";
 import { assessmentOf, onAttemptEnded, onListEnded, onListed, onMeasured } from "./files.ts";
 import { noteKeepAlive } from "./keep-alive.ts";
 import { lackedBackupError, twoClustersAlarm } from "./messages.ts";
@@ -19,6 +20,7 @@ import type { BackupsInput, BackupsState, BackupsStep } from "./state.ts";
 export function stepBackups(step: BackupsStep, input: BackupsInput): void {
   const { state, situation, voter } = step;
   onInput(step, input);
+  noteWrite(step, input);
   noteKeepAlive(step, input);
   if (input.kind === "tick") {
     concludeFounding(step);
@@ -26,17 +28,22 @@ export function stepBackups(step: BackupsStep, input: BackupsInput): void {
     if (step.node === null) forgetNode(state);
     finishStart(step);
     const isMarked = ensureAbandonedMarked(step);
-    ship(step, true);
+    ship(step, "running");
     if (voter === null) state.saving.shownNewestMs = undefined;
     else stepVoter(step, voter, isMarked);
   }
   assessmentOf(state, step);
 }
 
-/** Takes the place of `stepBackups` while the node stops for good. It still acknowledges the requests that are open. */
+/** Takes the place of `stepBackups` while the node stops for good, or the process exits. The node still acknowledges writes. */
 export function stepStopping(step: BackupsStep, input: BackupsInput): void {
-  if (input.kind === "tick") ship(step, false);
-  else if (input.kind === "shipped" || input.kind === "headerRead") onInput(step, input);
+  noteWrite(step, input);
+  if (input.kind === "tick") ship(step, "stopping");
+  if (input.kind === "blocked") forgetRequests(step.state.shipping);
+  if (input.kind === "shipped" || input.kind === "headerRead") onInput(step, input);
+  if (input.kind !== "drained") return;
+  step.state.shipping.savedRevision = savedRevisionOf(step);
+  ship(step, "drained");
 }
 
 function forgetNode(state: BackupsState): void {
@@ -49,6 +56,8 @@ function onInput(step: BackupsStep, input: BackupsInput): void {
   const { files } = step.state;
   switch (input.kind) {
     case "tick":
+    case "blocked":
+    case "drained":
       return;
     case "listed":
       return onListed(files, input.listing, step.nowMs);

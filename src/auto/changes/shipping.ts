@@ -27,8 +27,12 @@ const chainBytesMin = 16 * 2 ** 20;
 /** While this many files of the cluster are listed, no further one is added. Abandoned files do not count. */
 export const listedFilesMax = 3_600;
 
-/** Call it in every tick, after the comparison with the node's log. Unless `mayList`, the last listing has to do. */
-export function ship(step: BackupsStep, mayList: boolean): void {
+/** Once the node stops, the last listing has to do. Once it is `drained`, the last file waits for nothing. */
+type NodePhase = "running" | "stopping" | "drained";
+
+/** Call it in every tick, after the comparison with the node's log. */
+export function ship(step: BackupsStep, phase: NodePhase): void {
+  const mayList = phase === "running";
   const { state, shipper, nowMs } = step;
   const { shipping, run } = state;
   shipping.dueAtMs = Number.POSITIVE_INFINITY;
@@ -45,7 +49,7 @@ export function ship(step: BackupsStep, mayList: boolean): void {
   const cluster = assessmentOf(state, step)?.member?.cluster;
   if (cluster === undefined || run?.hasCompared !== true || run.abandoned.length > 0) return;
   const base = latestPeriodic(cluster);
-  if (base !== undefined) continueChain(step, shipper, cluster, base);
+  if (base !== undefined) continueChain(step, shipper, cluster, base, phase === "drained");
   // Another voter may be saving the first backup.
   else if (mayList) ensureListedAfter(step, state.files.listedAtMs + firstBackupPollMs(nowMs - shipping.sinceMs));
 }
@@ -57,13 +61,23 @@ function firstBackupPollMs(waitedMs: number): number {
 
 /** The requests of a node that has stopped may never end, and the next node has counters of its own. */
 function forgetNode(shipping: ShippingState): void {
-  shipping.uploads.clear();
+  forgetRequests(shipping);
   shipping.shown = null;
   shipping.unreachable = null;
+}
+
+export function forgetRequests(shipping: ShippingState): void {
+  shipping.uploads.clear();
   if (shipping.header?.revision === null) shipping.header = null;
 }
 
-function continueChain(step: BackupsStep, shipper: ShipperView, cluster: ClusterHistory, base: NamedBackup): void {
+function continueChain(
+  step: BackupsStep,
+  shipper: ShipperView,
+  cluster: ClusterHistory,
+  base: NamedBackup,
+  isLast: boolean,
+): void {
   const { state, effects, nowMs } = step;
   const { shipping } = state;
   const { files } = changesOf(state.files.names, cluster.clusterId);
@@ -77,11 +91,12 @@ function continueChain(step: BackupsStep, shipper: ShipperView, cluster: Cluster
   shipping.shown = end.name;
   const isChanged = shipper.revision !== revision || shipper.metadataIndex > end.index;
   if (!isChanged || shipper.appliedIndex === end.index || shipping.wants === "bridge") return;
-  if (!hasRoom(step, files.length) || !mayUpload(shipping, nowMs)) return;
+  if (!hasRoom(step, files.length)) return;
+  if (isLast ? isInFlight(shipping, shipper, nowMs) : !mayUpload(shipping, nowMs)) return;
   const id = ++shipping.lastId;
   const facts = { line: base.line, generation: cluster.generation, clusterId: cluster.clusterId };
-  effects.push({ kind: "ship", id, afterIndex: end.index, afterRevision: revision, facts });
-  shipping.uploads.set(id, { atMs: nowMs, after: end.name });
+  effects.push({ kind: "ship", id, afterIndex: end.index, afterRevision: revision, facts, ...(isLast && { isLast }) });
+  shipping.uploads.set(id, { atMs: nowMs, after: end.name, from: shipper });
   shipping.nextAtMs = nowMs + shipMs;
   shipping.dueAtMs = shipping.nextAtMs;
 }
@@ -127,6 +142,14 @@ function hasRoom({ state: { shipping, config }, effects }: BackupsStep, listed: 
 function mayUpload({ uploads, nextAtMs }: ShippingState, nowMs: number): boolean {
   const areSilent = [...uploads.values()].every(({ atMs }) => nowMs - atMs >= silenceMsOf(0));
   return nowMs >= nextAtMs && uploads.size < uploadsMax && areSilent;
+}
+
+/** Whether an upload that is not silent has all the node's changes. A repeat would take the final backup's bandwidth. */
+function isInFlight({ uploads }: ShippingState, { revision, metadataIndex }: ShipperView, nowMs: number): boolean {
+  return [...uploads.values()].some(
+    ({ atMs, from }) =>
+      from.revision === revision && from.appliedIndex >= metadataIndex && nowMs - atMs < silenceMsOf(0),
+  );
 }
 
 export function onShipped(step: BackupsStep, { id, result }: Extract<BackupsInput, { kind: "shipped" }>): void {

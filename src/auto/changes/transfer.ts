@@ -6,6 +6,7 @@
 import { createReadStream } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
+import type { ChangesResult } from "../../base/changes-request.ts";
 import { assert } from "../../base/errors/assert.ts";
 import type { RunningNode } from "../../cluster/running-node.ts";
 import { BackupFile } from "../../storage/backup/backup-file.ts";
@@ -23,7 +24,15 @@ const chunkBytes = 2 ** 20;
 /** A chain has hundreds of small files, and each request to a bucket waits for its response. */
 export const downloadsMax = 8;
 
-export interface Shipment extends Omit<Extract<StoreEffect, { kind: "ship" }>, "kind" | "id"> {
+/** A node that stops waits no longer for its last changes to be read. That usually takes milliseconds. */
+export const lastReadMsMax = 1_000;
+
+export type ShipEffect = Extract<StoreEffect, { kind: "ship" }>;
+
+/** Changes that have been read, so that their upload no longer needs the node. */
+export type Parcel = ShipEffect & { readonly changes: ChangesResult };
+
+export interface Shipment extends Omit<ShipEffect, "kind" | "id"> {
   readonly series: Series;
   readonly tokens: boolean;
   readonly uploads: Uploads;
@@ -33,10 +42,10 @@ export interface Shipment extends Omit<Extract<StoreEffect, { kind: "ship" }>, "
 export async function shipChanges(
   node: Pick<RunningNode, "readChanges">,
   store: BackupStore,
-  { afterIndex, afterRevision, facts, series, tokens, uploads }: Shipment,
+  { afterIndex, afterRevision, facts, series, tokens, uploads, isLast }: Shipment,
   signal: AbortSignal,
 ): Promise<ShipResult> {
-  if (!uploads.mayStart) return { kind: "behind" };
+  if (!uploads.mayStart && isLast !== true) return { kind: "behind" };
   const file = await node.readChanges({ afterIndex, afterRevision, withTokens: tokens });
   if (file.kind !== "file") return file;
   const { clusterId, term, index, revision, bytes } = file;

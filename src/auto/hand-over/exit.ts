@@ -1,7 +1,7 @@
 /**
  * @module
  * What an instance does while the process exits: it tries to leave, and otherwise saves a final backup if one is due.
- * Threads do both, while the main thread polls them.
+ * Threads do both, while the main thread polls them, and keeps shipping.
  */
 
 import { existsSync, writeSync } from "node:fs";
@@ -14,6 +14,8 @@ import { type LeaveOutcome } from "../loop/leaving.ts";
 import { pollTask, type TaskResult } from "../offline/task-thread.ts";
 import type { InstanceRunner } from "../runner.ts";
 import { type FinalOutcome, stillSavingMs } from "./ending.ts";
+import { ExitShipping } from "./exit-shipping.ts";
+import { toPortable, unportableReason } from "./portable.ts";
 
 type WriteLine = (line: LogLine) => void;
 
@@ -25,16 +27,22 @@ export const slackMs = 5_000;
 
 export function startExit(runner: InstanceRunner, write: WriteLine): ExitPoll {
   const pollLeave = startLeave(runner, write);
+  const shipper = runner.exitShipper(loggerOf(write));
+  const shipping = shipper && new ExitShipping(shipper, write);
   let outcome: LeaveOutcome | null = null;
   let isPrepared: (() => boolean) | undefined;
   let pollBackup: ExitPoll | null = null;
   return () => {
     if (pollBackup !== null) return pollBackup();
     outcome ??= pollLeave();
-    if (outcome === null) return null;
+    if (outcome === null) {
+      shipping?.poll();
+      return null;
+    }
     if (outcome !== "left") isPrepared ??= runner.instance?.prepareExit();
-    if (isPrepared?.() === false) return null;
     const final = runner.finalBackup(outcome);
+    const isShipped = final === null || shipping === null || shipping.finish();
+    if (isPrepared?.() === false || !isShipped) return null;
     if (final === null) return runner.finalOutcome;
     pollBackup = startFinalBackup(final, () => runner.terminateNow(), write);
     return null;
@@ -56,14 +64,15 @@ function startLeave({ instance }: InstanceRunner, write: WriteLine): () => Leave
 }
 
 function startFinalBackup(final: FinalBackup, stopNode: () => void, write: WriteLine): ExitPoll {
-  if (typeof final.destination !== "string") return () => reportUnusableStore(final);
+  const portable = toPortable(final);
+  if (portable === null) return () => reportUnusableStore(final);
   const fail = (reason: string): FinalOutcome => {
     loggerOf(write).error(failureLine(final, reason));
     return "failed";
   };
   try {
     stopNode();
-    const plan = { kind: "finalBackup", final } as const;
+    const plan = { kind: "finalBackup", final: portable } as const;
     return orElse(pollTask<FinalOutcome>({ thread: "offline", plan }, stillSavingMs + slackMs, write), fail);
   } catch (cause) {
     return () => fail(messageOf(cause));
@@ -81,7 +90,7 @@ function orElse<Value>(poll: () => TaskResult<Value> | null, fail: (reason: stri
 /** Writes to stderr, because the program's log may buffer, and then never writes this line. */
 export function reportUnusableStore(final: FinalBackup): FinalOutcome {
   if (!existsSync(join(final.root, "identity.json"))) return "none";
-  const reason = "a store cannot be used while the process exits. Await close() before process.exit()";
+  const reason = `${unportableReason(final.destination)}. Await close() before process.exit()`;
   try {
     writeSync(process.stderr.fd, `balsa: ${failureLine(final, reason)}\n`);
   } catch {

@@ -18,6 +18,7 @@ import { type OwnProcess } from "../loop/poll-book.ts";
 import { Polls } from "../polls.ts";
 import type { LeaveLimits } from "./ending.ts";
 import { type LeaveDependencies, leave, pollOthers } from "./leave.ts";
+import { fromPortable, type Portable } from "./portable.ts";
 import { Siblings } from "./siblings.ts";
 import { withKeepAlive } from "./with-keep-alive.ts";
 
@@ -25,8 +26,8 @@ import { withKeepAlive } from "./with-keep-alive.ts";
 export interface ExitPlan {
   readonly departing: DepartingNode;
   readonly limits: LeaveLimits;
-  /** Null without `restore`, and for the program's store. */
-  readonly interim: InterimBackup | null;
+  /** Null without `restore`, and for a store that only the main thread can use. */
+  readonly interim: Portable<InterimBackup> | null;
   readonly contact: MemberContact;
   readonly own: OwnProcess;
   /** One for each listed address. */
@@ -41,7 +42,8 @@ export interface ExitPlan {
 }
 
 export async function runHandOver(plan: ExitPlan, write: (line: LogLine) => void): Promise<LeaveOutcome> {
-  const { contact, tls, own, interim } = plan;
+  const { contact, tls, own } = plan;
+  const interim = plan.interim && fromPortable(plan.interim);
   const credentials = { of: (port: TlsPort): PortTls => tls[port] };
   const addresses = plan.polls.map(({ address }) => address);
   const list = new PeerList(plan.dns ?? { kind: "list", addresses }, addresses);

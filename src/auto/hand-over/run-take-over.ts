@@ -8,6 +8,7 @@ import { awaitEarlierWrites } from "../../cluster/host/level-handles.ts";
 import { singleNodeEnvironment } from "../../cluster/start-node-in.ts";
 import { InstanceDirectory } from "../directory.ts";
 import { InstanceRunner, type Resumed } from "../runner.ts";
+import { fromPortable } from "./portable.ts";
 import type { TakeOverPlan } from "./take-over.ts";
 
 export async function runTakeOver(plan: TakeOverPlan, log: (line: LogLine) => void): Promise<Resumed> {
@@ -16,6 +17,7 @@ export async function runTakeOver(plan: TakeOverPlan, log: (line: LogLine) => vo
   const { hasProgram, localToken, isPrivate } = plan;
   const runner = new InstanceRunner({
     ...plan,
+    backups: plan.backups === null ? undefined : fromPortable(plan.backups),
     peers: plan.peers ?? { kind: "function", read: () => plan.addresses },
     options: { ...plan.options, caches, log },
     environment: { ...singleNodeEnvironment, hasProgram, localToken, isPrivate },

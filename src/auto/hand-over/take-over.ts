@@ -7,17 +7,21 @@
 import { type LogLine, loggerOf } from "../../base/logger.ts";
 import { leaveMsMax } from "../../cluster/options/defaults.ts";
 import type { CacheOptions, NodeOptions } from "../../cluster/options/options.ts";
+import type { CheckedBackups } from "../backups/check-options.ts";
 import { failureLine } from "../backups/final-backup.ts";
 import type { DnsSource } from "../discovery.ts";
 import { pollTask } from "../offline/task-thread.ts";
 import { type AbandonedStart, type InstanceRunner, type Resumed, type RunnerConfig, takeOverMsMax } from "../runner.ts";
 import { stillSavingMs } from "./ending.ts";
 import { type ExitPoll, reportUnusableStore, slackMs } from "./exit.ts";
+import { type Portable, toPortable } from "./portable.ts";
 
 /** A `RunnerConfig` without the program's functions, and what the main thread has left behind. Plain data. */
 export interface TakeOverPlan
   extends AbandonedStart,
-    Pick<RunnerConfig, "cluster" | "isAlone" | "backups" | "given" | "startedAtMs"> {
+    Pick<RunnerConfig, "cluster" | "isAlone" | "given" | "startedAtMs"> {
+  /** Null without the option, and for a store that only the main thread can use. */
+  readonly backups: Portable<CheckedBackups> | null;
   readonly root: string;
   readonly options: Omit<NodeOptions, "log" | "signal" | "caches">;
   readonly caches: Readonly<Record<string, Omit<CacheOptions, "load">>>;
@@ -42,7 +46,7 @@ export function startTakeOver(config: RunnerConfig, runner: InstanceRunner, writ
       return final === null ? "none" : "failed";
     }
     const { isHandedOver, backup } = result.value;
-    return isHandedOver || final === null || plan.backups !== undefined ? backup : reportUnusableStore(final);
+    return isHandedOver || final === null || plan.backups !== null ? backup : reportUnusableStore(final);
   };
 }
 
@@ -58,7 +62,7 @@ function planOf(config: RunnerConfig, abandoned: AbandonedStart): TakeOverPlan {
       Object.entries(caches).map(([name, cache]) => [name, typeof cache === "function" ? {} : limitsOf(cache)]),
     ),
     peers: peers.kind === "function" ? null : peers,
-    backups: typeof backups?.destination === "string" ? backups : undefined,
+    backups: backups === undefined ? null : toPortable(backups),
     hasProgram: config.environment.hasProgram,
     localToken: config.environment.localToken,
   };

@@ -13,6 +13,7 @@ import { type FinalBackup, saveFinalBackup } from "../backups/final-backup.ts";
 import { isMajority } from "../backups/replacing.ts";
 import { tagOf } from "../decide/backup-name.ts";
 import { type LogPosition } from "../decide/types.ts";
+import { fromPortable, type Portable } from "../hand-over/portable.ts";
 import { writeFinalFile, writeRestoredNode } from "./node-files.ts";
 import type { Conversion, OfflineTask } from "./thread.ts";
 
@@ -25,7 +26,7 @@ async function readLogEnd(root: string): Promise<LogPosition> {
 /** The whole of a final backup, for a main thread that is blocked. */
 interface ExitTask {
   readonly kind: "finalBackup";
-  readonly final: FinalBackup;
+  readonly final: Portable<FinalBackup>;
 }
 
 /** Throws if the node's files contradict what the instances have compared. */
@@ -37,7 +38,7 @@ function requireLatest({ logLoss, voters }: Survivor, { later, automatic }: Conv
 }
 
 export async function runOffline(task: OfflineTask | ExitTask, write: (line: LogLine) => void): Promise<unknown> {
-  if (task.kind === "finalBackup") return await saveFinalBackup(task.final, loggerOf(write));
+  if (task.kind === "finalBackup") return await saveFinalBackup(fromPortable(task.final), loggerOf(write));
   if (task.kind === "restore") return await writeRestoredNode(task);
   if (task.kind === "finalFile") return await writeFinalFile(task);
   if (task.kind === "fold") return await foldBackup(task);

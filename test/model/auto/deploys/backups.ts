@@ -26,13 +26,15 @@ interface File {
 
 export class SimBackups {
   readonly config: BackupsConfig;
+  /** The writes of the final backup, if it has had only one attempt. */
+  unretried: ReadonlySet<string> | null = null;
   readonly #world: World;
   readonly #destination: Destination;
   readonly #disk: Disk;
   readonly #caFingerprint: string;
   readonly #step: (input: BackupsInput) => void;
   readonly #loop: Sender;
-  readonly #shipping: Sender;
+  #shipping: Sender;
   #download: Sender;
   #fold: Sender;
   readonly #senders: Sender[] = [];
@@ -80,6 +82,11 @@ export class SimBackups {
 
   endShipping(): void {
     this.#shipping.isAborted = true;
+  }
+
+  /** While the process exits, another thread uploads the change files. */
+  restartShipping(): void {
+    this.#shipping = this.#newSender();
   }
 
   /** Ends all requests so far, because their thread has stopped. */
@@ -179,7 +186,7 @@ export class SimBackups {
   }
 
   /** From the files of the stopped node. */
-  *saveFinal(markers: FinalMarkers, time: StopTime): Work<FinalOutcome> {
+  *saveFinal(markers: FinalMarkers, time: StopTime, redundantRevision: number | null): Work<FinalOutcome> {
     const { core, record } = this.#disk;
     if (core === null || record?.stage.kind !== "settled") return "none";
     if (![...core.disk.configuration.voters, ...core.lastConfiguration.voters].includes(core.id)) return "none";
@@ -189,7 +196,11 @@ export class SimBackups {
     const contents = this.#contents(core, this.#world.cores.writesOf(core, "logged"), core.id);
     const file = { name: formatBackupName(this.config.series, facts), contents };
     const sender = this.#newSender();
-    const upload = this.#retry(time, (onProgress) => this.#upload(sender, file, markers, onProgress));
+    // A simulated backup has the revision of the applied state, so the log's further writes are compared instead.
+    const isOnce =
+      contents.revision === redundantRevision && contents.writes.size === this.#world.cores.writesOf(core).size;
+    if (isOnce) this.unretried = contents.writes;
+    const upload = this.#retry(time, isOnce, (onProgress) => this.#upload(sender, file, markers, onProgress));
     const outcome = yield* this.withKeepAlive(upload);
     sender.isAborted = true;
     return outcome;
@@ -235,11 +246,15 @@ export class SimBackups {
     return sender;
   }
 
-  *#retry(time: StopTime, attempt: (onProgress: () => void) => Work<string | null>): Work<FinalOutcome> {
+  *#retry(
+    time: StopTime,
+    isOnce: boolean,
+    attempt: (onProgress: () => void) => Work<string | null>,
+  ): Work<FinalOutcome> {
     const world = this.#world;
     const remainingMs = msUntilKill(time, this.wallMs);
     const killAtMs = remainingMs === null ? null : world.nowMs + remainingMs;
-    let state = firstAttempts({ silenceMs: silenceMsOf(0), graceMs: time.graceMs, killAtMs }, world.nowMs);
+    let state = firstAttempts({ silenceMs: silenceMsOf(0), graceMs: time.graceMs, killAtMs, isOnce }, world.nowMs);
     const step = (input: AttemptInput): string => {
       const next = stepAttempts(state, input, world.nowMs);
       state = next.state;

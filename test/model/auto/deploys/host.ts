@@ -3,9 +3,8 @@
  * Performs the effects of `stepLoop` for a simulated process, from its call of `auto` until the process has ended.
  */
 
-import { isMajority } from "../../../../src/auto/backups/replacing.ts";
-import { initialBackups } from "../../../../src/auto/backups/state.ts";
-import { tagOf } from "../../../../src/auto/decide/backup-name.ts";
+import { type BackupsInput, initialBackups } from "../../../../src/auto/backups/state.ts";
+import { redundantRevisionOf } from "../../../../src/auto/changes/outage.ts";
 import type { DepartingNode } from "../../../../src/auto/decide/departure.ts";
 import { emptyRecord, type InstanceStatus } from "../../../../src/auto/decide/types.ts";
 import { restoredLine } from "../../../../src/auto/founding-line.ts";
@@ -14,6 +13,7 @@ import { isSuspended, leaveLimitsAt, needsBackup, requestsMsMaxAt } from "../../
 import { finalMarkers } from "../../../../src/auto/loop/backups.ts";
 import { mayVote, slowestBackupMs } from "../../../../src/auto/loop/closing.ts";
 import type { Effect, FinishedTask, Input, Task } from "../../../../src/auto/loop/effects.ts";
+import { stepExit } from "../../../../src/auto/loop/exiting.ts";
 import { type LeaveOutcome, type LogEffect, removalMs } from "../../../../src/auto/loop/leaving.ts";
 import { newList } from "../../../../src/auto/loop/list.ts";
 import { newPollBook } from "../../../../src/auto/loop/poll-book.ts";
@@ -37,7 +37,7 @@ import type { Core } from "./cores.ts";
 import { type HandOver, handOver } from "./hand-over.ts";
 import { SimMember } from "./member.ts";
 import { type Caller, Network } from "./network.ts";
-import { createEmpty, createRecovered, createRestored, noteFounding } from "./node-files.ts";
+import { convert, createEmpty, createRestored, noteFounding } from "./node-files.ts";
 import { SimStop } from "./stop.ts";
 import type { Sender } from "./store.ts";
 import { type Disk, epochMs, pause, randomId, readList, tickMs, type Work, type World } from "./world.ts";
@@ -152,9 +152,9 @@ export class Host {
     const { address, disk } = this.#setup;
     const { nowMs, random, plan, isDeploying } = world;
     const { list } = this.#network;
+    this.#backups?.endShipping();
     this.#backups =
-      world.backups &&
-      new SimBackups(world, world.backups, this.#setup, (input) => this.step({ kind: "backups", input }));
+      world.backups && new SimBackups(world, world.backups, this.#setup, (input) => this.#stepBackups(input));
     const { expect, standbys } = plan;
     const found = plan.found || !isDeploying;
     const cluster = { name: "app", expect, dropAfterMs: 30_000, found, standbys };
@@ -203,8 +203,12 @@ export class Host {
     return this.#world.nowMs < this.#blockedUntilMs;
   }
 
-  get hasEventLoop(): boolean {
-    return this.phase === "running" && !this.isPaused && !this.isBlocked;
+  get canShip(): boolean {
+    return (this.phase === "running" || this.phase === "exiting") && !this.isPaused && !this.isBlocked;
+  }
+
+  get unretried(): ReadonlySet<string> | null {
+    return this.#backups?.unretried ?? null;
   }
 
   /** A synchronous call of the app. The node's threads continue. */
@@ -238,6 +242,7 @@ export class Host {
     const isChanged = this.#network.receive();
     this.#member?.tick();
     for (const interim of this.#interims) if (interim.next().done === true) this.#interims.delete(interim);
+    if (this.phase === "exiting" && this.core !== null) this.#stepBackups({ kind: "tick" });
     if (this.phase !== "running") return void this.#advance();
     if (isChanged) this.step({ kind: "pollChanged" });
     if (this.#member?.hasChanged() === true || this.#isWoken) this.step({ kind: "woken" });
@@ -289,7 +294,9 @@ export class Host {
     this.stop.step({ kind: "startPeriod" });
     this.step({ kind: "markClosing" });
     this.#backups?.abort();
+    this.#backups?.restartShipping();
     this.phase = "exiting";
+    this.#stepBackups({ kind: "blocked" });
     this.#work = this.#exit();
   }
 
@@ -297,6 +304,13 @@ export class Host {
     this.#stopNode();
     this.#backups?.abort();
     this.phase = "ended";
+  }
+
+  #stepBackups(input: BackupsInput): void {
+    const unusedId = input.kind === "drained" ? "no id is needed" : undefined;
+    if (this.phase !== "exiting") return this.step({ kind: "backups", input }, unusedId);
+    for (const effect of stepExit(this.state, input, this.#context("no id is needed")))
+      this.#perform(effect.kind === "log" ? effect : { kind: "backups", effect });
   }
 
   get #wallMs(): number {
@@ -411,6 +425,7 @@ export class Host {
         return task;
       case "stopNode":
         if (this.state.isStopRequested && this.#member !== null) yield* this.#drainNode();
+        if (this.state.phase === "stopping") this.#stepBackups({ kind: "drained" });
         this.#stopNode();
         this.step({ kind: "nodeStopped", failure: null });
         return task;
@@ -428,7 +443,7 @@ export class Host {
       case "readLogEnd":
         return { ...task, position: this.#files.storedEnd };
       case "replaceCluster":
-        return { ...task, rejection: yield* this.#convert(task) };
+        return { ...task, rejection: yield* convert(this.#world, disk, this.#files, this.#addresses, task) };
       case "announce":
       case "publishServer":
       case "removeFiles":
@@ -436,20 +451,6 @@ export class Host {
       case "startBackups":
         return task;
     }
-  }
-
-  /** Returns why the conversion is rejected, or null. */
-  *#convert({ backup, automatic }: Extract<Task, { kind: "replaceCluster" }>): Work<string | null> {
-    const [world, disk] = [this.#world, this.#disk];
-    if (automatic !== undefined) {
-      yield* pause(world, world.plan.nodeStartMs);
-      const voters = this.#files.lastConfiguration.voters.map(tagOf);
-      if (backup === null && !isMajority(automatic.stopped, voters)) return "the log names other voters";
-    }
-    if (backup !== null && disk.download?.name !== backup.name) throw new Error("nothing was fetched");
-    disk.replaced = disk.core;
-    disk.core = createRecovered(world, this.#files, this.#addresses, backup && disk.download, automatic?.clusterId);
-    return null;
   }
 
   /** Returns whether the node's files were written from a backup. */
@@ -510,7 +511,6 @@ export class Host {
   #onLoopEnded(): void {
     const { result } = this.state;
     if (result !== null && "error" in result) throw result.error;
-    this.#backups?.endShipping();
     this.phase = "idle";
     this.#work = this.#idle();
   }
@@ -531,6 +531,7 @@ export class Host {
       this.#network = new Network(this.#world, this.#setup, list, newPollBook(currentPolls(this.state)));
       yield* this.#leave(departing, member, () => member.observe());
     }
+    if (!this.hasLeft) this.#stepBackups({ kind: "drained" });
     this.#stopNode();
     if (!this.hasLeft && needsBackup(this.stop.state, this.stop.context)) yield* this.stop.save();
     this.end();
@@ -555,7 +556,8 @@ export class Host {
 
   *#saveFinal(): Work<FinalOutcome> {
     if (this.#backups === null) throw new Error("a final backup needs a destination");
-    const outcome = yield* this.#backups.saveFinal(finalMarkers(this.state), this.stop.state.plan);
+    const redundantRevision = this.state.backups && redundantRevisionOf(this.state.backups);
+    const outcome = yield* this.#backups.saveFinal(finalMarkers(this.state), this.stop.state.plan, redundantRevision);
     this.#world.log(`${this.address} ends its final backup: ${outcome}`);
     return outcome;
   }

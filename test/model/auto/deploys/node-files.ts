@@ -3,13 +3,15 @@
  * Creates the files of a simulated node: empty, from a backup, or for `balsa recover`.
  */
 
-import { parseBackupName } from "../../../../src/auto/decide/backup-name.ts";
+import { isMajority } from "../../../../src/auto/backups/replacing.ts";
+import { parseBackupName, tagOf } from "../../../../src/auto/decide/backup-name.ts";
 import type { Founding, NodeIdentity, Restore } from "../../../../src/auto/decide/types.ts";
+import type { Task } from "../../../../src/auto/loop/effects.ts";
 import type { Creation, NodeState } from "../../../../src/auto/loop/node.ts";
 import { type Configuration, emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
 import type { Core } from "./cores.ts";
 import type { StoredBackup } from "./store.ts";
-import { epochMs, randomId, type World } from "./world.ts";
+import { type Disk, epochMs, pause, randomId, type Work, type World } from "./world.ts";
 
 /** The first cluster version with a policy. */
 const policyClusterVersion = 6;
@@ -42,7 +44,7 @@ export function createRestored(world: World, founding: Founding, identity: NodeI
 }
 
 /** The stopped node becomes the only voter of a new cluster, with its whole log or with a later backup. */
-export function createRecovered(
+function createRecovered(
   world: World,
   old: Core,
   addresses: Pick<Member, "httpAddr" | "raftAddr">,
@@ -66,4 +68,23 @@ export function createRecovered(
 function configurationOf(members: readonly [string, Member][], rest: Partial<Configuration>): Configuration {
   const voters = members.map(([id]) => id).sort();
   return { ...emptyConfiguration, voters, members: Object.fromEntries(members), ...rest };
+}
+
+/** Returns why the conversion is rejected, or null. */
+export function* convert(
+  world: World,
+  disk: Disk,
+  files: Core,
+  addresses: Parameters<typeof createRecovered>[2],
+  { backup, automatic }: Extract<Task, { kind: "replaceCluster" }>,
+): Work<string | null> {
+  if (automatic !== undefined) {
+    yield* pause(world, world.plan.nodeStartMs);
+    const voters = files.lastConfiguration.voters.map(tagOf);
+    if (backup === null && !isMajority(automatic.stopped, voters)) return "the log names other voters";
+  }
+  if (backup !== null && disk.download?.name !== backup.name) throw new Error("nothing was fetched");
+  disk.replaced = disk.core;
+  disk.core = createRecovered(world, files, addresses, backup && disk.download, automatic?.clusterId);
+  return null;
 }

@@ -161,6 +161,7 @@ export class SimProcess {
       hasExited: nowMs >= this.#exitAtMs,
       blockedMs: this.#blockedMs,
       hasFailed: instance.stop.state.backup === "failed",
+      unretried: instance.unretried,
       keepsDirectory: keepsDirectory(instance.stop.state.backup),
     });
   }

@@ -23,8 +23,8 @@ export interface Peer {
   /** Null unless its node runs. */
   readonly core: Core | null;
   readonly secret: number;
-  /** False while its process is paused, is blocked, or exits. */
-  readonly hasEventLoop: boolean;
+  /** False while its process is paused, or the app blocks its event loop. */
+  readonly canShip: boolean;
   wake(): void;
 }
 
@@ -80,6 +80,8 @@ export interface ProcessEnd {
   readonly blockedMs: { readonly atSignal: number; readonly later: number };
   /** Whether it has reported that its final backup failed. */
   readonly hasFailed: boolean;
+  /** The writes of the final backup, if it has had only one attempt. */
+  readonly unretried: ReadonlySet<string> | null;
   readonly keepsDirectory: boolean;
 }
 

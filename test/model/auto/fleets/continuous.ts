@@ -50,8 +50,8 @@ export class ContinuousChecker {
     const before = this.#steady;
     this.#steady = new Map();
     if (this.#store.faultMsSince(nowMs - retryMs) > 0) return;
-    for (const { core, hasEventLoop } of shipping.flatMap(({ instances }) => [...instances.values()])) {
-      if (core?.state.role !== "leader" || !hasEventLoop || this.#awaitsBackup(core, nowMs)) continue;
+    for (const { core, canShip } of shipping.flatMap(({ instances }) => [...instances.values()])) {
+      if (core?.state.role !== "leader" || !canShip || this.#awaitsBackup(core, nowMs)) continue;
       // A leader that has lost its followers still has to ship.
       if (!(before.has(core) || this.#cores.leaders.includes(core))) continue;
       const sinceMs = before.get(core) ?? nowMs;

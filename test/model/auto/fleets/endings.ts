@@ -32,7 +32,9 @@ export function checkEnd(ledger: Ledger, store: Store, { nowMs, backups, plan }:
   if (nowMs < killAtMs) {
     const isDueMs = Math.min(closeAtMs + retryMs, periodEndMs - 1_000);
     if (!end.hasFailed) fail("ends without an error");
-    else if (nowMs < isDueMs || store.faultMsSince(closeAtMs) === 0) fail("gives up early");
+    else if (end.unretried !== null) {
+      if (!isRedundant(store, end.unretried)) fail("does not retry although writes are unsaved");
+    } else if (nowMs < isDueMs || store.faultMsSince(closeAtMs) === 0) fail("gives up early");
     if (!end.keepsDirectory) ledger.fail("the last copy stays", `${address} removes its directory`);
   } else if (backups.plan.hasGrace) {
     if ((periodEndMs - closeAtMs) / 2 >= neededMs) fail("is killed although `grace` is set");
@@ -52,6 +54,11 @@ export function checkEnd(ledger: Ledger, store: Store, { nowMs, backups, plan }:
     ?.acknowledged.findLast((write) => isBefore(ledger, write, stopAtMs));
   if (hasWaited && last !== undefined && !store.arrived.some(({ writes }) => writes.has(last)))
     ledger.fail("a wait is covered", `${address} is killed while it waits, and no backup has ${last}`);
+}
+
+/** Whether a file has brought all these writes to the store. A change file's `writes` include those before it. */
+function isRedundant({ arrived, arrivedChanges }: Store, writes: ReadonlySet<string>): boolean {
+  return [...arrived, ...arrivedChanges].some((file) => [...writes].every((write) => file.writes.has(write)));
 }
 
 /** The last quarter of the period, less what a blocked event loop may take from it. */

@@ -60,7 +60,7 @@ export const changesBugs: readonly FleetsBug[] = [
   {
     name: "shipping ends while the node still acknowledges writes",
     file: "src/auto/backups/step",
-    text: "ship(step, false)",
+    text: 'ship(step, "stopping")',
     replacement: "void 0",
     only: "a kill costs a second",
     plan: { ...one, stories: ["redeploy"], endings: ["close"], hasGrace: false, hasOpenRequest: true, graceMs: 3_000 },

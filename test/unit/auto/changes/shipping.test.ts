@@ -8,8 +8,10 @@ import type {
   ShipperView,
   ShipResult,
 } from "../../../../src/auto/backups/state.ts";
+import { stepStopping } from "../../../../src/auto/backups/step.ts";
 import { chainFrom, changesOf } from "../../../../src/auto/changes/chain.ts";
 import { foldNameOf, parseChangesName } from "../../../../src/auto/changes/names.ts";
+import { redundantRevisionOf } from "../../../../src/auto/changes/outage.ts";
 import { parseBackupName, rankBackups } from "../../../../src/auto/decide/backup-name.ts";
 import { condensedListing } from "../../../../src/auto/history/condense.ts";
 import { backup, by, clusterOf, from, ran } from "../backups/files.ts";
@@ -58,6 +60,13 @@ class ShipRig extends Rig {
     this.outcome = { kind: "needsBackup" };
     this.write(1_500).outcome = undefined;
     return this.write(4_500).count("save") > before;
+  }
+
+  /** The change files that these inputs start while the node stops. */
+  stopping(...kinds: readonly ("tick" | "blocked" | "drained")[]): BackupsEffect[] {
+    const { step } = this;
+    for (const kind of kinds) stepStopping(step, { kind });
+    return step.effects.filter(({ kind }) => kind === "ship");
   }
 
   get spans(): string[] {
@@ -220,6 +229,61 @@ describe("shipping", () => {
     rig.failing.add("delete");
     expect([rig.write(15_000).count("ship"), rig.count("delete") <= 12]).to.eql([2, true]);
     expect(rig.lines.filter((line) => line.includes("continuous backup has stopped"))).to.have.length(1);
+  });
+});
+
+describe("the last change file of a node that stops", () => {
+  it("waits neither for the second to pass, nor for an upload with fewer changes", () => {
+    const rig = Object.assign(new ShipRig(crashed), { outcome: null }).write(2_000);
+    expect(rig.stopping("tick")).to.eql([]);
+    expect(rig.stopping("drained")[0]).to.include({ afterIndex: 1, isLast: true });
+  });
+
+  it("is left out if all changes are saved or on their way, unless an exit has blocked that upload", () => {
+    const rig = new ShipRig(crashed).write(2_000);
+    rig.run(2_000);
+    expect(rig.stopping("drained")).to.eql([]);
+    Object.assign(rig, { outcome: null, revision: rig.revision + 1 }).run(2_000);
+    expect([rig.stopping("drained").length, rig.stopping("blocked", "drained").length]).to.eql([0, 1]);
+  });
+});
+
+describe("the retries of a final backup", () => {
+  /** Has saved all, and then gets only errors for `ms`. */
+  function failing(ms: number, config: Partial<BackupsConfig> = {}): ShipRig {
+    const rig = new ShipRig(crashed, 1, config).write(2_000);
+    rig.run(2_000);
+    rig.failing.add("mark");
+    rig.outcome = { kind: "failed", failure: "denied" };
+    rig.run(15_000, ({ state }) => state.shipping.outage !== null);
+    rig.run(ms);
+    return rig;
+  }
+
+  function redundantAfter(rig: ShipRig): number | null {
+    rig.stopping("drained");
+    return redundantRevisionOf(rig.state);
+  }
+
+  it("are dropped once writes have failed for 10 s, if nothing is unsaved", () => {
+    const rig = failing(13_000);
+    expect([redundantAfter(failing(9_000)), redundantAfter(rig)]).to.eql([null, rig.revision]);
+  });
+
+  it("stay if keys, metadata or tokens may be unsaved", () => {
+    const rigs = [
+      failing(13_000).write(250),
+      Object.assign(failing(13_000), { metadataIndex: 99 }),
+      failing(13_000, { tokens: false }),
+    ];
+    expect(rigs.map(redundantAfter)).to.eql([null, null, null]);
+  });
+
+  it("return with the first write that succeeds", () => {
+    const rig = failing(13_000);
+    rig.failing.clear();
+    rig.run(4_000);
+    expect(redundantAfter(rig)).to.equal(null);
   });
 });
 

@@ -15,6 +15,7 @@ describe("the attempts at a final backup's upload", () => {
     attempt: (count: number, onProgress: () => void) => Promise<unknown>,
     graceMs?: number,
     backupMs = 0,
+    isOnce = false,
   ) {
     const clock = startClock();
     const startMs = performance.now();
@@ -22,10 +23,14 @@ describe("the attempts at a final backup's upload", () => {
     const seen = { startsMs: [] as number[], abortsMs: [] as number[], warnings: [] as string[] };
     let outcome: string | undefined;
     const retry = retrier({ graceMs, stopAtMs: null }, (reason) => seen.warnings.push(reason));
-    void retry(finalSilenceMsOf(100, backupMs, graceMs ?? null), (signal, onProgress) => {
-      signal.addEventListener("abort", () => seen.abortsMs.push(elapsedMs()));
-      return attempt(seen.startsMs.push(elapsedMs()), onProgress);
-    })
+    void retry(
+      finalSilenceMsOf(100, backupMs, graceMs ?? null),
+      (signal, onProgress) => {
+        signal.addEventListener("abort", () => seen.abortsMs.push(elapsedMs()));
+        return attempt(seen.startsMs.push(elapsedMs()), onProgress);
+      },
+      isOnce,
+    )
       .then(() => "saved", String)
       .then((text) => (outcome = text));
     for (await setImmediate(); outcome === undefined; await setImmediate()) clock.tick(50);
@@ -37,6 +42,15 @@ describe("the attempts at a final backup's upload", () => {
     const { outcome, startsMs, warnings } = await run((count) => (count < 4 ? fail() : Promise.resolve()));
     expect([outcome, startsMs, warnings]).to.eql(["saved", [0, 100, 300, 700], ["503"]]);
   });
+
+  for (const [title, attempt, endMs] of [
+    ["failure", fail, 0],
+    ["silence", hang, 5_000],
+  ] as const) {
+    it(`end with the first ${title} if the backup is redundant`, async () => {
+      expect(await run(attempt, 60_000, 0, true)).to.deep.include({ startsMs: [0], warnings: [], endMs });
+    });
+  }
 
   it("fail after 30 s", async () => {
     expect(await run(fail)).to.include({ outcome: "Error: 503", endMs: 30_000 });

@@ -1,0 +1,21 @@
+/**
+ * @module
+ * What remains of the loop while the process exits: it only ships.
+ */
+
+import type { BackupsEffect, BackupsInput } from "../backups/state.ts";
+import { stepStopping } from "../backups/step.ts";
+import { withBackups } from "./backups.ts";
+import type { Context, LoopState } from "./state.ts";
+
+/** Takes the place of `stepLoop`. The first input is `blocked`. Changes `state` in place. */
+export function stepExit(state: LoopState, input: BackupsInput, context: Context): readonly BackupsEffect[] {
+  if (state.backups === null) return [];
+  return withBackups({ ...context, state, effects: [] }, state.backups, (step) => {
+    // A follower does not start to stand in now: from its old listing on, it would upload up to a minute again.
+    const isFollower = step.shipper?.role === "standIn" && step.state.shipping.sinceMs === null;
+    const shipper = step.shipper && isFollower ? { ...step.shipper, role: "follower" as const } : step.shipper;
+    stepStopping({ ...step, shipper }, input);
+    return step.effects;
+  });
+}
