@@ -49,9 +49,9 @@ import { Instance } from "./instance.ts";
 import { type LeaveOutcome, removalMs } from "./loop/leaving.ts";
 import { listFailureOf } from "./loop/list.ts";
 import { isLineDue, newWaitLog } from "./loop/wait-log.ts";
-import { isReady, predatesToken } from "./owner-probes.ts";
 import { AddressWait } from "./setup/address-wait.ts";
 import { chooseAloneAddresses } from "./setup/alone.ts";
+import { isReady, predatesToken } from "./setup/owner-probes.ts";
 
 const retryMs = 200;
 const conflictsMax = 8;

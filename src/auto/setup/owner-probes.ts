@@ -5,10 +5,10 @@
  */
 
 import { Agent } from "node:https";
-import { fingerprintOf, fingerprintPath } from "../base/tls/fingerprint.ts";
-import { exchangeJson, type JsonResponse } from "../cluster/join/http-exchange.ts";
-import { packageVersion } from "../cluster/package-files.ts";
-import type { Owner } from "./directory.ts";
+import { fingerprintOf, fingerprintPath } from "../../base/tls/fingerprint.ts";
+import { exchangeJson, type JsonResponse } from "../../cluster/join/http-exchange.ts";
+import { packageVersion } from "../../cluster/package-files.ts";
+import type { Owner } from "../directory.ts";
 
 /** Skips verification: the request stays on this machine. */
 const agent = new Agent({ rejectUnauthorized: false });
