@@ -11,6 +11,8 @@ export interface Chain {
   readonly base: NamedBackup;
   /** In the order in which they apply. */
   readonly files: readonly NamedChanges[];
+  /** Whether it ends in an abandoned file, so that no founding restores its fold. */
+  readonly isAbandoned?: boolean;
 }
 
 /** Both lists have the least advanced file first. */

@@ -17,7 +17,7 @@ import {
   restorableCluster,
 } from "../history/history.ts";
 import { allChanges, type Chain, chainFrom, changesOf, endOf } from "./chain.ts";
-import { foldNameOf, foldNamesOf, type NamedChanges } from "./names.ts";
+import { foldNameOf, foldNamesOf, type NamedChanges, plainFoldNameOf } from "./names.ts";
 
 type Names = ReadonlySet<string>;
 
@@ -53,9 +53,10 @@ function periodicChain(names: Names, cluster: ClusterHistory, unusable: Names): 
 }
 
 /** The name of the backup that results from the chain. */
-export function foldOf({ base, files }: Chain): string {
+export function foldOf({ base, files, isAbandoned }: Chain): string {
   const last = files.at(-1);
-  return last === undefined ? base.name : foldNameOf(last);
+  if (last === undefined) return base.name;
+  return isAbandoned === true ? plainFoldNameOf(last) : foldNameOf(last);
 }
 
 /** The cluster's change files that end after this position, unless they are abandoned. The least advanced first. */
@@ -117,7 +118,8 @@ function abandonedChanges(history: History, cluster: ClusterHistory, unusable: N
   const continued = bases.map((base) => chainFrom(base, usable)).find((one) => one.files.length > 0);
   const bridges = unmarked.filter(({ name }) => !unusable.has(name));
   const chain = continued ?? bridgedChain(cluster, bridges, usable);
-  return lackedAmong(files, chain === null || unusable.has(chain.base.name) ? null : chain, cluster.abandoned, true);
+  const isUsable = chain !== null && !unusable.has(chain.base.name);
+  return lackedAmong(files, isUsable ? { ...chain, isAbandoned: true } : null, cluster.abandoned, true);
 }
 
 /** The two histories agree only up to the start of the first abandoned file. A later unmarked file is of the new one. */

@@ -48,18 +48,19 @@ export function parseChangesName(name: string): NamedChanges | null {
  * must get the same content.
  */
 export function foldNameOf(file: Pick<NamedChanges, "name">): string {
-  const earlier = earlierFoldNameOf(file);
-  const facts = parseBackupName(earlier);
-  const [series] = earlier.split(".", 1);
-  return facts === null ? earlier : formatBackupName(series as Series, { ...facts, timeMs: facts.timeMs + 1 });
+  const plain = plainFoldNameOf(file);
+  const facts = parseBackupName(plain);
+  const [series] = plain.split(".", 1);
+  return facts === null ? plain : formatBackupName(series as Series, { ...facts, timeMs: facts.timeMs + 1 });
 }
 
 /** The names that such a fold has in any release. */
 export function foldNamesOf(file: Pick<NamedChanges, "name">): readonly string[] {
-  return [foldNameOf(file), earlierFoldNameOf(file)];
+  return [foldNameOf(file), plainFoldNameOf(file)];
 }
 
-function earlierFoldNameOf({ name }: Pick<NamedChanges, "name">): string {
+/** With the file's own time: the name of an abandoned fold, and of every fold before release 0.15. */
+export function plainFoldNameOf({ name }: Pick<NamedChanges, "name">): string {
   return name.replace(endPattern, backupSuffix);
 }
 

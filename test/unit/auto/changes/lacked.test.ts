@@ -67,8 +67,8 @@ describe("change files that a cluster lacks", () => {
     rig.failing.clear();
     rig.run(minute);
     expect(rig.folds.map(({ inputs }) => inputs)).to.eql([[backup(1, 1), bridge, ...lost]]);
-    expect(rig.files).to.include(`${foldAt(9)}.abandoned`);
-    expect(alarmsOf(rig.state).lackedBackup).to.include(foldAt(9));
+    expect(rig.files).to.include(`${backup(1, 9)}.abandoned`);
+    expect(alarmsOf(rig.state).lackedBackup).to.include(backup(1, 9));
   });
 
   it("are folded onto an abandoned backup that they continue", () => {
@@ -87,6 +87,6 @@ describe("change files that a cluster lacks", () => {
   it("are not taken for those of an earlier rollback that reached further", () => {
     const rig = rolledBack(...abandoned(backup(1, 15), changes(1, 6, { timeMs: 7 })));
     rig.run(minute);
-    expect(rig.folds.map(({ name }) => name)).to.eql([backup(1, 6, { timeMs: 8 })]);
+    expect(rig.folds.map(({ name }) => name)).to.eql([backup(1, 6, { timeMs: 7 })]);
   });
 });
