@@ -7,7 +7,7 @@
 import { sleep } from "../../base/async/timer.ts";
 import type { BackupStore } from "../backups/options.ts";
 import { type BucketCopy, type CopyableStore, copyBucket } from "../s3/copy.ts";
-import { copiedStore } from "../s3/url-store.ts";
+import { copiedStore, sdkPath } from "../s3/url-store.ts";
 
 interface HasDestination {
   readonly destination: string | BackupStore;
@@ -27,6 +27,12 @@ const copies = new WeakMap<BackupStore, BucketCopy | string>();
 /** Renews the store's copy until `signal` aborts. Never rejects. */
 export async function keepPortable(destination: string | CopyableStore, signal: AbortSignal): Promise<void> {
   if (typeof destination === "string" || destination[copyBucket] === undefined) return;
+  try {
+    sdkPath();
+  } catch {
+    // The program has bundled the SDK. A thread would retry in vain, and delay the exit.
+    return void copies.set(destination, "@aws-sdk/client-s3 is not installed beside balsa");
+  }
   copies.set(destination, copies.get(destination) ?? "its client has not resolved its credentials and settings");
   for (; !signal.aborted; await sleep(copyMs, signal, { background: true })) {
     // The last copy may still be valid. The error is dropped, since that of a provider may quote credentials.

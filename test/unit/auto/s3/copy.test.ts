@@ -1,4 +1,5 @@
 import { Agent } from "node:https";
+import { registerHooks } from "node:module";
 import { setImmediate } from "node:timers/promises";
 import { inspect } from "node:util";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
@@ -41,6 +42,17 @@ describe("the copy of s3Backups for an exit", () => {
       "requestHandler.httpsAgent.ca": "private",
     });
     expect(inspect(store, { depth: null, showHidden: true })).to.not.include("very-secret");
+  });
+
+  it("is not made if the threads could not load the SDK, as in a program that has bundled it", async () => {
+    const store = storeOf(clientWith());
+    const hooks = registerHooks({
+      resolve: (name, context, next) => next(name.replace("client-s3", "not-installed"), context),
+    });
+    const kept = keepPortable(store, AbortSignal.abort());
+    hooks.deregister();
+    await kept;
+    expect(unportableReason(store)).to.include("@aws-sdk/client-s3 is not installed beside balsa");
   });
 
   it("follows credentials that expire, and keeps the last ones while their provider fails", async () => {
