@@ -8,7 +8,15 @@ import { changesSuffix, foldNamesOf } from "../changes/names.ts";
 import { lateSuffix, type NamedBackup, resumedSuffix, tagOf } from "../decide/backup-name.ts";
 import { originOf } from "../decide/restore.ts";
 import type { BackupView, Lineage } from "../decide/types.ts";
-import { alternativesOf, isOfLine, lackedBackups, latestChoice, openConflicts } from "./descent.ts";
+import {
+  alternativesOf,
+  type Conflict,
+  conflictsOfRestorable,
+  isOfLine,
+  lackedBackups,
+  latestChoice,
+  openConflicts,
+} from "./descent.ts";
 import {
   type ClusterHistory,
   compareRanks,
@@ -105,13 +113,17 @@ export interface MemberAssessment {
 
 export function assess(listing: Listing, assessor: Assessor): Assessment {
   const history = readHistory(listing.names);
-  const [conflict] = openConflicts(history);
+  const [conflict] = conflictsOf(history, assessor);
   return {
     history,
     conflict: conflict === undefined ? null : alternativesOf(history, conflict),
     founding: assessFounding(history, listing, assessor),
     member: assessor.member && assessMember(history, listing, assessor, assessor.member),
   };
+}
+
+function conflictsOf(history: History, { isAlone, isRestoreImplied }: Assessor): Conflict[] {
+  return isAlone && isRestoreImplied === true ? conflictsOfRestorable(history) : openConflicts(history);
 }
 
 function assessFounding(own: History, listing: Listing, { isAlone, foundingId }: Assessor): FoundingAssessment {
@@ -184,7 +196,7 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
   const later = [...history.clusters.values()].filter((other) => compareRanks(other, cluster) > 0);
   const successors = later.filter((other) => other.hasRun && !isOnlyMarked(other));
   const [successor] = successors;
-  const contested = new Set(openConflicts(history).flatMap(({ earlier, later: other }) => [earlier, other]));
+  const contested = new Set(conflictsOf(history, assessor).flatMap(({ earlier, later: other }) => [earlier, other]));
   const laterById = new Map(later.map((other) => [other.clusterId, other]));
   const isEarlier = ({ clusterId }: NamedBackup): boolean => !laterById.has(clusterId);
   const lacked = lackedBackups(history, cluster);

@@ -5,7 +5,15 @@
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";
 import { comparePositions, type Lineage, type LogPosition } from "../decide/types.ts";
-import { ancestry, type ClusterHistory, compareRanks, type History, isDismissed } from "./history.ts";
+import {
+  ancestry,
+  type ClusterHistory,
+  compareRanks,
+  type History,
+  hasRunWithRestore,
+  isDismissed,
+  restorableCluster,
+} from "./history.ts";
 
 /**
  * The backups that may hold acknowledged writes which this cluster lacks, those of the highest rank first. A backup
@@ -148,6 +156,21 @@ export function openConflicts(history: History): Conflict[] {
     .filter(({ hasRun, generation }) => hasRun && generation > settled)
     .flatMap((later) => unknownTo(later, withData).map((earlier) => ({ earlier, later })));
   return [...marked, ...siblings];
+}
+
+/**
+ * The open conflicts that put the cluster to restore in doubt: it continues one side, and both have run with `restore`.
+ * An instance that starts empty beside a conflict never settles it. If all counted, it would start empty at every deploy.
+ */
+export function conflictsOfRestorable(history: History): Conflict[] {
+  const restorable = restorableCluster(history);
+  const chain = restorable === undefined ? [] : ancestry(history, restorable);
+  return openConflicts(history).filter(
+    ({ earlier, later }) =>
+      (chain.includes(earlier) || chain.includes(later)) &&
+      hasRunWithRestore(history, earlier) &&
+      hasRunWithRestore(history, later),
+  );
 }
 
 /**

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
 import { onLogEndRead } from "../../../../src/auto/backups/starting.ts";
+import { alarmsOf } from "../../../../src/auto/backups/step.ts";
 import { awaitedFirstBackup } from "../../../../src/auto/changes/first-backup.ts";
 import type { LogPosition, Poll } from "../../../../src/auto/decide/types.ts";
 import { abandoned, changes, FoldRig, foldAt } from "../changes/fold-rig.ts";
@@ -157,6 +158,10 @@ describe("an old directory beside a later cluster", () => {
 describe("an instance that runs alone with the defaults of peers", () => {
   const lone = { isAlone: true, isRestoreImplied: true };
   const withoutRestore = (generation: number): string[] => [originMarker(generation, null, 0), backup(generation, 1)];
+  const withRestore = (generation: number, known = 0): string[] => [
+    ...ran(generation, null, known),
+    backup(generation, 1),
+  ];
 
   it("restores a cluster that has stopped, or was killed", () => {
     for (const files of [stopped, crashed]) {
@@ -168,8 +173,8 @@ describe("an instance that runs alone with the defaults of peers", () => {
 
   for (const [found, files, isRunning] of [
     ["a cluster with this name that still runs", crashed, true],
-    ["two clusters", [...withoutRestore(1), ...withoutRestore(2)], false],
-    ["saved without backups.restore", withoutRestore(1), false],
+    ["two clusters", [...withRestore(1), ...withRestore(2)], false],
+    ["saved without backups.restore", [...withoutRestore(1), ...withoutRestore(2)], false],
   ] as const)
     it(`starts empty with a warning of "${found}", unless restore is explicit or required`, () => {
       const found5s = (rig: Rig): boolean =>
@@ -180,6 +185,23 @@ describe("an instance that runs alone with the defaults of peers", () => {
       expect(warningsOf(rig)[0]).to.include("warn this instance runs alone, and starts empty").and.include(found);
       for (const config of [{ isAlone: true }, { ...lone, required: true }])
         expect(found5s(new Rig(files, config))).to.equal(false);
+    });
+
+  for (const [past, files] of [
+    [
+      "started empty beside two clusters without restore",
+      [...withoutRestore(1), ...withoutRestore(2), ...withRestore(3, 2)],
+    ],
+    ["started empty beside two histories", [...withRestore(1), ...withRestore(2), ...withRestore(3, 2)]],
+    ["turned restore on after it replaced a cluster without it", [...withoutRestore(1), ...withRestore(3)]],
+  ] as const)
+    it(`restores a cluster that has ${past}, and asks for no choice`, () => {
+      const rig = new Rig(files, lone);
+      expect([rig.found(minute), parentOf(rig)]).to.eql([true, clusterOf(3)]);
+      const running = new Rig(files, lone).settle(3);
+      running.run(minute);
+      expect(alarmsOf(running.state).twoClusters).to.equal(null);
+      expect([...running.files]).to.include.members([originMarker(1, null), backup(1, 1)]);
     });
 
   it("waits for the final backup of a node that stops", () => {
