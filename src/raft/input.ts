@@ -79,6 +79,8 @@ export type Input =
   | { readonly kind: "peerAwaitsCommits"; readonly peer: NodeId }
   /** The free space on this node's disk has changed. */
   | { readonly kind: "freeSpace"; readonly freeSpace: FreeSpace }
+  /** Sets `Disk.allowedBytes`. */
+  | { readonly kind: "diskAllowance"; readonly bytes: number }
   /** Sets `Membership.clusterVersionLimit`. */
   | { readonly kind: "clusterVersionLimit"; readonly version: number }
   /** Sets `Timers.recordsTime`. */

@@ -74,7 +74,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     receivedForwards: { term: 0, lastIds: new Map() },
     leadership: noLeadership(),
     acknowledged: noneAcknowledged(),
-    disk: { freeSpace: "ample", declinedTerm: 0 },
+    disk: { freeSpace: "ample", allowedBytes: 0, declinedTerm: 0 },
     rollback: createRollbackState(options.id, boot),
     options,
     random,

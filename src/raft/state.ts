@@ -134,7 +134,9 @@ export interface Leadership {
 /** The space on this node's disk (`disk-full.ts`). */
 export interface Disk {
   freeSpace: FreeSpace;
-  /** The term in which entries were declined for lack of space; 0: none since `freeSpace` changed. */
+  /** The size of the commands that it still accepts while `freeSpace` is `none`. */
+  allowedBytes: number;
+  /** The term in which entries were declined for lack of space; 0: none since the other fields were set. */
   declinedTerm: Term;
 }
 

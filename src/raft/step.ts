@@ -15,7 +15,7 @@ import {
 } from "./election/election.ts";
 import { learnCommitted, onPreVoteRequest, onRequestVoteRequest } from "./election/vote.ts";
 import type { Input } from "./input.ts";
-import { onFreeSpace } from "./log/disk-full.ts";
+import { onAllowance, onFreeSpace } from "./log/disk-full.ts";
 import { onEntriesRead } from "./log/entries-read.ts";
 import { recordPersisted } from "./log/writes.ts";
 import { canRead } from "./members/cluster-version.ts";
@@ -122,6 +122,8 @@ export function step(state: RaftState, input: Input): void {
       return onPeerDisconnected(state, input.peer);
     case "freeSpace":
       return onFreeSpace(state, input.freeSpace);
+    case "diskAllowance":
+      return onAllowance(state, input.bytes);
     case "clusterVersionLimit":
       state.membership.clusterVersionLimit = input.version;
       return;

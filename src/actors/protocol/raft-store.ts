@@ -260,6 +260,12 @@ export interface FreeSpaceChanged {
   readonly freeSpace: FreeSpace;
 }
 
+/** Sent after each check that finds the disk full: the space that a follower may still use if the quorum needs it. */
+export interface LastSpaceMeasured {
+  readonly kind: "lastSpaceMeasured";
+  readonly bytes: number;
+}
+
 /** This node's disk space beyond the reserve has changed. It is Infinity, for plenty, until the first message. */
 export interface SpareChanged {
   readonly kind: "spareChanged";
@@ -278,5 +284,6 @@ export type StoreToRaft =
   | NextKeyExpiry
   | StateHashed
   | FreeSpaceChanged
+  | LastSpaceMeasured
   | SpareChanged
   | HistoryShortened;

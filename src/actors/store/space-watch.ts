@@ -38,6 +38,8 @@ export interface SpaceWatchHandlers {
   onFreeSpace(freeSpace: FreeSpace): void;
   /** Called on each check that finds too little space. */
   onShort?(): void;
+  /** Called on each check that finds no space, with the bytes that are free beyond half of the floor. */
+  onFull?(lastBytes: number): void;
   /** Called on each change of `spareBytesOf`. The initial value is Infinity. */
   onSpare(spareBytes: number): void;
 }
@@ -161,6 +163,8 @@ export class SpaceWatch {
     counters.set("largestSnapshotBytes", size.largestSnapshotBytes ?? 0);
     this.#setFreeSpace(classifyFreeSpace(tightest, reserve, this.#freeSpace), tightest, reserve);
     if (this.#freeSpace !== "ample") this.#handlers?.onShort?.();
+    if (this.#freeSpace === "none")
+      this.#handlers?.onFull?.(Math.max(0, tightest.availableBytes - reserve.floorBytes / 2));
     const spareBytes = spareBytesOf(tightest.availableBytes, reserve.reserveBytes);
     if (spareBytes !== this.#spareBytes) this.#handlers?.onSpare(spareBytes);
     this.#spareBytes = spareBytes;
@@ -189,8 +193,8 @@ function logLineOf(freeSpace: FreeSpace, availableBytes: number, { reserveBytes,
     case "none":
       return [
         "error",
-        `${remaining}, less than ${inMebibytes(floorBytes)}: as a follower this node takes no more entries and falls behind. ` +
-          "It catches up by itself once there is space",
+        `${remaining}, less than ${inMebibytes(floorBytes)}: as a follower this node takes no more entries and falls behind, ` +
+          "unless no quorum has more space. It catches up by itself once there is space",
       ] as const;
   }
 }

@@ -213,6 +213,11 @@ export class SteppedNode {
     this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "freeSpaceChanged", freeSpace } });
   }
 
+  /** Reports one check of a full disk, with the space that the node may still use. */
+  measureLastSpace(bytes: number): void {
+    this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "lastSpaceMeasured", bytes } });
+  }
+
   /** Changes a key's value on this node only, with a matching checksum. No command can do that. */
   alter(key: string, value: string): void {
     const [name, bytes] = [new TextEncoder().encode(key), new TextEncoder().encode(value)];

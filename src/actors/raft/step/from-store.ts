@@ -16,7 +16,7 @@ import { onHistoryShortened } from "./catch-up.ts";
 import { onOwnStateHash } from "./comparison.ts";
 import { takeSnapshotWhenDue } from "./from-log.ts";
 import { endShrinkAttempt, requestSnapshot } from "./snapshot-files.ts";
-import { onOwnFreeSpace } from "./space.ts";
+import { onLastSpace, onOwnFreeSpace } from "./space.ts";
 import { isLogTooLarge, onOwnSpare } from "./spare-space.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
@@ -56,6 +56,8 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
     case "freeSpaceChanged":
       onOwnFreeSpace(state, message.freeSpace, effects);
       return takeSnapshotWhenDue(state, effects);
+    case "lastSpaceMeasured":
+      return onLastSpace(state, message.bytes);
     case "spareChanged":
       onOwnSpare(state, message.spareBytes, effects);
       return takeSnapshotWhenDue(state, effects);

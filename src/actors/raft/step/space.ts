@@ -19,10 +19,25 @@ import type { RaftActorState } from "../state.ts";
 
 const repeatTicks = 10;
 const expiryTicks = 3 * repeatTicks;
+/** A command's keys take space in the log, in the history, and in LevelDB's log and tables. */
+const commandCopies = 4;
 
 export function onOwnFreeSpace(state: RaftActorState, freeSpace: FreeSpace, effects: RaftActorEffects): void {
   state.space.own = freeSpace;
   refreshSpace(state, effects);
+}
+
+/**
+ * If the voters that are not full are no quorum, expiry and deletions can commit only with a full one. All nodes reject
+ * new data then, so this one spends its last space on the remaining commands.
+ */
+export function onLastSpace({ core, space }: RaftActorState, lastBytes: number): void {
+  if (core === null) return;
+  const isFull = (voter: NodeId): boolean =>
+    space.published.short.some(({ id, freeSpace }) => id === voter && freeSpace === "none");
+  const isNeeded = quorumReached(core.configuration, (voter) => (isFull(voter) ? 0 : 1)) === 0;
+  const bytes = isNeeded ? Math.floor(lastBytes / commandCopies) : 0;
+  if (bytes > 0 || core.disk.allowedBytes > 0) step(core, { kind: "diskAllowance", bytes });
 }
 
 export function onSpaceNotice(

@@ -50,6 +50,39 @@ describe("disks that fill up", () => {
     expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
   });
 
+  const deletion = {
+    kind: "write",
+    redirect: false,
+    operation: { kind: "delete", key: Buffer.from("a"), condition: { kind: "none" } },
+  } as const;
+
+  /** Fills the disks of these nodes, and returns whether the last one applies a deletion that the leader gets. */
+  async function appliesDeletion(full: readonly SteppedNode[], lastBytes: number): Promise<boolean> {
+    const [leader = expect.fail("no node"), , last = expect.fail("no node")] = nodes;
+    await outcomeOf(cluster, leader, put("a", "1"));
+    await cluster.pass(3);
+    for (const node of full) node.setFreeSpace("none");
+    await cluster.settle();
+    leader.request(deletion);
+    await cluster.pass(3);
+    for (const node of full) node.measureLastSpace(lastBytes);
+    await cluster.pass(10);
+    return last.read("a") === undefined;
+  }
+
+  it("still delete keys when all of them are full, and store no new ones", async () => {
+    expect(await appliesDeletion(nodes, 1024 * 1024)).to.equal(true);
+    expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
+  });
+
+  it("take no entries once their last space is used up", async () => {
+    expect(await appliesDeletion(nodes, 0)).to.equal(false);
+  });
+
+  it("keep their last space while the others are a quorum", async () => {
+    expect(await appliesDeletion(nodes.slice(2), 1024 * 1024)).to.equal(false);
+  });
+
   it("limit the leader's history, also if only a follower's is small, for as long as it accepts entries", async () => {
     const spareBytes = 64 * 1024 * 1024;
     const smallest = (): string | undefined => cluster.leader()?.smallestDisk?.id;

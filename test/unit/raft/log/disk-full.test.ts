@@ -63,6 +63,15 @@ describe("a follower with a full disk", () => {
     expect(cluster.node("c").state.log.lastIndex).to.equal(log.lastIndex);
   });
 
+  it("accepts commands within its allowance, also those that it has declined", () => {
+    const before = lastIndex("c");
+    setFreeSpace("c", "none");
+    write(10);
+    cluster.node("c").step({ kind: "diskAllowance", bytes: 5 });
+    cluster.tick(10);
+    expect(lastIndex("c")).to.equal(before + 4);
+  });
+
   it("acknowledges nothing that it has not accepted", () => {
     setFreeSpace("b", "none");
     setFreeSpace("c", "none");
