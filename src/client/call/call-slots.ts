@@ -99,6 +99,18 @@ export class CallSlots {
     throw new BalsaError("TIMEOUT", detail, "not-applied");
   }
 
+  /** Takes a slot, or waits for one. Resolves with false at the deadline, and rejects with the signal's reason. */
+  async acquireBy(call: Call, deadlineMs: number): Promise<boolean> {
+    if (this.tryAcquire()) return true;
+    try {
+      await this.wait({ ...call, lockStep: undefined }, Math.max(1, Math.ceil(deadlineMs - this.#clock.monotonic())));
+      return true;
+    } catch {
+      call.signal?.throwIfAborted();
+      return false;
+    }
+  }
+
   /** A call in a slot has got its response. */
   onResponse(): void {
     this.#respondedAtMs = this.#clock.monotonic();

@@ -7,7 +7,7 @@ import type { ServerResponse } from "node:http";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
-import { type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
+import { type FakeNode, problem, startFakeNode } from "../../support/client/fake-node.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
 import { untilTrue } from "../../support/until.ts";
 
@@ -52,4 +52,39 @@ describe("a client with more waiting calls than it sends at once", () => {
       await untilTrue("all calls wait", () => held.length === count);
     });
   }
+});
+
+describe("a client whose reads an overloaded node rejects", () => {
+  const useFakeClock = fakeClocks();
+  let node: FakeNode;
+  let client: BalsaClient;
+  let isStalled: boolean;
+
+  beforeEach(async () => {
+    isStalled = true;
+    node = await startFakeNode(({ path }, response) => {
+      if (isStalled && path.startsWith("/key/expired")) problem(response, 503, "OVERLOADED", "not-applied");
+      else response.writeHead(200, { etag: '"9"', "balsa-revision": "9" }).end("value");
+    });
+    client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 60_000 });
+  });
+
+  afterEach(async () => {
+    client.close();
+    await node.close();
+  });
+
+  it("reads other keys while those pause, and repeats them afterwards", async () => {
+    const clock = useFakeClock();
+    let served = 0;
+    const reads = Array.from({ length: count }, () => client.getText("expired").finally(() => served++));
+    expect(await client.getText("live")).to.equal("value");
+    expect(served).to.equal(0);
+    isStalled = false;
+    await untilTrue("all reads are repeated", () => {
+      clock.tick(100);
+      return served === count;
+    });
+    expect(new Set(await Promise.all(reads))).to.deep.equal(new Set(["value"]));
+  });
 });
