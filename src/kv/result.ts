@@ -85,8 +85,8 @@ export type Rejection =
   /** The token lacks permission for part of the command. This result is not saved. */
   | { readonly kind: "forbidden" };
 
-/** These values are stored. Only range transactions exceed the last three. */
-const exceededLimits = ["deletion", "answer", "rangeResults", "scan", "keptValues", "page"] as const;
+/** These values are stored. Only range transactions exceed `rangeResults`, `scan` and `keptValues`. */
+const exceededLimits = ["deletion", "answer", "rangeResults", "scan", "keptValues", "page", "replacement"] as const;
 
 export type MetadataRejection = "present" | "absent" | "full";
 

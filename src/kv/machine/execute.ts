@@ -25,6 +25,7 @@ import { ownerOfNewLeases } from "./authorize.ts";
 import {
   type Execution,
   type ExecutionOutcome,
+  replacesTooMuch,
   runStaging,
   type Staging,
   shouldYield,
@@ -125,7 +126,7 @@ export function* prepare(execution: Execution, operation: Operation): Steps<Stag
   if (isSmall(operation)) return () => executeSmall(execution, operation);
   switch (operation.kind) {
     case "putAll":
-      return () => putAll(execution, operation.pairs);
+      return yield* preparePutAll(execution, operation.pairs);
     case "deleteRange": {
       const { range, modRevisionMax } = operation;
       if (modRevisionMax !== undefined) return yield* preparePageDeletion(execution, range, modRevisionMax);
@@ -159,6 +160,16 @@ export function* prepare(execution: Execution, operation: Operation): Steps<Stag
     case "keysExpire":
       return () => expireKeys(execution, operation);
   }
+}
+
+function* preparePutAll(execution: Execution, pairs: readonly KeyValue[]): Steps<Staging> {
+  let replacedBytes = 0;
+  for (const [ordinal, { key }] of pairs.entries()) {
+    if (shouldYield(ordinal, execution.itemsPerStep)) yield null;
+    replacedBytes += execution.batch.headOf(key)?.valueBytes ?? 0;
+  }
+  if (replacesTooMuch(execution, replacedBytes)) return unchanged({ kind: "tooLarge", what: "replacement" });
+  return () => putAll(execution, pairs);
 }
 
 function* putAll(
@@ -274,6 +285,7 @@ function* prepareTransaction(execution: Execution, transaction: Transaction, now
   const options = { limits, revision, newLeaseId: (position: number) => newLeaseId(execution, position), itemsPerStep };
   const draft = yield* draftTransaction(transaction, batch, options);
   if (draft.kind !== "draft") return unchanged(draft);
+  if (replacesTooMuch(execution, draft.replacedBytes)) return unchanged({ kind: "tooLarge", what: "replacement" });
   const hasLines = execution.clusterVersion >= linesClusterVersion;
   const whole = hasLines ? yield* withQueueChanges(execution, transaction, draft, now) : draft;
   if (whole === null) return unchanged({ kind: "keyChangedTwice" });

@@ -5,7 +5,7 @@
 
 import type { ClusterTime } from "../../raft/types.ts";
 import type { Principal } from "../command.ts";
-import type { MachineLimits } from "../limits.ts";
+import { type MachineLimits, replacementLimitClusterVersion } from "../limits.ts";
 import type { MetadataTable } from "../metadata.ts";
 import type { Result } from "../result.ts";
 import type { Steps } from "../rows/steps.ts";
@@ -53,6 +53,11 @@ export function* runStaging(staging: Staging): Steps<ExecutionOutcome> {
 
 export function unchanged(result: Result): Staging {
   return () => ({ result, changed: false });
+}
+
+/** Whether the command must be rejected, because its puts replace values of this total size. */
+export function replacesTooMuch({ clusterVersion, limits }: Execution, replacedBytes: number): boolean {
+  return clusterVersion >= replacementLimitClusterVersion && replacedBytes > limits.replacedBytesMax;
 }
 
 /** Whether enough changes were staged since the last yield to yield again. */

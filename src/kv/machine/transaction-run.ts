@@ -12,7 +12,7 @@ import type { LeaseId } from "../rows/lease-id.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import { isBelow, RangeSet } from "../rows/range-set.ts";
 import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
-import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
+import type { KeyItem, KeyRecord, RecordHead, ValueRecord } from "../rows/record.ts";
 import type { Order, RowChange } from "../rows/row.ts";
 import { countBefore } from "../rows/sorted.ts";
 import type { Steps } from "../rows/steps.ts";
@@ -28,6 +28,8 @@ export interface RecordSource {
   /** The size of the deleted rows that a draft holds. Default: 0. */
   readonly draftBytesMax?: number;
   present(key: Uint8Array): ValueRecord | undefined;
+  /** Like `present`, but reads no large value. */
+  headOf(key: Uint8Array): RecordHead | undefined;
   /** May throw `RowsMissingError`. */
   records(range: KeyRange, order: Order): Iterable<Keyed<ValueRecord>>;
 }
@@ -62,6 +64,8 @@ export interface Draft {
   readonly changes: readonly DraftedChange[];
   /** How many keys they change. */
   readonly changedKeys: number;
+  /** The size of the values that its puts replace. */
+  readonly replacedBytes: number;
   readonly state: DraftedState;
 }
 
@@ -89,8 +93,8 @@ export function* draftTransaction(
   const builder = new DraftBuilder(source, options);
   const done = yield* builder.run(transaction);
   if (builder.tooLarge !== null) return { kind: "tooLarge", what: builder.tooLarge };
-  const { changes, changedKeys } = builder;
-  return { kind: "draft", ...done, changes, changedKeys, state: builder };
+  const { changes, changedKeys, replacedBytes } = builder;
+  return { kind: "draft", ...done, changes, changedKeys, replacedBytes, state: builder };
 }
 
 /** Converts a record to the item that listings and transactions return. */
@@ -103,6 +107,7 @@ export function itemOf(key: Uint8Array, record: KeyRecord, values: boolean): Key
 class DraftBuilder implements DraftedState {
   readonly changes: DraftedChange[] = [];
   changedKeys = 0;
+  replacedBytes = 0;
   /** Set once a limit is exceeded. Everything after that is discarded. */
   tooLarge: "deletion" | "answer" | null = null;
   readonly #source: RecordSource;
@@ -129,7 +134,7 @@ class DraftBuilder implements DraftedState {
     let succeeded = true;
     for (const compare of compares) {
       if (++this.#parts % partsPerStep === 0) yield null;
-      succeeded = holdsFor(compare, this.present(compare.key));
+      succeeded = holdsFor(compare, compare.target === "value" ? this.present(compare.key) : this.#headOf(compare.key));
       if (!succeeded) break;
     }
     const results: TransactionResult[] = [];
@@ -164,7 +169,9 @@ class DraftBuilder implements DraftedState {
 
   #put({ key, value, leaseId, ttlMs, expiresAt }: Extract<TransactionOperation, { kind: "put" }>): TransactionResult {
     const { revision } = this.#options;
-    const old = this.present(key);
+    // No other operation changes the key.
+    const old = this.#source.headOf(key);
+    this.replacedBytes += old?.valueBytes ?? 0;
     const granted = ttlMs > 0 ? this.#options.newLeaseId(this.#grantedLeases++) : 0;
     const record: KeyRecord = {
       value,
@@ -264,6 +271,10 @@ class DraftBuilder implements DraftedState {
     const drafted = this.#drafted.get(keyName(key));
     if (drafted !== undefined) return drafted.value ?? undefined;
     return this.#isDeleted(key) ? undefined : this.#source.present(key);
+  }
+
+  #headOf(key: Uint8Array): Omit<KeyRecord, "value"> | undefined {
+    return this.hasChanged(key) ? this.present(key) : this.#source.headOf(key);
   }
 
   hasChanged(key: Uint8Array): boolean {

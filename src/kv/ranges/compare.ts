@@ -21,8 +21,11 @@ export type RangeCompare = { readonly range: KeyRange; readonly operator: Compar
 
 type Comparison = RangeCompare extends infer Each ? (Each extends RangeCompare ? Omit<Each, "range"> : never) : never;
 
+/** Only a compare of the value needs `value`. */
+type Compared = Omit<KeyItem, "key" | "value"> & Partial<Pick<KeyItem, "value">>;
+
 /** Whether the compare holds for one key; `record` is undefined for a missing one. */
-export function holdsFor(compare: Comparison, record: Omit<KeyItem, "key"> | undefined): boolean {
+export function holdsFor(compare: Comparison, record: Compared | undefined): boolean {
   if (compare.target !== "value") return isOrdered(record?.[compare.target] ?? 0, compare.operator, compare.operand);
   const value = record?.value ?? null;
   return value !== null && isOrdered(compareBytes(value, compare.operand), compare.operator, 0);

@@ -6,7 +6,7 @@
  * The history holds one change per key and revision. So a key that is both put and deleted gets only its last change.
  */
 
-import type { Execution } from "../machine/execution.ts";
+import { type Execution, replacesTooMuch } from "../machine/execution.ts";
 import { type DraftedChange, forEachRecord, itemOf, type Keyed } from "../machine/transaction-run.ts";
 import type { Rejection } from "../result.ts";
 import { compareBytes, type KeyRange, keyName } from "../rows/keys.ts";
@@ -74,7 +74,7 @@ function validate({ batch, revision: next, compactedRevision }: Execution, path:
   for (const operation of operations) {
     if (operation.kind !== "put") continue;
     const { key, value, leaseId } = operation;
-    if ((value === null || leaseId === null) && batch.present(key) === undefined) return { kind: "keyNotFound" };
+    if ((value === null || leaseId === null) && batch.headOf(key) === undefined) return { kind: "keyNotFound" };
     if (leaseId !== null && leaseId !== 0 && batch.leases.get(leaseId) === undefined)
       return { kind: "leaseNotFound", leaseId };
   }
@@ -111,6 +111,7 @@ class RangeDraftBuilder {
   #exceeded: Exceeded | null = null;
   #resultBytes = 0;
   #keptBytes = 0;
+  #replacedBytes = 0;
   readonly #scanned = { keys: 0, bytes: 0 };
   readonly #deleted = { keys: 0, bytes: 0 };
 
@@ -167,6 +168,12 @@ class RangeDraftBuilder {
   }
 
   *#holds(compare: RangeCompare): Steps<boolean> {
+    if (compare.target !== "value" && isSingleKey(compare.range)) {
+      const key = compare.range.from;
+      const head = this.#execution.batch.headOf(key);
+      if (head !== undefined) this.#countScanned(key, head.valueBytes);
+      return holdsFor(compare, head);
+    }
     let holds: boolean | undefined;
     yield* this.#scan(compare.range, ({ value: record }) => {
       holds = holdsFor(compare, record);
@@ -179,13 +186,14 @@ class RangeDraftBuilder {
   #put({ key, value, leaseId, previous }: RangePut): KeyItem | null {
     const { batch, revision, limits } = this.#execution;
     const name = keyName(key);
-    const before = batch.present(key);
+    const before = batch.headOf(key);
     const isRecreated = before !== undefined && this.#deletedRanges.some((range) => isInRange(key, range));
     if (isRecreated) this.#recreated.add(name);
     this.#lacksKey ||= isRecreated && (value === null || leaseId === null);
     const old = isRecreated ? undefined : before;
+    const whole = old !== undefined && (value === null || previous) ? batch.present(key) : undefined;
     const record: KeyRecord = {
-      value: value ?? old?.value ?? new Uint8Array(0),
+      value: value ?? whole?.value ?? new Uint8Array(0),
       createRevision: old?.createRevision ?? revision,
       modRevision: revision,
       version: (old?.version ?? 0) + 1,
@@ -199,7 +207,9 @@ class RangeDraftBuilder {
     // A short request could otherwise write thousands of large values again, in one batch.
     if (value === null) this.#keptBytes += record.value.length;
     if (this.#keptBytes > limits.keptBytesMax) this.#exceeded ??= "keptValues";
-    return previous && old !== undefined ? this.#returned(itemOf(key, old, true)) : null;
+    this.#replacedBytes += old?.valueBytes ?? 0;
+    if (replacesTooMuch(this.#execution, this.#replacedBytes)) this.#exceeded ??= "replacement";
+    return previous && whole !== undefined ? this.#returned(itemOf(key, whole, true)) : null;
   }
 
   *#select(read: RangeRead): Steps<Selected> {
@@ -211,7 +221,7 @@ class RangeDraftBuilder {
     };
     yield* this.#scan(read.range, visit);
     for (const { key, record: value } of yield* this.#putsIn(read.range))
-      if (this.#countScanned({ key, value })) visit({ key, value });
+      if (this.#countScanned(key, value.value.length)) visit({ key, value });
     const selected = selector.finish();
     for (const item of selected.items) this.#returned(item);
     return selected;
@@ -259,7 +269,7 @@ class RangeDraftBuilder {
     const visitUnchanged = (found: Keyed<ValueRecord>): boolean => {
       const isPut = this.#putNames.size > 0 && this.#putNames.has(keyName(found.key));
       const isChanged = isPut || deleted.some((each) => isInRange(found.key, each));
-      return this.#countScanned(found) && (isChanged || visit(found));
+      return this.#countScanned(found.key, found.value.value.length) && (isChanged || visit(found));
     };
     if (isSingleKey(range)) {
       const record = batch.present(range.from);
@@ -271,11 +281,11 @@ class RangeDraftBuilder {
   }
 
   /** Returns false once any limit is exceeded. */
-  #countScanned({ key, value: record }: Keyed<KeyRecord>): boolean {
+  #countScanned(key: Uint8Array, valueBytes: number): boolean {
     const { scannedKeysMax, scannedBytesMax } = this.#execution.limits;
     const scanned = this.#scanned;
     scanned.keys++;
-    scanned.bytes += key.length + record.value.length;
+    scanned.bytes += key.length + valueBytes;
     if (scanned.keys > scannedKeysMax || scanned.bytes > scannedBytesMax) this.#exceeded ??= "scan";
     return this.#exceeded === null;
   }

@@ -18,7 +18,7 @@ import { allocate } from "./bytes.ts";
 import { type Crc32, checksumOfRow, joinChecksums } from "./gaps.ts";
 import { leaseIdAt, putLeaseId, putUint32, putUint64, uint32At, uint64At } from "./keys.ts";
 import type { LeaseId } from "./lease-id.ts";
-import type { Gap } from "./row.ts";
+import type { Gap, Row } from "./row.ts";
 
 export type { Crc32 } from "./gaps.ts";
 
@@ -32,6 +32,11 @@ export interface KeyRecord {
   readonly leaseId: LeaseId;
   /** When the key is due for deletion, in milliseconds since 1970. A key with a lease has none. */
   readonly expiresAt?: number | undefined;
+}
+
+/** A record without its value, which can be read without reading a large value. */
+export interface RecordHead extends Omit<KeyRecord, "value"> {
+  readonly valueBytes: number;
 }
 
 /** A key and its record in a listing. */
@@ -103,6 +108,18 @@ export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32
 export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32, gaps?: readonly Gap[]): CurrentRecord {
   verifyRecord(key, row, crc32, gaps);
   return recordOfRow(row);
+}
+
+/** Verifies a row that may have a gap. Undefined for a tombstone or a missing row. Throws `RecordFormatError`. */
+export function decodeHead(key: Uint8Array, row: Row | undefined, crc32: Crc32): RecordHead | undefined {
+  return row && headOfRecord(decodeRecord(key, row.value, crc32, row.gaps), row.gaps?.[0]?.length);
+}
+
+/** Undefined for a tombstone. `gapBytes` is the size of the value, if the record was read without it. */
+export function headOfRecord(record: CurrentRecord | null, gapBytes?: number): RecordHead | undefined {
+  if (record?.kind !== "value") return undefined;
+  const { createRevision, modRevision, version, leaseId, expiresAt, value } = record;
+  return { createRevision, modRevision, version, leaseId, expiresAt, valueBytes: gapBytes ?? value.length };
 }
 
 /** Throws `RecordFormatError` unless the row's checksum, format and kind are valid. */

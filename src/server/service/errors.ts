@@ -117,6 +117,8 @@ function tooLargeDetail({ what }: Extract<Result, { kind: "tooLarge" }>): string
   switch (what) {
     case "deletion":
       return `it would delete more than ${deletedKeysMax} keys or ${deletedBytesMax} bytes in one command: delete smaller ranges, or in pages with deleteRange(range, { atomic: false }) or balsa del --no-atomic`;
+    case "replacement":
+      return `it would replace more than ${machineLimits.replacedBytesMax} bytes of values in one command: put fewer keys`;
     case "answer":
       return `its response would be larger than ${resultBytesMax} bytes or ${resultKeysMax} keys: ask for fewer keys, or without their values`;
     case "rangeResults":

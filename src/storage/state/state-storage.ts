@@ -69,6 +69,8 @@ export class ScanRequiredError extends Error {
 export interface RowView extends RowReader {
   /** The cursor must be closed, before this view. */
   scan(scan: Scan): RowCursor;
+  /** Like `get`, with gaps in place of large values, if the storage keeps those apart. */
+  getAllowingGaps?(key: Uint8Array): Row | undefined;
   /** The row as of this view or any later time, if `get` can throw `ScanRequiredError`. */
   getLatest?(key: Uint8Array): Uint8Array | undefined;
   close(): Promise<void>;

@@ -13,6 +13,7 @@ import type { Result } from "../../../src/kv/result.ts";
 import { metaKey } from "../../../src/kv/rows/keys.ts";
 import { emptyMeta, encodeMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { ReadAhead } from "../../../src/kv/rows/read-ahead.ts";
+import type { RecordHead } from "../../../src/kv/rows/record.ts";
 import { type KeyRead, type ReadView, ReadViewClosedError, type StateView } from "../../../src/kv/state-view.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { inlineJobs } from "../../../src/storage/snapshot/jobs.ts";
@@ -60,6 +61,11 @@ export class MemoryView implements StateView {
   read(key: Uint8Array): KeyRead {
     if (this.broken !== undefined) throw this.broken;
     return this.#view.read(key);
+  }
+
+  headOf(key: Uint8Array): RecordHead | undefined {
+    if (this.broken !== undefined) throw this.broken;
+    return this.#view.headOf(key);
   }
 
   revision(): number {

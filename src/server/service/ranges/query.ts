@@ -192,7 +192,7 @@ export class Query implements SteppedView {
 
   /** Needs no cursor, and at the current revision no other thread. */
   async #get({ range: { from: key }, revision, values }: RangeQuery): Promise<readonly KeyItem[]> {
-    const record = await this.view.getAt(key, revision, this.#dependencies.isWanted);
+    const record = await this.view.getAt(key, revision, this.#dependencies.isWanted, values);
     this.#assertWanted();
     this.#step.rows++;
     this.#step.bytes += record?.value.length ?? 0;

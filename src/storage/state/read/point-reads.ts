@@ -4,18 +4,35 @@
  */
 
 import { keyName, successorOf } from "../../../kv/rows/keys.ts";
-import type { RowReader } from "../../../kv/rows/row.ts";
+import type { Row, RowReader } from "../../../kv/rows/row.ts";
 import { type RowView, ScanRequiredError } from "../state-storage.ts";
 
+export type PointReader = Pick<RowView, "get" | "getAllowingGaps">;
+
+/** Like `get`, but may leave out large values. */
+export function getAllowingGaps(rows: PointReader, key: Uint8Array): Row | undefined {
+  return rows.getAllowingGaps ? rows.getAllowingGaps(key) : getComplete(rows, key);
+}
+
+function getComplete(rows: RowReader, key: Uint8Array): Row | undefined {
+  const value = rows.get(key);
+  return value && { key, value };
+}
+
 export async function readRow(rows: RowView, key: Uint8Array): Promise<Uint8Array | undefined> {
+  return (await readPoint(rows, key, false))?.value;
+}
+
+/** Like `readRow`, but may leave out large values if `allowsGaps` is true. */
+export async function readPoint(rows: RowView, key: Uint8Array, allowsGaps: boolean): Promise<Row | undefined> {
   try {
-    return rows.get(key);
+    return allowsGaps ? getAllowingGaps(rows, key) : getComplete(rows, key);
   } catch (error) {
     if (!(error instanceof ScanRequiredError)) throw error;
   }
-  const cursor = rows.scan({ from: key, to: successorOf(key), order: "asc" });
+  const cursor = rows.scan({ from: key, to: successorOf(key), order: "asc", allowsGaps });
   try {
-    return (await cursor.next(1))[0]?.value;
+    return (await cursor.next(1))[0];
   } finally {
     await cursor.close();
   }

@@ -15,7 +15,7 @@ import { crc32 } from "node:zlib";
 import { DamageError } from "../../../base/errors/balsa-error.ts";
 import { allocate } from "../../../kv/rows/bytes.ts";
 import { putUint32, rowPrefixes, uint32At } from "../../../kv/rows/keys.ts";
-import type { Gap, Row } from "../../../kv/rows/row.ts";
+import type { Gap, Row, RowReader } from "../../../kv/rows/row.ts";
 
 /** Where a value lies. */
 export interface Place {
@@ -92,6 +92,12 @@ export function withGaps(stored: Row): Row {
     missing += place.length;
   }
   return { key, value: rest, gaps };
+}
+
+/** Like `withGaps`, for the row that `source` stores at the key. */
+export function getWithGaps(source: RowReader, key: Uint8Array): Row | undefined {
+  const value = source.get(key);
+  return value && withGaps({ key, value });
 }
 
 export function encodeStub(rowKey: Uint8Array, { pointers, rest }: Stub): Uint8Array {

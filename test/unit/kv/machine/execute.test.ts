@@ -5,6 +5,7 @@ import { machineLimits } from "../../../../src/kv/limits.ts";
 import { RecordFormatError } from "../../../../src/kv/rows/record.ts";
 import type { Transaction, TransactionOperation } from "../../../../src/kv/transaction.ts";
 import { plain } from "../plain.ts";
+import { always, putKey } from "../range-commands.ts";
 import { bytes, command, put, putAll, Rows } from "../support.ts";
 
 const everything = { from: bytes(""), to: null };
@@ -85,6 +86,34 @@ describe("a command that exceeds its limits changes nothing", () => {
       expect(rows.currentByLatin1()).to.deep.equal(current);
       expect(rows.historyRows().length).to.equal(history);
     });
+});
+
+describe("the limit on the values that a command replaces", () => {
+  const commands: Readonly<Record<string, (keys: readonly string[]) => Operation>> = {
+    putAll: (keys) => ({ kind: "putAll", pairs: keys.map((key) => ({ key: bytes(key), value: bytes("1") })) }),
+    txn: (keys) => txn(...keys.map((key) => putting(key, 0))),
+    rangeTxn: (keys) => ({ kind: "rangeTxn", transaction: always(...keys.map((key) => putKey(key))) }),
+  };
+
+  function replace(operation: Operation, clusterVersion: number): { result: unknown; revision: number } {
+    const rows = new Rows({ ...machineLimits, replacedBytesMax: 8 });
+    rows.apply([putAll({ a: "aaaa", b: "bbbb", c: "c" })]);
+    const entry = command(operation);
+    const [own] = rows.apply([entry.kind === "command" ? { ...entry, clusterVersion } : entry]).results;
+    return { result: own?.result, revision: rows.meta.revision };
+  }
+
+  for (const [kind, putsOf] of Object.entries(commands)) {
+    it(`rejects a ${kind} only beyond it`, () => {
+      expect(replace(putsOf(["a", "b", "new"]), 17)).to.nested.include({ "result.kind": kind, revision: 2 });
+      const rejected = { result: { kind: "tooLarge", what: "replacement" }, revision: 1 };
+      expect(replace(putsOf(["a", "b", "c"]), 17)).to.deep.equal(rejected);
+    });
+
+    it(`does not apply to a ${kind} of an earlier cluster version`, () => {
+      expect(replace(putsOf(["a", "b", "c"]), 16)).to.nested.include({ "result.kind": kind, revision: 2 });
+    });
+  }
 });
 
 function leasedPut(key: string, leaseId: number, value = "1"): Operation {

@@ -33,6 +33,7 @@ describe("the metrics of queues and schedules", () => {
 
   const state: StateView = {
     read: (key) => node.view().read(key),
+    headOf: (key) => node.view().headOf(key),
     revision: () => node.view().revision(),
     close: () => Promise.resolve(),
     readView: () =>

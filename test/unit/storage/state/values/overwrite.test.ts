@@ -8,6 +8,7 @@ import { machineLimits } from "../../../../../src/kv/limits.ts";
 import { applyBatch, type MachineEntry } from "../../../../../src/kv/machine/machine.ts";
 import { afterRevision, currentKey } from "../../../../../src/kv/rows/keys.ts";
 import { ReadAhead } from "../../../../../src/kv/rows/read-ahead.ts";
+import type { Compare, Transaction } from "../../../../../src/kv/transaction.ts";
 import { backupChunks } from "../../../../../src/storage/backup/chunks.ts";
 import { LevelStateView } from "../../../../../src/storage/state/level-state-view.ts";
 import { RowReadView } from "../../../../../src/storage/state/read/row-read-view.ts";
@@ -15,6 +16,7 @@ import { fitsRedo, redoBytesMax } from "../../../../../src/storage/state/redo-fi
 import { valueFilePath } from "../../../../../src/storage/state/values/value-files.ts";
 import { flipped } from "../../../../support/kv/state-damage.ts";
 import { failureOf } from "../../../../support/until.ts";
+import { always, keys as keysOf, putKey } from "../../../kv/range-commands.ts";
 import { command, options, runToCompletion } from "../../../kv/support.ts";
 import { bytes, cleansUp, cleanUp, put } from "../support.ts";
 import { drain, fileBytes, ValueState } from "./support.ts";
@@ -25,6 +27,13 @@ function putWith(fields: object): MachineEntry {
   const operation = { key: bytes("a"), value: bytes(whole("n")), leaseId: 0, condition: { kind: "none" } } as const;
   return command({ kind: "put", ...operation, ...fields });
 }
+
+const isFirstPut = { target: "modRevision", operator: "=", operand: 1 } as const;
+const comparesOfA: readonly Compare[] = (["modRevision", "createRevision", "version"] as const).map((target) => ({
+  ...isFirstPut,
+  key: bytes("a"),
+  target,
+}));
 
 /** File 1 holds the value of `a`, with a flipped bit. */
 async function damaged(): Promise<ValueState> {
@@ -61,6 +70,14 @@ describe("an overwrite of a large value", () => {
     "a put with a ttl": () => [putWith({ ttlMs: 1000 })],
     "a put under a lease": () => [command({ kind: "leaseGrant", ttlMs: 1000, leaseId: 7 }), putWith({ leaseId: 7 })],
     "a put of many keys": () => [command({ kind: "putAll", pairs: [{ key: bytes("a"), value: bytes("v") }] })],
+    "a transaction that compares its metadata": () => {
+      const success = [{ kind: "put", key: bytes("a"), value: bytes("v"), leaseId: 0, ttlMs: 0 }] as const;
+      return [command({ kind: "txn", transaction: { compares: comparesOfA, success, failure: [] } })];
+    },
+    "a range transaction that compares its metadata": () => {
+      const transaction = { ...always(putKey("a")), compares: [{ ...isFirstPut, range: keysOf("a") }] };
+      return [command({ kind: "rangeTxn", transaction })];
+    },
   };
   for (const [name, entries] of Object.entries(overwrites))
     it(`does not read it in ${name}`, async () => {
@@ -119,6 +136,46 @@ describe("an overwrite of a large value", () => {
       expect([state, complete].map(({ lastRows }) => fitsRedo(lastRows, redoBytesMax))).to.deep.equal([fits, fits]);
       expect([...state.lastRows].some(({ gaps }) => gaps !== undefined)).to.equal(!fits);
     });
+});
+
+describe("a read of the metadata of a large value", () => {
+  cleansUp();
+
+  const comparing: Transaction = { compares: comparesOfA, success: [], failure: [] };
+
+  it("does not read the value", async () => {
+    const state = await damaged();
+    const stateView = await LevelStateView.open(state.path, state.counters);
+    cleanUp(() => stateView.close());
+    const view = stateView.readView();
+    cleanUp(() => view.close());
+    for (const each of [stateView, view])
+      expect(each.headOf(bytes("a"))).to.include({ modRevision: 1, version: 1, valueBytes: fileBytes });
+    expect(await view.transact(comparing)).to.include({ succeeded: true });
+    expect(await view.getAt(bytes("a"), 1, () => true, false)).to.include({ modRevision: 1 });
+  });
+
+  it("does not read it either once the view has fallen behind", async () => {
+    const state = await damaged();
+    const view = new RowReadView(state.view());
+    cleanUp(() => view.close());
+    await state.apply(putWith({}));
+    expect(await view.transact(comparing)).to.include({ succeeded: true });
+  });
+
+  it("leaves a get of the same key its whole value", async () => {
+    const state = await ValueState.open();
+    await state.apply(put("a", whole("a")));
+    const view = new RowReadView(state.view());
+    cleanUp(() => view.close());
+    await state.apply(putWith({}));
+    const success = [
+      { kind: "get", key: bytes("a") },
+      { kind: "txn", transaction: comparing },
+    ] as const;
+    const result = await view.transact({ ...comparing, success });
+    expect(result).to.nested.include({ "results[0].item.value.length": fileBytes, "results[1].succeeded": true });
+  });
 });
 
 describe("the one checksum of a large value", () => {
