@@ -4,7 +4,7 @@
  */
 
 import { Agent, type AgentOptions } from "node:https";
-import { checkServerIdentity, createSecureContext, type DetailedPeerCertificate, rootCertificates } from "node:tls";
+import tls, { checkServerIdentity, createSecureContext, type DetailedPeerCertificate } from "node:tls";
 import { hasSecret, type PortTls, type TlsPort } from "./mode.ts";
 import { certificatesIn, isSignedBy } from "./node-callers.ts";
 import { checkIsNode, nodeIdOf } from "./node-identity.ts";
@@ -46,8 +46,8 @@ export class NodeAgents {
 }
 
 /**
- * Trusts the peer CAs, the client CAs and the public roots, and presents this node's certificate. With a secret, it
- * trusts only nodes that hold the secret.
+ * Trusts the peer CAs, the client CAs and those of Node.js, and presents this node's certificate. Only a peer CA vouches
+ * for a node, and the others for a host. With a secret, it trusts only nodes that hold the secret.
  */
 function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
   const own = peer.mode === "off" ? null : peer.credentials;
@@ -55,11 +55,11 @@ function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
   const peerCas = certificatesIn(own?.ca ?? "");
   const trustedCas = [own?.ca, clientCa].filter((ca) => ca !== undefined);
   const isExclusive = hasSecret(peer);
-  const roots = isExclusive ? [] : rootCertificates;
+  const roots = isExclusive || trustedCas.length === 0 ? [] : defaultCas();
   const secureContext = createSecureContext({
     minVersion: "TLSv1.2",
     ...(own === null ? {} : { cert: own.cert, key: own.key }),
-    // Without `ca`, Node.js uses the public roots and NODE_EXTRA_CA_CERTS.
+    // Without `ca`, Node.js uses its default CAs.
     ...(trustedCas.length === 0 ? {} : { ca: [...trustedCas, ...roots], allowPartialTrustChain: true }),
   });
   return new Agent({
@@ -76,6 +76,15 @@ function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
       return checkServerIdentity(host, certificate);
     },
   });
+}
+
+/** What Node.js trusts without `ca`, including `NODE_EXTRA_CA_CERTS` and `--use-system-ca`. */
+function defaultCas(): readonly string[] {
+  // Other runtimes may lack this function.
+  if (typeof tls.getCACertificates !== "function") return tls.rootCertificates;
+  const [listed, extra] = [tls.getCACertificates(), tls.getCACertificates("extra")];
+  // With `--use-openssl-ca`, the list has only the extra ones, although the system's are trusted too.
+  return listed.every((ca) => extra.includes(ca)) ? [...listed, ...tls.getCACertificates("system")] : listed;
 }
 
 function isSame(a: PortTls, b: PortTls): boolean {

@@ -161,7 +161,10 @@ export class NodeCalls {
 function explainTlsError(cause: unknown, url: string, usesSecret: boolean): unknown {
   if (!isError(cause) || !url.startsWith("https:") || codeOf(cause) === "ECONNRESET") return cause;
   if (!usesSecret && untrustedCaCodes.has(codeOf(cause) ?? "")) {
-    const message = "no CA that this node trusts has signed the certificate there: name it with --peer-tls-ca";
+    // Not `--peer-tls-ca`, which would give admin permission to the node certificates of that CA.
+    const message =
+      "no CA that this node trusts has signed the certificate there: name it with --tls-ca, which needs --tls-cert, " +
+      "or with NODE_EXTRA_CA_CERTS";
     return new TlsCallError(message, { cause });
   }
   const message = tlsFailureOf(cause, new URL(url).hostname, usesSecret);

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { type AddressInfo, createServer as createTcpServer, type Server } from "node:net";
+import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { StartError } from "../../../src/base/errors/balsa-error.ts";
@@ -87,8 +88,23 @@ describe("a node's calls to nodes", () => {
     expect(unidentified, "without the authority").to.include({ status: 400, url });
   });
 
+  it("trust a CA of Node.js for a host, but not for a node", async () => {
+    const web = makeCertificate({ name: "web", issuer: others, hosts: ["127.0.0.1"] });
+    const node = makeCertificate({ name: "n2", issuer: others, hosts: ["x.example"], uris: ["balsa://node/n2"] });
+    const [webAddress, nodeAddress] = [await listening(secure(web)), await listening(secure(node))];
+    const original = getCACertificates();
+    setDefaultCACertificates([others.cert]);
+    try {
+      const get = (address: string) => callsWith("required").request("GET", address, "/status", undefined, limits);
+      expect(await get(webAddress)).to.include({ status: 200 });
+      expect(String(await failureOf(get(nodeAddress)))).to.include("is not for 127.0.0.1");
+    } finally {
+      setDefaultCACertificates(original);
+    }
+  });
+
   const wrongs: readonly (readonly [name: string, certificate: TestCertificate, words: string])[] = [
-    ["from another CA", makeNodeCertificate(others, "n2"), "no CA that this node trusts has signed"],
+    ["from another CA", makeNodeCertificate(others, "n2"), "signed the certificate there: name it with --tls-ca"],
     ["that has expired", makeCertificate({ name: "n2", issuer: nodes, fromDays: -3, toDays: -1 }), "has expired"],
     ["for another host", makeCertificate({ name: "x", issuer: nodes, hosts: ["x.example"] }), "is not for 127.0.0.1"],
   ];
