@@ -14,6 +14,8 @@ import type { S3Object } from "./folder.ts";
 export interface S3 {
   readonly sdk: typeof Sdk;
   readonly client: Sdk.S3Client;
+  /** Names the proxy of the latest request, if Balsa has set one. */
+  readonly proxyNote?: () => string | undefined;
 }
 
 /** The permission that each action needs, and its time limit with all retries. By default the SDK has no limit. */
@@ -62,6 +64,7 @@ const adviceByCode: Readonly<Record<string, string>> = {
  * the action's time limit.
  */
 export async function request<T>(
+  s3: S3,
   action: Action,
   object: S3Object,
   signal: AbortSignal | undefined,
@@ -78,9 +81,9 @@ export async function request<T>(
     return await unlessAborted(send(joined.signal), joined.signal);
   } catch (cause) {
     signal?.throwIfAborted();
-    throw new Error(`cannot ${action} s3://${object.Bucket}/${object.Key}: ${explain(cause, action, object)}`, {
-      cause,
-    });
+    const note = s3.proxyNote?.();
+    const target = `s3://${object.Bucket}/${object.Key}${note === undefined ? "" : ` (${note})`}`;
+    throw new Error(`cannot ${action} ${target}: ${explain(cause, action, object)}`, { cause });
   } finally {
     clearTimeout(timer);
     joined.release();

@@ -34,14 +34,14 @@ export function bucketStore(folder: Folder, connect: () => S3): PacedStore {
 }
 
 /** Lists the folder page by page. Its subfolders, and keys that no store would write, belong to others. */
-async function* list({ sdk, client }: S3, { bucket, prefix }: Folder, signal: AbortSignal): AsyncGenerator<string> {
+async function* list(s3: S3, { bucket, prefix }: Folder, signal: AbortSignal): AsyncGenerator<string> {
   let token: string | undefined;
   do {
     const input = { Bucket: bucket, Prefix: prefix, Delimiter: "/", ContinuationToken: token };
-    const page = await request("list", { Bucket: bucket, Key: prefix }, signal, async (limit) => {
+    const page = await request(s3, "list", { Bucket: bucket, Key: prefix }, signal, async (limit) => {
       // An instance runs one listing at a time, and its start, its backups and its alarms all wait for that.
       const response = await hedged(limit, (abortSignal) =>
-        client.send(new sdk.ListObjectsV2Command(input), { abortSignal }),
+        s3.client.send(new s3.sdk.ListObjectsV2Command(input), { abortSignal }),
       );
       // The SDK reads the 200 of a server that is not S3 as a listing without keys, which would mean "no backups".
       if (listingFields.every((field) => response[field] === undefined))
@@ -63,15 +63,10 @@ function hasNextPage({ IsTruncated, NextContinuationToken = "" }: ListObjectsV2O
   return IsTruncated ?? NextContinuationToken !== "";
 }
 
-async function* read(
-  { sdk, client }: S3,
-  folder: Folder,
-  name: string,
-  signal: AbortSignal,
-): AsyncGenerator<Uint8Array> {
+async function* read(s3: S3, folder: Folder, name: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const object = objectOf(folder, name);
-  const body = await request("read", object, signal, async (abortSignal) => {
-    const { Body } = await client.send(new sdk.GetObjectCommand(object), { abortSignal });
+  const body = await request(s3, "read", object, signal, async (abortSignal) => {
+    const { Body } = await s3.client.send(new s3.sdk.GetObjectCommand(object), { abortSignal });
     // A client that uses `fetch` returns a web stream.
     const stream = "getReader" in (Body as object) ? Readable.fromWeb(Body as ReadableStream) : (Body as Readable);
     // Without a listener, an error before the first read would end the process. The read still gets it.
@@ -82,7 +77,7 @@ async function* read(
   const unsubscribe = onAbort(signal, () => body.destroy());
   try {
     for (;;) {
-      const next = await request("read", object, signal, () => chunks.next());
+      const next = await request(s3, "read", object, signal, () => chunks.next());
       if (next.done === true) return;
       yield next.value;
     }
@@ -92,11 +87,11 @@ async function* read(
   }
 }
 
-async function remove({ sdk, client }: S3, folder: Folder, name: string, signal: AbortSignal): Promise<void> {
+async function remove(s3: S3, folder: Folder, name: string, signal: AbortSignal): Promise<void> {
   const object = objectOf(folder, name);
-  await request("delete", object, signal, async (abortSignal) => {
+  await request(s3, "delete", object, signal, async (abortSignal) => {
     try {
-      await client.send(new sdk.DeleteObjectCommand(object), { abortSignal });
+      await s3.client.send(new s3.sdk.DeleteObjectCommand(object), { abortSignal });
     } catch (cause) {
       // S3 responds with 204 to a missing key, and some other services with 404. A missing bucket is an error.
       if (!isError(cause) || cause.name !== "NoSuchKey") throw cause;

@@ -61,7 +61,7 @@ async function uploadAtOnce(
     await s3.client.send(command, { abortSignal });
   };
   const isPeriodic = parseBackupName(posix.basename(object.Key))?.final === null;
-  if (!isPeriodic) return await request("write", object, signal, put);
+  if (!isPeriodic) return await request(s3, "write", object, signal, put);
   // Only backups set the pace: the markers and change files between them are too small to show it.
   const timedPut = async (abortSignal: AbortSignal): Promise<void> => {
     const startMs = performance.now();
@@ -69,7 +69,7 @@ async function uploadAtOnce(
     pace.record(part.bytes.length, performance.now() - startMs);
   };
   const silenceMs = pace.silenceMsOf(part.bytes.length);
-  await request("write", object, signal, (limit) => repeatedOnce(timedPut, silenceMs, limit), repeatMsMax);
+  await request(s3, "write", object, signal, (limit) => repeatedOnce(timedPut, silenceMs, limit), repeatMsMax);
 }
 
 /**
@@ -142,7 +142,7 @@ async function uploadInParts(
     const Parts = await sendParts(s3, started, first, rest, signal);
     const command = new s3.sdk.CompleteMultipartUploadCommand({ ...started, MultipartUpload: { Parts } });
     // S3 can report a failure in the body of a 200. The SDK throws for that, too.
-    await request("write", object, signal, (abortSignal) => s3.client.send(command, { abortSignal }));
+    await request(s3, "write", object, signal, (abortSignal) => s3.client.send(command, { abortSignal }));
   } catch (cause) {
     await abortUpload(s3, started);
     throw cause;
@@ -152,7 +152,7 @@ async function uploadInParts(
 /** After an abort it still waits briefly for the response: without the id, nothing could remove the upload. */
 async function startUpload(s3: S3, object: S3Object, signal: AbortSignal): Promise<Upload> {
   const cancellation = new AbortController();
-  const creating = request("write", object, cancellation.signal, async (abortSignal) => {
+  const creating = request(s3, "write", object, cancellation.signal, async (abortSignal) => {
     // The upload has to announce the checksum of its parts.
     const command = new s3.sdk.CreateMultipartUploadCommand(
       (await addsChecksums(s3)) ? { ...object, ChecksumAlgorithm: "CRC32" } : object,
@@ -199,7 +199,7 @@ async function sendParts(
 
 function sendPart(s3: S3, started: Upload, part: Part, signal: AbortSignal): Promise<CompletedPart> {
   const PartNumber = part.number;
-  return request("write", started, signal, async (abortSignal) => {
+  return request(s3, "write", started, signal, async (abortSignal) => {
     if (PartNumber > partsMax) throw new Error(`the file needs more than the ${partsMax} parts that S3 allows`);
     // The SDK can retry a request whose body is a buffer, but not one whose body is a stream.
     const command = new s3.sdk.UploadPartCommand({ ...started, PartNumber, ...(await contentOf(s3, started, part)) });
@@ -211,7 +211,7 @@ function sendPart(s3: S3, started: Upload, part: Part, signal: AbortSignal): Pro
 /** S3 charges for the parts of an upload until it is aborted. A failure is a warning, since the caller has an error. */
 async function abortUpload(s3: S3, started: Upload): Promise<void> {
   try {
-    await request("abort the upload of", started, undefined, (abortSignal) =>
+    await request(s3, "abort the upload of", started, undefined, (abortSignal) =>
       s3.client.send(new s3.sdk.AbortMultipartUploadCommand(started), { abortSignal }),
     );
   } catch (error) {

@@ -14,6 +14,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { RequestLookup } from "../../base/dns/request-lookup.ts";
+import type { ProxyEnv } from "../../base/http/environment-proxy.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
 
 export interface HttpCall {
@@ -33,7 +34,7 @@ export interface HttpCall {
   /** Checked once a connection is available, since the call may have waited for one. Default: true. */
   readonly isWanted?: () => boolean;
   readonly bodyBytesMax: number;
-  /** For `https:`. Default: an agent that trusts the public CAs. */
+  /** For `https:`. Default: an agent that trusts the CAs of Node.js. */
   readonly agent?: HttpsAgent;
 }
 
@@ -78,13 +79,16 @@ export function keepAliveOptions(connectionsMax: number): AgentOptions {
 
 /** Keeps connections open between calls. */
 export class HttpCaller {
+  readonly proxyEnv: ProxyEnv;
   readonly #http: HttpAgent;
   readonly #https: HttpsAgent;
 
-  /** `connectionsMax` applies separately to HTTP and HTTPS. */
-  constructor(connectionsMax: number) {
-    this.#http = new HttpAgent(keepAliveOptions(connectionsMax));
-    this.#https = new HttpsAgent(keepAliveOptions(connectionsMax));
+  /** `connectionsMax` applies separately to HTTP and HTTPS. Without `proxyEnv`, calls use no proxy. */
+  constructor(connectionsMax: number, proxyEnv?: ProxyEnv) {
+    this.proxyEnv = proxyEnv;
+    const options = { ...keepAliveOptions(connectionsMax), proxyEnv };
+    this.#http = new HttpAgent(options);
+    this.#https = new HttpsAgent(options);
   }
 
   /** Throws a CallError and nothing else. */

@@ -6,6 +6,7 @@
 import type { IngressRequest } from "../../actors/ingress/request.ts";
 import { isAllowedOrigin } from "../../base/cache/group-rules.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { environmentProxy } from "../../base/http/environment-proxy.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import type { MetadataChange } from "../../kv/metadata.ts";
 import { rangeOfKey } from "../../kv/permission.ts";
@@ -74,7 +75,7 @@ export class CacheService {
     const credentialsOf = (port: TlsPort): PortTls => backend.credentialsOf(port);
     // Half for origins and half for peers, with TLS or without.
     const connectionsMax = Math.max(1, Math.floor(options.cacheConnectionsMax / 2));
-    this.#caller = new HttpCaller(connectionsMax);
+    this.#caller = new HttpCaller(connectionsMax, environmentProxy());
     const warn = (message: string): void => backend.warn(message, {});
     this.#peers = new Peers({ ...options, connectionsMax, members, credentialsOf, warn });
     this.#groups = new CacheGroups({
