@@ -4,6 +4,7 @@
  */
 
 import type { WorkerOptions } from "node:worker_threads";
+import { configFlags } from "./config-file.ts";
 import { type Flag, formatNodeOptions, isThreadFlag, parseFlags, parseNodeOptions } from "./exec-argv.ts";
 
 type Process = Pick<NodeJS.Process, "execArgv" | "env">;
@@ -19,30 +20,42 @@ const tsxModule = /^tsx(?:\/(?:cjs|esm))?$|[\\/]node_modules[\\/]tsx[\\/]dist[\\
  * The flags and variables of a new thread. Threads that it starts inherit them.
  *
  * A thread inherits all flags, or none. So to leave one out, this lists all others that a thread accepts, such as
- * `--use-system-ca`. The rest apply to the whole process anyway.
+ * `--use-system-ca`. The rest apply to the whole process anyway. Those of a config file go to the start of
+ * `NODE_OPTIONS`, so that all others still override them.
  */
-export function threadOptions(loadsPreloads: boolean, { execArgv, env }: Process = process): ThreadOptions {
+export function threadOptions(
+  loadsPreloads: boolean,
+  { execArgv, env }: Process = process,
+  configured: readonly Flag[] = configFlags,
+): ThreadOptions {
   const given = parseFlags(execArgv);
-  const inherited = parseNodeOptions(env["NODE_OPTIONS"]);
+  const inherited = [...configured, ...parseNodeOptions(env["NODE_OPTIONS"])];
   const unwanted = new Set([
-    ...(loadsPreloads ? tsxIfAlone(given) : [...given, ...inherited].filter(isPreload)),
+    ...(loadsPreloads ? tsxIfAlone([...configured, ...given]) : [...given, ...inherited].filter(isPreload)),
     // It is for code from `--eval` or stdin, and with it Node.js starts no thread from a file.
     ...[...given, ...inherited].filter(({ name }) => name === "--input-type"),
   ]);
   if (unwanted.size === 0) return { execArgv: undefined };
   const flags = given.filter((flag) => !unwanted.has(flag) && isThreadFlag(flag, "execArgv"));
   const options = inherited.filter((flag) => !unwanted.has(flag) && isThreadFlag(flag, "NODE_OPTIONS"));
+  const changesOptions = configured.length > 0 || options.length < inherited.length;
   return {
     execArgv: flags.flatMap(({ words }) => words),
-    ...(options.length < inherited.length && { env: { ...env, NODE_OPTIONS: formatNodeOptions(options) } }),
+    ...(changesOptions && { env: { ...env, NODE_OPTIONS: formatNodeOptions(options) } }),
   };
 }
 
 /** Adds the preloads of a thread to the message of an end that its own code has not reported. */
-export function withPreloads(message: string, options: ThreadOptions, parent: Process = process): string {
+export function withPreloads(
+  message: string,
+  options: ThreadOptions,
+  parent: Process = process,
+  configured: readonly Flag[] = configFlags,
+): string {
   const { execArgv = parent.execArgv, env = parent.env } = options;
   const nodeOptions = typeof env === "object" ? env["NODE_OPTIONS"] : undefined;
-  const preloads = [...parseNodeOptions(nodeOptions), ...parseFlags(execArgv)].filter(isPreload);
+  const inherited = options.execArgv === undefined ? configured : [];
+  const preloads = [...inherited, ...parseNodeOptions(nodeOptions), ...parseFlags(execArgv)].filter(isPreload);
   if (preloads.length === 0) return message;
   return (
     `${message}. A preload may be the cause, because the node's threads also load ` +

@@ -9,6 +9,7 @@
 import { freemem } from "node:os";
 // oxlint-disable-next-line no-restricted-imports -- The process is Balsa's own, and a test shows that V8 knows the flag.
 import { setFlagsFromString } from "node:v8";
+import { configFlags } from "../../actors/runtime/config-file.ts";
 import { parseFlags, parseNodeOptions } from "../../actors/runtime/exec-argv.ts";
 import { canCollect } from "../../actors/runtime/idle-collection.ts";
 import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
@@ -33,7 +34,7 @@ export function mayGiveHeadroom(
   freeBytes: () => number = freemem,
 ): boolean {
   if (!canCollect(versions)) return false;
-  const flags = [...parseFlags(execArgv), ...parseNodeOptions(env["NODE_OPTIONS"])];
+  const flags = [...configFlags, ...parseFlags(execArgv), ...parseNodeOptions(env["NODE_OPTIONS"])];
   if (flags.some(({ name }) => heapFlag.test(name))) return false;
   const nodes = Number(env["BALSA_PARENT_NODES"]) || 1;
   return memoryScaleOf(containerBytes, nodes) === 1 && freeBytes() >= nodes * freeBytesMin;

@@ -46,6 +46,14 @@ describe("a preload that ends every thread", () => {
     expect(await run(program, ["--require", join(directory, "throws.cjs")])).to.deep.equal({ code: 0, output: "" });
   });
 
+  it("is not loaded from a config file with preloads: false, also in another directory", async () => {
+    await writeFile(join(directory, "node.config.json"), JSON.stringify({ nodeOptions: { require: "./throws.cjs" } }));
+    const program = `process.chdir("..");
+      await using node = await startNode({ preloads: false });
+      await node.ready();`;
+    expect(await run(program, ["--config-file", "--no-warnings"])).to.deep.equal({ code: 0, output: "" });
+  });
+
   it("is not loaded with BALSA_PRELOADS=false, also while auto saves and restores a final backup", async () => {
     const env = { NODE_OPTIONS: `--import ${JSON.stringify(join(directory, "throws.cjs"))}`, BALSA_PRELOADS: "false" };
     const program = (data: string): string => `

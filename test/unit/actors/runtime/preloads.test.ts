@@ -1,5 +1,9 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { readConfigFlags } from "../../../../src/actors/runtime/config-file.ts";
 import { threadOptions, withPreloads } from "../../../../src/actors/runtime/preloads.ts";
 
 describe("the preloads of a thread", () => {
@@ -22,6 +26,33 @@ describe("the preloads of a thread", () => {
   it("change nothing if there are none, or only those of Yarn", () => {
     for (const NODE_OPTIONS of ["", "--require /app/.pnp.cjs --experimental-loader file:///app/.pnp.loader.mjs"])
       expect(threadOptions(false, { execArgv: [], env: { NODE_OPTIONS } })).to.deep.equal({ execArgv: undefined });
+  });
+
+  it("include those of a config file, for this version of Node.js", async () => {
+    const directory = await mkdtemp(join(tmpdir(), "balsa-config-"));
+    const path = join(directory, "config.json");
+    const config = { nodeOptions: { import: "./a.mjs", require: ["./b.cjs"], "tls-min-v1.3": true, warnings: false } };
+    const configs = [
+      { nodeVersion: 1, config: {} },
+      { nodeVersion: Number.parseInt(process.versions.node, 10), config },
+    ];
+    const own = { execArgv: [`--config-file=${path}`], env: { NODE_OPTIONS: "--conditions=edge" } };
+    try {
+      for (const file of [config, { configs }]) {
+        await writeFile(path, JSON.stringify(file));
+        const flags = readConfigFlags(own.execArgv);
+        const [all, none] = [threadOptions(true, own, flags), threadOptions(false, own, flags)];
+        expect(none).to.deep.equal({
+          execArgv: [],
+          env: { NODE_OPTIONS: "--tls-min-v1.3 --no-warnings --conditions=edge" },
+        });
+        expect(withPreloads("ended", all, own, flags)).to.contain("--import ./a.mjs, --require ./b.cjs.");
+        expect(withPreloads("ended", none, own, flags)).to.equal("ended");
+      }
+    } finally {
+      await rm(directory, { recursive: true });
+    }
+    expect(readConfigFlags(own.execArgv)).to.deep.equal([]);
   });
 
   it("are named only if the thread loads them", () => {
