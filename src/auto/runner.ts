@@ -7,7 +7,7 @@
 import { randomBytes } from "node:crypto";
 import { onAbort } from "../base/async/abort.ts";
 import { withCleanup } from "../base/async/cleanup.ts";
-import { type ClockTimer, systemClock } from "../base/async/clock.ts";
+import { type ClockTimer, realClock } from "../base/async/clock.ts";
 import { sleep } from "../base/async/timer.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { codeOf, messageOf } from "../base/errors/caught.ts";
@@ -339,7 +339,7 @@ export class InstanceRunner {
   #tickAfter(ms: number): void {
     this.#tickTimer?.cancel();
     const tick = (): void => this.notify({ kind: "tick" });
-    this.#tickTimer = Number.isFinite(ms) ? systemClock.setTimer(Math.round(ms), tick).unref() : null;
+    this.#tickTimer = Number.isFinite(ms) ? realClock.setTimer(Math.round(ms), tick).unref() : null;
   }
 
   async #perform(effect: StopEffect): Promise<void> {

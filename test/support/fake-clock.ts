@@ -6,6 +6,7 @@
 import { type Clock, install } from "@sinonjs/fake-timers";
 import { afterEach } from "mocha";
 import { monotonicMs } from "../../src/actors/runtime/clock.ts";
+import { realClock, systemClock } from "../../src/base/async/clock.ts";
 
 export type FakeClock = Pick<Clock, "tick" | "countTimers">;
 
@@ -14,11 +15,14 @@ export type FakeClock = Pick<Clock, "tick" | "countTimers">;
  * after the test, even if it times out. Call this before any `afterEach` that needs them.
  *
  * `performance.now()` follows the fake clock too. Otherwise, code that pauses after a time slice would wait forever on a
- * busy host.
+ * busy host. So does `realClock`, which other fake timers leave alone.
  */
 export function fakeClocks(): () => FakeClock {
   let clock: Clock | undefined;
+  let restoreRealClock: (() => void) | undefined;
   afterEach(() => {
+    restoreRealClock?.();
+    restoreRealClock = undefined;
     Reflect.deleteProperty(performance, "now");
     clock?.uninstall();
     clock = undefined;
@@ -32,6 +36,9 @@ export function fakeClocks(): () => FakeClock {
       shouldClearNativeTimers: true,
     });
     performance.now = () => installed.now;
+    const original = { ...realClock };
+    Object.assign(realClock, systemClock);
+    restoreRealClock = () => Object.assign(realClock, original);
     clock = installed;
     return clock;
   };

@@ -31,18 +31,27 @@ export interface Clock {
   setTimer(ms: number, callback: () => void, options?: { readonly isFirst?: boolean }): ClockTimer;
 }
 
+type Timeout = ReturnType<typeof setTimeout>;
+
+interface Timers {
+  setTimeout(callback: () => void, ms: number): Timeout;
+  clearTimeout(timeout: Timeout): void;
+}
+
 class SystemTimer implements ClockTimer {
-  #timeout: ReturnType<typeof setTimeout>;
+  readonly #timers: Timers;
+  #timeout: Timeout;
   #isBackground = false;
 
-  constructor(ms: number, callback: () => void) {
+  constructor(timers: Timers, ms: number, callback: () => void) {
+    this.#timers = timers;
     this.#timeout = this.#start(ms, callback);
   }
 
   cancel(): void {
     // Node.js keeps a list for each duration. It frees that of an unreferenced timer only when the timer would have fired.
     if (this.#isBackground) this.ref();
-    clearTimeout(this.#timeout);
+    this.#timers.clearTimeout(this.#timeout);
   }
 
   ref(): ClockTimer {
@@ -58,17 +67,32 @@ class SystemTimer implements ClockTimer {
   }
 
   /** A platform timer beyond `timerMsMax` fires at once, so a longer wait is a chain of timers. */
-  #start(ms: number, callback: () => void): ReturnType<typeof setTimeout> {
-    if (!(ms > timerMsMax)) return setTimeout(callback, ms > 0 ? ms : 0);
-    return setTimeout(() => {
+  #start(ms: number, callback: () => void): Timeout {
+    if (!(ms > timerMsMax)) return this.#timers.setTimeout(callback, ms > 0 ? ms : 0);
+    return this.#timers.setTimeout(() => {
       this.#timeout = this.#start(ms - timerMsMax, callback);
       if (this.#isBackground) this.unref();
     }, timerMsMax);
   }
 }
 
+/** Uses the global timers, so a test's fake ones drive it. */
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
-  setTimer: (ms, callback) => new SystemTimer(ms, callback),
+  setTimer: (ms, callback) => new SystemTimer(globalThis, ms, callback),
+};
+
+const { setTimeout: setOriginal, clearTimeout: clearOriginal } = globalThis;
+/** A fake that precedes this import has another name. It must not be kept, since it stops once the test removes it. */
+const originalTimers: Timers =
+  setOriginal.name === "setTimeout"
+    ? // Browsers reject a call as the method of another object.
+      { setTimeout: (callback, ms) => setOriginal(callback, ms), clearTimeout: (timeout) => clearOriginal(timeout) }
+    : globalThis;
+
+/** Ignores the fake timers that a test turns on after Balsa's import. A node needs that to start and to stop. */
+export const realClock: Clock = {
+  ...systemClock,
+  setTimer: (ms, callback) => new SystemTimer(originalTimers, ms, callback),
 };

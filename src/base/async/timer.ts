@@ -4,7 +4,7 @@
  */
 
 import { onAbort } from "./abort.ts";
-import { type Clock, systemClock, timerMsMax } from "./clock.ts";
+import { type Clock, realClock, timerMsMax } from "./clock.ts";
 
 export { timerMsMax };
 
@@ -22,13 +22,13 @@ export interface SleepOptions {
   readonly background?: boolean | undefined;
   /** Ends the sleep when it settles. */
   readonly until?: Promise<unknown>;
-  /** Default: the system's. */
+  /** Default: `realClock`. */
   readonly clock?: Clock | undefined;
 }
 
 /** Resolves after `ms`, or as soon as `signal` aborts. Never rejects. */
 export function sleep(ms: number, signal?: AbortSignal, options: SleepOptions = {}): Promise<void> {
-  const { background, until, clock = systemClock } = options;
+  const { background, until, clock = realClock } = options;
   return new Promise((resolve) => {
     const end = (): void => {
       timer.cancel();
@@ -47,6 +47,6 @@ export function sleep(ms: number, signal?: AbortSignal, options: SleepOptions = 
 
 /** Keeps the process alive until the returned function is called, even if only background work remains. */
 export function holdProcess(): () => void {
-  const timer = setInterval(() => undefined, timerMsMax);
-  return () => clearInterval(timer);
+  const timer = realClock.setTimer(Number.POSITIVE_INFINITY, () => undefined);
+  return () => timer.cancel();
 }

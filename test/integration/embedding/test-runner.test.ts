@@ -10,6 +10,7 @@ import { livenessResponder, stillRuns } from "../../support/still-runs.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const examples = join(root, "docs/examples/testing");
+const library = new URL("../../../src/bundle/balsa.js", import.meta.url).href;
 const polling = new URL("../../support/until.js", import.meta.url).href;
 
 describe("the process of a node", () => {
@@ -30,6 +31,23 @@ describe("the process of a node", () => {
       child.stdin.end();
       expect({ runs, ...(await end) }).to.deep.equal({ runs: true, code: 0, output: "started\nruns\n" });
     }).timeout(60_000);
+  }
+});
+
+describe("a node under the mock timers of node:test", () => {
+  const starts = ["startNode()", "startCluster({ nodes: 1 })", 'auto({ name: "shop", temporary: true, log() {} })'];
+  for (const start of starts) {
+    it(`starts and stops: ${start}`, async () => {
+      const program = `import { mock } from "node:test";
+        import { auto } from ${JSON.stringify(library)};
+        mock.timers.enable();
+        const started = await ${start};
+        await started.ready?.();
+        await started.client.put("a", "1");
+        await started.close();
+        console.log("closed");`;
+      expect(await outcomeOf(programOf(program))).to.deep.equal({ code: 0, output: "closed\n" });
+    }).timeout(90_000);
   }
 });
 
