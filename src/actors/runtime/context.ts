@@ -8,9 +8,10 @@ import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
 import type { Channel } from "./channel.ts";
+import type { ActorName, LinkCuts } from "./public-types.ts";
 import type { SharedCounters } from "./shared-counters.ts";
 
-export type ActorName = "ingress" | "raft" | "log" | "store";
+export type { ActorName, LinkCuts };
 
 /** A listener is named after its actor, except the second one of ingress. */
 export type ListenerName = ActorName | "etcd";
@@ -24,12 +25,6 @@ export const actorChannels: readonly (readonly [ActorName, ActorName])[] = [
   ["raft", "store"],
   ["store", "ingress"],
 ];
-
-/** The peers whose links to a node are cut, by id: nothing is sent to `to`, and nothing is received from `from`. */
-export interface LinkCuts {
-  readonly to: readonly string[];
-  readonly from: readonly string[];
-}
 
 /** `host:port` each. */
 export interface AdvertisedAddresses {

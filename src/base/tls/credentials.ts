@@ -11,8 +11,8 @@ import { StartError } from "../errors/balsa-error.ts";
 import { isError, messageOf } from "../errors/caught.ts";
 import { shellWord } from "../errors/shell-word.ts";
 import { expiryMsOf, inOrder, topOf } from "./chain.ts";
-import { type PemContents, readPem } from "./pem.ts";
-import { nameOf, type PemSource, pathOf, readSource } from "./source.ts";
+import { type PemContents, readPem, readSource } from "./pem.ts";
+import { nameOf, type PemSource, pathOf } from "./source.ts";
 import { type TlsRole, trialFaultOf } from "./trial-handshake.ts";
 
 /** Each field is a path or a file's content. */

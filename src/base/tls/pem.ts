@@ -4,8 +4,12 @@
  */
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { readFile, stat } from "node:fs/promises";
+import { StartError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
+import { fileErrorReason, pathForMessage } from "../errors/secret.ts";
 import { decoderFor } from "../text/decode.ts";
+import { nameOf, type PemSource, pathOf } from "./source.ts";
 
 /** What one file holds. */
 export interface PemContents {
@@ -105,4 +109,32 @@ function orNull<T>(make: () => T): T | null {
   } catch {
     return null;
   }
+}
+
+const fileBytesMax = 4 * 1024 * 1024;
+
+/** Throws a StartError that names the source and the cause. */
+export async function readSource(source: PemSource, what: string): Promise<PemContents> {
+  try {
+    return readPem(await bytesOf(source));
+  } catch (cause) {
+    const path = pathOf(source);
+    const reason = fileErrorReason(cause);
+    if (path === undefined || reason === undefined)
+      throw new StartError(`${nameOf(source, what)}: ${messageOf(cause)}`, { cause });
+    // Without the cause, which repeats the value.
+    const name = pathForMessage(path);
+    throw new StartError(`${name === path ? name : `the path of the ${what} ${name}`}: ${reason}`);
+  }
+}
+
+async function bytesOf(source: PemSource): Promise<Buffer> {
+  const path = pathOf(source);
+  if (path === undefined) return Buffer.from(source);
+  const found = await stat(path);
+  if (found.isDirectory()) throw new PemError("it is a directory");
+  if (found.isCharacterDevice() || found.size > fileBytesMax) {
+    throw new PemError("it holds neither keys nor certificates");
+  }
+  return await readFile(path);
 }

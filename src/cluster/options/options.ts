@@ -3,7 +3,7 @@
  * The options and the interface of a node.
  */
 
-import type { ActorName, LinkCuts } from "../../actors/runtime/context.ts";
+import type { ActorName, LinkCuts } from "../../actors/runtime/public-types.ts";
 import { type LogLine } from "../../base/logger.ts";
 import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import type { CredentialFiles } from "../../base/tls/credentials.ts";
