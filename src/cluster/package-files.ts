@@ -71,7 +71,7 @@ export function loadLevel(): typeof LevelClass {
         ? "a node keeps its data in LevelDB, and the package `level` is not installed. It is optional: package managers " +
             "leave it out when they are told to, or when its installation fails. Run: npm install level"
         : `a node keeps its data in LevelDB, which cannot be loaded: ${reason}. To compile it here, which takes Python and ` +
-            "a C++ compiler, run: npm rebuild classic-level",
+            "a C++ compiler, run: npm pkg set allowScripts.classic-level=true --json && npm rebuild classic-level",
       { cause },
     );
   }

@@ -22,6 +22,6 @@ describe("a node without LevelDB's binary", () => {
       );
     });
     rmSync(empty, { recursive: true });
-    expect(stdout).to.match(/^StartError .*No native build was found for .*npm rebuild classic-level\n$/);
+    expect(stdout).to.match(/^StartError .*No native build was found for .*allowScripts.*npm rebuild classic-level\n$/);
   });
 });
