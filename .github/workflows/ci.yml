@@ -17,17 +17,17 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           # .ci/run builds earlier releases, and upgrades their clusters.
           fetch-depth: 0
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
       # .ci/run installs the servers for the tests of S3, Redis and Traefik with it.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       # .ci/run downloads etcd and promtool with apt, but only root can refresh the package lists.
       - run: sudo apt-get update
       - run: .ci/run
@@ -44,10 +44,10 @@ jobs:
           - { os: windows-2025 }
           - { os: macos-15, more: test/features }
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm

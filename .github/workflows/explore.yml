@@ -19,18 +19,18 @@ jobs:
       matrix:
         part: [suites, simulate, torture, prove, apps, soak]
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           # The upgrade experiment builds earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
       # It installs node.exe for the experiment on Windows, and servers for the tests.
       - if: matrix.part == 'apps' || matrix.part == 'suites'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       - run: sudo apt-get update
       - run: npm ci
       # Only root can mount disks and install Wine.
@@ -41,14 +41,14 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
       # It installs SeaweedFS and Redis for the tests.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: npm ci
       - run: .ci/newest
