@@ -4,6 +4,7 @@
  */
 
 import type { ClientRateLimitInfo, Store } from "express-rate-limit";
+import type { Duration } from "../base/json/duration.ts";
 import { durationMsOf } from "../client/check/value.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
@@ -27,7 +28,7 @@ export interface RateLimitOptions extends AdapterOptions {
    * Counts in the process, and exchanges counts at this interval: `"10ms"` or more. No request waits for the cluster,
    * and a limit can be exceeded by what other instances admit until their counts arrive. Default: exact counts.
    */
-  readonly syncEvery?: string | undefined;
+  readonly syncEvery?: Duration | undefined;
   /**
    * The time limit of each call to the cluster: 1 to 60 000. Default: the client's `timeoutMs`, and 3 000 for the
    * writes of `syncEvery`.

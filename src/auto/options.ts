@@ -3,6 +3,7 @@
  * The options and the result of `auto`. This file's declarations are published, so they use no internal types.
  */
 
+import type { Duration } from "../base/json/duration.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import type { StartOptions } from "../cluster/options/options.ts";
 import type { AutoBackups } from "./backups/options.ts";
@@ -20,7 +21,7 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   /** The fewest voters. Default: 3. */
   readonly expect?: 1 | 3 | 5 | undefined;
   /** How long a voter may be silent before it is dropped, as `"30s"` (the default) or in milliseconds. */
-  readonly dropAfter?: string | number | undefined;
+  readonly dropAfter?: Duration | number | undefined;
   /** `false` forbids creating a cluster. Default: true. */
   readonly found?: boolean | undefined;
   /** How many instances beside five voters hold a copy of the data, from 0 to 5. Default: 5. */
@@ -35,7 +36,7 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
    * waits then end early enough for the final backup, which is retried until the kill. After SIGTERM, it is saved even if
    * the app does not close in time. A voter also waits beyond its 20 s while a successor runs or is listed. No default.
    */
-  readonly grace?: string | number | undefined;
+  readonly grace?: Duration | number | undefined;
   /**
    * For development servers that reload modules. Repeated calls return the same instance, and a task that a reloaded
    * module registers again replaces the earlier one. With peers, tasks are replaced only if `NODE_ENV` is

@@ -5,8 +5,8 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { types } from "node:util";
-import { parseDurationMs } from "../base/json/duration.ts";
+import { type Duration, toDurationMs } from "../base/json/duration.ts";
+import { type Instant, toInstantMs } from "../base/json/time.ts";
 import { BalsaClient, type ClientOptions } from "../client/balsa-client.ts";
 import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import { checkOptions, namesOf } from "../client/check/options.ts";
@@ -20,7 +20,7 @@ import { MemoryTransport } from "./memory-transport.ts";
 
 export interface MemoryClusterOptions {
   /** The time at which the cluster's clock starts. Default: the system's time. */
-  readonly now?: Date | undefined;
+  readonly now?: Instant | undefined;
   /** The limit of a value, as for a node: up to 8 MiB. Default 1 MiB. */
   readonly valueBytesMax?: number | undefined;
 }
@@ -61,7 +61,7 @@ export interface MemoryCluster extends AsyncDisposable {
    * @example
    * await cluster.advance("30s");
    */
-  advance(duration: string | number): Promise<void>;
+  advance(duration: Duration | number): Promise<void>;
   /**
    * Closes the cluster and all its clients.
    *
@@ -93,15 +93,16 @@ const connectOptions = namesOf<ConnectOptions>({
  */
 export async function memoryCluster(options: MemoryClusterOptions = {}): Promise<MemoryCluster> {
   checkArguments(arguments, 1, "memoryCluster({ now })");
-  if (types.isDate(options)) throw badRequest("memoryCluster takes its time as { now }");
+  if (toInstantMs(options) !== undefined) throw badRequest("memoryCluster takes its time as { now }");
   checkOptions("memoryCluster", options, { known: clusterOptions });
   const { now = new Date(), valueBytesMax = defaults.valueBytesMax } = withNumbers(options, ["valueBytesMax"]);
-  if (!types.isDate(now) || !(now.getTime() >= 0 && now.getTime() <= nowMsMax))
+  const nowMs = toInstantMs(now) ?? Number.NaN;
+  if (!(nowMs >= 0 && nowMs <= nowMsMax))
     throw badRequest(`now is ${formatValue(now)}, and has to be a Date in the years 1970 to 9999`);
   const { valueBytesMaxMax } = nodeLimits;
   if (!Number.isInteger(valueBytesMax) || valueBytesMax < 0 || valueBytesMax > valueBytesMaxMax)
     throw badRequest(`valueBytesMax is ${formatValue(valueBytesMax)}, and takes 0 to ${valueBytesMaxMax} bytes`);
-  const clock = new ManualClock(now.getTime());
+  const clock = new ManualClock(nowMs);
   const node = new MemoryNode(clock, valueBytesMax);
   await node.start();
   return new RunningCluster(node, clock);
@@ -146,10 +147,10 @@ class RunningCluster implements MemoryCluster {
     this.#transportOf(client).reconnect();
   }
 
-  async advance(duration: string | number): Promise<void> {
+  async advance(duration: Duration | number): Promise<void> {
     checkArguments(arguments, 1, 'advance("30s")');
     this.#assertOpen();
-    const ms = typeof duration === "string" ? parseDurationMs(duration) : duration;
+    const ms = typeof duration === "number" ? duration : toDurationMs(duration);
     if (ms === undefined || !Number.isSafeInteger(ms) || ms < 0)
       throw badRequest(`advance takes a duration such as "30s", or whole milliseconds, not ${formatValue(duration)}`);
     const advanced = this.#advancing.then(() => {

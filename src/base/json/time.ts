@@ -1,7 +1,16 @@
 /**
  * @module
- * Parses times in the format of RFC 3339, as they appear in requests, exports and arguments.
+ * Parses times in the format of RFC 3339, as they appear in requests, exports and arguments, and `Temporal.Instant`.
  */
+
+/** What Balsa reads of a `Temporal.Instant`. This needs neither that global nor its declarations. */
+interface TemporalInstant {
+  readonly [Symbol.toStringTag]: "Temporal.Instant";
+  readonly epochMilliseconds: number;
+}
+
+/** A `Date` or a `Temporal.Instant`. */
+export type Instant = Date | TemporalInstant;
 
 const pattern = /^(\d{4}-\d\d-\d\d)T(\d\d:\d\d):(\d\d)(?:\.(\d+))?(?:Z|([+-])([01]\d|2[0-3]):([0-5]\d))$/i;
 
@@ -9,6 +18,13 @@ const pattern = /^(\d{4}-\d\d-\d\d)T(\d\d:\d\d):(\d\d)(?:\.(\d+))?(?:Z|([+-])([0
 export const timeMsMax = 253_402_300_799_999;
 
 export const timeHint = "a time with a zone, such as 2030-01-31T12:00:00Z";
+
+/** The milliseconds since 1970 of an `Instant` from any realm. NaN for an invalid Date, and undefined for other types. */
+export function toInstantMs(value: unknown): number | undefined {
+  const tag = Object.prototype.toString.call(value);
+  if (tag === "[object Date]") return (value as Date).getTime();
+  return tag === "[object Temporal.Instant]" ? (value as TemporalInstant).epochMilliseconds : undefined;
+}
 
 /**
  * Returns milliseconds since 1970, or undefined if the text is no such time. `Date.parse` would accept 30 February, and

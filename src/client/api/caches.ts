@@ -3,7 +3,7 @@
  * Reads the values of cache groups, and manages the groups.
  */
 
-import { toPlainDuration } from "../../base/json/duration.ts";
+import { type Duration, toPlainDuration } from "../../base/json/duration.ts";
 import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cluster-link.ts";
 import { errorOf, isObject, type JsonObject } from "../call/response.ts";
@@ -22,17 +22,17 @@ export type CacheSource =
   /** A base URL that ends in `/`. The nodes must allow it as an origin. */
   | { readonly origin: { readonly url: string } };
 
-/** Durations are strings such as `"30s"`. */
+/** Durations are written as `"30s"`. */
 export interface CacheGroupOptions {
   readonly source: CacheSource;
   /** The memory limit for keys and values on each node. Default 64 MiB. */
   readonly bytesMax?: number | undefined;
   /** How long a value is fresh. Default: until it is invalidated. */
-  readonly ttl?: string | undefined;
+  readonly ttl?: Duration | undefined;
   /** How long an expired value may still be served while it is reloaded. */
-  readonly staleWhileRevalidate?: string | undefined;
+  readonly staleWhileRevalidate?: Duration | undefined;
   /** The time limit for loading from the source. Default `"5s"`. */
-  readonly timeout?: string | undefined;
+  readonly timeout?: Duration | undefined;
   /** Keeps an origin's responses only as long as RFC 9111 allows a shared cache; default false. */
   readonly followCacheControl?: boolean | undefined;
   /** Serves values with the origin's `Content-Type`; default false. */

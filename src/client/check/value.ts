@@ -3,10 +3,10 @@
  * Validates single arguments before anything is sent: text, bytes, numbers and durations.
  */
 
-import { parseDurationMs } from "../../base/json/duration.ts";
-import { timeMsMax } from "../../base/json/time.ts";
+import { type Duration, isDuration, toDurationMs } from "../../base/json/duration.ts";
+import { timeMsMax, toInstantMs } from "../../base/json/time.ts";
 import { isWellFormed, type KeyLike } from "../support/bytes.ts";
-import { badRequest, classOf, formatValue, isBytes } from "../support/call-error.ts";
+import { badRequest, formatValue, isBytes } from "../support/call-error.ts";
 
 /** Accepts a string or bytes, even empty ones. `name` is the argument's name in messages. */
 export function checkBytes(name: string, value: unknown): asserts value is KeyLike {
@@ -69,7 +69,7 @@ export function checkName(name: string, value: unknown): void {
 
 export interface TtlOptions {
   /** The time to live, as `"30s"`, `"1h30m"` or `"30 seconds"`: 1 s to a year. Excludes `ttlMs`. */
-  readonly ttl?: string | undefined;
+  readonly ttl?: Duration | undefined;
   /** Like `ttl`, in milliseconds. */
   readonly ttlMs?: number | undefined;
 }
@@ -84,25 +84,27 @@ export function ttlMsOfOptions({ ttl, ttlMs }: TtlOptions): number | undefined {
 }
 
 /**
- * Replaces a duration in `expires` with the time at which it ends. A call does this once, so that its retries are the
- * same request.
+ * Makes `expires` a Date: for a duration, the time at which it ends. A call does this once, so that its retries are the
+ * same request. It leaves an invalid type for `expiresTextOf` to reject.
  */
 export function withExpiryTime<Options extends { readonly expires?: unknown }>(
   options: Options,
   nowMs: number,
-): Options {
+): Options & { readonly expires?: Date | undefined } {
   const { expires } = options;
-  return typeof expires === "string" ? { ...options, expires: new Date(nowMs + expiresMsOf(expires)) } : options;
+  if (expires === undefined || expires instanceof Date) return options as Options & { readonly expires?: Date };
+  const ms = isDuration(expires) ? nowMs + expiresMsOf(expires) : toInstantMs(expires);
+  return { ...options, expires: ms === undefined ? (expires as Date) : new Date(ms) };
 }
 
-/** Accepts a Date, a duration or undefined. */
+/** Accepts an instant, a duration or undefined. */
 export function checkExpires(expires: unknown): void {
-  if (typeof expires === "string") expiresMsOf(expires);
+  if (isDuration(expires)) expiresMsOf(expires);
   else expiresTextOf(expires);
 }
 
-function expiresMsOf(duration: string): number {
-  const ms = parseDurationMs(duration);
+function expiresMsOf(duration: Duration): number {
+  const ms = toDurationMs(duration);
   if (ms === undefined) throw invalidExpires(duration);
   if (ms > timeMsMax) throw badRequest("expires is after the year 9999");
   return ms;
@@ -115,23 +117,23 @@ function invalidExpires(expires: unknown): Error {
 /** Returns the option `expires` in RFC 3339. A time before 1970 counts as 1970. */
 export function expiresTextOf(expires: unknown): string | undefined {
   if (expires === undefined) return undefined;
-  if (classOf(expires) !== "Date") throw invalidExpires(expires);
-  const ms = (expires as Date).getTime();
+  const ms = toInstantMs(expires);
+  if (ms === undefined) throw invalidExpires(expires);
   if (ms <= timeMsMax) return new Date(Math.max(0, ms)).toISOString();
   throw badRequest(`expires is ${Number.isNaN(ms) ? "an invalid Date" : "after the year 9999"}`);
 }
 
-/** Parses a time to live that is given in milliseconds or as a string such as `"30s"`. */
-export function ttlMsOf(ttl: number | string): number {
-  const isDuration = typeof ttl === "string" && !isWholeNumber(ttl);
-  const ms = isDuration ? durationMsOf("the time to live", ttl) : millisecondsOf(ttl, "the time to live");
+/** Parses a time to live that is given in milliseconds or as a duration such as `"30s"`. */
+export function ttlMsOf(ttl: number | Duration): number {
+  const hasUnit = isDuration(ttl) && !isWholeNumber(ttl);
+  const ms = hasUnit ? durationMsOf("the time to live", ttl) : millisecondsOf(ttl, "the time to live");
   if (ms === undefined) throw badRequest('the time to live is missing; it takes milliseconds, or text such as "30s"');
   return ms;
 }
 
 /** Parses a duration such as `"30s"`, of at most a year. */
 export function durationMsOf(name: string, value: unknown, msMin: number = ttlMsMin): number {
-  const ms = typeof value === "string" ? parseDurationMs(value) : undefined;
+  const ms = toDurationMs(value);
   if (ms !== undefined && ms >= msMin && ms <= ttlMsMax) return ms;
   const least = msMin % 1000 === 0 ? `${msMin / 1000}s` : `${msMin}ms`;
   throw badRequest(

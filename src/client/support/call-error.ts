@@ -66,10 +66,12 @@ export function runCallSync<T>(call: string, given: unknown, work: () => T): T {
 export function formatValue(value: unknown): string {
   if (typeof value === "string") return quoted(value, lengthMax);
   if (typeof value === "function") return "a function";
+  if (typeof value === "bigint") return `${value}n`;
   if (typeof value !== "object" || value === null) return String(value);
   if (isBytes(value)) return formatBytes(value);
   if (Array.isArray(value)) return "an array";
   const tag = classOf(value);
+  if (tag.startsWith("Temporal.")) return `the ${tag} ${JSON.stringify(value)}`;
   if (tag !== "Object") return `${/^[AEIOU]/.test(tag) ? "an" : "a"} ${tag}`;
   const fields = Object.entries(value).filter(([, field]) => field !== undefined);
   const texts = fields

@@ -7,6 +7,7 @@ import { joinSignals, onAbort } from "../../base/async/abort.ts";
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Duration } from "../../base/json/duration.ts";
 import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { captureContext, type RunInContext } from "../support/async-context.ts";
@@ -41,7 +42,7 @@ export interface Turn {
 
 export interface TaskOptions {
   /** How long a silent process keeps its turn, from `"1s"`. Default `"10s"`. */
-  readonly ttl?: string | undefined;
+  readonly ttl?: Duration | undefined;
   /** Receives what `run` throws, and the errors that the task outlasts. Default: a process warning. */
   onError?(this: void, error: unknown): unknown;
 }

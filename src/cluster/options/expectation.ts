@@ -7,7 +7,8 @@ import { parseAddress } from "../../base/address/address.ts";
 import { originUrl } from "../../base/cache/group-rules.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { quoted } from "../../base/errors/secret.ts";
-import { classOf } from "../../client/support/call-error.ts";
+import { isDuration } from "../../base/json/duration.ts";
+import { classOf, formatValue } from "../../client/support/call-error.ts";
 
 /** Returns null for a valid value. Otherwise returns what is expected, as text that follows "has to be". */
 export type Expectation = (value: unknown) => string | null;
@@ -17,8 +18,8 @@ export function describeValue(value: unknown): string {
   if (typeof value === "string") return quoted(value, 60);
   if (typeof value === "function") return "a function";
   if (Array.isArray(value)) return value.length === 0 ? "an empty list" : "a list";
-  if (typeof value === "object" && value !== null) return "an object";
-  return String(value);
+  if (typeof value === "object" && value !== null && !isDuration(value)) return "an object";
+  return formatValue(value);
 }
 
 export function oneOf(expected: string, isValid: (value: unknown) => boolean): Expectation {

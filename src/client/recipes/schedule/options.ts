@@ -3,6 +3,7 @@
  * The options of a schedule, with the names that other cron libraries have for the time zone.
  */
 
+import type { Duration } from "../../../base/json/duration.ts";
 import { isObject } from "../../call/response.ts";
 import { durationMsOf, numeric } from "../../check/value.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
@@ -13,9 +14,9 @@ export interface ScheduleOptions extends TaskOptions {
   /** The time zone of the expression, as `"Europe/Berlin"` or `"+05:30"`. Default `"UTC"`. */
   readonly timezone?: string | undefined;
   /** The age up to which the newest missed tick still runs. `"0s"` runs none. Default `"1m"`. */
-  readonly catchUp?: string | undefined;
+  readonly catchUp?: Duration | undefined;
   /** When a run lasts this long, its signal fires, and later ticks run without waiting for it. Default: no limit. */
-  readonly timeout?: string | undefined;
+  readonly timeout?: Duration | undefined;
 }
 
 export interface ScheduleSettings {
