@@ -42,8 +42,13 @@ export function isTestDirectory(directory: string): boolean {
 }
 
 function projectFolder(cwd: string, env: Variables): string {
-  const isTest = variableValue(env["NODE_ENV"], "string")?.toLowerCase() === "test";
-  return resolve(cwd, ".balsa", isTest ? testFolder : ".");
+  return resolve(cwd, ".balsa", isTest(env) ? testFolder : ".");
+}
+
+/** `node --test` sets no NODE_ENV. It runs a file in a child with NODE_TEST_CONTEXT, or without isolation in itself. */
+function isTest(env: Variables): boolean {
+  if (variableValue(env["NODE_ENV"], "string")?.toLowerCase() === "test") return true;
+  return variableValue(env["NODE_TEST_CONTEXT"], "string") !== undefined || process.execArgv.includes("--test");
 }
 
 /** Leaves an existing file as it is. */

@@ -32,6 +32,13 @@ describe("the directory of an instance that runs alone", () => {
     expect(await listProjectDirectories(cwd, test)).to.eql([ofTests]);
   });
 
+  it("is that of tests under node --test, with and without isolation", async () => {
+    const ofTests = join(cwd, ".balsa", ".test", "shop");
+    expect(await use({ NODE_TEST_CONTEXT: "child-v8", NODE_ENV: "development" })).to.equal(ofTests);
+    process.execArgv.push("--test");
+    expect(await use({}).finally(() => process.execArgv.pop())).to.equal(ofTests);
+  });
+
   it("is the given one, also in tests", async () => {
     expect(await use({ ...test, BALSA_DATA: join(cwd, "own") })).to.equal(join(cwd, "own"));
   });
