@@ -148,11 +148,36 @@ describe("keyvStore", () => {
     expect(await keysOf(cluster.client)).to.deep.equal(["keyv/codes/codes:ann", "keyv/pages/pages:home"]);
   });
 
-  it("lets the only Keyv of a store change its namespace", async () => {
-    const keyv = keyvOf();
+  it("rejects the iterator of a Keyv whose store another namespace has taken", async () => {
+    const store = keyvStore(cluster.client);
+    const [pages, codes] = [keyvOf({ store, namespace: "pages" }), keyvOf({ store, namespace: "codes" })];
+    await Promise.all([pages.set("home", "<p>"), codes.set("ann", "4711")]);
+    const warnings = await warningsDuring(async () => {
+      expect(String(await failureOf(entriesOf(pages)))).to.include("give each Keyv its own store");
+    });
+    expect(warnings.join()).to.include("iterator failed");
+    expect(await entriesOf(codes)).to.deep.equal([["ann", "4711"]]);
+  });
+
+  it("deletes the entry whose new value is too large, and still writes the others", async () => {
+    const store = keyvStore(cluster.client);
+    const keys = Array.from({ length: 70 }, (_, at) => `k${at}`);
+    await store.setMany(keys.map((key) => ({ key, value: "old" })));
+    const entries = keys.map((key, at) => ({ key, value: at === 0 ? "x".repeat(1_100_000) : "new" }));
+    await warningsDuring(async () => {
+      expect(await failureOf(store.setMany(entries))).to.include({ code: "VALUE_TOO_LARGE" });
+    });
+    expect(await store.getMany(keys)).to.deep.equal([undefined, ...Array(69).fill("new")]);
+  });
+
+  it("lets the only Keyv of a store change its namespace, also after the app has added a listener", async () => {
+    const store = keyvStore(cluster.client);
+    const keyv = keyvOf({ store });
     await keyv.set("a", 1);
+    store.on("error", () => undefined);
     keyv.namespace = "pages";
     await keyv.set("a", 2);
+    expect(await entriesOf(keyv)).to.deep.equal([["a", 2]]);
     await keyv.clear();
     expect(await keysOf(cluster.client)).to.deep.equal(["keyv/keyv/keyv:a"]);
   });
