@@ -55,6 +55,8 @@ export class ClusterCron {
   readonly #except: readonly string[];
   /** The names of the jobs, until the app has started. */
   #names: Set<string> | undefined = new Set();
+  /** Why a job could not be adopted during the start. */
+  #adoptionProblem: string | undefined;
   readonly #registries: SchedulerRegistry[] = [];
   /** The registries whose explorer has shown Balsa no method yet. It visits those of all providers, even its own. */
   readonly #unexplored = new Set<SchedulerRegistry>();
@@ -99,7 +101,7 @@ export class ClusterCron {
   /** Call it at the end of the app's start. If a job would run too often or too seldom, it stops all jobs, and throws. */
   verify(modules: ModulesContainer): void {
     this.attach(modules);
-    const problem = this.#problem();
+    const problem = this.#adoptionProblem ?? this.#problem();
     this.#names = undefined;
     if (problem === undefined) return;
     for (const registry of this.#registries) for (const job of registry.getCronJobs().values()) void job.stop();
@@ -178,7 +180,15 @@ export class ClusterCron {
       add(name, job);
       const method = this.#methods.get(name);
       this.#methods.delete(name);
-      this.#adopt(name, job, method?.code);
+      try {
+        this.#adopt(name, job, method?.code);
+      } catch (cause) {
+        if (this.#names === undefined) throw cause;
+        // In another module's hook, the error would end the start without closing the instance. `verify` throws it.
+        this.#adoptionProblem ??= messageOf(cause);
+        void job.stop();
+        return;
+      }
       if (method?.needsStart) job.start();
     };
   }

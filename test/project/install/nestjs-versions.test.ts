@@ -67,6 +67,34 @@ console.log(events.join());
 process.exit();
 `;
 
+/** Starts that the module rejects. The process ends only if no instance is left. */
+const rejectedProgram = `import "reflect-metadata";
+import { Module } from "@nestjs/common";
+import { NestFactory } from "@nestjs/core";
+import { ScheduleModule, SchedulerRegistry } from "@nestjs/schedule";
+import { BalsaClient } from "balsa";
+import { BalsaModule } from "balsa/nestjs";
+
+async function start(crons, onApplicationBootstrap = () => {}) {
+  let client;
+  const useFactory = (given, registry) => {
+    client = given;
+    return { onApplicationBootstrap: () => onApplicationBootstrap(registry) };
+  };
+  class App {}
+  const modules = crons.map((cron) => BalsaModule.forRoot({ name: "shop", temporary: true, log() {}, cron }));
+  const providers = [{ provide: "hooks", inject: [BalsaClient, SchedulerRegistry], useFactory }];
+  Module({ imports: [...modules, ScheduleModule.forRoot()], providers })(App);
+  const error = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false }).catch(String);
+  const state = await client.put("a", "1").then(() => "open", () => "closed");
+  console.log(/cron.except|imported twice|CronJob has no/.exec(error)?.[0], state);
+}
+
+await start([{ except: ["missing"] }]);
+await start([true, { prefix: "other." }]);
+await start([true], (registry) => registry.addCronJob("old", { stop() {} }));
+`;
+
 describe("BalsaModule", function () {
   this.timeout(300_000);
   let cwd: string;
@@ -78,13 +106,16 @@ describe("BalsaModule", function () {
   afterEach(() => rm(cwd, { recursive: true, force: true }));
 
   for (const { nest, schedule, metadata } of versions) {
-    it(`claims ticks, awaits a run before the providers close, and closes last, in NestJS ${nest}`, async function () {
+    it(`claims ticks, awaits a run before the providers close, and closes last or at a rejected start, in NestJS ${nest}`, async function () {
       await writeFile(join(cwd, "package.json"), '{"type":"module"}');
       await writeFile(join(cwd, "main.js"), program);
       const packages = [`@nestjs/common@${nest}`, `@nestjs/core@${nest}`, `@nestjs/schedule@${schedule}`];
       await installPacked(this, cwd, [...packages, `reflect-metadata@${metadata}`]);
       const { stdout } = await run(process.execPath, ["main.js"], { cwd });
       expect(stdout).to.equal("claimed run,destroyed,destroyed,open,open,closed\n");
+      await writeFile(join(cwd, "rejected.js"), rejectedProgram);
+      const rejected = await run(process.execPath, ["rejected.js"], { cwd });
+      expect(rejected.stdout).to.equal("cron.except closed\nimported twice closed\nCronJob has no closed\n");
     });
   }
 });
