@@ -13,6 +13,7 @@
 import { join } from "node:path";
 import { declareSegments, hasLevelLog } from "../directory/data-directory.ts";
 import { DirectoryWatch, type HeldDirectory } from "../directory/directory-watch.ts";
+import { markCloseOnExec } from "../disk/close-on-exec.ts";
 import { isAccessible, makeDirectoryDurably, removeDurably, syncDirectory } from "../disk/files.ts";
 import { lockDirectory } from "./directory-lock.ts";
 import { DiskLogFiles } from "./disk-log-files.ts";
@@ -35,7 +36,9 @@ export interface LogDirectory {
 export async function openLogDirectory(directory: string, root: string, held?: HeldDirectory): Promise<LogDirectory> {
   const watch = new DirectoryWatch(held);
   await makeDirectoryDurably(directory);
-  const release = await lockDirectory(join(directory, "in-use"), directory);
+  const inUse = join(directory, "in-use");
+  const release = await lockDirectory(inUse, directory);
+  await markCloseOnExec(inUse);
   const segments = join(directory, "segments");
   try {
     if (await hasLevelLog(root)) await migrateToSegments(directory, segments, root);

@@ -1,11 +1,12 @@
 /**
  * @module
- * Makes LevelDB's files private. LevelDB creates them with mode 644, and child processes inherit its descriptors. Through
- * `/proc/self/fd`, a child of another user can open such a file despite the mode of its directory.
+ * Makes LevelDB's files private. LevelDB creates them with mode 644, and with descriptors that child processes inherit.
+ * Through `/proc/self/fd`, a child of another user can open an inherited file despite the mode of its directory.
  */
 
 import { chmod, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { markCloseOnExec } from "../disk/close-on-exec.ts";
 import { errorCode, privateFileMode } from "../disk/files.ts";
 
 /** Journals, tables and manifests, whose numbers are never reused, and the diagnostic log, which can have keys. */
@@ -14,6 +15,8 @@ const levelFile = /^(?:\d+\.(?:log|ldb)|MANIFEST-\d+|LOG)$/;
 export class FileModes {
   readonly #directory: string;
   #restricted = new Set<string>();
+  /** Whether the descriptors were marked after the last new file was found. */
+  #isMarked = false;
   #running: Promise<void> | null = null;
 
   constructor(directory: string) {
@@ -33,6 +36,8 @@ export class FileModes {
   async #restrictNew(): Promise<void> {
     const names = (await readdir(this.#directory)).filter((name) => levelFile.test(name));
     this.#restricted = new Set(names.filter((name) => this.#restricted.has(name)));
+    if (!this.#isMarked || this.#restricted.size < names.length)
+      this.#isMarked = await markCloseOnExec(this.#directory);
     for (const name of names) {
       if (this.#restricted.has(name)) continue;
       await chmod(join(this.#directory, name), privateFileMode).catch((cause: unknown) => {
