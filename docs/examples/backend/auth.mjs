@@ -10,6 +10,7 @@ export async function createAuth(client, baseURL) {
     baseURL,
     database: { type: "sqlite", dialect: new SqliteDialect({ database: new Database("users.db") }) },
     secondaryStorage: secondaryStorage(client),
+    session: { storeSessionInDatabase: true },
     emailAndPassword: { enabled: true },
   };
   await (await getMigrations(options)).runMigrations();

@@ -4,12 +4,13 @@
  * every method works on every key. docs/reference/formats.md describes the layout.
  */
 
+import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { KeyValue } from "../../client/api/key-values.ts";
 import { numeric } from "../../client/check/value.ts";
 import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
 import { textOf } from "../../client/support/bytes.ts";
-import { badRequest, formatValue } from "../../client/support/call-error.ts";
+import { badRequest, formatValue, withoutCall } from "../../client/support/call-error.ts";
 import { Combiner } from "../combiner.ts";
 import { hashOf } from "../folder.ts";
 import { type AdapterOptions, prefixOf } from "../prefix.ts";
@@ -37,7 +38,8 @@ const adapter = "secondaryStorage";
  * values are stored as they are. The default prefix is `better-auth/`.
  *
  * @example
- * const auth = betterAuth({ database, secondaryStorage: secondaryStorage(client) });
+ * const session = { storeSessionInDatabase: true }; // Otherwise revokeOtherSessions can miss a session.
+ * const auth = betterAuth({ database, session, secondaryStorage: secondaryStorage(client) });
  */
 export function secondaryStorage(client: StoreClient, options?: AdapterOptions): SecondaryStorage {
   const prefix = prefixOf(client, options, { adapter, prefix: "better-auth/" });
@@ -71,7 +73,7 @@ export function secondaryStorage(client: StoreClient, options?: AdapterOptions):
     set: (name, value, ttl) =>
       withKey(name, async (key) => {
         const end = clock.now() + millisecondsOf(ttl ?? Number.POSITIVE_INFINITY);
-        await client.put(key, checkText("value", value), { expires: expiryOf(end) });
+        await client.put(key, checkText("value", value), { expires: expiryOf(end) }).catch(explainTooLarge);
       }),
     delete: (name) =>
       withKey(name, async (key) => {
@@ -79,6 +81,16 @@ export function secondaryStorage(client: StoreClient, options?: AdapterOptions):
       }),
     increment: (name, ttl) => withKey(name, async (key) => (await counters.add(key, 1, millisecondsOf(ttl))).count),
   };
+}
+
+function explainTooLarge(cause: unknown): never {
+  if (!(cause instanceof BalsaError && cause.code === "VALUE_TOO_LARGE")) throw cause;
+  throw new BalsaError(
+    cause.code,
+    `${withoutCall(cause)}. Each session holds a copy of its user: store a large field, such as an image, elsewhere, ` +
+      "or raise the nodes' valueBytesMax (--value-bytes-max)",
+    cause.outcome,
+  );
 }
 
 function textOrNull(found: KeyValue | undefined): string | null {

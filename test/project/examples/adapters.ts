@@ -24,7 +24,11 @@ app.use(session({ store: sessionStore(client), secret, resave: false, saveUninit
 import { secondaryStorage } from "balsa/better-auth";
 import { betterAuth } from "better-auth";
 
-const auth = betterAuth({ ...authOptions, secondaryStorage: secondaryStorage(client) });
+const auth = betterAuth({
+  ...authOptions,
+  secondaryStorage: secondaryStorage(client),
+  session: { storeSessionInDatabase: true },
+});
 await auth.api.getSession({ headers: new Headers() });
 
 import { rateLimitStore } from "balsa/express-rate-limit";

@@ -43,7 +43,7 @@ describe("balsa/better-auth", () => {
   describe("under three instances of Better Auth", () => {
     /** The instances share the users' database. Requests go straight to their handlers. */
     async function start(options: BetterAuthOptions = {}): Promise<Three<Instance>> {
-      const database = memoryAdapter({ user: [], account: [] });
+      const database = memoryAdapter({ user: [], account: [], session: [] });
       const instanceOf = (storage: SecondaryStorage): Instance => {
         const { handler } = betterAuth({
           baseURL,
@@ -85,6 +85,17 @@ describe("balsa/better-auth", () => {
       expect(await usersOf(instances, cookie)).to.deep.equal(["Ada", "Ada", "Ada"]);
       expect((await instances[2]("sign-out", {}, cookie)).status).to.equal(200);
       expect(await usersOf(instances, cookie)).to.deep.equal([undefined, undefined, undefined]);
+    });
+
+    it("revokes the sessions of overlapping sign-ins with the guide's storeSessionInDatabase", async () => {
+      const instances = await start({ session: { storeSessionInDatabase: true } });
+      const own = cookieOf(await instances[0]("sign-in/email", ada));
+      const others = (await Promise.all(instances.map((call) => call("sign-in/email", ada)))).map(cookieOf);
+      const users = (): Promise<unknown[]> =>
+        Promise.all([own, ...others].map(async (cookie) => (await usersOf(instances, cookie))[0]));
+      expect(await users()).to.deep.equal(["Ada", "Ada", "Ada", "Ada"]);
+      expect((await instances[0]("revoke-other-sessions", {}, own)).status).to.equal(200);
+      expect(await users()).to.deep.equal(["Ada", undefined, undefined, undefined]);
     });
 
     it("has a session's token in values but in no key, and leaves nothing after its expiry", async () => {
@@ -156,6 +167,12 @@ describe("balsa/better-auth", () => {
       "secondaryStorage: ttl is undefined, and has to be a number of seconds",
     ]);
     expect(await stored()).to.deep.equal([]);
+  });
+
+  it("names the limit of a value that is too large, and the setting that raises it", async () => {
+    const failure = await failureOf(stores[0].set("token", "x".repeat(1_100_000)));
+    expect(failure).to.include({ code: "VALUE_TOO_LARGE", outcome: "not-applied" });
+    expect(String(failure)).to.match(/secondaryStorage: .*1048576 bytes.*valueBytesMax \(--value-bytes-max\)$/);
   });
 
   it("needs permissions only for its prefix", async () => {
