@@ -128,6 +128,32 @@ describe("balsa apply and export --dir", function () {
     expect([code, await stage.state()]).to.eql([0, { "c/a/key": "1", "c/é/key": "1" }]);
   });
 
+  it("apply rejects deletions if git cannot run, but only in a checkout that may be sparse", async () => {
+    const root = stage.directoryWith({ "settings/a/key": "1", "settings/b/key": "1" });
+    const git = (...args: string[]) => execFileSync("git", ["-C", root, ...args], { stdio: "pipe" });
+    const applyWithoutGit = async (checkout: string): Promise<"kept" | "deleted"> => {
+      await stage.put({ "c/gone": "1" });
+      const args = ["apply", join(checkout, "settings"), "c/", "--delete", "--yes"];
+      const { code, err } = await stage.run(args, { env: { PATH: stage.directoryWith({}) } });
+      const isKept = "c/gone" in (await stage.state());
+      expect([code, err.includes("git cannot list what it omits")], err).to.eql([Number(isKept), isKept]);
+      return isKept ? "kept" : "deleted";
+    };
+    git("init");
+    git("add", ".");
+    git("-c", "user.name=a", "-c", "user.email=a@example.com", "-c", "commit.gpgSign=false", "commit", "-m", "a");
+    expect(await applyWithoutGit(root)).to.equal("deleted");
+    git("sparse-checkout", "set", "settings/a");
+    expect(await applyWithoutGit(root)).to.equal("kept");
+    const worktree = stage.newPath();
+    git("worktree", "add", "--detach", worktree);
+    git("-C", worktree, "sparse-checkout", "set", "settings/a");
+    git("sparse-checkout", "disable");
+    expect([await applyWithoutGit(root), await applyWithoutGit(worktree)]).to.eql(["deleted", "kept"]);
+    rmSync(root, { recursive: true });
+    expect(await applyWithoutGit(worktree)).to.equal("kept");
+  });
+
   it("apply deletes beside an empty directory, and below one with a .gitkeep", async () => {
     await stage.put({ "c/db": "1", "c/db2/host": "1", "c/old/key": "1" });
     const directory = stage.directoryWith({ limit: "2", "old/.gitkeep": "" });
