@@ -121,9 +121,12 @@ export class Router {
 }
 
 function adviceOn(unknownPath: string): string {
-  return unknownPath.startsWith("/queue")
-    ? "the items of a queue are at /queue/<name>/items, with no / at the end, and %2F for a / in the name"
-    : "keys are at /key/<key>, the items of a queue at /queue/<name>/items, members at /cluster/members";
+  if (/^\/healthz?\/?$/.test(unknownPath))
+    return "/readyz reports whether this node can serve requests, and /livez whether it runs";
+  if (unknownPath.startsWith("/watch/")) return "a watch is at /watch?prefix=<prefix> or /watch?key=<key>";
+  if (unknownPath.startsWith("/queue"))
+    return "the items of a queue are at /queue/<name>/items, with no / at the end, and %2F for a / in the name";
+  return "keys are at /key/<key>, the items of a queue at /queue/<name>/items, members at /cluster/members";
 }
 
 /** True for every change, and for the one read that exports all data. */

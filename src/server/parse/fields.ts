@@ -126,6 +126,8 @@ export class Fields {
 
   /** A lease's time to live, in milliseconds. */
   ttl(name: string): number | undefined {
+    if (typeof this.get(name) === "number")
+      throw badRequest(`${name} of ${this.what} is a number, and takes a string with a unit, such as "10s" or "5m"`);
     const text = this.text(name);
     if (text === undefined) return undefined;
     const ttlMs = parsePlainDurationMs(text);

@@ -98,6 +98,13 @@ describe("the commands that inspect a cluster", () => {
       expect(captured).to.deep.equal({ result: 0, stdout: "healthy: n1 leads; healthy members: 3 of 3\n", stderr: "" });
     });
 
+    it("notes an even number of voters, and is 0", async () => {
+      await nodes.pop()?.close();
+      const { result, stderr } = await run("health");
+      expect(result).to.equal(0);
+      expect(stderr).to.match(/^balsa: 2 voters survive the loss of 0, as 1 does: with one more, .* of 1\n$/);
+    });
+
     it("is 3 for an alarm that only the leader has", async () => {
       alarms = [mismatch];
       const { result, stdout } = await run("health", { endpoints: endpoints().slice(2), output: "json" });

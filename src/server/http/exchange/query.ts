@@ -13,6 +13,12 @@ export type QueryParameters = ReadonlyMap<string, string>;
 
 const noParameters: QueryParameters = new Map();
 
+/** The equivalents of Consul's parameters. */
+const hints: ReadonlyMap<string, string> = new Map([
+  ["cas", 'a condition is a header: If-Match: "<modRevision>", or If-None-Match: * for a new key'],
+  ["recurse", "GET or DELETE /keys?prefix=<prefix> covers all keys with a prefix"],
+]);
+
 /** Throws BAD_REQUEST for unknown, repeated and malformed parameters. `text` is what follows the `?`. */
 export function parseQuery(text: string, allowed: readonly string[]): QueryParameters {
   if (text === "") return noParameters;
@@ -20,7 +26,10 @@ export function parseQuery(text: string, allowed: readonly string[]): QueryParam
   for (const pair of text.split("&")) {
     const equals = pair.indexOf("=");
     const name = decodeText(equals < 0 ? pair : pair.slice(0, equals));
-    if (!allowed.includes(name)) throw badRequest(`the query parameter ${quoteName(name)} is unknown here`);
+    if (!allowed.includes(name)) {
+      const hint = hints.has(name) ? `; ${hints.get(name)}` : "";
+      throw badRequest(`the query parameter ${quoteName(name)} is unknown here${hint}`);
+    }
     if (parameters.has(name)) throw badRequest(`the query parameter ${name} is given twice`);
     parameters.set(name, equals < 0 ? "" : decodeText(pair.slice(equals + 1), name.endsWith("Base64")));
   }

@@ -31,6 +31,26 @@ describe("http: errors name their cause", () => {
     expect(() => checkTransaction(transaction)).to.throw(/compare as bytes.*update/);
   });
 
+  for (const [method, path, status, hint] of [
+    ["GET", "/health", 404, "/readyz"],
+    ["GET", "/healthz", 404, "/readyz"],
+    ["GET", "/watch/a/", 404, "/watch?prefix="],
+    ["PUT", "/key/a?cas=0", 400, "If-Match"],
+    ["GET", "/key/a/?recurse", 400, "/keys?prefix="],
+    ["DELETE", "/key/a/?recurse", 400, "/keys?prefix="],
+  ] as const) {
+    it(`names ${hint} for ${method} ${path}`, async () => {
+      const response = await sendRequest(node.port, method, path);
+      expect(response.status).to.equal(status);
+      expect(JSON.parse(String(response.body)).detail).to.include(hint);
+    });
+  }
+
+  it("says that a ttl needs a unit", async () => {
+    expect(await detailOf("/lease", { ttl: 10 })).to.include('"10s"');
+    expect(await detailOf("/txn", { then: [{ put: { key: "a", value: "", ttl: 10 } }] })).to.include('"10s"');
+  });
+
   it("names a counter's newline", () => {
     const [code, detail] = errorOfResult({ kind: "notAnInteger", what: "value" }, false);
     expect(code).to.equal("BAD_REQUEST");
