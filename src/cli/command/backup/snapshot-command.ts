@@ -144,8 +144,12 @@ async function restore(path: string, flags: Flags): Promise<number> {
   if (flags["overwrite"] !== undefined)
     throw new UsageError("--overwrite works only with --into; a new cluster needs an empty directory");
   const settings = readSettings(restoreSettings, flags);
-  const nodeId = settings.requiredText("id");
-  const data = settings.requiredText("data");
+  const [nodeId, data] = [settings.text("id"), settings.text("data")];
+  if (nodeId === undefined || data === undefined)
+    throw new UsageError(
+      "--id and --data (or BALSA_ID and BALSA_DATA) are required for the first node of a new cluster; " +
+        "to load the backup into a running cluster, pass --into URL instead",
+    );
   if (!isNodeId(nodeId))
     throw new UsageError(`--id: ${JSON.stringify(nodeId)} is not 1 to 64 letters, digits, dots, dashes or underscores`);
   const { restoreCluster } = await import("../../../cluster/offline/restore.ts");
@@ -162,6 +166,10 @@ async function restore(path: string, flags: Flags): Promise<number> {
   );
   const { newClusterId, newRevision, keys, leases } = restored;
   printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });
+  printNotice(
+    `the revision jumps from ${restored.revision} to ${newRevision}: it is taken from the clock, so that no revision or ` +
+      "fence that a client of the earlier cluster holds is used again",
+  );
   printNotice(clockWarning(restored));
   printNotice(tokenWarning(restored.tokens, flags["withTokens"] === true, data));
   printNotice(
