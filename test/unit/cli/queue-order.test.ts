@@ -1,8 +1,11 @@
+import { rejects } from "node:assert/strict";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { firstDataKey } from "../../../src/cli/command/backup/existing-keys.ts";
 import { KeyLoader } from "../../../src/cli/command/import/key-loader.ts";
 import { QueueOrder } from "../../../src/cli/command/import/queue-order.ts";
+import { ValueCheck } from "../../../src/cli/command/import/queue-values.ts";
+import { type Item, textOf } from "../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { collect } from "../../support/streams.ts";
 
@@ -31,6 +34,12 @@ describe("a load of a queue beside an idle worker", () => {
     await order.finish();
     await target.advance(5_000);
     return seen;
+  }
+
+  async function importKeys(keys: readonly Item[]): Promise<void> {
+    const order = new QueueOrder(target.client, new KeyLoader(target.client), new ValueCheck());
+    for (const { key, value, lease } of keys) if (lease === null) await order.add({ key, value });
+    await order.finish();
   }
 
   /** Resolves once an item runs, until its cluster is closed. */
@@ -69,15 +78,34 @@ describe("a load of a queue beside an idle worker", () => {
       for (const cut of keys.keys()) {
         for (const part of [keys.slice(0, cut), keys]) {
           seen.length = 0;
-          await queue.clear("dead");
-          const order = new QueueOrder(target.client, new KeyLoader(target.client));
-          for (const { key, value } of part) await order.add({ key, value });
-          await order.finish();
+          const has = (folder: string) => part.some(({ key }) => textOf(key).includes(folder));
+          if (has("/waiting/") && !has("/item/c")) await rejects(importKeys(part), /lacks the value/);
+          else await importKeys(part);
           await target.advance(1_000);
         }
         expect(seen, `cut after ${cut} keys`).to.deep.equal(["a", "b", "c"]);
         expect(await queue.counts()).to.deep.equal({ waiting: 0, running: 0, dead: 0 });
       }
+    });
+  }
+
+  for (const state of ["waiting", "running", "dead"]) {
+    it(`rejects a ${state} item without its value, and queues no item of its queue`, async () => {
+      const queue = source.client.queue("q");
+      await queue.add("a", { id: "é" });
+      if (state === "running") await startItem();
+      if (state === "dead")
+        queue.work(() => Promise.reject(new Error("dead")), { attempts: 1, onError: () => undefined });
+      await source.advance(100);
+      expect(await queue.counts()).to.include({ [state]: 1 });
+      await queue.add("b", { delay: "1h" });
+      await source.client.put("later", "");
+      const keys = await collect(source.client.list({ prefix: "" }));
+      const others = keys.filter(({ key }) => !textOf(key).endsWith("/item/é"));
+      await rejects(importKeys(others), /no item of balsa\/queue\/q\/ was queued: .* the item "é"\./);
+      expect(await target.client.queue("q").counts()).to.deep.equal({ waiting: 0, running: 0, dead: 0 });
+      await importKeys(keys);
+      expect(await target.client.queue("q").get("é")).to.include({ value: "a" });
     });
   }
 

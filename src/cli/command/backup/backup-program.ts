@@ -72,7 +72,8 @@ Examples:
 
 const exportHelp = `
 Prints one line of JSON per key, all as of one revision. Bytes that are not UTF-8 are in keyBase64 and valueBase64.
-If stdout is an empty file, it is made readable only by its owner.
+A key's own ttl is printed as expires, which balsa import keeps. If such a key is put during the export, it may have its
+newer state. If stdout is an empty file, it is made readable only by its owner.
 
 With --dir, it writes a file for each key of a folder, which balsa apply reads back the same. The directory must be empty
 or new. It skips keys with a lease or an expiry, names with a part that begins with a dot, and empty values whose names
@@ -91,7 +92,7 @@ The format is detected from the content:
 
 Lines of JSON may have any total size, and the other formats 64 MiB. The input is validated before anything is stored,
 except lines of JSON from a pipe.
-Existing keys get the new value. Keys that had a lease are left out, because nothing would renew it.
+Existing keys get the new value. Records with a lease, such as locks, are left out, because nothing would renew it.
 A folder, which ends in /, is put before each key. The file - is stdin.
 
 Examples:

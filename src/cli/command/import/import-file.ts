@@ -13,6 +13,7 @@ import { readImport } from "./import-input.ts";
 import { ImportError } from "./import-line.ts";
 import { type LoadedKey, quoteKey } from "./key-loader.ts";
 import { TicketCheck } from "./queue-tickets.ts";
+import { ValueCheck } from "./queue-values.ts";
 
 type Chunks = AsyncIterable<Uint8Array>;
 
@@ -22,7 +23,7 @@ export interface ImportTarget {
   readonly prefix: Uint8Array;
 }
 
-/** Without a path, the input is stdin. Throws an ImportError, the system's error, or that of `TicketCheck`. */
+/** Without a path, the input is stdin. Throws an ImportError, the system's error, or that of a queue's check. */
 export async function openImport(path: string | undefined, target: ImportTarget): Promise<Chunks> {
   const stats = path === undefined ? fstatSync(0) : statSync(path);
   if (!stats.isFile()) return path === undefined ? process.stdin : createReadStream(path);
@@ -37,6 +38,7 @@ export async function openImport(path: string | undefined, target: ImportTarget)
 async function validate(chunks: Chunks, { client, prefix }: ImportTarget): Promise<void> {
   const position = { line: 0 };
   const tickets = new TicketCheck(client);
+  const values = new ValueCheck();
   let largest: LoadedKey | undefined;
   try {
     for await (const item of readImport(chunks, position, () => undefined)) {
@@ -44,6 +46,7 @@ async function validate(chunks: Chunks, { client, prefix }: ImportTarget): Promi
       const key = Buffer.concat([prefix, item.key]);
       if (key.length > keyBytesMax)
         throw new ImportError(`the key ${quoteKey(key)} is longer than ${keyBytesMax} bytes`);
+      values.add({ key, value: item.value });
       await tickets.add({ key, value: item.value });
       if (item.value.length > (largest?.value.length ?? 0)) largest = item;
     }
@@ -51,6 +54,7 @@ async function validate(chunks: Chunks, { client, prefix }: ImportTarget): Promi
     if (!(cause instanceof ImportError) || position.line === 0) throw cause;
     throw new ImportError(`line ${position.line}: ${cause.message}`);
   }
+  values.endQueue();
   tickets.endQueue();
   if (largest === undefined) return;
   const key = Buffer.concat([prefix, largest.key]);

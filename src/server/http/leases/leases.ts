@@ -87,9 +87,10 @@ function parseGrant(body: Uint8Array): Operation {
   return { kind: "leaseGrant", ttlMs };
 }
 
-function leaseObject({ leaseId, ttlMs, remainingMs, keys }: LeaseInfo): object {
+function leaseObject({ leaseId, ttlMs, remainingMs, isKeyTtl, keys }: LeaseInfo): object {
   const fields = keys.map((key) => textOrBase64("key", key));
-  return { id: String(leaseId), ttlMs, remainingMs, keys: fields.map((field) => field["key"] ?? field) };
+  const kind = isKeyTtl ? { keyTtl: true } : undefined;
+  return { id: String(leaseId), ttlMs, remainingMs, ...kind, keys: fields.map((field) => field["key"] ?? field) };
 }
 
 function sendLeaseResult(exchange: Exchange, revision: number, result: Result): void {

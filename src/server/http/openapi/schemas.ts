@@ -135,6 +135,7 @@ export const schemas: Readonly<Record<string, Schema>> = {
     id: text,
     ttlMs: integer,
     "remainingMs?": integer,
+    "keyTtl?": flag,
     "keys?": listOf({ anyOf: [text, object({ keyBase64: base64 })] }),
   }),
   NewMember: object({ id: text, httpAddr: text, raftAddr: text, "role?": role }),

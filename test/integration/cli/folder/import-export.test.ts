@@ -15,6 +15,21 @@ describe("a folder's import and export", function () {
   this.timeout(60_000);
   const stage = new FolderStage();
 
+  it("rejects a cut export of a queue: a file stores nothing, and a pipe queues nothing", async () => {
+    const queue = stage.client.queue("q");
+    await queue.addMany(["a", "b", "c"].map((id) => ({ id, value: id })));
+    const { out } = await stage.run(["export"]);
+    const end = out.indexOf('{"key":"balsa/queue/q/item/b"');
+    await stage.client.deleteRange({ prefix: "" });
+    const { code, err } = await stage.run(["import", join(stage.directoryWith({ cut: out.slice(0, end) }), "cut")]);
+    expect([code, await stage.state()]).to.eql([1, {}]);
+    expect(err).to.include('lacks the value of the item "b" and of 1 more');
+    const env = { BALSA_ENDPOINTS: stage.node.httpUrl };
+    const piped = await runCli(["import"], { env, stdin: Buffer.from(out.slice(0, end + 5)) });
+    expect([piped.code, await queue.count("waiting")]).to.eql([1, 0]);
+    expect(piped.stderr).to.match(/not JSON.*lacks the value/s);
+  });
+
   it("puts the folder before each key, in every format, and from stdin", async () => {
     const files = {
       env: "a=1",
