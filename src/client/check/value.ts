@@ -92,7 +92,7 @@ export function withExpiryTime<Options extends { readonly expires?: unknown }>(
   nowMs: number,
 ): Options & { readonly expires?: Date | undefined } {
   const { expires } = options;
-  if (expires === undefined || expires instanceof Date) return options as Options & { readonly expires?: Date };
+  if (expires === undefined) return options as Options & { readonly expires?: Date };
   const ms = isDuration(expires) ? nowMs + expiresMsOf(expires) : toInstantMs(expires);
   return { ...options, expires: ms === undefined ? (expires as Date) : new Date(ms) };
 }
