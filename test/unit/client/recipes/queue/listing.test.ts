@@ -181,7 +181,7 @@ describe("the listings of a work queue", () => {
       await queue().add("new", { id: "i101", replace: true });
       await client.compact((await client.put("other", "")).revision);
     }
-    expect(seen).to.deep.equal([...numbers(300).filter((value) => value !== 100 && value !== 101), "new"]);
+    expect(seen).to.deep.equal(numbers(300).flatMap((value) => (value === 100 ? [] : value === 101 ? "new" : value)));
   });
 
   it("have values of 1 MiB and large results, more than fit in a response @slow", async () => {

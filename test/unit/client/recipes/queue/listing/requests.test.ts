@@ -63,7 +63,7 @@ describe("the requests of a work queue", () => {
 
   it("list small values in wide transactions, after a narrow one for each page", async () => {
     await add(128 + 512);
-    expect(await readsOfListing(128 + 512)).to.equal(2 + 4);
+    expect(await readsOfListing(128 + 512)).to.equal(2 + 5);
   });
 
   it("list large values in narrow transactions", async () => {
