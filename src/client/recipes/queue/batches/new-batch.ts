@@ -11,7 +11,7 @@ import { bytesOf } from "../../../support/bytes.ts";
 import { badRequest, formatValue, isPlain } from "../../../support/call-error.ts";
 import { encodeJson } from "../../../support/json-value.ts";
 import { contextOfQueue } from "../adding/add-operation.ts";
-import type { NewItem } from "../adding/new-item.ts";
+import { checkHasValue, type NewItem } from "../adding/new-item.ts";
 import { type AddSettings, addSettingsOf } from "../options.ts";
 import type { QueueContext } from "../orphans.ts";
 import type { BatchOptions } from "../queue-types.ts";
@@ -55,6 +55,7 @@ function itemsOf(entries: readonly unknown[], now: number): CheckedItem[] {
   try {
     for (const entry of entries) {
       if (!isObject(entry)) throw badRequest(`it is ${formatValue(entry)}, and has to be like { value }`);
+      checkHasValue(entry);
       const settings = settingsOf(entry, now) ?? defaults;
       items.push({ json: encodeJson(entry["value"]), settings });
     }
