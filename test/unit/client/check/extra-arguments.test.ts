@@ -67,6 +67,13 @@ describe("extra arguments", () => {
     expect(warnings[1]).to.contain("argument 1 is one too many; use second()");
   });
 
+  it("takes a number for an index only if the function has got all lower ones", async () => {
+    const call = withParameters(1, "seventh(value)");
+    expect(() => call("a", 1)).to.throw("argument 2 is one too many");
+    await warningsDuring(() => [Array.from("abc", call), Array.from("ab", call)]);
+    for (const number of [4, 60_000, 1.5, -1]) expect(() => call("a", number)).to.throw("argument 2 is one too many");
+  });
+
   it("warns a function that ends something of a callback, and of nothing else", async () => {
     const warnings = await warningsDuring(() => {
       for (const given of [[], ["SIGTERM", 15], [new Error("failed")], [{ signal: "SIGINT" }]])

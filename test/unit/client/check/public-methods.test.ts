@@ -54,8 +54,8 @@ describe("public methods", () => {
     await expectGuards(client.queue("a"), {
       ...{ add: 2, addMany: 1, work: 2, get: 1, remove: 1, cancel: 1, clear: 1, retry: 1 },
       ...{ addBatch: 3, batch: 1, watchBatch: 2, removeBatch: 1 },
-      ...({ list: 1, count: 1, finished: 2, isPaused: "warns", repeat: 4, unrepeat: 1, repeats: "warns" } as const),
-      ...({ counts: "warns", dead: "warns", pause: "warns", resume: "warns", oldestWaitMs: "warns" } as const),
+      ...{ list: 2, count: 1, finished: 2, isPaused: 0, repeat: 4, unrepeat: 1, repeats: 0 },
+      ...{ counts: 0, dead: 0, pause: 0, resume: 0, oldestWaitMs: 0 },
     });
     await expectGuards(await client.lock("a"), { release: "ends" });
     await expectGuards(await client.elect("a"), { proclaim: 1, resign: "ends" });
@@ -96,6 +96,9 @@ describe("public methods", () => {
     ["delete", "a", "b"],
     ["delete", "a", Uint8Array.of(98)],
     ["get", "a", "b"],
+    ["get", "a", 5_000],
+    ["queue", "a", 5_000],
+    ["channel", "a", 5_000],
     ["get", "a", callback],
     ["get", "a", new AbortController().signal],
     ["schedule", "a", "* * * * *", { to: "ada" }, { tz: "UTC" }],
@@ -132,6 +135,41 @@ describe("public methods", () => {
     const cleared = Reflect.apply(Reflect.get(queue, "clear"), undefined, ["waiting", { olderThan: "1d" }]);
     expect(String(await failureOf(cleared))).to.contain("argument 2 is one too many; use clear(state)");
     expect(await queue.count("waiting")).to.equal(1);
+  });
+
+  it("of a queue reject an age, a delay, a duration, a filter and rows, and change nothing", async () => {
+    const queue = client.queue("a");
+    await queue.add(1);
+    const call = (name: keyof typeof queue, ...given: unknown[]) =>
+      Reflect.apply(Reflect.get(queue, name), queue, given) as Promise<unknown> & AsyncGenerator;
+    const failures = {
+      "use clear(state)": () => call("clear", "waiting", 3_600_000),
+      "use addMany(": () => call("addMany", [{ value: 2 }], 60_000),
+      "use pause()": () => call("pause", "1s"),
+      "use dead()": () => call("dead", 10).next(),
+      "use list(state)": () => call("list", "waiting", 10).next(),
+      "list does not take batch": () => call("list", "waiting", { batch: "may" }).next(),
+      "an item has no value": () => call("addMany", [{ value: 2 }, { email: "ada@example.com" }]),
+    };
+    for (const [message, fail] of Object.entries(failures)) expect(String(await failureOf(fail()))).to.contain(message);
+    expect([await queue.count("waiting"), await queue.isPaused()]).to.deep.equal([1, false]);
+  });
+
+  it("may be bound, and get an index or a result", async () => {
+    const queue = client.queue("a");
+    await client.putAll({ a: "1", b: "2", c: "3" });
+    await warningsDuring(async () => {
+      const addMany: (items: { value: number }[]) => Promise<unknown> = queue.addMany.bind(queue);
+      await Promise.all(Array.from([[{ value: 1 }], [{ value: 2 }], [{ value: 3 }]], addMany));
+      await Promise.resolve("1s").then(queue.pause.bind(queue));
+      const read = (getText: (key: string) => Promise<unknown>) => Promise.all(["a", "b", "c"].values().map(getText));
+      expect(await read(client.getText.bind(client))).to.deep.equal(["1", "2", "3"]);
+      expect(await client.transact((tx) => read(tx.getText))).to.deep.equal(["1", "2", "3"]);
+      const reads: Promise<unknown>[] = [];
+      new Map([[700, "a"]]).forEach((...given) => reads.push(client.getText(...(given as unknown as [string]))));
+      expect(await Promise.all(reads)).to.deep.equal(["1"]);
+    });
+    expect([await queue.count("waiting"), await queue.isPaused()]).to.deep.equal([3, true]);
   });
 
   it("reject a flag of a watch that would be ignored", async () => {

@@ -3,7 +3,7 @@
  * The options of a queue's `list`.
  */
 
-import { isObject } from "../../../call/response.ts";
+import { isObject, type JsonObject } from "../../../call/response.ts";
 import { checkArguments } from "../../../check/arguments.ts";
 import { checkOptions } from "../../../check/options.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
@@ -25,16 +25,12 @@ export type Selection = Pick<ListSettings, "orderingKey" | "group">;
 const filters = ["orderingKey", "group"];
 const known = ["reverse", "times", ...filters, "stacks", "startTimes"];
 
-/**
- * `given` are the arguments of `list`. As a callback, it may get an index or a job in place of its options. A job
- * has the fields of `filters` too, and is recognized by its `fence`.
- */
+/** `given` are the arguments of `list`. */
 export function listSettingsOf(given: readonly unknown[]): ListSettings {
   const [state, second] = given;
-  const fields = isObject(second) ? second : {};
-  const isJob = "fence" in fields;
-  const options = known.some((name) => name in fields && !(isJob && filters.includes(name))) ? fields : undefined;
-  checkArguments(given, options === undefined ? 1 : 2, "list(state) or list(state, { reverse, times })");
+  const hasOptions = !isIncidental(second);
+  checkArguments(given, hasOptions ? 2 : 1, "list(state) or list(state, { reverse, times })");
+  const options = hasOptions ? ((second ?? undefined) as JsonObject | undefined) : undefined;
   checkOptions("list", options, { known });
   const isSet = (name: string): boolean => {
     const value = options?.[name] ?? false;
@@ -43,8 +39,9 @@ export function listSettingsOf(given: readonly unknown[]): ListSettings {
   };
   if (isSet("reverse") && state !== "dead" && state !== "done")
     throw badRequest(`the state is ${formatValue(state)}, and has to be "dead" or "done" for reverse`);
-  const orderingKey = isJob ? undefined : checkKey(options?.["orderingKey"]);
-  const group = isJob ? undefined : (options?.["group"] as string | undefined);
+  const selection = options !== undefined && "fence" in options ? undefined : options;
+  const orderingKey = checkKey(selection?.["orderingKey"]);
+  const group = selection?.["group"] as string | undefined;
   if (group !== undefined) groupNameOf("group", group);
   if (group !== undefined && orderingKey !== undefined) throw badRequest("group and orderingKey exclude each other");
   return {
@@ -55,6 +52,16 @@ export function listSettingsOf(given: readonly unknown[]): ListSettings {
     orderingKey,
     group,
   };
+}
+
+/**
+ * Whether this is what `list` gets as a callback: an index, a stream's `{ signal }`, or a job. A job has the fields of
+ * `filters` too, and is recognized by its `fence`.
+ */
+function isIncidental(second: unknown): boolean {
+  if (!isObject(second)) return typeof second === "number";
+  if ("fence" in second) return known.every((name) => filters.includes(name) || !(name in second));
+  return Object.keys(second).join() === "signal";
 }
 
 /** To `add`, null and "" mean no key. Here they must not select all items, since the loop may remove them. */
