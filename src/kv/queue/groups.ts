@@ -1,6 +1,6 @@
 /**
  * @module
- * The groups of one queue: items of which only a few may run at once. Every rule here is part of cluster version 16.
+ * The groups of one queue: items of which only a few may run at once. Every rule here is part of a cluster version.
  *
  * A group has `concurrency` places. An item with a place is due or running. The group's other due items wait behind
  * those, as in a line, so no take reads them. An item that is delayed is not in the group until a take finds it due.
@@ -15,6 +15,7 @@ import {
   numberBehind,
   pointerFolder,
   positionBehind,
+  ticketFolder,
   waitingFolder,
   wasPostponed,
 } from "../../base/queue-format.ts";
@@ -60,6 +61,9 @@ interface ItemBehind extends WaitingItem {
  */
 const advancesMax = 2;
 
+/** The first cluster version in which a group gets back the place of an item that has lost its ticket or waiting key. */
+export const groupRepairClusterVersion = 17;
+
 export class Groups {
   readonly #keys: QueueKeys;
   readonly #waiting: WaitingKeys;
@@ -75,8 +79,7 @@ export class Groups {
   *add(id: string, ticket: Ticket): Steps<void> {
     const { group: name, concurrency = 1 } = ticket;
     if (name === undefined) return;
-    const pointer = this.#keys.get(pointerFolder + id);
-    const position = pointer === undefined ? id : keyName(pointer.value);
+    const position = this.#positionOf(id);
     const record = isDelayed(position) ? undefined : this.#keys.get(waitingFolder + position)?.value;
     const group = this.#open(name, concurrency);
     group.concurrency = concurrency;
@@ -100,13 +103,14 @@ export class Groups {
     return starts;
   }
 
-  /** For an item whose waiting key, running key or value is deleted. */
+  /** For an item whose waiting key, running key, value or ticket is deleted. */
   *leave(id: string, ticket: Ticket, wasRunning: boolean): Steps<void> {
     const { group: name, concurrency = 1, place } = ticket;
     if (name === undefined || place === undefined) return;
     const group = this.#open(name, concurrency);
     // The group may be idle when the item returns, and must not go back to an earlier limit.
-    writeTicket(this.#keys, id, { ...ticket, concurrency: group.concurrency, place: undefined });
+    if (this.#keys.has(ticketFolder + id))
+      writeTicket(this.#keys, id, { ...ticket, concurrency: group.concurrency, place: undefined });
     if (wasRunning) group.running = Math.max(0, group.running - 1);
     this.#freePlace(group, id);
     yield* this.#advance(group);
@@ -115,8 +119,8 @@ export class Groups {
 
   /** Gives the item the group's next number. Returns whether it has a place, and so keeps its position. */
   *#join(group: Group, item: PositionedItem, ticket: Ticket): Steps<boolean> {
-    // Keys that were deleted from outside have given up no place. The group must not wait for them forever.
-    if (group.places >= group.concurrency && group.id !== "" && !hasPlace(this.#keys, group.id, group.name))
+    // A deletion of a range, or through etcd's API, frees no place. The group must not wait for those items forever.
+    if (group.places >= group.concurrency && group.id !== "" && this.#hasLostLastItem(group))
       Object.assign(group, { places: 0, running: 0 });
     yield* this.#advance(group);
     const isNext = group.first > group.last && group.places < group.concurrency;
@@ -126,6 +130,18 @@ export class Groups {
     if (isNext) this.#place(group, item.id, ticket, group.last);
     else this.#putBehind(group, item, ticket, group.last);
     return isNext;
+  }
+
+  /** Whether the item that got the last place can no longer give it up. */
+  #hasLostLastItem({ id, name, running }: Group): boolean {
+    if (!hasPlace(this.#keys, id, name)) return true;
+    if (this.#keys.clusterVersion < groupRepairClusterVersion) return false;
+    return running === 0 && !this.#keys.has(waitingFolder + this.#positionOf(id));
+  }
+
+  #positionOf(id: string): string {
+    const pointer = this.#keys.get(pointerFolder + id);
+    return pointer === undefined ? id : keyName(pointer.value);
   }
 
   /** After the limit was lowered. The item keeps its number, and so its turn. */

@@ -21,6 +21,7 @@ export class QueueKeys {
   readonly prefix: string;
   /** The revision that the command's changes get. */
   readonly revision: number;
+  readonly clusterVersion: number;
   readonly #execution: Execution;
   readonly #state: Pick<DraftedState, "present">;
   readonly #keys = new Map<string, Uint8Array>();
@@ -33,6 +34,7 @@ export class QueueKeys {
     this.#execution = execution;
     this.prefix = prefix;
     this.revision = execution.revision;
+    this.clusterVersion = execution.clusterVersion;
   }
 
   get(name: string): KeyRecord | undefined {

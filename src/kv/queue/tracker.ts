@@ -1,11 +1,12 @@
 /**
  * @module
  * Passes the events of one queue's items to their groups and batches, and keeps their tickets. Every rule here is part
- * of cluster version 16.
+ * of a cluster version.
  */
 
 import { batchFolder, countsKeyOf, endOfFolder, queuesPrefix, ticketFolder } from "../../base/queue-format.ts";
 import { keyName } from "../rows/keys.ts";
+import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import { Batches, countsOf, type Outcome, queueNameBytesMax } from "./batches.ts";
 import { Groups, type PositionedItem } from "./groups.ts";
@@ -66,6 +67,12 @@ export class Tracker {
   *vacate(id: string, wasRunning: boolean): Steps<void> {
     const ticket = readTicket(this.#keys, id);
     if (ticket !== undefined) yield* this.#groups.leave(id, ticket, wasRunning);
+  }
+
+  /** For an item whose ticket is deleted. `stored` is that key's value before the command. */
+  *dropTicket(id: string, stored: Pick<KeyRecord, "value"> | undefined): Steps<void> {
+    const ticket = ticketOf(stored);
+    if (ticket !== undefined) yield* this.#groups.leave(id, ticket, false);
   }
 
   /** For an item that is dead, or whose value is deleted. A dead item keeps its group for a `retry`. */

@@ -6,7 +6,7 @@
  * release moves and ends items, so the clients of all releases keep lines, groups and batches going.
  */
 
-import { deadFolder, itemFolder, runningFolder, waitingFolder } from "../../base/queue-format.ts";
+import { deadFolder, itemFolder, runningFolder, ticketFolder, waitingFolder } from "../../base/queue-format.ts";
 import { groupsClusterVersion } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
 import type { Draft } from "../machine/transaction-run.ts";
@@ -14,6 +14,7 @@ import type { TransactionResult } from "../result.ts";
 import { keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Transaction, TransactionOperation } from "../transaction.ts";
+import { groupRepairClusterVersion } from "./groups.ts";
 import { itemRecordOf } from "./keys.ts";
 import { type LineItem, Lines, lineItemOf } from "./lines.ts";
 import { QueueDrafts } from "./queue-drafts.ts";
@@ -45,7 +46,8 @@ export function mayChangeQueues({ success, failure }: Transaction): boolean {
   const isStep = (operation: TransactionOperation): boolean => {
     if (operation.kind === "txn") return mayChangeQueues(operation.transaction);
     const write = queueWriteOf(operation);
-    return write !== undefined && (isTracked(write) || vacates(write) || lineStepOfWrite(write) !== undefined);
+    if (write === undefined) return false;
+    return isTracked(write) || vacates(write) || dropsTicket(write) || lineStepOfWrite(write) !== undefined;
   };
   return success.some(isStep) || failure.some(isStep);
 }
@@ -73,9 +75,17 @@ export function* withQueueChanges(
   return merged(draft, queues);
 }
 
-function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, writes: readonly QueueWrite[]): Steps<void> {
+function* track(
+  { batch, clusterVersion }: Execution,
+  queues: QueueDrafts,
+  prefix: string,
+  writes: readonly QueueWrite[],
+): Steps<void> {
   const tracker = new Tracker(queues, prefix);
   if (writes.some(movesItem) && (yield* hasTickets(queues.of(prefix).keys))) {
+    if (clusterVersion >= groupRepairClusterVersion)
+      for (const { name, operation } of writes.filter(dropsTicket))
+        yield* tracker.dropTicket(name.slice(ticketFolder.length), batch.present(operation.key));
     const ran = new Set<string>();
     for (const { name, operation } of writes.filter(vacates)) {
       const id = itemRecordOf(batch.present(operation.key))?.id;
@@ -135,9 +145,13 @@ function vacates({ name, operation }: QueueWrite): boolean {
   return operation.kind === "delete" && (name.startsWith(waitingFolder) || name.startsWith(runningFolder));
 }
 
+function dropsTicket({ name, operation }: QueueWrite): boolean {
+  return operation.kind === "delete" && name.startsWith(ticketFolder);
+}
+
 /** Whether the write bears on the place or the outcome of an existing item. */
 function movesItem(write: QueueWrite): boolean {
-  return vacates(write) || write.name.startsWith(deadFolder) || endedIdOf(write) !== undefined;
+  return vacates(write) || dropsTicket(write) || write.name.startsWith(deadFolder) || endedIdOf(write) !== undefined;
 }
 
 function isTracked({ operation }: QueueWrite): boolean {

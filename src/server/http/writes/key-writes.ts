@@ -23,6 +23,7 @@ import { hasRange, parseKeyPath, parseKeyRange, rangeParameters } from "../keys/
 import { parseLeaseId } from "../leases/lease-id.ts";
 import { parsePairs } from "./pairs-body.ts";
 import { sendDeleteRangeResult, sendWriteResult } from "./response.ts";
+import { dateOf } from "./transactions.ts";
 import { parseWriteOptions, writeOptionsOf, writeParameters } from "./write-options.ts";
 
 const unsupportedKeyHeaders: readonly string[] = ["balsa-min-revision"];
@@ -76,11 +77,23 @@ export function deleteKey({ service, options }: Context, call: ExchangeCall, { p
   const key = parseKeyPath(path, options.keyBytesMax);
   const condition = parseWriteCondition(call.request.headers, "DELETE");
   const parsed = parseWriteOptions(call, query, parseQuery(query, writeParameters), unsupportedKeyHeaders);
-  const operation: Operation =
-    condition.kind === "modRevisions"
-      ? whenAtOneOf(condition.revisions, { kind: "delete", key })
-      : { kind: "delete", key, condition };
-  service.kv.write(call, operation, writeOptionsOf(call, parsed), sendKeyResult);
+  service.kv.write(call, deletionOf(service, key, condition), writeOptionsOf(call, parsed), sendKeyResult);
+}
+
+/** A key of a queue's item is deleted in a transaction, since only that keeps the item's line, group and batch going. */
+function deletionOf(service: Context["service"], key: Uint8Array, condition: WriteCondition): Operation {
+  const change = { kind: "delete", key } as const;
+  const transaction = { compares: [], success: [change], failure: [] };
+  const date = dateOf(service, transaction);
+  if (condition.kind === "modRevisions") return { ...whenAtOneOf(condition.revisions, change), ...date };
+  if (date === null) return { kind: "delete", key, condition };
+  if (condition.kind === "none") return { kind: "txn", transaction, ...date };
+  if (condition.kind === "present")
+    return { ...unlessAll([{ key, target: "modRevision", operator: "=", operand: 0 }], change), ...date };
+  if (condition.kind === "modRevision" && condition.revision > 0)
+    return { ...whenAtOneOf([condition.revision], change), ...date };
+  // The condition holds for no existing key.
+  return { kind: "delete", key, condition };
 }
 
 export function putKeys(context: Context, call: ExchangeCall, { query }: Target): void {
@@ -193,23 +206,29 @@ function parseIfMatch(text: string): WriteCondition {
 }
 
 type KeyChange = Extract<TransactionOperation, { kind: "put" | "delete" }>;
+type TransactionCommand = Extract<Operation, { kind: "txn" }>;
 
 /** An operation that makes the change only if the key's `modRevision` is one of `revisions` when it is executed. */
-function whenAtOneOf(revisions: readonly number[], change: KeyChange): Operation {
+function whenAtOneOf(revisions: readonly number[], change: KeyChange): TransactionCommand {
   const { key } = change;
   const compares = revisions.map((operand): Compare => ({ key, target: "modRevision", operator: "!=", operand }));
   // A transaction can only AND its compares. The key is at one of the revisions if not all of them differ.
+  return unlessAll(compares, change);
+}
+
+/** An operation that makes the change unless all compares hold. Otherwise it reads the key's revision. */
+function unlessAll(compares: readonly Compare[], change: KeyChange): TransactionCommand {
   return {
     kind: "txn",
     transaction: {
       compares,
-      success: [{ kind: "range", range: rangeOfKey(key), order: "asc", limit: 1, values: false }],
+      success: [{ kind: "range", range: rangeOfKey(change.key), order: "asc", limit: 1, values: false }],
       failure: [change],
     },
   };
 }
 
-/** The result of a change to one key, unwrapped if it ran in a `whenAtOneOf` transaction. */
+/** The result of a change to one key, unwrapped if it ran in a transaction. */
 function resultOfChange(result: Result): Result {
   if (result.kind !== "txn") return result;
   const [only] = result.results ?? [];

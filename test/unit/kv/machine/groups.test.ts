@@ -22,7 +22,6 @@ const add = (id: string, ticket: object, position = id) => [
 const inGroup = (concurrency: number) => ({ group: "Zw", concurrency });
 const txn = (...success: TransactionOperation[]) =>
   ({ kind: "txn", transaction: { compares: [], success, failure: [] }, now: 5 }) as const;
-const entryOf = (operation: Operation) => ({ ...command(operation), clusterVersion: 16 });
 
 const leaseId = 9;
 const startOfWorker = [
@@ -37,13 +36,15 @@ const takeOf = (slots: readonly { slot: number; finished: number }[]): Operation
 /** A queue with one worker. */
 class Stage {
   readonly rows = new Rows();
+  readonly #clusterVersion: number;
 
-  constructor() {
+  constructor(clusterVersion = 17) {
+    this.#clusterVersion = clusterVersion;
     this.apply(...startOfWorker);
   }
 
   apply(...operations: Operation[]): void {
-    this.rows.apply(operations.map(entryOf));
+    this.rows.apply(operations.map((operation) => ({ ...command(operation), clusterVersion: this.#clusterVersion })));
   }
 
   /** Without the worker's key. */
@@ -164,6 +165,22 @@ describe("groups in the state machine", () => {
     stage.apply(addAll("3", 1));
     expect([stage.take(), stage.take(["2"])]).to.deep.equal([["2"], ["3"]]);
   });
+
+  for (const version of [16, 17]) {
+    const frees = version === 16 ? "keep" : "free";
+
+    it(`${frees} the place of an item without its waiting key at an add, in version ${version}`, () => {
+      const stage = new Stage(version);
+      stage.apply(addAll("12", 1), { ...remove("index/waiting/1"), condition: { kind: "none" } }, addAll("3", 1));
+      expect(stage.take()).to.deep.equal(version === 16 ? [] : ["2"]);
+    });
+
+    it(`${frees} the place of an item whose ticket is deleted, in version ${version}`, () => {
+      const stage = new Stage(version);
+      stage.apply(addAll("1234", 2), txn(...["ticket/1", "item/1", "index/waiting/1"].map(remove)));
+      expect(stage.take()).to.deep.equal(version === 16 ? ["2"] : ["2", "3"]);
+    });
+  }
 });
 
 describe("batches in the state machine", () => {

@@ -156,7 +156,7 @@ describe("the lines of a queue", () => {
 
   it("continue with the next add if the front was deleted from outside", async () => {
     await add("a1", "a2");
-    await stage.cluster.client.delete("balsa/queue/q/item/a1");
+    await stage.cluster.client.deleteRange({ prefix: "balsa/queue/q/item/a1" });
     await stage.cluster.client.deleteRange({ prefix: "balsa/queue/q/index/waiting/0" });
     await add("a3");
     expect(await drain()).to.deep.equal(["a2", "a3"]);
