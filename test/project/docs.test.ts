@@ -50,6 +50,8 @@ const foreignFlags = [
   "--ulimit",
   "--experimental-vm-modules",
   "--watch",
+  "--watch-path",
+  "--config-file",
   "--ignore",
   "--ignore-scripts",
   "--allow-git",
