@@ -63,13 +63,13 @@ export class Steps {
     );
   }
 
-  /** Folds all keys of the range, in a linearizable read. */
+  /** Folds all keys of the range, in a linearizable read. That includes overdue keys, as all of etcd's API does. */
   scan<Value>(
     { range, values }: { readonly range: KeyRange; readonly values: boolean },
     initial: Value,
     fold: (value: Value, item: KeyItem) => Value,
   ): Promise<Scanned<Value>> {
-    const options = { range, values, order: "asc", level: linearizable, revision: undefined } as const;
+    const options = { range, values, order: "asc", level: linearizable, revision: undefined, expiredBy: 0 } as const;
     return this.#run((call, resolve) =>
       this.#service.kv.range(call, options, async (reader) => {
         let value = initial;

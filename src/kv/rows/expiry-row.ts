@@ -19,6 +19,11 @@ export interface ExpiringKey {
   readonly bytes: number;
 }
 
+/** Whether a read that leaves out the keys which expire by `expiredBy` omits this one. With 0, it omits none. */
+export function isExpiredBy(expiresAt: number | undefined, expiredBy = 0): boolean {
+  return expiredBy > 0 && expiresAt !== undefined && expiresAt <= expiredBy;
+}
+
 /** `key` may be empty, which sorts before the first key of that time. */
 export function expiryKey(expiresAt: number, key: Uint8Array): Uint8Array {
   const rowKey = allocate(9 + key.length);

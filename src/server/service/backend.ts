@@ -30,7 +30,7 @@ export interface Backend {
   revokedNodes(): readonly string[] | undefined;
   /** Leadership, members and alarms, as of the actor's last step. */
   readonly node: Readonly<Pick<NodeView, "leadership" | "alarms" | "space">>;
-  counter(name: "commitIndex" | "appliedIndex" | "revisionApplied" | "recordDamage"): number;
+  counter(name: "commitIndex" | "appliedIndex" | "revisionApplied" | "recordDamage" | "leaderWallMs"): number;
   /** The size of the state on disk. Never rejects. */
   stateBytes(): Promise<number>;
   /** The state of this node; undefined until it is open. */

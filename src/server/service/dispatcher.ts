@@ -16,6 +16,8 @@ import { StateError } from "./errors.ts";
 import { tooStale } from "./freshness.ts";
 import { MemoryGate } from "./memory-gate.ts";
 import type { ServiceOptions } from "./options.ts";
+import { DueKeys } from "./ranges/due-keys.ts";
+import { OverdueGate } from "./ranges/overdue-gate.ts";
 import type { ServiceRequest } from "./request.ts";
 
 /** Receives an outcome that is neither an error nor a redirect. May throw a BalsaError, which is sent to the client. */
@@ -97,13 +99,16 @@ export class Dispatcher {
   readonly options: ServiceOptions;
   /** Undefined without audited prefixes. */
   readonly audit: WriteAudit | undefined;
+  readonly dueKeys: DueKeys = new DueKeys();
   readonly #gate: MemoryGate | undefined;
+  readonly #overdueGate: OverdueGate;
   #waiting = 0;
   #stopping = false;
 
   constructor(backend: Backend, options: ServiceOptions) {
     this.backend = backend;
     this.options = options;
+    this.#overdueGate = new OverdueGate(backend, this.dueKeys, options.clock);
     const { auditPrefixes = [] } = options;
     if (auditPrefixes.length > 0) this.audit = new WriteAudit(backend, auditPrefixes);
     if (options.commandMemoryMax !== undefined) this.#gate = new MemoryGate(backend, options.commandMemoryMax, options);
@@ -111,7 +116,7 @@ export class Dispatcher {
 
   /** The number of requests that wait for the backend. */
   get waiting(): number {
-    return this.#waiting + (this.#gate?.waiting ?? 0);
+    return this.#waiting + (this.#gate?.waiting ?? 0) + this.#overdueGate.waiting;
   }
 
   get stopping(): boolean {
@@ -162,12 +167,12 @@ export class Dispatcher {
     const write = authorizedWrite(call, operation, redirect);
     const submission = idempotency === undefined ? write : { idempotency: scopedTo(call.grant, idempotency), ...write };
     const timeoutMs = this.timeoutMsOf(call);
-    if (!this.#gate?.delays(operation)) return this.submit(call, submission, timeoutMs, deliverApplied, onApplied);
+    if (!this.#gate?.delays(operation)) return this.#submitWrite(call, submission, timeoutMs, onApplied);
     const { request } = call;
     // The timeout starts again after a measurement, or a slow node could never delete a large range.
     const extendedMs = (): number => this.options.clock.monotonic() - request.startedAtMs + timeoutMs;
     const propose = (wasMeasured: boolean): void =>
-      this.submit(call, submission, wasMeasured ? extendedMs() : timeoutMs, deliverApplied, onApplied);
+      this.#submitWrite(call, submission, wasMeasured ? extendedMs() : timeoutMs, onApplied);
     const gated = { operation, request, propose, fail: (error: unknown) => this.fail(request, error) };
     // An earlier attempt may have deleted the range. So a rejection counts only once this node has caught up.
     const recheck = (error: unknown): void => {
@@ -175,6 +180,35 @@ export class Dispatcher {
       this.wait(call, linearizableRead, extendedMs(), () => this.#gate?.add(gated));
     };
     this.#gate.add(idempotency === undefined ? gated : { ...gated, fail: recheck });
+  }
+
+  #submitWrite<Request extends ServiceRequest>(
+    call: Call<Request>,
+    write: IngressRequest & { kind: "write" },
+    timeoutMs: number,
+    onApplied: OnApplied<Request>,
+  ): void {
+    const { operation } = write;
+    if (!this.#overdueGate.delays(operation)) return this.submit(call, write, timeoutMs, deliverApplied, onApplied);
+    const { request } = call;
+    this.#overdueGate.add({
+      operation,
+      request,
+      confirmLeader: () =>
+        new Promise((resolve) => {
+          const ticket = new CallbackTicket(({ kind }) => resolve(kind === "readable"));
+          this.backend.submit(ticket, linearizableRead, request.startedAtMs + timeoutMs);
+        }),
+      propose: (overdueKeys) =>
+        this.submit(
+          call,
+          overdueKeys.length === 0 ? write : { ...write, overdueKeys },
+          timeoutMs,
+          deliverApplied,
+          onApplied,
+        ),
+      fail: (error) => this.fail(request, error),
+    });
   }
 
   /** Like `write`, but the outcome is ignored. */

@@ -31,7 +31,7 @@ import { confirmFreshness, onTick } from "./on-tick.ts";
 import { removeOldSnapshots, takeSnapshotWhenShrunk } from "./snapshot-files.ts";
 import { bootWhenOpened } from "./start-core.ts";
 import { onLeaseCount, recordTimeBeforeStop } from "./time-record.ts";
-import { reportClock, tickWallClock } from "./wall-clock.ts";
+import { addClockToReads, reportClock, tickWallClock } from "./wall-clock.ts";
 
 /**
  * Processes the inputs and returns the effects.
@@ -120,6 +120,7 @@ function finishStep(
     ? { deferrable: false, thrifty: false }
     : { deferrable: !stateAwaited, thrifty: !isDeferralOver };
   applyEffects(state, collect(core, options), effects);
+  addClockToReads(state, core, effects, sample);
   prepareCatchUp(state, core, effects);
   if (hasTick) {
     takeSnapshotWhenShrunk(state, core, sample, effects);

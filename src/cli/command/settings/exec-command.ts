@@ -99,6 +99,8 @@ async function readFolder(client: BalsaClient, { cluster, revision }: Position, 
   do {
     const page = await client.listPage({ prefix: folder }, cursor === undefined ? { revision } : { cursor });
     for (const item of page.items) {
+      // A read of a revision has overdue keys. Only the cluster can tell whether this host's clock is right.
+      if (Number(item.expires) <= Date.now() && (await client.get(item.key)) === undefined) continue;
       const skip = settingSkipOf(item, folder);
       if (skip !== undefined) {
         notify(skipText(skip));

@@ -9,6 +9,8 @@
  * A listing with a delimiter has version 2. Between `to` and the last digest, it has the delimiter, its length (1) and
  * the length of the prefix (2).
  *
+ * A listing that leaves out expired keys has a flag for that, and the time (8) just before the last digest.
+ *
  * The cursor of a history has the three revisions of its position (8 each), and a digest of those and its key (8).
  */
 
@@ -30,6 +32,8 @@ export interface Listing {
 /** The remainder of a listing. */
 export interface ListingRemainder extends Listing {
   readonly revision: number;
+  /** The keys that expire by this time are left out. 0, the default, leaves out none. */
+  readonly expiredBy?: number | undefined;
   /** The `digestOf` the original listing. */
   readonly digest: Uint8Array;
 }
@@ -37,18 +41,25 @@ export interface ListingRemainder extends Listing {
 export const delimiterBytesMax = 255;
 
 const version = { flat: 1, withFolders: 2 } as const;
-const flag = { descending: 1, withoutValues: 2, unbounded: 4 } as const;
+const flag = { descending: 1, withoutValues: 2, unbounded: 4, withoutExpired: 8 } as const;
 const digestBytes = 8;
 const positionBytes = 24;
+const timeBytes = 8;
 const fromAt = 12 + digestBytes;
 
-export function encodeCursor({ range, order, values, folders, revision, digest }: ListingRemainder): string {
+export function encodeCursor(remainder: ListingRemainder): string {
+  const { range, order, values, folders, revision, expiredBy = 0, digest } = remainder;
+  const time = Buffer.alloc(expiredBy === 0 ? 0 : timeBytes);
+  if (expiredBy !== 0) putUint64(time, 0, expiredBy);
   const { from, to } = range;
-  const end = Buffer.concat([to ?? new Uint8Array(0), encodeFolders(folders)]);
+  const end = Buffer.concat([to ?? new Uint8Array(0), encodeFolders(folders), time]);
   const bytes = Buffer.alloc(fromAt + from.length + end.length + digestBytes);
   bytes[0] = folders === undefined ? version.flat : version.withFolders;
   bytes[1] =
-    (order === "desc" ? flag.descending : 0) | (values ? 0 : flag.withoutValues) | (to === null ? flag.unbounded : 0);
+    (order === "desc" ? flag.descending : 0) |
+    (values ? 0 : flag.withoutValues) |
+    (to === null ? flag.unbounded : 0) |
+    (expiredBy === 0 ? 0 : flag.withoutExpired);
   putUint64(bytes, 2, revision);
   bytes.set(digest, 10);
   bytes.writeUInt16BE(from.length, 10 + digestBytes);
@@ -72,14 +83,16 @@ export function decodeCursor(text: string): ListingRemainder {
   if (!isValid) throw badRequest("the cursor was not issued by this store, or it was altered");
   const flags = bytes[1] ?? 0;
   const toAt = fromAt + bytes.readUInt16BE(10 + digestBytes);
-  const folders = bytes[0] === version.flat ? undefined : decodeFolders(content);
-  const to = content.subarray(toAt, content.length - encodeFolders(folders).length);
+  const timeAt = content.length - ((flags & flag.withoutExpired) === 0 ? 0 : timeBytes);
+  const folders = bytes[0] === version.flat ? undefined : decodeFolders(content.subarray(0, timeAt));
+  const to = content.subarray(toAt, timeAt - encodeFolders(folders).length);
   return {
     range: { from: content.subarray(fromAt, toAt), to: (flags & flag.unbounded) === 0 ? to : null },
     order: (flags & flag.descending) === 0 ? "asc" : "desc",
     values: (flags & flag.withoutValues) === 0,
     folders,
     revision: uint64At(bytes, 2),
+    expiredBy: timeAt === content.length ? 0 : uint64At(content, timeAt),
     digest: content.subarray(10, 10 + digestBytes),
   };
 }

@@ -7,7 +7,14 @@ import { rangeLimitMax } from "../../../kv/limits.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
 import type { Folders } from "../../service/ranges/folders.ts";
 import type { ReadLevel } from "../../service/reads.ts";
-import { levelParameters, parseFlag, parseLevel, parseQuery, parseRevision } from "../exchange/query.ts";
+import {
+  levelParameters,
+  parseFlag,
+  parseLevel,
+  parseQuery,
+  parseRevision,
+  parseWholeNumber,
+} from "../exchange/query.ts";
 import { decodeCursor, delimiterBytesMax, digestOf, type Listing } from "./cursor.ts";
 import { parseBoundedPrefix, parseKeyRange, rangeParameters } from "./key.ts";
 
@@ -15,6 +22,8 @@ export interface ListQuery extends Listing {
   readonly level: ReadLevel;
   /** Undefined for the current revision. */
   readonly revision: number | undefined;
+  /** The keys that expire by this time are left out. Undefined for the overdue ones. */
+  readonly expiredBy?: number | undefined;
   /** Maximum items in one response; undefined if the query omits it. */
   readonly limit: number | undefined;
   /** The `digestOf` the original listing, which a cursor may continue. */
@@ -24,7 +33,14 @@ export interface ListQuery extends Listing {
 }
 
 const listingParameters: readonly string[] = [...rangeParameters, "order", "values", "delimiter", "delimiterBase64"];
-const listParameters: readonly string[] = [...levelParameters, ...listingParameters, "revision", "limit", "cursor"];
+const listParameters: readonly string[] = [
+  ...levelParameters,
+  ...listingParameters,
+  "revision",
+  "expired-by",
+  "limit",
+  "cursor",
+];
 const orders = ["asc", "desc"] as const;
 
 /** The default page size, in items. */
@@ -43,12 +59,13 @@ export function parseListQuery(text: string, keyBytesMax: number): ListQuery {
   };
   const digest = digestOf(listing);
   const revision = parseRevision(parameters);
+  const expiredBy = parseWholeNumber(parameters, "expired-by", "a time in milliseconds since 1970");
   const common = { level: parseLevel(parameters), limit: parseLimit(parameters.get("limit")) };
   const cursor = parameters.get("cursor");
-  if (cursor === undefined) return { ...common, ...listing, revision, digest, continues: false };
+  if (cursor === undefined) return { ...common, ...listing, revision, expiredBy, digest, continues: false };
   const rest = decodeCursor(cursor);
   const repeated = listingParameters.some((name) => parameters.has(name));
-  if (repeated && !digest.equals(rest.digest))
+  if ((repeated && !digest.equals(rest.digest)) || (expiredBy !== undefined && expiredBy !== rest.expiredBy))
     throw badRequest("the cursor belongs to another listing than the query names");
   if (revision !== undefined && revision !== rest.revision)
     throw badRequest(`the cursor belongs to a listing of revision ${rest.revision}`);

@@ -86,9 +86,11 @@ export const operations: Readonly<Record<string, Operation>> = {
       "order",
       "values",
       "revision",
+      "expired-by",
       "limit",
       "cursor",
     ],
+    headers: ["Balsa-Expired-By"],
     responses: { 200: { ...json(ref("Page")), "application/x-ndjson": text } },
   },
   "DELETE /keys": {

@@ -6,6 +6,7 @@
 
 import { crc32 } from "node:zlib";
 import { itemOf } from "../../../kv/machine/transaction-run.ts";
+import { isExpiredBy } from "../../../kv/rows/expiry-row.ts";
 import { currentScan, keyOfCurrent } from "../../../kv/rows/keys.ts";
 import { exchangeHash } from "../../../kv/rows/meta.ts";
 import { type CurrentRecord, decodeRecord, type KeyItem } from "../../../kv/rows/record.ts";
@@ -20,6 +21,8 @@ import { PastSearch } from "./past-search.ts";
 /** The most history search steps in one step of a listing. */
 const searchStepsMax = 64;
 const rowsPerRead = 256;
+/** Expired keys have their own limit in a step, so that a caller that wants one key does not pass them one at a time. */
+const expiredRowsMax = 512;
 
 export class RangeReader implements RecordCursor {
   hashSum = 0;
@@ -28,6 +31,8 @@ export class RangeReader implements RecordCursor {
   readonly #rows: RowCursor | null;
   #buffered: readonly Row[] = [];
   #position = 0;
+  /** The expired keys that this step has left out. */
+  #expiredRows = 0;
   /** The key whose history is being searched. */
   #searching: { readonly key: Uint8Array; readonly search: PastSearch } | null = null;
 
@@ -43,6 +48,7 @@ export class RangeReader implements RecordCursor {
     const items: KeyItem[] = [];
     let bytes = 0;
     let searchSteps = 0;
+    this.#expiredRows = 0;
     for (let rows = this.#searching === null ? 0 : 1; ;) {
       if (this.#searching !== null) {
         const { key, search } = this.#searching;
@@ -54,8 +60,9 @@ export class RangeReader implements RecordCursor {
         await search.close();
         this.#searching = null;
       }
-      if (rows >= rowsMax || bytes >= bytesMax) return { items, done: false };
-      if (this.#position === this.#buffered.length) await this.#readRows(rowsMax - rows);
+      const remaining = rowsMax - rows + this.#expiredRows;
+      if (remaining <= 0 || bytes >= bytesMax || this.#expiredRows >= expiredRowsMax) return { items, done: false };
+      if (this.#position === this.#buffered.length) await this.#readRows(remaining + this.#expiredRows);
       const row = this.#buffered[this.#position++];
       if (row === undefined) return { items, done: true };
       // It stands for many tombstones.
@@ -73,6 +80,7 @@ export class RangeReader implements RecordCursor {
 
   #addItem(items: KeyItem[], key: Uint8Array, record: CurrentRecord | null): void {
     if (record?.kind !== "value") return;
+    if (isExpiredBy(record.expiresAt, this.#query.expiredBy)) return void this.#expiredRows++;
     items.push(itemOf(key, record, this.#query.values));
     this.hashSum = exchangeHash(this.hashSum, 0, record.hash);
   }

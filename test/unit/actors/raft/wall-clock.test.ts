@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "mocha";
 import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
 import type { SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
 import type { SteppedNode } from "../../../support/actors/stepped-node.ts";
-import { outcomeOf, threeVoters } from "../../../support/actors/three-voters.ts";
+import { outcomeOf, read, threeVoters } from "../../../support/actors/three-voters.ts";
 
 const hourMs = 3_600_000;
 
@@ -74,6 +74,35 @@ describe("the expiry of keys in a cluster", () => {
     await cluster.until("a new leader", () => n2.role === "leader" || n3.role === "leader");
     await setClocks(0, hourMs, hourMs);
     expect(values().slice(1)).to.deep.equal([undefined, undefined]);
+  });
+
+  describe("the leader's time that comes with a read index", () => {
+    /** The leader's time at each of these nodes after a read, in whole hours. */
+    async function hoursAfterRead(readers = nodes): Promise<number[]> {
+      for (const node of readers) await outcomeOf(cluster, node, read);
+      return readers.map(({ counters }) => Math.floor(counters.get("leaderWallMs") / hourMs));
+    }
+
+    it("is the leader's at every node, whatever that node's own clock is", async () => {
+      await setClocks(hourMs, hourMs, 5 * hourMs);
+      expect(await hoursAfterRead()).to.deep.equal([1, 1, 1]);
+    });
+
+    it("stands still while no majority agrees with the leader", async () => {
+      await setClocks(hourMs, hourMs, hourMs);
+      await hoursAfterRead();
+      await setClocks(5 * hourMs, hourMs, hourMs);
+      expect(await hoursAfterRead()).to.deep.equal([1, 1, 1]);
+    });
+
+    for (const reader of [1, 2]) {
+      it(`comes with a new leader's first read index, at n${reader + 1}`, async () => {
+        await setClocks(hourMs, hourMs, hourMs);
+        cluster.setDown("n1", true);
+        for (const node of nodes) node.wallOffsetMs = 2 * hourMs;
+        expect(await hoursAfterRead(nodes.slice(reader, reader + 1))).to.deep.equal([2]);
+      });
+    }
   });
 
   describe("behind a backlog", () => {

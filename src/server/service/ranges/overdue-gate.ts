@@ -1,0 +1,134 @@
+/**
+ * @module
+ * Finds the overdue keys in the ranges that a writing transaction reads, before it is proposed. The state machine has no
+ * wall clock, so it cannot leave them out: ingress has them deleted first, like the keys that a write names.
+ *
+ * The gate reads this node's state, so it misses keys that the node has not applied yet.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { reservedPrefix } from "../../../base/recipe-keys.ts";
+import type { Operation } from "../../../kv/command.ts";
+import { isSingleKey } from "../../../kv/ranges/transaction.ts";
+import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
+import { type ReadView, ReadViewClosedError } from "../../../kv/state-view.ts";
+import { isInRange, rangeOfPrefix, type Transaction, type TransactionOperation } from "../../../kv/transaction.ts";
+import type { Backend } from "../backend.ts";
+import { compareEnds } from "./counts.ts";
+import { type DueKeys, dueKeysMax, overdueTimeOf } from "./due-keys.ts";
+
+const step = { rowsMax: 128, bytesMax: 128 * 1024 };
+const recipeKeys = rangeOfPrefix(Buffer.from(reservedPrefix));
+const backlogDetail = "a range of this transaction has many expired keys that are not deleted yet; try again";
+
+type RangeRead = Extract<TransactionOperation, { kind: "range" }>;
+
+export interface RangeWrite {
+  readonly operation: Operation;
+  readonly request: { readonly isOpen: boolean };
+  /** Resolves to whether the leader has granted a read index in time. */
+  confirmLeader(): Promise<boolean>;
+  propose(overdueKeys: readonly Uint8Array[]): void;
+  fail(error: unknown): void;
+}
+
+export class OverdueGate {
+  /** The number of writes in the gate. */
+  waiting = 0;
+  readonly #backend: Pick<Backend, "view" | "node" | "counter">;
+  readonly #dueKeys: DueKeys;
+  readonly #clock: { now(): number };
+  #last: Promise<void> = Promise.resolve();
+
+  constructor(backend: Pick<Backend, "view" | "node" | "counter">, dueKeys: DueKeys, clock: { now(): number }) {
+    this.#backend = backend;
+    this.#dueKeys = dueKeys;
+    this.#clock = clock;
+  }
+
+  /** Later writes wait behind a transaction, so that pipelined writes keep their order. Leases must stay alive. */
+  delays(operation: Operation): boolean {
+    if (this.waiting > 0) return operation.kind !== "leaseKeepAlive";
+    return operation.kind === "txn" && readsOf(operation.transaction).length > 0;
+  }
+
+  add(write: RangeWrite): void {
+    const { operation, request } = write;
+    this.waiting++;
+    this.#last = this.#last.then(async () => {
+      try {
+        const reads = operation.kind === "txn" && request.isOpen ? readsOf(operation.transaction) : [];
+        const keys = reads.length === 0 ? [] : await this.#overdueKeys(reads, write);
+        if (request.isOpen) write.propose(keys);
+      } catch (error) {
+        write.fail(error);
+      }
+      this.waiting--;
+    });
+  }
+
+  /** Throws OVERLOADED for a backlog, whose deletion would delay all later writes. */
+  async #overdueKeys(reads: readonly RangeRead[], write: RangeWrite): Promise<readonly Uint8Array[]> {
+    const now = Math.floor(this.#clock.now());
+    const keys = await this.#find(reads, now);
+    if (keys.length <= dueKeysMax) return keys;
+    // If only this node's clock is ahead, the leader will never delete them, and a retry would fail again.
+    const confirmed = (await write.confirmLeader()) ? await this.#find(reads, overdueTimeOf(this.#backend, now)) : keys;
+    if (confirmed.length > dueKeysMax) throw new BalsaError("OVERLOADED", backlogDetail);
+    return confirmed;
+  }
+
+  async #find(reads: readonly RangeRead[], time: number): Promise<readonly Uint8Array[]> {
+    let view: ReadView | undefined;
+    try {
+      view = this.#backend.view()?.readView();
+      if (view === undefined) return [];
+      const overdue = await this.#dueKeys.expiredBy(view, time);
+      return (
+        overdue?.filter((key) => reads.some(({ range }) => isInRange(key, range))) ?? (await scan(view, reads, time))
+      );
+    } catch (error) {
+      if (!(error instanceof ReadViewClosedError)) throw error;
+      throw new BalsaError("TOO_STALE", "the state of this node was replaced while it was read; try again");
+    } finally {
+      await view?.close();
+    }
+  }
+}
+
+/** The ranges of all branches that need the gate. */
+function readsOf({ compares, success, failure }: Transaction): RangeRead[] {
+  // Ingress looks up the key of a compare in any case.
+  const isCompared = (range: KeyRange): boolean =>
+    isSingleKey(range) && compares.some(({ key }) => isInRange(key, range));
+  return [...success, ...failure].flatMap((operation) => {
+    if (operation.kind === "txn") return readsOf(operation.transaction);
+    return operation.kind !== "range" || isOfRecipes(operation.range) || isCompared(operation.range) ? [] : [operation];
+  });
+}
+
+/** Each lock lists its waiters, whose keys have leases. That must not delay other writes. */
+function isOfRecipes({ from, to }: KeyRange): boolean {
+  return compareBytes(from, recipeKeys.from) >= 0 && compareEnds(to, recipeKeys.to) <= 0;
+}
+
+/** The expired keys that the reads would meet before their limits. Stops above `dueKeysMax`. */
+async function scan(view: ReadView, reads: readonly RangeRead[], time: number): Promise<readonly Uint8Array[]> {
+  const expired: Uint8Array[] = [];
+  for (const { range, order, limit } of reads) {
+    const cursor = view.range({ range, order, revision: view.revision, values: false });
+    try {
+      for (let live = 0, isDone = false; !isDone && live <= limit && expired.length <= dueKeysMax;) {
+        const { items, done } = await cursor.next(step);
+        for (const { key, expiresAt = Number.POSITIVE_INFINITY } of items) {
+          if (expiresAt <= time) expired.push(key);
+          else live++;
+        }
+        isDone = done;
+      }
+    } finally {
+      await cursor.close();
+    }
+  }
+  return expired;
+}
