@@ -1,18 +1,21 @@
 /**
  * @module
- * What `update` and `transact` share: attempts that are repeated after conflicts, one deadline, and a queue for each
- * contended key. The queue only avoids conflicts. Correctness rests on the conditions of each write.
+ * What `update` and `transact` share: attempts that are repeated after conflicts, one deadline, and turns on contended
+ * keys. Turns only avoid conflicts. Correctness rests on the conditions of each write.
  */
 
 import { type JoinedSignal, joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Outcome } from "../../base/errors/codes.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
 import { badRequest, formatValue, withCallName, withoutCall } from "../support/call-error.ts";
 import { RunScopes } from "../support/run-scope.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import type { Call, CallOptions } from "./call.ts";
 import type { ClusterLink } from "./cluster-link.ts";
+import type { Position } from "./key-queues.ts";
+import { errorOf, hasCode } from "./response.ts";
 
 interface ContenderOptions {
   /** The call and its key, for messages. */
@@ -20,13 +23,6 @@ interface ContenderOptions {
   readonly key?: KeyLike;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
-}
-
-/** A position in a key's queue. */
-interface Position {
-  readonly path: string;
-  readonly leave: () => void;
-  isFirst: boolean;
 }
 
 const pauseMsMax = 100;
@@ -45,6 +41,12 @@ export class Contender {
   readonly #parent = scopes.current;
   /** The paths of the keys that the current attempt has read. */
   readonly #readPaths = new Set<string>();
+  /** The keys that the current attempt has sent a write for. */
+  #writtenKeys: readonly KeyLike[] = [];
+  /** The paths of the keys whose conditions have failed, in all attempts. */
+  readonly #failedPaths = new Set<string>();
+  /** For messages: the last key whose condition has failed, or whose queue this call has joined. */
+  #contendedKey: KeyLike | undefined;
   #position: Position | undefined;
   #isInCallback = false;
   /** False for a `run` without a scope: the calls inside it could not avoid waiting for it. */
@@ -71,29 +73,33 @@ export class Contender {
         if (result !== undefined) return result.value;
         this.#conflicts++;
         this.#readPaths.clear();
+        this.#writtenKeys = [];
         // The random pause spreads the competitors. It shrinks with each conflict, so that the oldest tends to win.
         const pauseMs = Math.random() * Math.min(pauseMsMax, (8 * this.#writeMs) / this.#conflicts);
-        const hasQueued = this.#position !== undefined || this.#conflicts > 1;
+        const hasQueued = this.#isQueued || this.#conflicts > 1;
         if (hasQueued && pauseMs >= 1) await sleep(pauseMs, this.#ended.signal, { clock });
       }
     } finally {
       timer.cancel();
       this.#ended.release();
-      this.#position?.leave();
+      this.#leaveQueues();
     }
   }
 
-  /** Records the read. For an attempt's first key, it waits for the earlier calls of this client that contend for it. */
+  /** Records a key whose condition has failed. All later attempts take turns on it. */
+  recordConflict(key: KeyLike): void {
+    this.#failedPaths.add(keyPath(key));
+    this.#contendedKey = key;
+  }
+
+  /** Records the read. Before an attempt's first one, it waits for this call's turn. */
   async beforeRead(key: KeyLike): Promise<void> {
     const path = keyPath(key);
     const isFirstRead = this.#readPaths.size === 0;
     this.#readPaths.add(path);
-    if (!isFirstRead || this.#position?.path === path) return;
-    this.#position?.leave();
-    // Calls queue only after a conflict, so that a slow callback delays no other call without need.
-    if (!this.#mayQueue || (this.#conflicts === 0 && !this.link.contendedKeys.has(path))) return;
-    // A call that others wait for must not wait for them in turn, through its callback.
-    if (this.#enclosing().every((outer) => outer.#position === undefined)) await this.#queueFor(path);
+    if (!isFirstRead) return;
+    this.#queue(key, path);
+    if (this.#position?.state === "waiting") await unlessAborted(this.#position.ready, this.#ended.signal);
   }
 
   /** Awaits the program's callback until the call ends. What it throws is passed on unchanged. */
@@ -115,6 +121,7 @@ export class Contender {
   /** Sends a read within the call's time. Its failure has written nothing. */
   async read<T>(send: (limits: CallOptions) => Promise<T>): Promise<T> {
     return await send(await this.#limits()).catch((cause: unknown) => {
+      if (isTimeout(cause)) throw this.#withContendedKey(withoutCall(cause), "not-applied");
       if (!(cause instanceof BalsaError) || cause.outcome === "not-applied") throw cause;
       throw new BalsaError(cause.code, withoutCall(cause), "not-applied");
     });
@@ -125,27 +132,44 @@ export class Contender {
     for (const outer of this.#enclosing()) outer.#checkNestedWrite(keys);
     const limits = await this.#limits();
     const startedMs = this.link.clock.monotonic();
-    const response = await this.link.write(call, limits);
-    this.#writeMs = this.link.clock.monotonic() - startedMs;
-    return response;
+    this.#writtenKeys = keys;
+    try {
+      const response = await this.link.write(call, limits);
+      if (hasCode(response, "TIMEOUT")) throw errorOf(response);
+      this.#writeMs = this.link.clock.monotonic() - startedMs;
+      return response;
+    } catch (cause) {
+      throw isTimeout(cause) ? this.#withContendedKey(withoutCall(cause), cause.outcome) : cause;
+    }
   }
 
-  async #queueFor(path: string): Promise<void> {
+  get #isQueued(): boolean {
+    return this.#position !== undefined && this.#position.state !== "left";
+  }
+
+  /** Only a conflict starts a queue, so that a slow callback delays no other call without need. */
+  #queue(firstKey: KeyLike, path: string): void {
     const queues = this.link.contendedKeys;
-    const earlier = queues.get(path) ?? Promise.resolve();
-    let onLeft = (): void => undefined;
-    const all = Promise.all([earlier, new Promise<void>((resolve) => (onLeft = resolve))]).then(() => {
-      if (queues.get(path) === all) queues.delete(path);
-    });
-    queues.set(path, all);
-    const leave = (): void => {
-      this.#position = undefined;
-      onLeft();
-    };
-    const position = { path, leave, isFirst: false };
-    this.#position = position;
-    await unlessAborted(earlier, this.#ended.signal);
-    position.isFirst = true;
+    // A call that others wait for must not wait for them in turn, through its callback.
+    if (!this.#mayQueue || this.#enclosing().some((outer) => outer.#isQueued)) {
+      queues.leave(this.#position);
+    } else if (this.#failedPaths.size > 0) {
+      this.#position = queues.contend(this.#failedPaths, this.#position);
+    } else {
+      queues.leave(this.#position);
+      this.#position = queues.join(path);
+      if (this.#position !== undefined) this.#contendedKey = firstKey;
+    }
+  }
+
+  /** A call that has only joined, and leaves its key unchanged, suggests that the others only read it too. */
+  #leaveQueues(): void {
+    const queues = this.link.contendedKeys;
+    if (this.#isQueued && this.#failedPaths.size === 0) {
+      const written = new Set(this.#writtenKeys.map((key) => keyPath(key)));
+      for (const path of this.#position?.paths ?? []) if (!written.has(path)) queues.dismissJoined(path);
+    }
+    queues.leave(this.#position);
   }
 
   /** The calls of this client whose callbacks led to this call, and are still running. */
@@ -178,8 +202,19 @@ export class Contender {
   #timeoutError(): unknown {
     const { call, key } = this.#options;
     const running = this.#isInCallback ? ", before its callback returned" : "";
-    const when = this.#position?.isFirst === false ? ", behind this client's other calls on the key" : running;
+    const when = this.#position?.state === "waiting" ? ", behind this client's other calls on the key" : running;
     const detail = `timed out with nothing written${when}; conflicts with other writes: ${this.#conflicts}`;
-    return withCallName(new BalsaError("TIMEOUT", detail, "not-applied"), call, key);
+    return withCallName(this.#withContendedKey(detail, "not-applied"), call, key);
   }
+
+  /** Returns a TIMEOUT that names a key which had conflicts, unless the call's name has it. */
+  #withContendedKey(detail: string, outcome: Outcome): BalsaError {
+    const key = this.#options.key === undefined ? this.#contendedKey : undefined;
+    const suffix = key === undefined ? "" : `; the contended key is ${formatValue(key)}`;
+    return new BalsaError("TIMEOUT", detail + suffix, outcome);
+  }
+}
+
+function isTimeout(cause: unknown): cause is BalsaError & { readonly code: "TIMEOUT" } {
+  return cause instanceof BalsaError && cause.code === "TIMEOUT";
 }

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../base/async/clock.ts";
+import { hasInexactInteger } from "../../base/json/scan.ts";
 import { valueTextOf } from "../api/key-values.ts";
 import type { PutOptions } from "../api/put.ts";
 import { checkArguments } from "../check/arguments.ts";
@@ -12,9 +13,9 @@ import { checkBytes, checkKey, withExpiryTime } from "../check/value.ts";
 import { addOperation, contextOfQueue } from "../recipes/queue/adding/add-operation.ts";
 import { type AddOptions, addSettingsOf } from "../recipes/queue/options.ts";
 import type { Queue } from "../recipes/queue/queue-types.ts";
-import { bytesOf, type KeyLike } from "../support/bytes.ts";
+import { bytesOf, type KeyLike, keyPath, textOf } from "../support/bytes.ts";
 import { badRequest, runCall, runCallSync } from "../support/call-error.ts";
-import { decodeJson, encodeJson } from "../support/json-value.ts";
+import { decodeJson, encodeJson, inexactIntegerError } from "../support/json-value.ts";
 import type { ReadSet } from "./read-set.ts";
 import { WriteSet } from "./write-set.ts";
 
@@ -55,7 +56,8 @@ export interface OpenTransaction {
    */
   put(this: void, key: KeyLike, value: KeyLike, options?: LifetimeOptions): void;
   /**
-   * Like `put`, with the value as JSON.
+   * Like `put`, with the value as JSON. Fails with `BAD_REQUEST` if `getJson` has read an integer from this key whose
+   * digits would change.
    *
    * @example
    * await client.transact((tx) => tx.putJson("settings", { theme: "dark" }));
@@ -86,6 +88,8 @@ export class Run {
   readonly #reads: ReadSet;
   readonly #clock: Clock;
   readonly #results: Promise<unknown>[] = [];
+  /** The paths of the keys in which `getJson` has rounded an integer. */
+  readonly #inexactPaths = new Set<string>();
   #isOpen = true;
   #isUsedLate = false;
 
@@ -105,13 +109,13 @@ export class Run {
     if (this.#isUsedLate) throw badRequest(lateUse);
   }
 
-  read<T>(method: string, given: IArguments, parse: (value: Uint8Array) => T): Promise<T | undefined> {
+  read<T>(method: string, given: IArguments, parse: (value: Uint8Array, key: Uint8Array) => T): Promise<T | undefined> {
     const result = runCall(`tx.${method}`, given[0], async () => {
       this.#checkOpen();
       checkArguments(given, 1, `tx.${method}(key)`);
       const key = keyOf(given[0]);
       const value = (this.writes.get(key) ?? (await this.#reads.get(key)))?.value;
-      return value && parse(value);
+      return value && parse(value, key);
     });
     // The call reports the failure of a read, whether or not `run` awaits it.
     if (this.#isOpen) this.#results.push(result.catch(() => undefined));
@@ -135,6 +139,17 @@ export class Run {
     this.writes.set({ key, value: copyOf(value), lifetime });
   }
 
+  parseJson<T>(key: Uint8Array, json: Uint8Array): T {
+    const value = decodeJson<T>(json);
+    if (hasInexactInteger(textOf(json))) this.#inexactPaths.add(keyPath(key));
+    return value;
+  }
+
+  putJson(key: KeyLike, value: unknown, options: LifetimeOptions): void {
+    if (this.#inexactPaths.size > 0 && this.#inexactPaths.has(keyPath(keyOf(key)))) throw inexactIntegerError();
+    this.put("putJson", key, encodeJson(value), options);
+  }
+
   #checkOpen(): void {
     if (this.#isOpen) return;
     this.#isUsedLate = true;
@@ -151,7 +166,7 @@ function txOf(run: Run): OpenTransaction {
       return run.read("getText", arguments, (value) => valueTextOf(key, value));
     },
     getJson<T>() {
-      return run.read("getJson", arguments, (value) => decodeJson<T>(value));
+      return run.read("getJson", arguments, (value, key) => run.parseJson<T>(key, value));
     },
     put(key, value, options = {}) {
       checkArguments(arguments, 3, "tx.put(key, value, options)");
@@ -159,7 +174,7 @@ function txOf(run: Run): OpenTransaction {
     },
     putJson(key, value, options = {}) {
       checkArguments(arguments, 3, "tx.putJson(key, value, options)");
-      run.write("putJson", key, () => run.put("putJson", key, encodeJson(value), options));
+      run.write("putJson", key, () => run.putJson(key, value, options));
     },
     delete(key) {
       checkArguments(arguments, 1, "tx.delete(key)");

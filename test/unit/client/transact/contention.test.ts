@@ -51,23 +51,19 @@ describe("transact on a busy key", () => {
     });
     await repeated.opened;
     const impatient = failureOf(client.transact(count, { timeoutMs: 1_000 }));
-    const abandoned = client.transact((tx) => {
-      void tx.get("a");
-      throw new Error("no");
-    });
-    expect(String(await failureOf(abandoned))).to.equal("Error: no");
-    const patient = client.transact(count);
     await client.transact((tx) => count(tx, "b"));
     await cluster.advance("1s");
     expect(String(await impatient)).to.contain("with nothing written, behind this client's other calls on the key");
+    expect(String(await impatient)).to.contain('the contended key is "a"');
     resumed.open();
-    await Promise.all([slow, patient]);
-    expect([runs, await client.getJson("a")]).to.deep.equal([2, 3]);
+    await slow;
+    expect([runs, await client.getJson("a")]).to.deep.equal([2, 2]);
   });
 
   it("repeats until timeoutMs", async () => {
     const { client, other, cluster } = stage;
     const run = async (tx: OpenTransaction): Promise<void> => {
+      await tx.get("first");
       await tx.get("a");
       await other.increment("a");
       await cluster.advance(400);
@@ -75,8 +71,87 @@ describe("transact on a busy key", () => {
     };
     const error = await failureOf(client.transact(run, { timeoutMs: 1_000 }));
     expect(error).to.include({ code: "TIMEOUT", outcome: "not-applied" });
-    expect(String(error)).to.contain("conflicts with other writes: 2");
+    expect(String(error)).to.contain('conflicts with other writes: 2; the contended key is "a"');
     expect(await client.get("b")).to.equal(undefined);
+  });
+});
+
+describe("a conflict of transact", () => {
+  const stage = useStage();
+
+  /** Starts a call that reads `keys`, has a conflict on `changed`, and then holds its turn until it is resumed. */
+  async function holdTurn(keys: readonly string[], changed: readonly string[]): Promise<() => Promise<void>> {
+    const [repeated, resumed] = [gate(), gate()];
+    let runs = 0;
+    const call = stage.client.transact(async (tx) => {
+      await Promise.all(keys.map((key) => tx.get(key)));
+      tx.put("held", "");
+      if (++runs === 1) return await Promise.all(changed.map((key) => stage.other.increment(key)));
+      repeated.open();
+      return await resumed.opened;
+    });
+    await repeated.opened;
+    return async () => {
+      resumed.open();
+      await call;
+    };
+  }
+
+  it("delays no call that only shares an unchanged key", async () => {
+    const resume = await holdTurn(["plan", "cart"], ["cart"]);
+    await stage.client.transact((tx) => tx.get("plan").then(() => count(tx, "another cart")));
+    expect(await stage.client.count({ prefix: "held" })).to.equal(0);
+    await resume();
+  });
+
+  it("makes calls take turns on each key whose compare failed, also among 1024", async () => {
+    const keys = Array.from({ length: 1_024 }, (_, at) => `key/${at}`);
+    const resume = await holdTurn(keys, ["key/7", "key/1023"]);
+    expect(internalsOf(stage.client).link.contendedKeys.size).to.equal(2);
+    const calls = ["key/7", "key/1023"].map((key) =>
+      stage.client.transact(async (tx) => [await tx.getJson(key), await tx.getText("held")]),
+    );
+    await resume();
+    expect(await Promise.all(calls)).to.deep.equal([
+      [1, ""],
+      [1, ""],
+    ]);
+  });
+
+  it("costs one more run if the busy key is read second", async () => {
+    let runs = 0;
+    const signUp = async (tx: OpenTransaction, user: number): Promise<void> => {
+      runs++;
+      await count(tx, `users/${user}`);
+      await count(tx, "seats");
+    };
+    await Promise.all(Array.from({ length: 30 }, (_, user) => stage.client.transact((tx) => signUp(tx, user))));
+    expect(await stage.client.getJson("seats")).to.equal(30);
+    expect(runs).to.be.below(60);
+  });
+
+  it("no longer delays the calls that joined, once one of them has ended without writing the key", async () => {
+    const { client } = stage;
+    const resume = await holdTurn(["plan"], ["plan"]);
+    const fillCart = (user: number): Promise<void> =>
+      client.transact((tx) => tx.get("plan").then(() => count(tx, `carts/${user}`)));
+    const joined = [1, 2].map(fillCart);
+    const abandoned = client.transact((tx) => {
+      void tx.get("plan");
+      throw new Error("no");
+    });
+    expect(String(await failureOf(abandoned))).to.equal("Error: no");
+    await Promise.all([...joined, fillCart(3)]);
+    expect([await client.count({ prefix: "carts/" }), await client.get("held")]).to.deep.equal([3, undefined]);
+    await resume();
+  });
+
+  it("keeps the turns of the calls that joined, while they write the key", async () => {
+    const resume = await holdTurn(["a"], ["a"]);
+    let runs = 0;
+    const joined = [1, 2, 3, 4].map(() => stage.client.transact((tx) => count(tx).then(() => runs++)));
+    await Promise.all([resume(), ...joined]);
+    expect([runs, await stage.client.getJson("a")]).to.deep.equal([4, 5]);
   });
 });
 

@@ -63,6 +63,24 @@ for (const [name, Client] of Object.entries({ "node:http": BalsaClient, fetch: F
       ]);
     });
 
+    it("finds the failed compares without values, and names their key if a later commit times out", async () => {
+      const bodies: unknown[] = [];
+      const results = [true, false].map((succeeded) => ({ txn: { succeeded, results: [] } }));
+      await start(({ body }, response) => {
+        const step = bodies.push(JSON.parse(String(body)));
+        if (step === 1) respondJson(response, 200, { succeeded: false, revision: 10, results: [] });
+        else if (step === 2) respondJson(response, 200, { succeeded: true, revision: 10, results });
+        else problem(response, 504, "TIMEOUT", "unknown");
+      });
+      const error = await failureOf(
+        client.transact(async (tx) => tx.putJson("c", [await tx.getText("a"), await tx.getText("b")])),
+      );
+      const compares = ["a", "b"].map((key) => ({ key, target: "modRevision", op: "=", operand: 7 }));
+      expect(bodies[1]).to.deep.equal({ then: compares.map((compare) => ({ txn: { if: [compare] } })) });
+      expect(error).to.include({ code: "TIMEOUT", outcome: "unknown" });
+      expect(String(error)).to.contain('the contended key is "b"');
+    });
+
     it("runs again if the cluster is replaced between two reads", async () => {
       await start(() => undefined);
       const seen = await client.transact(async (tx) => {

@@ -189,6 +189,34 @@ describe("transact rejects", () => {
     expect(await client.count({ prefix: "" })).to.equal(1_024);
   });
 
+  it("a value that is too large, by its key", async () => {
+    const { client } = stage;
+    const large = "x".repeat(1_100_000);
+    const put = client.transact((tx) => {
+      for (const page of [1, 2, 3]) tx.put(`pages/${page}`, page === 2 ? large : "short");
+    });
+    expect(String(await failureOf(put))).to.contain('"pages/2" has the largest value, of 1100000 bytes');
+    const add = client.transact((tx) => tx.add(client.queue("mails"), large, { id: "long" }));
+    expect(String(await failureOf(add))).to.match(/mails.*long" has the largest value/);
+    expect(await client.count({ prefix: "" })).to.equal(0);
+  });
+
+  it("putJson of a key in which getJson has rounded an integer, and no other write", async () => {
+    const { client } = stage;
+    const order = '{"customer":1234567890123456789}';
+    await client.putAll({ order, exact: JSON.stringify(2 ** 60) });
+    const call = client.transact(async (tx) => tx.putJson(Buffer.from("order"), await tx.getJson("order")));
+    const error = await failureOf(call);
+    expect(error).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+    expect(String(error)).to.contain('tx.putJson("order"): the stored value has an integer above 2^53');
+    await client.transact(async (tx) => {
+      await tx.getJson("order");
+      tx.put("order", `[${await tx.getText("order")}]`);
+      tx.putJson("exact", [await tx.getJson("exact")]);
+    });
+    expect([await client.getText("order"), await client.getJson("exact")]).to.deep.equal([`[${order}]`, [2 ** 60]]);
+  });
+
   it("a transaction above the limit in bytes, with its counts", async () => {
     const call = stage.client.transact((tx) => {
       for (let at = 0; at < 20; at++) tx.put(`key/${at}`, "x".repeat(900_000));
