@@ -92,6 +92,7 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
     queried("/keys", { prefix: "a", limit: 1, order: "asc" }),
     queried("/keys", { start: "a", end: "b" }),
     queried("/keys", { prefix: "a", delimiter: "/" }),
+    queried("/keys", { prefix: "a", "expired-by": 1 }),
   ],
   "DELETE /keys": [
     queried("/keys", { prefix: "a" }),

@@ -80,7 +80,10 @@ export class RangeReader implements RecordCursor {
 
   #addItem(items: KeyItem[], key: Uint8Array, record: CurrentRecord | null): void {
     if (record?.kind !== "value") return;
-    if (isExpiredBy(record.expiresAt, this.#query.expiredBy)) return void this.#expiredRows++;
+    if (isExpiredBy(record.expiresAt, this.#query.expiredBy)) {
+      this.#expiredRows++;
+      return;
+    }
     items.push(itemOf(key, record, this.#query.values));
     this.hashSum = exchangeHash(this.hashSum, 0, record.hash);
   }
