@@ -4,6 +4,7 @@
  */
 
 import { formatAddress, parseDialledAddress } from "../base/address/address.ts";
+import { realClock } from "../base/async/clock.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { messageOf } from "../base/errors/caught.ts";
 import { untraced } from "../client/support/async-context.ts";
@@ -70,8 +71,8 @@ export class PeerList {
     this.#source = source;
     this.state =
       source.kind === "list"
-        ? newList("fixed", source.addresses, performance.now())
-        : newList(source.kind, known, performance.now());
+        ? newList("fixed", source.addresses, realClock.monotonic())
+        : newList(source.kind, known, realClock.monotonic());
   }
 
   /** The result of the last successful read. */
@@ -114,10 +115,10 @@ export class PeerList {
     if (source.kind === "list") return;
     try {
       const pending = source.kind === "dns" ? untraced(() => resolvePeers(source.host, source.port)) : source.read();
-      recordRead(this.state, { addresses: normalizeList(await withTimeout(pending)) }, performance.now());
+      recordRead(this.state, { addresses: normalizeList(await withTimeout(pending)) }, realClock.monotonic());
       this.#cause = null;
     } catch (cause) {
-      recordRead(this.state, { failure: messageOf(cause ?? "no reason was given") }, performance.now());
+      recordRead(this.state, { failure: messageOf(cause ?? "no reason was given") }, realClock.monotonic());
       this.#cause = cause;
     }
   }

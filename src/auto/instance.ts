@@ -6,6 +6,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { RecoveryOrder } from "../actors/runtime/context.ts";
+import { realClock } from "../base/async/clock.ts";
 import { sleep } from "../base/async/timer.ts";
 import { assert } from "../base/errors/assert.ts";
 import { type StartError } from "../base/errors/balsa-error.ts";
@@ -136,7 +137,7 @@ export class Instance {
       successorWaitMs: () => config.leaveLimits().extendedMsMax,
       urlOf: (address) => this.#polls.urlOf(address),
       peerUrls: () => this.#urlsOf(peerAddresses(this.#state)),
-      pauseMs: () => observationPauseMsOf(this.#state, performance.now()),
+      pauseMs: () => observationPauseMsOf(this.#state, realClock.monotonic()),
       step: (input) => this.#step(input),
     };
   }
@@ -340,7 +341,7 @@ export class Instance {
   #context(): Context {
     const counters = this.#shippingNode?.counters;
     return {
-      nowMs: performance.now(),
+      nowMs: realClock.monotonic(),
       wallMs: Date.now(),
       unusedId: randomBytes(16).toString("hex"),
       progress: counters ? progressOf(counters) : null,
@@ -356,7 +357,7 @@ export class Instance {
     } catch (cause) {
       this.#step({ kind: "failed", failure: failureOf(cause) });
     }
-    const pauseMs = state.dueAtMs - performance.now();
+    const pauseMs = state.dueAtMs - realClock.monotonic();
     if (pauseMs <= 0 || state.phase === "ended") return;
     const woken = new Promise<void>((resolve) => {
       this.#wake = resolve;
@@ -534,5 +535,5 @@ function loopOf(instance: InstanceConfig, polls: Polls, backups: Backups | null)
   const mode = nodeObstacle === null ? "staying" : "clientOnly";
   const process = { processId, mode, startedAtMs, readyAtMs, clusterVersionMax } as const;
   const start = { config, list: list.state, polls: polls.book, record, process };
-  return newLoop({ ...start, backups: backups && initialBackups(backups.config) }, performance.now());
+  return newLoop({ ...start, backups: backups && initialBackups(backups.config) }, realClock.monotonic());
 }

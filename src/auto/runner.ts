@@ -184,7 +184,7 @@ export class InstanceRunner {
   get #stopContext(): StopContext {
     return {
       ...(this.#lastInstance?.ending ?? { isHandedOver: false, isCopy: false }),
-      nowMs: performance.now(),
+      nowMs: realClock.monotonic(),
       wallMs: Date.now(),
       isOwner: this.#isOwner && !this.replaced.aborted,
       mayVote: this.#instance?.mayVote ?? true,
@@ -283,8 +283,8 @@ export class InstanceRunner {
   async awaitNode(): Promise<void> {
     this.siblings.withdraw();
     const waitMs = this.waitMsMax(takeOverMsMax);
-    const deadlineMs = performance.now() + waitMs;
-    while (this.isTakingOver && performance.now() < deadlineMs) await sleep(retryMs / 10);
+    const deadlineMs = realClock.monotonic() + waitMs;
+    while (this.isTakingOver && realClock.monotonic() < deadlineMs) await sleep(retryMs / 10);
     if (!this.isTakingOver) return;
     this.#hasGivenUp = true;
     const { directory, backups } = this.#config;
@@ -558,7 +558,7 @@ export class InstanceRunner {
   }
 
   #logWaiting(text: string | null): void {
-    if (isLineDue(this.#waitLog, text, performance.now()))
+    if (isLineDue(this.#waitLog, text, realClock.monotonic()))
       this.#log[this.#isReady ? "warn" : "info"](`waiting: ${text}`);
   }
 }

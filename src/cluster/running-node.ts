@@ -13,6 +13,7 @@ import { watchEventLoop } from "../actors/runtime/loop-delay.ts";
 import { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { ActorEndedError, Threads } from "../actors/runtime/threads.ts";
 import { onAbort } from "../base/async/abort.ts";
+import { realClock } from "../base/async/clock.ts";
 import { sleep } from "../base/async/timer.ts";
 import { LostDataError, StartError } from "../base/errors/balsa-error.ts";
 import { loggerOf } from "../base/logger.ts";
@@ -241,9 +242,9 @@ export class RunningNode implements BalsaNode {
    */
   prepareExit(): () => boolean {
     if (this.counters.get("leases") === 0) return () => true;
-    const giveUpAt = performance.now() + prepareExitMsMax;
+    const giveUpAt = realClock.monotonic() + prepareExitMsMax;
     this.#threads.prepareExit().catch(() => undefined);
-    return () => this.counters.get("exitPrepared") === 1 || performance.now() >= giveUpAt;
+    return () => this.counters.get("exitPrepared") === 1 || realClock.monotonic() >= giveUpAt;
   }
 
   /** Closes the node once `signal` aborts. */
@@ -271,9 +272,9 @@ export class RunningNode implements BalsaNode {
   async #untilReady(): Promise<void> {
     const ended = this.closed.then(() => Promise.reject(new StartError("the node was closed before it was ready")));
     ended.catch(() => undefined);
-    const startedAtMs = performance.now();
+    const startedAtMs = realClock.monotonic();
     while (!(await Promise.race([this.#isReady(), ended])))
-      await sleep(readinessPauseMs(performance.now() - startedAtMs));
+      await sleep(readinessPauseMs(realClock.monotonic() - startedAtMs));
     // The join response arrives once the other members also know this node.
     if (this.#begin.kind === "join" && this.managed === null)
       await Promise.race([this.#joining, sleep(joinResponseMsMax), ended]);

@@ -5,6 +5,7 @@
 
 import { setMaxListeners } from "node:events";
 import { join } from "node:path";
+import { realClock } from "../base/async/clock.ts";
 import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { isErrorCode } from "../base/errors/codes.ts";
@@ -123,8 +124,8 @@ class RunningCluster implements Cluster {
 
   async leader(): Promise<RunningNode> {
     checkArguments(arguments, 0, "leader()");
-    const deadlineMs = performance.now() + leaderWaitMsMax;
-    while (performance.now() < deadlineMs) {
+    const deadlineMs = realClock.monotonic() + leaderWaitMsMax;
+    while (realClock.monotonic() < deadlineMs) {
       this.#closed.signal.throwIfAborted();
       const leader = this.#running.find((node) => this.#leadsMajority(node));
       if (leader !== undefined) return leader;

@@ -12,6 +12,7 @@
  */
 
 import type { Worker } from "node:worker_threads";
+import { realClock } from "../../base/async/clock.ts";
 import type { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
 
@@ -72,7 +73,8 @@ function onProcessExit(): void {
 
 /** The latches close last, because a thread that blocks at its latch cannot exit. */
 function prepareTermination(all: readonly Termination[]): void {
-  const deadlineMs = performance.now() + exitGraceMs;
-  for (const { latch } of all.filter((thread) => thread.askToExit())) latch.awaitExit(deadlineMs - performance.now());
+  const deadlineMs = realClock.monotonic() + exitGraceMs;
+  for (const { latch } of all.filter((thread) => thread.askToExit()))
+    latch.awaitExit(deadlineMs - realClock.monotonic());
   for (const { latch } of all) latch.close(exitWaitMsMax);
 }

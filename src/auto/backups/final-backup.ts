@@ -8,6 +8,7 @@ import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
@@ -152,14 +153,14 @@ async function* chunksOf(path: string, signal: AbortSignal, onProgress?: () => v
 /** The I/O around `stepAttempts`. It does not wait for the attempts that it aborts, since a store may ignore its signal. */
 export function retrier(time: StopTime, onFirstRetry: (reason: string) => void): Retry {
   const remainingMs = msUntilKill(time, Date.now());
-  const limits = { graceMs: time.graceMs, killAtMs: remainingMs === null ? null : performance.now() + remainingMs };
+  const limits = { graceMs: time.graceMs, killAtMs: remainingMs === null ? null : realClock.monotonic() + remainingMs };
   return async <Result>(silenceMs: number, attempt: Attempt<Result>, isOnce = false): Promise<Result> => {
     const cancellations: AbortController[] = [];
-    let state = firstAttempts({ ...limits, silenceMs, isOnce }, performance.now());
+    let state = firstAttempts({ ...limits, silenceMs, isOnce }, realClock.monotonic());
     let success = null as { readonly result: Result } | null;
     let wake = (): void => undefined;
     const report = (input: AttemptInput): void => {
-      state = stepAttempts(state, input, performance.now()).state;
+      state = stepAttempts(state, input, realClock.monotonic()).state;
     };
     const run = async (): Promise<void> => {
       const cancellation = new AbortController();
@@ -176,12 +177,12 @@ export function retrier(time: StopTime, onFirstRetry: (reason: string) => void):
         const until = new Promise<void>((resolve) => {
           wake = resolve;
         });
-        const { state: next, effect } = stepAttempts(state, { kind: "tick" }, performance.now());
+        const { state: next, effect } = stepAttempts(state, { kind: "tick" }, realClock.monotonic());
         state = next;
         if (effect.kind === "giveUp") throw new Error(effect.reason);
         if (effect.kind === "start" && effect.after !== null && state.started === 2) onFirstRetry(effect.after);
         if (effect.kind === "start") void run();
-        await sleep(Math.ceil(state.nextAtMs - performance.now()), undefined, { until });
+        await sleep(Math.ceil(state.nextAtMs - realClock.monotonic()), undefined, { until });
       }
       return success.result;
     } finally {

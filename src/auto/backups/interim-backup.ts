@@ -7,6 +7,7 @@
 
 import { Agent as PlainAgent } from "node:http";
 import { Agent } from "node:https";
+import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
@@ -40,10 +41,10 @@ export async function saveInterimBackup(
   const store = openDestination(interim.destination);
   for (let attempt = 1; !signal.aborted; attempt++) {
     try {
-      const startMs = performance.now();
+      const startMs = realClock.monotonic();
       const file = await saveOnce(interim, store, signal);
       log.info(`a backup was written to ${locationOf(store)} as ${file}, before the wait for a successor ends`);
-      return performance.now() - startMs;
+      return realClock.monotonic() - startMs;
     } catch (cause) {
       if (attempt === 1 && !signal.aborted)
         log.warn(`no backup could be made in ${locationOf(store)} yet: ${messageOf(cause)}`);

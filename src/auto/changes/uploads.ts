@@ -4,6 +4,7 @@
  * kind of destination.
  */
 
+import { realClock } from "../../base/async/clock.ts";
 import { silenceMsOf } from "../backups/attempts.ts";
 
 export class Uploads {
@@ -17,12 +18,12 @@ export class Uploads {
 
   /** A repeat would halve the bandwidth of a large upload. In a hung directory, it would block a thread of libuv's pool. */
   get mayStart(): boolean {
-    return [...this.#inFlight].every(({ silentAtMs }) => !this.#isDirectory && performance.now() >= silentAtMs);
+    return [...this.#inFlight].every(({ silentAtMs }) => !this.#isDirectory && realClock.monotonic() >= silentAtMs);
   }
 
   /** An upload counts as silent after 5 s per MiB, and at least 5 s. */
   async run(bytes: number, write: () => Promise<void>): Promise<void> {
-    const upload = { silentAtMs: performance.now() + silenceMsOf(bytes) };
+    const upload = { silentAtMs: realClock.monotonic() + silenceMsOf(bytes) };
     this.#inFlight.add(upload);
     try {
       await write();

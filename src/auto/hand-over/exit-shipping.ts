@@ -5,6 +5,7 @@
  */
 
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from "node:worker_threads";
+import { realClock } from "../../base/async/clock.ts";
 import type { ChangesResult } from "../../base/changes-request.ts";
 import type { LogLine } from "../../base/logger.ts";
 import type { RunningNode } from "../../cluster/running-node.ts";
@@ -56,13 +57,13 @@ export class ExitShipping {
   finish(): boolean {
     const { node } = this.#shipper;
     if (node === null) return true;
-    this.#drain ??= { hasEnded: node.pollDrain(), giveUpAtMs: performance.now() + lastReadMsMax };
+    this.#drain ??= { hasEnded: node.pollDrain(), giveUpAtMs: realClock.monotonic() + lastReadMsMax };
     this.poll();
     if (!this.#isDrained && this.#drain.hasEnded()) {
       this.#isDrained = true;
       this.#step({ kind: "drained" });
     }
-    return (this.#isDrained && this.#reads.size === 0) || performance.now() >= this.#drain.giveUpAtMs;
+    return (this.#isDrained && this.#reads.size === 0) || realClock.monotonic() >= this.#drain.giveUpAtMs;
   }
 
   #step(input: BackupsInput): void {

@@ -4,6 +4,7 @@
  * exits.
  */
 
+import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { type Logger } from "../../base/logger.ts";
 import type { DepartingNode } from "../decide/departure.ts";
@@ -61,7 +62,7 @@ export async function leave(departing: DepartingNode, dependencies: LeaveDepende
   let input: LeavingInput = { kind: "start" };
   try {
     while (true) {
-      const { lines, task, startsBackup } = stepLeaving(state, input, performance.now());
+      const { lines, task, startsBackup } = stepLeaving(state, input, realClock.monotonic());
       for (const { level, message } of lines) dependencies.log[level](message);
       if (startsBackup === true) backup = dependencies.saveBackup(backupEnd.signal).catch(() => undefined);
       if (task.kind === "end") return task.outcome;
@@ -76,11 +77,11 @@ export async function leave(departing: DepartingNode, dependencies: LeaveDepende
 
 /** The node still serves during the backup. The offer follows it, since the sibling may be asked to stop meanwhile. */
 async function passOn({ node, siblings, limits, saveBeforePassingOn }: LeaveDependencies): Promise<LeavingInput> {
-  const startMs = performance.now();
+  const startMs = realClock.monotonic();
   let backupMs = 0;
   if (saveBeforePassingOn !== undefined && node.observation.state !== "standby" && (await siblings.hasLiveOffer())) {
     await saveBeforePassingOn(limits.waitMsMax);
-    backupMs = performance.now() - startMs;
+    backupMs = realClock.monotonic() - startMs;
   }
   return { kind: "offered", isPassedOn: await siblings.passOn(), backupMs };
 }

@@ -10,6 +10,7 @@
 import { writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { inspect } from "node:util";
+import { realClock } from "../../base/async/clock.ts";
 import {
   cancellingSignals,
   type EndSignal,
@@ -129,7 +130,7 @@ class ProcessEnd {
     }
     // The first process of a container survives a signal without a listener, until it is killed.
     const isHandled = hasOtherListener || this.#justHandled.has(signal) || process.pid === 1;
-    this.#isSignalled = performance.now() - this.#exceptionAtMs > crashSignalMs;
+    this.#isSignalled = realClock.monotonic() - this.#exceptionAtMs > crashSignalMs;
     if (this.#isSignalled && !isHandled) this.#markInterrupted();
     if (signal !== restartSignal) this.#onStopSignal(signal, isHandled);
     else if (!isHandled) this.#raise(signal);
@@ -142,7 +143,7 @@ class ProcessEnd {
   #onStopSignal(signal: StopSignal, isHandled: boolean): void {
     const { state, effect } = stepSignal(this.#state, {
       signal,
-      nowMs: performance.now(),
+      nowMs: realClock.monotonic(),
       isHandled,
       isClosing: [...this.#hooks].some(({ isClosing }) => isClosing),
       isTerminal: hasTerminal(),
@@ -168,12 +169,12 @@ class ProcessEnd {
   readonly #onException = (error: unknown): void => {
     const isHandled = process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback();
     this.#isSignalled = false;
-    this.#exceptionAtMs = performance.now();
+    this.#exceptionAtMs = realClock.monotonic();
     this.#crash = isHandled ? null : { error, atMs: this.#exceptionAtMs };
   };
 
   #printCrashIfDue(): void {
-    if (this.#crash === null || performance.now() - this.#crash.atMs < crashHiddenMs) return;
+    if (this.#crash === null || realClock.monotonic() - this.#crash.atMs < crashHiddenMs) return;
     const { error } = this.#crash;
     this.#crash = null;
     try {
@@ -195,7 +196,7 @@ class ProcessEnd {
       pending = pending.filter((hasEnded) => !hasEnded());
       if (pending.length === 0) return;
       this.#printCrashIfDue();
-      const released = isReleased ? [] : cancellingSignals(this.#state, performance.now(), hasTerminal());
+      const released = isReleased ? [] : cancellingSignals(this.#state, realClock.monotonic(), hasTerminal());
       if (released.length === 0) continue;
       isReleased = true;
       this.#release(released);

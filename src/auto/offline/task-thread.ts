@@ -7,6 +7,7 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { threadOptions, withPreloads } from "../../actors/runtime/preloads.ts";
 import { onAbort } from "../../base/async/abort.ts";
+import { realClock } from "../../base/async/clock.ts";
 import { shareLookups } from "../../base/dns/lookup.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type LogLine, loggerOf } from "../../base/logger.ts";
@@ -82,14 +83,14 @@ export function pollTask<Value>(
   leaveDeletedDirectory(loggerOf(log));
   const { worker, port } = startThread(task);
   worker.on("error", () => undefined).unref();
-  let deadlineMs = performance.now() + startMsMax;
+  let deadlineMs = realClock.monotonic() + startMsMax;
   return () => {
     for (const message of queuedMessages<Value>(port)) {
       if (message.kind === "done" || message.kind === "failed") return message;
       if (message.kind === "log") log(message.line);
-      deadlineMs = performance.now() + silenceMsMax;
+      deadlineMs = realClock.monotonic() + silenceMsMax;
     }
-    return performance.now() < deadlineMs ? null : ended("its thread does not respond");
+    return realClock.monotonic() < deadlineMs ? null : ended("its thread does not respond");
   };
 }
 

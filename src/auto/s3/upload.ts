@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import type { CompletedPart } from "@aws-sdk/client-s3";
 import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
+import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import { warnOnce } from "../../client/support/warn.ts";
@@ -64,9 +65,9 @@ async function uploadAtOnce(
   if (!isPeriodic) return await request(s3, "write", object, signal, put);
   // Only backups set the pace: the markers and change files between them are too small to show it.
   const timedPut = async (abortSignal: AbortSignal): Promise<void> => {
-    const startMs = performance.now();
+    const startMs = realClock.monotonic();
     await put(abortSignal);
-    pace.record(part.bytes.length, performance.now() - startMs);
+    pace.record(part.bytes.length, realClock.monotonic() - startMs);
   };
   const silenceMs = pace.silenceMsOf(part.bytes.length);
   await request(s3, "write", object, signal, (limit) => repeatedOnce(timedPut, silenceMs, limit), repeatMsMax);

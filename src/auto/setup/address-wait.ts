@@ -3,6 +3,8 @@
  * How long an instance waits for a network that may still be coming up.
  */
 
+import { realClock } from "../../base/async/clock.ts";
+
 export const addressWaitMs = 30_000;
 
 /** `ownAddress`: the machine lacks the instance's address. `connection`: no listed peer accepts a connection. */
@@ -13,7 +15,7 @@ export class AddressWait {
   readonly #nowMs: () => number;
   readonly #missingSinceMs = new Map<MissingFact, number>();
 
-  constructor(nowMs: () => number = () => performance.now()) {
+  constructor(nowMs: () => number = () => realClock.monotonic()) {
     this.#nowMs = nowMs;
   }
 

@@ -83,16 +83,19 @@ export const systemClock: Clock = {
   setTimer: (ms, callback) => new SystemTimer(globalThis, ms, callback),
 };
 
-const { setTimeout: setOriginal, clearTimeout: clearOriginal } = globalThis;
-/** A fake that precedes this import has another name. It must not be kept, since it stops once the test removes it. */
-const originalTimers: Timers =
-  setOriginal.name === "setTimeout"
-    ? // Browsers reject a call as the method of another object.
-      { setTimeout: (callback, ms) => setOriginal(callback, ms), clearTimeout: (timeout) => clearOriginal(timeout) }
-    : globalThis;
+/** Keeps the functions of this moment, which a test may replace later. */
+function capturedClock(): Clock {
+  const { setTimeout: set, clearTimeout: clear } = globalThis;
+  // A fake has another name. It must not be kept, since it stops once the test removes it.
+  if (set.name !== "setTimeout") return systemClock;
+  // Browsers reject a call as the method of another object.
+  const timers: Timers = { setTimeout: (callback, ms) => set(callback, ms), clearTimeout: (timeout) => clear(timeout) };
+  return {
+    ...systemClock,
+    monotonic: performance.now.bind(performance),
+    setTimer: (ms, callback) => new SystemTimer(timers, ms, callback),
+  };
+}
 
 /** Ignores the fake timers that a test turns on after Balsa's import. A node needs that to start and to stop. */
-export const realClock: Clock = {
-  ...systemClock,
-  setTimer: (ms, callback) => new SystemTimer(originalTimers, ms, callback),
-};
+export const realClock: Clock = capturedClock();

@@ -3,6 +3,7 @@
  * Removes the old member of a node that has lost its data, once that is safe.
  */
 
+import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
@@ -110,8 +111,8 @@ export class LostMember {
         removableSince = null;
         await this.#pause(`waiting to be refilled: ${obstacle}`);
       } else {
-        removableSince ??= performance.now();
-        if (performance.now() - removableSince >= silenceMs && (await this.#isOwn(listing.url, own))) {
+        removableSince ??= realClock.monotonic();
+        if (realClock.monotonic() - removableSince >= silenceMs && (await this.#isOwn(listing.url, own))) {
           return { url: listing.url, learner: own.role === "learner" && !own.joining };
         }
         await this.#pause(`waiting until no process has responded as ${nodeId} for ${silenceMs / 1_000} s`);

@@ -4,6 +4,7 @@
  */
 
 import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
+import { realClock } from "../../base/async/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 
 const firstLineMs = 5_000;
@@ -18,12 +19,12 @@ export interface StartingNode {
 
 /** Logs a new activity within 5 s, and an unchanged one every 30 s. Returns a function that ends the logging. */
 export function logSlowStart(node: StartingNode, log: Pick<Logger, "info">): () => void {
-  const startedAtMs = performance.now();
+  const startedAtMs = realClock.monotonic();
   let last: { readonly activity: string; readonly atMs: number } | null = null;
   const timer = setInterval(() => {
     if (node.counters.get("freshAtMs") > 0) return clearInterval(timer);
     const activity = activityOf(node);
-    const atMs = performance.now();
+    const atMs = realClock.monotonic();
     if (activity === null || (activity === last?.activity && atMs - last.atMs < repeatMs)) return;
     last = { activity, atMs };
     log.info(`still starting after ${Math.round((atMs - startedAtMs) / 1_000)} s: ${activity}`);

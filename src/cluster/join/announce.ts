@@ -5,6 +5,7 @@
  */
 
 import type { PeerAddress } from "../../actors/runtime/context.ts";
+import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { type Logger } from "../../base/logger.ts";
 import { detailOf, isRetryable, isTemporaryPage } from "./http-exchange.ts";
@@ -49,7 +50,7 @@ export interface AnnounceDependencies {
  */
 export async function announce(localNode: NodeLocation, dependencies: AnnounceDependencies): Promise<void> {
   const { calls, own: ownEndpoint, signal, log } = dependencies;
-  const startedAt = performance.now();
+  const startedAt = realClock.monotonic();
   let isCaughtUp = false;
   let lastLogged = "";
   while (!signal.aborted) {
@@ -68,7 +69,7 @@ export async function announce(localNode: NodeLocation, dependencies: AnnounceDe
             (await trySendAddresses([ownEndpoint, ...others.map(({ httpAddr }) => httpAddr)], localNode, dependencies)))
           : adviceWithoutLeader(ownMember, dependencies.peerUrls);
       if (reason === null || signal.aborted) return;
-      if (performance.now() - startedAt >= adviceDelayMs && lastLogged !== reason) {
+      if (realClock.monotonic() - startedAt >= adviceDelayMs && lastLogged !== reason) {
         log.error(reason);
         lastLogged = reason;
       }

@@ -4,6 +4,7 @@
  * succeeds.
  */
 
+import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { codeOf, messageOf } from "../../base/errors/caught.ts";
@@ -148,7 +149,7 @@ function waitReasonOf(url: string, catchUp: string | null): string {
 export function withoutRepeats(onWait: OnWait): OnWait {
   let last = { why: "", atMs: 0 };
   return (reason) => {
-    const nowMs = performance.now();
+    const nowMs = realClock.monotonic();
     if (reason === last.why && nowMs - last.atMs < repeatMs) return;
     last = { why: reason, atMs: nowMs };
     onWait(reason);

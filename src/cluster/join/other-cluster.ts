@@ -4,6 +4,7 @@
  * its peers are not up yet.
  */
 
+import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { NodeOrigin } from "../../storage/directory/data-directory.ts";
@@ -38,7 +39,7 @@ export async function findCluster(
   nodes: readonly NodeEndpoint[],
   ownClusterId: string | null,
 ): Promise<FoundCluster | null> {
-  const deadlineMs = performance.now() + membersWaitMsMax;
+  const deadlineMs = realClock.monotonic() + membersWaitMsMax;
   for (;;) {
     const results = await Promise.allSettled(nodes.map((node) => clusterAt(calls, node)));
     const denied = results.find((response) => response.status === "rejected" && response.reason instanceof StartError);
@@ -50,7 +51,7 @@ export async function findCluster(
     const withMembers = listing.find(({ hasLeader }) => hasLeader) ?? listing[0];
     const [found] = others;
     if (withMembers === undefined && denied?.status === "rejected") throw denied.reason;
-    if (withMembers !== undefined || found === undefined || performance.now() >= deadlineMs)
+    if (withMembers !== undefined || found === undefined || realClock.monotonic() >= deadlineMs)
       return withMembers ?? found ?? null;
     await sleep(pollMs);
   }

@@ -5,6 +5,7 @@
 
 import type { ProgramCache } from "../../actors/protocol/config.ts";
 import type { LoadResult, LoadValue } from "../../actors/protocol/main-ingress.ts";
+import { realClock } from "../../base/async/clock.ts";
 import { isGroupName } from "../../base/cache/group-rules.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
@@ -86,7 +87,7 @@ export class ProgramLoader {
   }
 
   #logFailure(group: string, failure: string): void {
-    const nowMs = performance.now();
+    const nowMs = realClock.monotonic();
     if (nowMs - (this.#loggedAtMs.get(group) ?? Number.NEGATIVE_INFINITY) < failureLogIntervalMs) return;
     this.#loggedAtMs.set(group, nowMs);
     loggerOf(this.#options.log).warn(`cache group ${group}: ${failure}`, { group });

@@ -35,8 +35,9 @@ const writer = `
   for (let n = 1; ; n++) await client.put(options.http, String(n)).then(() => console.log(n), () => {});`;
 
 /** Skips the five minutes after the first grace period. */
-const skippedWait = `const now = performance.now.bind(performance);
-  onLine = (message) => { if (message.includes("stays stopped")) performance.now = () => now() + 300_000; };`;
+const skippedWait = `const { realClock } = await import(${urlOf("base/async/clock.js")});
+  const now = realClock.monotonic;
+  onLine = (message) => { if (message.includes("stays stopped")) realClock.monotonic = () => now() + 300_000; };`;
 
 describe("an app that does not close within its grace period", () => {
   const saved = "a final backup was written";

@@ -34,13 +34,14 @@ describe("the process of a node", () => {
   }
 });
 
-describe("a node under the mock timers of node:test", () => {
+describe("a node under the mock timers of node:test, while performance.now() stands still", () => {
   const starts = ["startNode()", "startCluster({ nodes: 1 })", 'auto({ name: "shop", temporary: true, log() {} })'];
   for (const start of starts) {
     it(`starts and stops: ${start}`, async () => {
       const program = `import { mock } from "node:test";
         import { auto } from ${JSON.stringify(library)};
         mock.timers.enable();
+        performance.now = () => 0;
         const started = await ${start};
         await started.ready?.();
         await started.client.put("a", "1");
