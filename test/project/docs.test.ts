@@ -49,6 +49,7 @@ const foreignFlags = [
   "--eval",
   "--ulimit",
   "--experimental-vm-modules",
+  "--test",
   "--watch",
   "--watch-path",
   "--config-file",
