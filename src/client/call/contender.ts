@@ -37,7 +37,7 @@ export class Contender {
   readonly #timeout = new AbortController();
   /** Fires at the deadline, or with the caller's signal. It never cancels a request, whose own error has the outcome. */
   readonly #ended: JoinedSignal;
-  /** The `transact` from whose `run` this call was made, if that has a scope. */
+  /** The call from whose callback this call was made, if that has a scope. */
   readonly #parent = scopes.current;
   /** The paths of the keys that the current attempt has read. */
   readonly #readPaths = new Set<string>();
@@ -103,7 +103,7 @@ export class Contender {
   }
 
   /** Awaits the program's callback until the call ends. What it throws is passed on unchanged. */
-  async callBack<T>(callback: () => T): Promise<Awaited<T>> {
+  async #callBack<T>(callback: () => T): Promise<Awaited<T>> {
     this.#isInCallback = true;
     try {
       return await unlessAborted(Promise.resolve(callback()), this.#ended.signal);
@@ -112,10 +112,15 @@ export class Contender {
     }
   }
 
-  /** Like `callBack`, for a callback that reads. It gets a scope only under contention, when a call may queue. */
+  /** Calls the callback of `update`, which gets a scope only while other calls may wait for it. */
+  callChange<T>(change: () => T): Promise<Awaited<T>> {
+    return this.#isQueued ? scopes.runAs(this, () => this.#callBack(change)) : this.#callBack(change);
+  }
+
+  /** Calls the callback of `transact`, which reads. It gets a scope only under contention, when a call may queue. */
   callRun<T>(run: () => T): Promise<Awaited<T>> {
     this.#mayQueue = this.#conflicts > 0 || this.link.contendedKeys.size > 0;
-    return this.#mayQueue ? scopes.runAs(this, () => this.callBack(run)) : this.callBack(run);
+    return this.#mayQueue ? scopes.runAs(this, () => this.#callBack(run)) : this.#callBack(run);
   }
 
   /** Sends a read within the call's time. Its failure has written nothing. */
@@ -147,11 +152,16 @@ export class Contender {
     return this.#position !== undefined && this.#position.state !== "left";
   }
 
+  #isUpdateOf(path: string): boolean {
+    return this.#options.call === "update" && this.#readPaths.has(path);
+  }
+
   /** Only a conflict starts a queue, so that a slow callback delays no other call without need. */
   #queue(firstKey: KeyLike, path: string): void {
     const queues = this.link.contendedKeys;
-    // A call that others wait for must not wait for them in turn, through its callback.
-    if (!this.#mayQueue || this.#enclosing().some((outer) => outer.#isQueued)) {
+    // A call that others wait for must not wait for them in turn, through its callback. But a call on the key of an
+    // enclosing update follows that, which it would otherwise make conflict again and again.
+    if (!this.#mayQueue || this.#enclosing().some((outer) => outer.#isQueued && !outer.#isUpdateOf(path))) {
       queues.leave(this.#position);
     } else if (this.#failedPaths.size > 0) {
       this.#position = queues.contend(this.#failedPaths, this.#position);
@@ -179,9 +189,10 @@ export class Contender {
     return parent.link === this.link ? [parent, ...parent.#enclosing()] : parent.#enclosing();
   }
 
-  /** A callback that changes, in every attempt, what this call has read would never let it finish. */
+  /** A `run` that changes, in every attempt, what this call has read would never let it finish. */
   #checkNestedWrite(keys: readonly KeyLike[]): void {
-    const key = this.#conflicts > 0 ? keys.find((one) => this.#readPaths.has(keyPath(one))) : undefined;
+    if (this.#options.call === "update" || this.#conflicts === 0) return;
+    const key = keys.find((one) => this.#readPaths.has(keyPath(one)));
     if (key === undefined) return;
     throw badRequest(
       `the enclosing transact has read ${formatValue(key)}, and would conflict again; write it with that call's tx`,

@@ -194,11 +194,11 @@ describe("transact with a run that hangs", () => {
 describe("the process's AsyncLocalStorage", () => {
   const stage = useStage();
 
-  it("is used neither by update, nor by transact without contention", async () => {
+  it("is used neither by update nor by transact without contention", async () => {
     const { client } = stage;
     const run = mock.method(AsyncLocalStorage.prototype, "run");
     try {
-      await Promise.all([1, 2, 3].map(() => client.update<number>("a", (sum = 0) => sum + 1)));
+      await Promise.all(["a", "d"].map((key) => client.update<number>(key, (sum = 0) => sum + 1)));
       await Promise.all(["b", "c"].map((key) => client.transact((tx) => count(tx, key))));
       expect(run.mock.callCount()).to.equal(0);
       await Promise.all([1, 2].map(() => client.transact(count)));
@@ -267,6 +267,31 @@ describe("a call inside the callback of transact or update", () => {
     await cluster.advance(0);
     resumed.open();
     expect(await Promise.all([busy, late])).to.deep.equal([2, 2]);
+  });
+
+  it("does not wait behind a transact that waits for the enclosing update, on another key", async () => {
+    const { client, other } = stage;
+    const [changed, held, queued] = [gate(), gate(), gate()];
+    const runs = { transact: 0, update: 0 };
+    const waiting = client.transact(async (tx) => {
+      const counted = Promise.all([count(tx, "a"), count(tx, "b")]);
+      if (++runs.transact > 1) queued.open();
+      await counted;
+      if (runs.transact > 1) return;
+      await Promise.all([other.increment("a"), other.increment("b")]);
+      changed.open();
+      await held.opened;
+    });
+    await changed.opened;
+    await client.update<number>("a", async (sum = 0) => {
+      if (++runs.update === 1) return await other.increment("a");
+      held.open();
+      await queued.opened;
+      await client.update<number>("b", (inner = 0) => inner + 1);
+      return sum + 1;
+    });
+    await waiting;
+    expect([await client.getJson("a"), await client.getJson("b")]).to.deep.equal([4, 3]);
   });
 
   it("may stop the task that has called transact", async () => {
