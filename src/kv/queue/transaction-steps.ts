@@ -69,23 +69,19 @@ export function* withQueueChanges(
     for (const step of steps) if (step.kind === "join") yield* lines.join(step.item, step.position);
   }
   if (queues.changedKeys().some((key) => draft.state.hasChanged(key))) return null;
+  // The first write of each queue decides the order of the changes, so an earlier version must not see a ticket's deletion.
+  const seen = writes.filter((write) => execution.clusterVersion >= groupRepairClusterVersion || !dropsTicket(write));
   if (execution.clusterVersion >= groupsClusterVersion)
-    for (const [prefix, own] of byQueue(writes.filter((write) => isTracked(write) || movesItem(write))))
+    for (const [prefix, own] of byQueue(seen.filter((write) => isTracked(write) || movesItem(write))))
       yield* track(execution, queues, prefix, own);
   return merged(draft, queues);
 }
 
-function* track(
-  { batch, clusterVersion }: Execution,
-  queues: QueueDrafts,
-  prefix: string,
-  writes: readonly QueueWrite[],
-): Steps<void> {
+function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, writes: readonly QueueWrite[]): Steps<void> {
   const tracker = new Tracker(queues, prefix);
   if (writes.some(movesItem) && (yield* hasTickets(queues.of(prefix).keys))) {
-    if (clusterVersion >= groupRepairClusterVersion)
-      for (const { name, operation } of writes.filter(dropsTicket))
-        yield* tracker.dropTicket(name.slice(ticketFolder.length), batch.present(operation.key));
+    for (const { name, operation } of writes.filter(dropsTicket))
+      yield* tracker.dropTicket(name.slice(ticketFolder.length), batch.present(operation.key));
     const ran = new Set<string>();
     for (const { name, operation } of writes.filter(vacates)) {
       const id = itemRecordOf(batch.present(operation.key))?.id;

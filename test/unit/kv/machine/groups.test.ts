@@ -181,6 +181,20 @@ describe("groups in the state machine", () => {
       expect(stage.take()).to.deep.equal(version === 16 ? ["2"] : ["2", "3"]);
     });
   }
+
+  it("change two queues in the same order with or without a ticket's deletion, in version 16", () => {
+    const other = tracked("ticket/1", inGroup(1));
+    const inOther = [put("item/1"), put("index/waiting/1", recordOf("1")), other].map((operation) => ({
+      ...operation,
+      key: bytes(text(operation.key).replace(prefix, "balsa/queue/other/")),
+    }));
+    const [plain, withDeletion] = [[], [remove("ticket/absent")]].map((deletions) => {
+      const stage = new Stage(16);
+      stage.apply(txn(...deletions, ...inOther, ...add("1", inGroup(1))));
+      return stage.rows.history().flatMap(({ changes }) => changes.map(({ key }) => text(key)));
+    });
+    expect(withDeletion).to.deep.equal(plain);
+  });
 });
 
 describe("batches in the state machine", () => {
