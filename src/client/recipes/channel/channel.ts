@@ -4,7 +4,7 @@
  * Messages that are not durable go through the nodes' relay instead, under the same key.
  */
 
-import { checkArguments, mayBeIndex } from "../../check/arguments.ts";
+import { checkArguments } from "../../check/arguments.ts";
 import { checkOptions } from "../../check/options.ts";
 import { badRequest, formatValue, runCall } from "../../support/call-error.ts";
 import { encodeJson } from "../../support/json-value.ts";
@@ -75,7 +75,7 @@ export function isDurableIn({ durable = true }: ChannelOptions = {}): boolean {
 export function channel<T>(context: ChannelContext, name: string, given?: ChannelOptions | number): Channel<T> {
   const { runtime, publisher } = context;
   // `names.map(client.channel, client)` passes an index.
-  const channelOptions = given === null || mayBeIndex("channel", given) ? undefined : (given as ChannelOptions);
+  const channelOptions = typeof given === "number" || given === null ? undefined : given;
   checkOptions("channel", channelOptions, { known: ["durable"] });
   const isDurable = isDurableIn(channelOptions);
   const key = channelKeyOf(prefixOf("channel", name));

@@ -96,9 +96,7 @@ describe("public methods", () => {
     ["delete", "a", "b"],
     ["delete", "a", Uint8Array.of(98)],
     ["get", "a", "b"],
-    ["get", "a", 5_000],
     ["queue", "a", 5_000],
-    ["channel", "a", 5_000],
     ["get", "a", callback],
     ["get", "a", new AbortController().signal],
     ["schedule", "a", "* * * * *", { to: "ada" }, { tz: "UTC" }],
@@ -170,6 +168,31 @@ describe("public methods", () => {
       expect(await Promise.all(reads)).to.deep.equal(["1"]);
     });
     expect([await queue.count("waiting"), await queue.isPaused()]).to.deep.equal([3, true]);
+  });
+
+  it("read with the indexes that a wrapper passes on, although it skips some", async () => {
+    await client.putAll({ a: "1", b: "2" });
+    const read = async (key: string, options: unknown) => (key === "" ? "" : client.getText(key, options as never));
+    const open = (name: string, options: unknown) => name && client.channel(name, options as never);
+    const names = [...Array<string>(1_000).fill(""), "a", "b"];
+    await warningsDuring(async () => {
+      expect((await Promise.all(names.map(read))).join("")).to.equal("12");
+      expect(names.map(open).filter(Boolean)).to.have.length(2);
+    });
+  });
+
+  it("of a queue list states that are mapped with them, in any order", async () => {
+    const queue = client.queue("a");
+    await queue.add(1);
+    const states = [...Array<"dead">(100).fill("dead"), "waiting"] as const;
+    const lists: unknown[] = [Reflect.get(queue, "list"), queue.list.bind(queue)];
+    await warningsDuring(async () => {
+      for (const list of lists as ((state: string) => AsyncGenerator)[]) {
+        const listings = [Array.from(states, list).at(-1)];
+        new Map([["key", "waiting"]]).forEach((...given) => listings.push(Reflect.apply(list, undefined, given)));
+        for (const listing of listings) expect((await listing?.next())?.value).to.include({ value: 1 });
+      }
+    });
   });
 
   it("reject a flag of a watch that would be ignored", async () => {

@@ -25,11 +25,13 @@ export type Selection = Pick<ListSettings, "orderingKey" | "group">;
 const filters = ["orderingKey", "group"];
 const known = ["reverse", "times", ...filters, "stacks", "startTimes"];
 
-/** `given` are the arguments of `list`. */
-export function listSettingsOf(given: readonly unknown[]): ListSettings {
+/** `given` are the arguments of `list`, and `isDetached` says that it was called without its queue. */
+export function listSettingsOf(given: readonly unknown[], isDetached = false): ListSettings {
   const [state, second] = given;
   const hasOptions = !isIncidental(second);
-  checkArguments(given, hasOptions ? 2 : 1, "list(state) or list(state, { reverse, times })");
+  // This runs when the loop starts, so the indexes of several listings may arrive in any order.
+  const mayBeIndex = isDetached && typeof second === "number";
+  checkArguments(given, hasOptions ? 2 : 1, "list(state) or list(state, { reverse, times })", mayBeIndex);
   const options = hasOptions ? ((second ?? undefined) as JsonObject | undefined) : undefined;
   checkOptions("list", options, { known });
   const isSet = (name: string): boolean => {
@@ -55,11 +57,11 @@ export function listSettingsOf(given: readonly unknown[]): ListSettings {
 }
 
 /**
- * Whether this is what `list` gets as a callback: an index, a stream's `{ signal }`, or a job. A job has the fields of
- * `filters` too, and is recognized by its `fence`.
+ * Whether this is what `list` gets as a callback: an index or key, a stream's `{ signal }`, or a job. A job has the
+ * fields of `filters` too, and is recognized by its `fence`.
  */
 function isIncidental(second: unknown): boolean {
-  if (!isObject(second)) return typeof second === "number";
+  if (!isObject(second)) return typeof second === "number" || typeof second === "string";
   if ("fence" in second) return known.every((name) => filters.includes(name) || !(name in second));
   return Object.keys(second).join() === "signal";
 }
