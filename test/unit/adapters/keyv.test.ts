@@ -170,6 +170,29 @@ describe("keyvStore", () => {
     expect(await store.getMany(keys)).to.deep.equal([undefined, ...Array(69).fill("new")]);
   });
 
+  it("keeps the value of a set that follows a rejected one at once", async () => {
+    const store = keyvStore(cluster.client);
+    await warningsDuring(() => Promise.all([failureOf(store.set("a", "x".repeat(1_100_000))), store.set("a", "new")]));
+    expect(await store.get("a")).to.equal("new");
+  });
+
+  it("keeps the value of a set that starts while a rejected one deletes the entry", async () => {
+    const { client } = cluster;
+    const store = keyvStore(client);
+    const deleteKey = client.delete.bind(client);
+    let later: Promise<unknown> | undefined;
+    client.delete = async (key) => {
+      // The deletion takes two round trips, and the later set starts between them.
+      await client.put("other", "");
+      later = store.set("a", "new");
+      await client.put("other", "");
+      return await deleteKey(key);
+    };
+    await warningsDuring(() => failureOf(store.set("a", "x".repeat(1_100_000))));
+    await later;
+    expect(await store.get("a")).to.equal("new");
+  });
+
   it("lets the only Keyv of a store change its namespace, also after the app has added a listener", async () => {
     const store = keyvStore(cluster.client);
     const keyv = keyvOf({ store });
