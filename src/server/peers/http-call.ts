@@ -5,6 +5,7 @@
 
 import {
   type AgentOptions,
+  type ClientRequest,
   Agent as HttpAgent,
   request as httpRequest,
   type IncomingHttpHeaders,
@@ -13,6 +14,7 @@ import {
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { Semaphore } from "../../base/async/semaphore.ts";
 import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import type { ProxyEnv } from "../../base/http/environment-proxy.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
@@ -82,6 +84,8 @@ export class HttpCaller {
   readonly proxyEnv: ProxyEnv;
   readonly #http: HttpAgent;
   readonly #https: HttpsAgent;
+  /** Limits the HTTPS calls through a proxy. An agent counts a tunnel only once it is open, so a burst exceeds its limit. */
+  readonly #tunnels: Semaphore | undefined;
 
   /** `connectionsMax` applies separately to HTTP and HTTPS. Without `proxyEnv`, calls use no proxy. */
   constructor(connectionsMax: number, proxyEnv?: ProxyEnv) {
@@ -89,16 +93,17 @@ export class HttpCaller {
     const options = { ...keepAliveOptions(connectionsMax), proxyEnv };
     this.#http = new HttpAgent(options);
     this.#https = new HttpsAgent(options);
+    this.#tunnels = proxyEnv === undefined ? undefined : new Semaphore(connectionsMax);
   }
 
   /** Throws a CallError and nothing else. */
   async call(call: HttpCall): Promise<HttpCallResponse> {
     try {
-      return await this.#send(call);
+      return await this.#sendInTurn(call);
     } catch (error) {
       if (!(error instanceof StaleConnectionError)) throw error;
       // The server had closed an idle connection. That does not mean it is down, so retry once.
-      return await this.#send(call).catch((again: unknown) => {
+      return await this.#sendInTurn(call).catch((again: unknown) => {
         throw again instanceof StaleConnectionError ? new CallError("broken", again.message) : again;
       });
     }
@@ -109,7 +114,25 @@ export class HttpCaller {
     this.#https.destroy();
   }
 
-  #send(call: HttpCall): Promise<HttpCallResponse> {
+  async #sendInTurn(call: HttpCall): Promise<HttpCallResponse> {
+    const tunnels = this.#tunnels;
+    if (tunnels === undefined || call.protocol === "http:") return await this.#send(call);
+    const deadlineMs = performance.now() + call.timeoutMs;
+    if (!(await tunnels.acquireWithin(call.timeoutMs, undefined)))
+      throw new CallError("silent", `no connection within ${call.timeoutMs} ms`);
+    let closed = Promise.resolve();
+    try {
+      const timeoutMs = Math.max(1, Math.ceil(deadlineMs - performance.now()));
+      return await this.#send({ ...call, timeoutMs }, (request) => {
+        closed = new Promise((resolve) => request.once("close", resolve));
+      });
+    } finally {
+      // A request that has timed out keeps its socket while it waits for the tunnel.
+      void closed.then(() => tunnels.release());
+    }
+  }
+
+  #send(call: HttpCall, onRequest?: (request: ClientRequest) => void): Promise<HttpCallResponse> {
     const { protocol, hostname, port, method, path, headers, timeoutMs, silenceMs } = call;
     const isSecure = protocol === "https:";
     const agent = isSecure ? (call.agent ?? this.#https) : this.#http;
@@ -117,6 +140,7 @@ export class HttpCaller {
       const name = new RequestLookup(agent, { patienceMs: call.lookupPatienceMs });
       const options = { hostname, port, method, path, headers, agent, lookup: name.lookup };
       const request = name.attach((isSecure ? httpsRequest : httpRequest)(options));
+      onRequest?.(request);
       let responded = false;
       // Fail the call here, whether or not the destroyed request emits an error.
       const abort = (message: string): void => {

@@ -6,9 +6,11 @@
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import type { Duplex } from "node:stream";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { CallError, HttpCaller, type HttpCallResponse } from "../../../../src/server/peers/http-call.ts";
+import { failureOf, untilTrue } from "../../../support/until.ts";
 
 describe("calls to other servers", () => {
   let servers: Server[];
@@ -52,6 +54,25 @@ describe("calls to other servers", () => {
     expect(connections).to.equal(1);
     server.closeAllConnections();
     expect((await request(server)).status).to.equal(200);
+  });
+
+  it("keep to the limit while a proxy has not opened their tunnels, also after they have timed out", async () => {
+    const [proxy = expect.fail()] = servers;
+    const { port } = proxy.address() as AddressInfo;
+    const limited = new HttpCaller(2, { HTTPS_PROXY: `http://127.0.0.1:${port}` });
+    caller = limited;
+    const call = { protocol: "https:", hostname: "127.0.0.1", port, method: "GET", path: "/", headers: {} } as const;
+    const burst = (timeoutMs: number): Promise<unknown[]> =>
+      Promise.all(Array.from({ length: 10 }, () => failureOf(limited.call({ ...call, timeoutMs, bodyBytesMax: 1 }))));
+    const held: Duplex[] = [];
+    proxy.on("connect", (_, socket) => held.push(socket));
+    for (const _ of [1, 2]) for (const failure of await burst(20)) expect(failure).to.include({ reason: "silent" });
+    await untilTrue("the tunnels are requested", () => held.length >= 2);
+    const deny = (socket: Duplex): void => void socket.end("HTTP/1.1 403 Forbidden\r\n\r\n");
+    proxy.removeAllListeners("connect").on("connect", (_, socket) => deny(socket));
+    held.forEach(deny);
+    expect(held).to.have.length(2);
+    for (const failure of await burst(30_000)) expect(failure).to.include({ code: "ERR_PROXY_TUNNEL" });
   });
 
   it("report a refused connection", async () => {
