@@ -6,7 +6,7 @@
 import { unreachable } from "../../../base/errors/assert.ts";
 import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import type { Operation } from "../../../kv/command.ts";
-import { operationsIn } from "../../../kv/ranges/transaction.ts";
+import { isSingleKey, operationsIn } from "../../../kv/ranges/transaction.ts";
 import type { TransactionOperation } from "../../../kv/transaction.ts";
 import { quorumReached } from "../../../raft/members/quorum.ts";
 import type { NodeId } from "../../../raft/types.ts";
@@ -18,15 +18,28 @@ type Leadership = Pick<LeadershipChanged, "leaderId" | "configuration">;
 
 /** Whether the operation gets `STORAGE_FULL`. */
 export function lacksSpace(operation: Operation, space: SpaceChanged, leadership: Leadership): boolean {
-  if (!space.refusing || !addsData(operation)) return false;
-  return isBelowFloor(space, leadership) || !onlyCoordinates(operation);
+  if (!space.refusing) return false;
+  if (!addsData(operation)) return deletesRange(operation) && needsFullFollower(space, leadership);
+  return isFull(space, leadership.leaderId) || needsFullFollower(space, leadership) || !onlyCoordinates(operation);
 }
 
-/** Whether the leader is below its floor of free space, or the voters above theirs are no quorum. */
-function isBelowFloor({ short }: SpaceChanged, { leaderId, configuration }: Leadership): boolean {
-  const isFull = (node: NodeId | null): boolean =>
-    short.some(({ id, freeSpace }) => id === node && freeSpace === "none");
-  return isFull(leaderId) || quorumReached(configuration, (voter) => (isFull(voter) ? 0 : 1)) === 0;
+/** Whether the node is below its floor of free space. */
+function isFull({ short }: SpaceChanged, node: NodeId | null): boolean {
+  return short.some(({ id, freeSpace }) => id === node && freeSpace === "none");
+}
+
+/** Whether the leader and the followers above their floor are no quorum. */
+function needsFullFollower(space: SpaceChanged, { leaderId, configuration }: Leadership): boolean {
+  return quorumReached(configuration, (voter) => (voter !== leaderId && isFull(space, voter) ? 0 : 1)) === 0;
+}
+
+/** Such a command is short, but copies its values to the history. That could fill the last space of every node at once. */
+function deletesRange(operation: Operation | TransactionOperation): boolean {
+  if (operation.kind === "txn")
+    return operation.transaction.success.some(deletesRange) || operation.transaction.failure.some(deletesRange);
+  if (operation.kind === "rangeTxn")
+    return operationsIn(operation.transaction).some((each) => each.kind === "delete" && !isSingleKey(each.range));
+  return operation.kind === "deleteRange";
 }
 
 /** Whether the operation may increase the stored data. Deletions, compactions and keep-alives stay allowed. */

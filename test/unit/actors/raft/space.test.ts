@@ -75,6 +75,22 @@ describe("disks that fill up", () => {
     expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
   });
 
+  it("reject the deletion of a range only while a full follower would have to apply it", async () => {
+    const [leader = expect.fail("no node"), second, third] = nodes;
+    // The range is empty, since these nodes serve no scans.
+    const change = { kind: "deleteRange", range: { from: Buffer.from("a"), to: Buffer.from("a") } } as const;
+    const transaction = { compares: [], success: [], failure: [change] };
+    const expectAll = async (outcome: object): Promise<void> => {
+      await cluster.settle();
+      for (const operation of [change, { kind: "txn", transaction }] as const)
+        expect(await outcomeOf(cluster, leader, { ...deletion, operation })).to.include(outcome);
+    };
+    for (const node of [leader, second]) node?.setFreeSpace("none");
+    await expectAll({ kind: "applied" });
+    third?.setFreeSpace("none");
+    await expectAll({ code: "STORAGE_FULL" });
+  });
+
   it("take no entries once their last space is used up", async () => {
     expect(await appliesDeletion(nodes, 0)).to.equal(false);
   });
