@@ -7,10 +7,10 @@
 
 import type { MetadataChange } from "./metadata.ts";
 import type { Take } from "./queue/take.ts";
-import type { RangeTransaction } from "./ranges/transaction.ts";
+import { isSingleKey, operationsIn, type RangeTransaction } from "./ranges/transaction.ts";
 import type { KeyRange } from "./rows/keys.ts";
 import type { LeaseId } from "./rows/lease-id.ts";
-import type { Transaction } from "./transaction.ts";
+import type { Transaction, TransactionOperation } from "./transaction.ts";
 
 /** The condition that the key must meet for the command to change anything. */
 export type Condition =
@@ -146,4 +146,13 @@ export interface Command {
   /** If present, the command runs once however often it is in the log, and every copy gets the first result. */
   readonly idempotency?: Idempotency;
   readonly operation: Operation;
+}
+
+/** Such a command is short, but copies its values to the history. That could fill the last space of every node at once. */
+export function deletesRange(operation: Operation | TransactionOperation): boolean {
+  if (operation.kind === "txn")
+    return operation.transaction.success.some(deletesRange) || operation.transaction.failure.some(deletesRange);
+  if (operation.kind === "rangeTxn")
+    return operationsIn(operation.transaction).some((each) => each.kind === "delete" && !isSingleKey(each.range));
+  return operation.kind === "deleteRange";
 }

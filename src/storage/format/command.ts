@@ -11,7 +11,14 @@
 import { CborWriter } from "../../base/cbor/cbor-writer.ts";
 import { asPlain } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
-import type { Command, Idempotency, Operation, Principal, SessionPosition } from "../../kv/command.ts";
+import {
+  type Command,
+  deletesRange,
+  type Idempotency,
+  type Operation,
+  type Principal,
+  type SessionPosition,
+} from "../../kv/command.ts";
 import {
   groupsClusterVersion,
   idempotencyKeyBytesMax,
@@ -102,6 +109,16 @@ export function decodeCommand(bytes: Uint8Array, clusterVersion: number = cluste
     return command;
   } catch (error) {
     throw error instanceof CodecError ? new CommandFormatError(error.message) : error;
+  }
+}
+
+/** Whether applying the command may take far more disk space than its size. True if it cannot be decoded. */
+export function mayDeleteRange(bytes: Uint8Array): boolean {
+  try {
+    return deletesRange(decodeCommand(bytes).operation);
+  } catch (error) {
+    if (error instanceof CommandFormatError || error instanceof CommandLimitError) return true;
+    throw error;
   }
 }
 

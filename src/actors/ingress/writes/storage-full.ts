@@ -5,8 +5,8 @@
 
 import { unreachable } from "../../../base/errors/assert.ts";
 import { seeSymptom } from "../../../base/errors/symptoms.ts";
-import type { Operation } from "../../../kv/command.ts";
-import { isSingleKey, operationsIn } from "../../../kv/ranges/transaction.ts";
+import { deletesRange, type Operation } from "../../../kv/command.ts";
+import { operationsIn } from "../../../kv/ranges/transaction.ts";
 import type { TransactionOperation } from "../../../kv/transaction.ts";
 import { quorumReached } from "../../../raft/members/quorum.ts";
 import type { NodeId } from "../../../raft/types.ts";
@@ -31,15 +31,6 @@ function isFull({ short }: SpaceChanged, node: NodeId | null): boolean {
 /** Whether the leader and the followers above their floor are no quorum. */
 function needsFullFollower(space: SpaceChanged, { leaderId, configuration }: Leadership): boolean {
   return quorumReached(configuration, (voter) => (voter !== leaderId && isFull(space, voter) ? 0 : 1)) === 0;
-}
-
-/** Such a command is short, but copies its values to the history. That could fill the last space of every node at once. */
-function deletesRange(operation: Operation | TransactionOperation): boolean {
-  if (operation.kind === "txn")
-    return operation.transaction.success.some(deletesRange) || operation.transaction.failure.some(deletesRange);
-  if (operation.kind === "rangeTxn")
-    return operationsIn(operation.transaction).some((each) => each.kind === "delete" && !isSingleKey(each.range));
-  return operation.kind === "deleteRange";
 }
 
 /** Whether the operation may increase the stored data. Deletions, compactions and keep-alives stay allowed. */

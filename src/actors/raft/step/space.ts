@@ -8,10 +8,12 @@
  */
 
 import { quorumReached } from "../../../raft/members/quorum.ts";
+import type { Message } from "../../../raft/message.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { statusOf } from "../../../raft/status.ts";
 import { step } from "../../../raft/step.ts";
 import type { FreeSpace, NodeId, ShortOfSpace } from "../../../raft/types.ts";
+import { mayDeleteRange } from "../../../storage/format/command.ts";
 import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
 import type { SpaceNotice } from "../../transport/wire/space-notice.ts";
 import type { RaftActorEffects } from "../input.ts";
@@ -38,6 +40,16 @@ export function onLastSpace({ core, space }: RaftActorState, lastBytes: number):
   const isNeeded = quorumReached(core.configuration, (voter) => (isFull(voter) ? 0 : 1)) === 0;
   const bytes = isNeeded ? Math.floor(lastBytes / commandCopies) : 0;
   if (bytes > 0 || core.disk.allowedBytes > 0) step(core, { kind: "diskAllowance", bytes });
+}
+
+/**
+ * Call it before the core gets a peer's message. The leader may have accepted the deletion of a range while a quorum had
+ * space. Applying that would stop this node, which still serves the quorum's reads and elections.
+ */
+export function protectLastSpace({ core }: RaftActorState, message: Message): void {
+  if (core === null || core.disk.allowedBytes === 0 || message.kind !== "appendEntriesRequest") return;
+  if (message.entries.some((entry) => entry.kind === "command" && mayDeleteRange(entry.command)))
+    step(core, { kind: "diskAllowance", bytes: 0 });
 }
 
 export function onSpaceNotice(

@@ -29,6 +29,7 @@ import { reportToLeader, sendAwaitNotice } from "./health.ts";
 import { recordLeaderIncarnation } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
 import { removeOldSnapshots, takeSnapshotWhenShrunk } from "./snapshot-files.ts";
+import { protectLastSpace } from "./space.ts";
 import { bootWhenOpened } from "./start-core.ts";
 import { onLeaseCount, recordTimeBeforeStop } from "./time-record.ts";
 import { addClockToReads, reportClock, tickWallClock } from "./wall-clock.ts";
@@ -164,6 +165,7 @@ function onInput(
       return onService(state, input.from, input.message, effects, sample);
     case "fromPeer":
       if (isBarred(state, input.message.from)) return onBarredMessage(state, input.message, effects, nowMs);
+      protectLastSpace(state, input.message);
       return onPeer(state, input, nowMs);
     case "peerContact":
       return onContact(state, input, nowMs);

@@ -91,6 +91,22 @@ describe("disks that fill up", () => {
     await expectAll({ code: "STORAGE_FULL" });
   });
 
+  it("do not spend their last space on a range's deletion that a quorum with space has accepted", async () => {
+    const [leader = expect.fail("no node"), , last = expect.fail("no node")] = nodes;
+    await outcomeOf(cluster, leader, put("a", "1"));
+    await cluster.pass(3);
+    last.setFreeSpace("none");
+    await cluster.settle();
+    const operation = { kind: "deleteRange", range: { from: Buffer.from("a"), to: Buffer.from("a") } } as const;
+    expect(await outcomeOf(cluster, leader, { ...deletion, operation })).to.include({ kind: "applied" });
+    expect(await outcomeOf(cluster, leader, deletion)).to.include({ kind: "applied" });
+    for (const node of nodes) node.setFreeSpace("none");
+    await cluster.settle();
+    last.measureLastSpace(1024 * 1024);
+    await cluster.pass(10);
+    expect(last.read("a")).to.not.equal(undefined);
+  });
+
   it("take no entries once their last space is used up", async () => {
     expect(await appliesDeletion(nodes, 0)).to.equal(false);
   });
