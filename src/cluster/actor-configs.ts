@@ -101,7 +101,8 @@ function raftConfig(config: NodeConfig): RaftConfig {
     // The queue must hold the largest frame with its length field.
     peerQueueBytesMax: Math.max(frameBytesMax + 4, memoryScale * peerQueueBytesMax),
     frameBytesMax,
-    peerConnectionsMax: config.isPrivate === true ? 0 : connections.peerConnectionsMax,
+    takesPeers: config.isPrivate !== true,
+    peerConnectionsMax: connections.peerConnectionsMax,
     unidentifiedConnectionsMax: connections.unidentifiedConnectionsMax,
   };
 }

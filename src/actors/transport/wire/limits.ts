@@ -16,7 +16,9 @@ export interface LinkLimits {
    * contents.
    */
   readonly queueBytesMax: number;
-  /** Accepted connections that have completed the handshake. With 0, every connection is closed without a response. */
+  /** If false, every connection is closed without a response. */
+  readonly takesPeers: boolean;
+  /** Accepted connections that have completed the handshake. */
   readonly connectionsMax: number;
   /** Further connections that have not sent a handshake yet. A new one evicts the oldest. */
   readonly unidentifiedConnectionsMax: number;
@@ -50,6 +52,7 @@ export const defaultLinkLimits: LinkLimits = {
   frameBytesMax: 16 * 1024 * 1024,
   handshakeBytesMax: 4096,
   queueBytesMax: 64 * 1024 * 1024,
+  takesPeers: true,
   connectionsMax: 64,
   unidentifiedConnectionsMax: 32,
   handshakeTimeoutMs: 5000,
