@@ -53,7 +53,7 @@ describe("the guide to keyv", () => {
   }
 
   for (const version of [5, 6]) {
-    it(`keeps the old value if about 700 kB of JSON exceed the limit: keyv ${version}`, async () => {
+    it(`deletes the entry if about 700 kB of JSON exceed the limit: keyv ${version}`, async () => {
       await using cluster = await memoryCluster();
       const store = keyvStore(cluster.client);
       const cache = version === 5 ? new Keyv({ store }) : (new Keyv6({ store }) as unknown as Keyv);
@@ -64,7 +64,7 @@ describe("the guide to keyv", () => {
         expect(await cache.set("prices", jsonOf(700_000))).to.equal(false);
       });
       expect(warnings.join()).to.include("TOO_LARGE");
-      expect((await cache.get("prices")) === old, "the old value").to.equal(true);
+      expect((await cache.get("prices")) === undefined, "the entry is gone").to.equal(true);
     });
   }
 });

@@ -7,18 +7,22 @@
 import { writeSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 
-function reportTimers(): void {
-  const realSetTimeout = setTimeout;
-  let nowMs = 0;
-  const telling = (fired: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): NodeJS.Timeout => {
-    const dueMs = nowMs + ms;
-    return realSetTimeout(() => {
-      nowMs = Math.max(nowMs, dueMs);
-      writeSync(2, `waited ${nowMs}\n`);
-      fired(...args);
-    }, ms);
-  };
-  Object.assign(globalThis, { setTimeout: telling });
+const realSetTimeout = globalThis.setTimeout;
+let hasSignal = false;
+let nowMs = 0;
+
+/** A node keeps the global function of its start, if that has this name. */
+function setTimeout(fired: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): NodeJS.Timeout {
+  if (!hasSignal) return realSetTimeout(fired, ms, ...args);
+  const dueMs = nowMs + ms;
+  return realSetTimeout(() => {
+    nowMs = Math.max(nowMs, dueMs);
+    writeSync(2, `waited ${nowMs}\n`);
+    fired(...args);
+  }, ms);
 }
 
-if (isMainThread) process.once("SIGTERM", reportTimers);
+if (isMainThread) {
+  Object.assign(globalThis, { setTimeout });
+  process.once("SIGTERM", () => (hasSignal = true));
+}

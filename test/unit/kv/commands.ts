@@ -31,6 +31,9 @@ import { latin1Of } from "./model.ts";
 import { rangeTransactions } from "./range-commands.ts";
 import { bytes, origin } from "./support.ts";
 
+/** In CBOR. A backup decodes the configuration, to find the revoked ids. */
+const emptyMap = Uint8Array.of(0xa0);
+
 const key: fc.Arbitrary<Uint8Array> = fc.constantFrom("a", "ab", "b", "ba", "c", "ÿ").map(bytes);
 /** The history stores the last two only once. */
 const value: fc.Arbitrary<Uint8Array> = fc
@@ -284,7 +287,7 @@ export const entries: fc.Arbitrary<MachineEntry[]> = fc.tuple(logSteps, fc.nat(2
     time += each.elapsed;
     if (each.newTerm) term++;
     if (at === upgradeAt + 1)
-      return { kind: "configuration", term, time, clusterVersion: lastingTtlClusterVersion, configuration: bytes("c") };
+      return { kind: "configuration", term, time, clusterVersion: lastingTtlClusterVersion, configuration: emptyMap };
     if (each.command === null) return { kind: "noop", term, time };
     const clusterVersion = at < upgradeAt ? 1 : indexedHistoryClusterVersion;
     return { kind: "command", term, time, clusterVersion, command: { origin, sequence: at + 1, ...each.command } };
