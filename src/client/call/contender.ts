@@ -9,7 +9,7 @@ import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Outcome } from "../../base/errors/codes.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
-import { badRequest, formatValue, withCallName, withoutCall } from "../support/call-error.ts";
+import { badRequest, formatValue, isTimeout, withCallName, withoutCall } from "../support/call-error.ts";
 import { RunScopes } from "../support/run-scope.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import type { Call, CallOptions } from "./call.ts";
@@ -224,8 +224,4 @@ export class Contender {
     const suffix = key === undefined ? "" : `; the contended key is ${formatValue(key)}`;
     return new BalsaError("TIMEOUT", detail + suffix, outcome);
   }
-}
-
-function isTimeout(cause: unknown): cause is BalsaError & { readonly code: "TIMEOUT" } {
-  return cause instanceof BalsaError && cause.code === "TIMEOUT";
 }

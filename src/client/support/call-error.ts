@@ -14,6 +14,10 @@ export function badRequest(why: string): BalsaError {
   return new BalsaError("BAD_REQUEST", why);
 }
 
+export function isTimeout(cause: unknown): cause is BalsaError & { readonly code: "TIMEOUT" } {
+  return cause instanceof BalsaError && cause.code === "TIMEOUT";
+}
+
 /** The error for an invalid option of a client, a timeout or a lock: a RangeError with the code `BAD_REQUEST`. */
 export class OptionError extends RangeError {
   readonly code: ErrorCode = "BAD_REQUEST";

@@ -14,7 +14,7 @@ import { addOperation, contextOfQueue } from "../recipes/queue/adding/add-operat
 import { type AddOptions, addSettingsOf } from "../recipes/queue/options.ts";
 import type { Queue } from "../recipes/queue/queue-types.ts";
 import { bytesOf, type KeyLike, keyPath, textOf } from "../support/bytes.ts";
-import { badRequest, runCall, runCallSync } from "../support/call-error.ts";
+import { badRequest, isTimeout, runCall, runCallSync, withCallName } from "../support/call-error.ts";
 import { decodeJson, encodeJson, inexactIntegerError } from "../support/json-value.ts";
 import type { ReadSet } from "./read-set.ts";
 import { WriteSet } from "./write-set.ts";
@@ -116,6 +116,9 @@ export class Run {
       const key = keyOf(given[0]);
       const value = (this.writes.get(key) ?? (await this.#reads.get(key)))?.value;
       return value && parse(value, key);
+    }).catch((cause: unknown) => {
+      // The deadline is the whole call's, and the key that it happens to hit is not the cause.
+      throw isTimeout(cause) ? withCallName(cause, "transact") : cause;
     });
     // The call reports the failure of a read, whether or not `run` awaits it.
     if (this.#isOpen) this.#results.push(result.catch(() => undefined));

@@ -82,7 +82,9 @@ async function start(crons, onApplicationBootstrap = () => {}) {
     return { onApplicationBootstrap: () => onApplicationBootstrap(registry) };
   };
   class App {}
-  const modules = crons.map((cron) => BalsaModule.forRoot({ name: "shop", temporary: true, log() {}, cron }));
+  const [first, second] = crons.map((cron) => ({ name: "shop", temporary: true, log() {}, cron }));
+  // NestJS 10 takes two calls of forRoot for one module, since their factories have the same text.
+  const modules = [BalsaModule.forRoot(first), ...(second ? [BalsaModule.forRootAsync({ useFactory: () => second })] : [])];
   const providers = [{ provide: "hooks", inject: [BalsaClient, SchedulerRegistry], useFactory }];
   Module({ imports: [...modules, ScheduleModule.forRoot()], providers })(App);
   const error = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false }).catch(String);

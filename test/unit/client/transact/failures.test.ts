@@ -81,6 +81,15 @@ for (const [name, Client] of Object.entries({ "node:http": BalsaClient, fetch: F
       expect(String(error)).to.contain('the contended key is "b"');
     });
 
+    it("does not name the key whose read meets the deadline", async () => {
+      node = await startFakeNode(() => undefined);
+      client = new Client({ endpoints: [node.endpoint] });
+      const reads: Promise<unknown>[] = [];
+      await failureOf(client.transact((tx) => (reads[0] = tx.get("quiet")), { timeoutMs: 50 }));
+      const [error] = await Promise.all(reads.map(failureOf));
+      expect(String(error)).to.contain("transact: ").and.not.contain("quiet");
+    });
+
     it("runs again if the cluster is replaced between two reads", async () => {
       await start(() => undefined);
       const seen = await client.transact(async (tx) => {
