@@ -21,7 +21,7 @@ import { checkBytes, checkFlag, checkKey } from "./value.ts";
 type Fields = Readonly<Record<string, unknown>>;
 
 const kinds = ["put", "get", "range", "delete", "txn"] as const;
-const putFields = ["key", "value", "ttl", "ttlMs", "lease", "expires", "joinsLine", "track"];
+const putFields = ["key", "value", "ttl", "ttlMs", "lease", "expires", "joinsLine", "track", "clusterVersion"];
 const targets = ["value", "version", "createRevision", "modRevision"];
 const operators = ["=", "!=", "<", ">"];
 
@@ -82,14 +82,20 @@ function checkOperation(operation: unknown, where: string): void {
   }
 }
 
-function checkPut({ key, value, joinsLine, track, ...ttlOptions }: Fields, where: string): void {
+function checkPut({ key, value, joinsLine, track, clusterVersion, ...ttlOptions }: Fields, where: string): void {
   at(where, () => {
     checkKey(key);
     checkBytes("the value", value);
     checkFlag("joinsLine", joinsLine);
     checkFlag("track", track);
+    if (clusterVersion !== undefined) checkWholeNumber("clusterVersion", clusterVersion);
     checkTtlOrLease(ttlOptions);
   });
+}
+
+function checkWholeNumber(what: string, value: unknown): void {
+  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return;
+  throw badRequest(`${what} is ${formatValue(value)}, and has to be a whole number`);
 }
 
 function checkRangeOperation(range: unknown, where: string): void {

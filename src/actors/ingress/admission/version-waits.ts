@@ -5,8 +5,9 @@
  */
 
 import { groupsClusterVersion } from "../../../kv/limits.ts";
-import { isWide, sizeOf } from "../../../kv/transaction.ts";
+import { type Requirement, requirementOf, wideTransactions } from "../../../kv/requirement.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
+import { clusterVersionMax } from "../../../storage/format/cluster-version.ts";
 import type { IngressContext } from "../context.ts";
 import type { ConfigurationBarriers } from "../members/configuration-barriers.ts";
 import type { Barrier } from "../read-index.ts";
@@ -18,17 +19,10 @@ import type { HeldRequest } from "./held-requests.ts";
 const raiseMsMax = 2_000;
 
 interface VersionWait extends HeldRequest {
-  /** The error if the cluster stays at its version. */
-  readonly unsupported: Rejection;
+  readonly requirement: Requirement;
   /** Null once it is reached. */
   readonly barrier: Barrier | null;
 }
-
-const needsUpgrade =
-  `cluster version ${groupsClusterVersion}: upgrade every member to Balsa 0.14 or later, and start or remove those ` +
-  "that are down. Under auto, this holds for every address in the list of peers";
-const untracked = rejection("ROUTE_NOT_FOUND", `groups and batches need ${needsUpgrade}`);
-const tooWide = rejection("BAD_REQUEST", `a transaction of more than 128 operations or compares needs ${needsUpgrade}`);
 
 export class VersionWaits implements Holder {
   readonly #context: IngressContext;
@@ -42,10 +36,11 @@ export class VersionWaits implements Holder {
 
   /** Returns false if the request need not wait. */
   tryHold(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
-    const unsupported = this.#isRaised ? null : rejectionBeforeRaise(request);
-    if (unsupported === null) return false;
+    const version = this.#version;
+    const requirement = version < clusterVersionMax ? requirementOfRequest(request) : undefined;
+    if (requirement === undefined || requirement.version <= version) return false;
     const { node, waits } = this.#context;
-    const held = { ticket, request, requestDeadlineMs: deadlineMs, holder: this, unsupported };
+    const held = { ticket, request, requestDeadlineMs: deadlineMs, holder: this, requirement };
     const add = (wait: VersionWait): void => waits.add(wait);
     const barrier = this.#configurations.barrier(() => {
       waits.end(ticket);
@@ -61,9 +56,9 @@ export class VersionWaits implements Holder {
 
   /** Call when the configuration has changed. Returns the requests that no longer need to wait. */
   release(): readonly HeldRequest[] {
-    if (!this.#isRaised) return [];
     const { waits } = this.#context;
-    const released = waits.heldBy(this) as readonly VersionWait[];
+    const held = waits.heldBy(this) as readonly VersionWait[];
+    const released = held.filter(({ requirement }) => requirement.version <= this.#version);
     for (const { ticket, barrier } of released) {
       barrier?.cancel();
       waits.end(ticket);
@@ -75,24 +70,32 @@ export class VersionWaits implements Holder {
     barrier?.cancel();
   }
 
-  onDeadline({ ticket, barrier, unsupported }: VersionWait, stopping: boolean): void {
+  onDeadline({ ticket, barrier, requirement }: VersionWait, stopping: boolean): void {
     const { node, out } = this.#context;
     barrier?.cancel();
     if (stopping) return out.respond(ticket, shuttingDown);
+    const unsupported = rejectionOf(requirement);
     if (barrier === null && node.nowMs - this.#leaderSinceMs >= raiseMsMax) return out.respond(ticket, unsupported);
     out.reject(ticket, "NO_LEADER", `no leader has raised the cluster version in time; ${unsupported.detail}`);
   }
 
-  get #isRaised(): boolean {
-    return clusterVersionOf(this.#context.node.leadership.configuration) >= groupsClusterVersion;
+  get #version(): number {
+    return clusterVersionOf(this.#context.node.leadership.configuration);
   }
 }
 
-/** Null for a request that every cluster version allows. */
-function rejectionBeforeRaise(request: IngressRequest): Rejection | null {
-  if (request.kind === "read") return request.isWide === true ? tooWide : null;
-  if (request.kind !== "write" || request.operation.kind !== "txn") return null;
-  const size = sizeOf(request.operation.transaction);
-  if (size.tracked > 0) return untracked;
-  return isWide(size) ? tooWide : null;
+function requirementOfRequest(request: IngressRequest): Requirement | undefined {
+  if (request.kind === "read") return request.requirement;
+  if (request.kind !== "write" || request.operation.kind !== "txn") return undefined;
+  return requirementOf(request.operation.transaction);
+}
+
+function rejectionOf(requirement: Requirement): Rejection {
+  const { feature, version } = requirement;
+  const release = version > groupsClusterVersion ? "0.15" : "0.14";
+  return rejection(
+    requirement === wideTransactions ? "BAD_REQUEST" : "ROUTE_NOT_FOUND",
+    `${feature} need cluster version ${version}: upgrade every member to Balsa ${release} or later, and start or ` +
+      "remove those that are down. Under auto, this holds for every address in the list of peers",
+  );
 }

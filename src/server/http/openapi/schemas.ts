@@ -107,6 +107,7 @@ export const schemas: Readonly<Record<string, Schema>> = {
           "expires?": time,
           "joinsLine?": flag,
           "track?": flag,
+          "clusterVersion?": { ...integer, description: "Below this cluster version, the transaction is rejected" },
         }),
       }),
       object({ get: object(bytes("key")) }),

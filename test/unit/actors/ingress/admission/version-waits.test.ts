@@ -3,6 +3,7 @@ import { describe, it } from "mocha";
 import type { Effects } from "../../../../../src/actors/ingress/outbox.ts";
 import type { IngressRequest } from "../../../../../src/actors/ingress/request.ts";
 import type { IngressInput } from "../../../../../src/actors/ingress/step.ts";
+import { wideTransactions } from "../../../../../src/kv/requirement.ts";
 import type { Transaction } from "../../../../../src/kv/transaction.ts";
 import { version1ConfigurationOf } from "../../../../support/core-node.ts";
 import { leadership, proposals, raft, responsesOf, Stepper, sequencesOf } from "../../../../support/server/stepper.ts";
@@ -42,7 +43,11 @@ describe("ingress at cluster version 15", () => {
     ["a tracked put in a nested branch", tracked, "ROUTE_NOT_FOUND"],
     ["129 operations", write({ success: [put], failure: Array(128).fill(get) }), "BAD_REQUEST"],
     ["129 compares", write({ compares: Array(129).fill(compare), success: [put] }), "BAD_REQUEST"],
-    ["a wide read", { kind: "read", stale: true, minRevision: 0, redirect: false, isWide: true }, "BAD_REQUEST"],
+    [
+      "a wide read",
+      { kind: "read", stale: true, minRevision: 0, redirect: false, requirement: wideTransactions },
+      "BAD_REQUEST",
+    ],
   ] as const) {
     it(`rejects ${what} two seconds after it has caught up, and never proposes it`, () => {
       const stepper = start();
@@ -69,6 +74,19 @@ describe("ingress at cluster version 15", () => {
     stepper.step(stepper.request(tracked, 60_000));
     expect(proposals(stepper.step(ledAt(16))).map(sequencesOf)).to.deep.equal([[1, 2]]);
     expect(stepper.tickAt(5_000).responses).to.deep.equal([]);
+  });
+
+  it("holds each write until its own version, and names the release that has it", () => {
+    const stepper = start();
+    const later = write({ success: [{ ...put, track: true, clusterVersion: 18 }] });
+    catchUp(stepper, stepper.step(stepper.request(later, 60_000)));
+    stepper.step(stepper.request(tracked, 60_000));
+    expect(proposals(stepper.step(ledAt(17))).map(sequencesOf)).to.deep.equal([[1]]);
+    const outcome = stepper.tickAt(2_000).responses[0]?.outcome;
+    expect(outcome).to.include({ code: "ROUTE_NOT_FOUND" });
+    expect(outcome).to.have.property("detail").that.includes("version 18: upgrade every member to Balsa 0.15");
+    expect(proposals(stepper.step(stepper.request(later, 60_000)))).to.deep.equal([]);
+    expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[2]]);
   });
 
   it("advises a retry if it may only be behind", () => {
