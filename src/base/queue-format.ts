@@ -91,7 +91,8 @@ export const timeDigits = 15;
 const numberDigits = 16;
 export const delayedSuffix = "-delayed";
 const suspectMark = "-suspect";
-const postponedMark = "-postponed";
+/** The item has had its uncounted attempt on a full disk. `job.postpone` sets no mark. */
+const freeAttemptMark = "-postponed";
 
 /** The lowest key that sorts after all keys below `folder`, which ends with a slash. "0" follows "/". */
 export function endOfFolder(folder: string): string {
@@ -127,8 +128,8 @@ export function timeAndSequenceOf(position: string): string | undefined {
   return /\d{15}-\w{8}-/.exec(position)?.[0];
 }
 
-export function markedPosition(plain: string, postponed = false, suspect = false): string {
-  return plain + (postponed ? postponedMark : "") + (suspect ? suspectMark : "");
+export function markedPosition(plain: string, hadFree = false, suspect = false): string {
+  return plain + (hadFree ? freeAttemptMark : "") + (suspect ? suspectMark : "");
 }
 
 /** Adds the lane, which sorts higher priorities first: "+" precedes the digits of a time, and "~" follows them. */
@@ -180,8 +181,8 @@ export function isSuspect(position: string | undefined): boolean {
   return position?.includes(suspectMark) === true;
 }
 
-export function wasPostponed(position: string | undefined): boolean {
-  return position?.includes(postponedMark) === true;
+export function hadFreeAttempt(position: string | undefined): boolean {
+  return position?.includes(freeAttemptMark) === true;
 }
 
 /** The start of the positions behind the front of this line. */

@@ -21,6 +21,8 @@ export class Operations {
     return {
       fields: () => this.#guard(() => fieldsOf(span.spanContext())),
       run: (callback) => this.#run(span, callback),
+      postpone: (until) =>
+        void this.#guard(() => span.setAttribute("messaging.balsa.message.postponed_until", until.toISOString())),
       end: (failure) => {
         if (failure !== undefined) this.#guard(() => recordError(span, failure.cause));
         this.#guard(() => span.end());

@@ -25,6 +25,8 @@ export interface TracedOperation {
   fields(): TraceFields | undefined;
   /** Calls `callback` once, with the operation's span active. */
   run<T>(callback: () => T): T;
+  /** Notes that an attempt has ended with `job.postpone`. */
+  postpone(until: Date): void;
   end(failure?: Failure): void;
 }
 

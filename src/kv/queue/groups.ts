@@ -8,6 +8,7 @@
 
 import {
   groupFolder,
+  hadFreeAttempt,
   isDelayed,
   isSuspect,
   lineOfGroup,
@@ -17,7 +18,6 @@ import {
   positionBehind,
   ticketFolder,
   waitingFolder,
-  wasPostponed,
 } from "../../base/queue-format.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
@@ -198,7 +198,7 @@ export class Groups {
   }
 
   #putBehind(group: Group, item: PositionedItem, ticket: Ticket, number: number): void {
-    const marks = markedPosition("", wasPostponed(item.position), isSuspect(item.position)) || undefined;
+    const marks = markedPosition("", hadFreeAttempt(item.position), isSuspect(item.position)) || undefined;
     this.#keys.delete(waitingFolder + item.position);
     this.#waiting.put(item, positionBehind(lineOfGroup(group.name), group.since, number));
     if (marks !== ticket.marks || ticket.place !== undefined)

@@ -240,6 +240,22 @@ describe("instrument", () => {
     expect(spans.map(({ status }) => status.code)).to.deep.equal(Array(4).fill(SpanStatusCode.UNSET));
   });
 
+  it("notes a postponement, which is no error, and continues the trace afterwards", async () => {
+    await inRequest(() => stage.queue.add(1));
+    const until = new Date(stage.cluster.now.getTime() + 30_000);
+    stage.work((_, job) => (stage.cluster.now < until ? job.postpone(until) : undefined));
+    await stage.cluster.advance("31s");
+    const attempts = named("process q").map((span) => [
+      span.attributes["messaging.balsa.message.postponed_until"],
+      span.status.code,
+      span.spanContext().traceId,
+    ]);
+    expect(attempts).to.deep.equal([
+      [until.toISOString(), SpanStatusCode.UNSET, request.traceId],
+      [undefined, SpanStatusCode.UNSET, request.traceId],
+    ]);
+  });
+
   it("passes on the sampling decision", async () => {
     await inRequest(() => stage.queue.add(1), { traceFlags: 0 });
     let active: SpanContext | undefined;

@@ -4,7 +4,7 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { isSuspect, wasPostponed } from "../../../base/queue-format.ts";
+import { hadFreeAttempt, isSuspect } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
 import { isObject } from "../../call/response.ts";
 import { checkOptions } from "../../check/options.ts";
@@ -76,7 +76,7 @@ async function makeDue(context: QueueContext, found: Extract<Found, { state: "wa
   // A delay that has ended by this clock may not have by a worker's, so that key moves too, but keeps its time.
   const name = uniqueName(Math.min(layout.delayEndOf(key), clock.now()));
   const from = key.slice(layout.waiting.length);
-  const position = { name, isSuspect: isSuspect(from), wasPostponed: wasPostponed(from) };
+  const position = { name, isSuspect: isSuspect(from), hadFreeAttempt: hadFreeAttempt(from) };
   const then = [...layout.dequeue(key), ...layout.enqueue(waiting, position)];
   return (await client.txn({ if: unchanged(layout, waiting.id, found), then })).succeeded;
 }
