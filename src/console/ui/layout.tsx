@@ -4,7 +4,8 @@
  */
 
 import type { ComponentChildren, VNode } from "preact";
-import { useId } from "preact/hooks";
+import { useId, useState } from "preact/hooks";
+import { Button } from "./controls.tsx";
 
 interface SectionProps {
   readonly title: string;
@@ -69,7 +70,7 @@ export interface Column<Row> {
   readonly cell: (row: Row) => ComponentChildren;
   /** Numbers and actions are aligned right. The header of actions is for screen readers only. */
   readonly kind?: "number" | "actions";
-  /** Hidden on a narrow screen. */
+  /** A narrow screen has it only under "All columns". */
   readonly optional?: boolean;
 }
 
@@ -84,10 +85,18 @@ interface TableProps<Row> {
 }
 
 export function Table<Row>({ label, columns, rows, keyOf, empty, rowClass }: TableProps<Row>): VNode {
+  const [isStacked, setStacked] = useState(false);
   if (rows.length === 0 && empty !== undefined) return empty;
   const classOf = ({ kind, optional }: Column<Row>): string => `${kind ?? ""}${optional === true ? " optional" : ""}`;
   return (
-    <div class="table">
+    <div class={isStacked ? "table stacked" : "table"}>
+      {columns.some(({ optional }) => optional) && (
+        <div class="all-columns">
+          <Button small repeatable kind="quiet" pressed={isStacked} onClick={() => setStacked(!isStacked)}>
+            All columns
+          </Button>
+        </div>
+      )}
       <table aria-label={label}>
         <thead>
           <tr>
@@ -102,7 +111,7 @@ export function Table<Row>({ label, columns, rows, keyOf, empty, rowClass }: Tab
           {rows.map((row) => (
             <tr key={keyOf(row)} class={rowClass?.(row)}>
               {columns.map((column) => (
-                <td key={column.header} class={classOf(column)}>
+                <td key={column.header} class={classOf(column)} data-header={column.header}>
                   {column.cell(row)}
                 </td>
               ))}
