@@ -3,10 +3,20 @@
  * One item of a queue, found by its id in any state.
  */
 
-import { type Found, find, itemOf, type QueueItem } from "../recipes/queue/find.ts";
-import { deadOf, QueueLayout } from "../recipes/queue/layout.ts";
+import type { Compare } from "../api/transaction.ts";
+import { type Found, find, itemOf, type QueueItem, type Reading, unchanged } from "../recipes/queue/find.ts";
+import { deadOf, exists, finishedAtOf, QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
 import { bytesOf, textOf } from "../support/bytes.ts";
 import type { Named, Reader } from "./scan.ts";
+
+/** Tells a state of an item from its later ones. A move among the waiting items is no change. */
+export interface ItemVersion {
+  readonly state: QueueItem<unknown>["state"];
+  /** The revision of its newest value, which may be a pending one. */
+  readonly revision: number;
+  readonly attempts?: number | undefined;
+  readonly diedAt?: Date | undefined;
+}
 
 /** Values and the result are the stored bytes: parsing them would round large numbers. */
 export interface ItemDetails extends QueueItem<Uint8Array> {
@@ -16,20 +26,48 @@ export interface ItemDetails extends QueueItem<Uint8Array> {
   readonly stack?: string | undefined;
   /** When the delay or backoff of a waiting item ends, in Unix milliseconds; negative infinity without one. */
   readonly dueMs?: number | undefined;
+  readonly version: ItemVersion;
+  /** They hold while the item's keys are as they were read. */
+  readonly compares: readonly Compare[];
 }
 
 /** A done item is found for as long as it is listed, whatever the reader's time. */
 const clock = { now: () => 0 };
 
-/** A value has up to 1 MiB, so this is not for polling. Null if the queue does not have the item. */
-export async function loadItem({ client }: Reader, { prefix }: Named, id: string): Promise<ItemDetails | null> {
+/**
+ * Null if the queue does not have the item. A value has up to 1 MiB, so a poll passes its `last` result, and gets that
+ * back while the item is unchanged.
+ */
+export async function loadItem(
+  { client, signal }: Reader,
+  { prefix }: Named,
+  id: string,
+  last?: ItemDetails | null,
+): Promise<ItemDetails | null> {
+  if (last && (await client.txn({ if: last.compares }, { signal })).succeeded) return last;
   const layout = new QueueLayout(prefix);
-  const { found, pending } = await find({ client, clock, layout }, id);
-  const item = itemOf({ found, pending }, (value) => value);
-  if (item === undefined) return null;
-  const details = { ...item, result: undefined };
+  const reading = await find({ client, clock, layout }, id);
+  const { found, pending, plannedAt } = reading;
+  const [item, version] = [itemOf(reading, (value) => value), versionOf(reading)];
+  if (item === undefined || version === undefined) return null;
+  const compares = [...unchanged(layout, id, found), writtenAt(layout.plans + id, plannedAt)];
+  if (found?.state === "running") compares.push(exists(layout.workerOf(found.slot.key)));
+  const details = { ...item, result: undefined, version, compares };
   if (found?.state === "running") return { ...details, pendingValue: pending?.value };
   return pending === undefined ? { ...details, ...recordedIn(layout, found) } : details;
+}
+
+/** Undefined if the queue does not have the item. */
+export function versionOf(reading: Reading): ItemVersion | undefined {
+  const { found, plannedAt } = reading;
+  const item = itemOf(reading, (value) => value);
+  if (item === undefined) return undefined;
+  return {
+    state: item.state,
+    revision: Math.max(found?.item.modRevision ?? 0, plannedAt),
+    attempts: item.attempts,
+    diedAt: found?.state === "dead" ? finishedAtOf("dead", found.record.value) : undefined,
+  };
 }
 
 function recordedIn(layout: QueueLayout, found: Found | undefined): Pick<ItemDetails, "stack" | "dueMs" | "result"> {

@@ -59,6 +59,9 @@ export interface ItemRow {
 }
 
 export interface RunningRow extends Running, ItemRow {
+  readonly key: string;
+  /** The revision at which it was taken. */
+  readonly fence: number;
   /** The worker's process; undefined if it did not name itself. */
   readonly holder: Holder | undefined;
   readonly lease: string | null;
@@ -139,12 +142,13 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
     workers: countOf(workers),
     repeats: countOf(repeats),
     batches: countOf(batchKeys.filter(({ key }) => utf8Of(key)?.endsWith("/counts"))),
-    held: items.flatMap(({ key, value }) => {
+    held: items.flatMap(({ key, value, modRevision: fence }) => {
       const workerKey = layout.workerOf(textOf(key));
       const item = runningOf(value);
       const worker = alive.get(workerKey);
       if (item === undefined || !isAlive(workerKey)) return [];
-      return { ...item, ...namesIn(item.own), holder: holderOf(worker?.value), lease: worker?.lease ?? null };
+      const owner = { holder: holderOf(worker?.value), lease: worker?.lease ?? null };
+      return { ...item, ...namesIn(item.own), ...owner, key: textOf(key), fence };
     }),
     abandoned: orphans
       .filter((orphan) => isLastAttempt(orphan.running))

@@ -20,6 +20,10 @@ export interface RepeatRow extends ItemRow {
   readonly priority: number;
   /** The last tick that a worker has handled, in Unix milliseconds. */
   readonly lastMs: number | undefined;
+  /** The last tick that has added an item. */
+  readonly addedMs: number | undefined;
+  /** The revision at which the repeat was stored. */
+  readonly revision: number;
   /** The first tick that no worker has handled. It passes while the queue has no worker. */
   readonly nextMs: number | undefined;
 }
@@ -57,6 +61,8 @@ export async function loadRepeats(
     // The tick is computed, since `progress.due` may be the time of a report.
     const times = {
       lastMs: progress?.last,
+      addedMs: progress?.added,
+      revision: modRevision,
       nextMs: rule && progress && nextTickOf(rule, floorOf(progress))?.getTime(),
     };
     return { id, cron: rule?.cron, timezone: rule?.timezone, priority: Number(rule?.priority ?? 0), ...times, value };

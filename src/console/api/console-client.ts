@@ -9,12 +9,16 @@ import { ClusterLink } from "../../client/call/cluster-link.ts";
 import { callerOptionsOf } from "../../client/call/member-follower.ts";
 import type { ClientOptions } from "../../client/check/client-options.ts";
 import { KeyClient } from "../../client/key-client.ts";
+import { QueueLayout } from "../../client/recipes/queue/layout.ts";
+import type { QueueContext } from "../../client/recipes/queue/orphans.ts";
 import { type QueueControls, queueControls } from "../../client/recipes/queue/work-queue.ts";
 import { TaskRequests } from "../../client/tasks/requests.ts";
 import { FetchTransport } from "../../client/transport/fetch-transport.ts";
 
 export class ConsoleClient extends KeyClient {
   readonly queue: (name: string) => QueueControls;
+  /** For the changes that a queue's methods do not offer. `prefix` is that of its keys. */
+  readonly queueContext: (prefix: string) => QueueContext;
   readonly read: ClusterLink["read"];
   readonly historyPage: (options: HistoryPageOptions) => Promise<HistoryPage>;
   readonly #caller: Caller;
@@ -28,6 +32,12 @@ export class ConsoleClient extends KeyClient {
     this.historyPage = (page) => readHistoryPage(link, page);
     const requests = new TaskRequests(link);
     this.queue = (name) => queueControls(this, requests, name);
+    this.queueContext = (prefix) => ({
+      client: this,
+      runtime: requests,
+      clock: link.clock,
+      layout: new QueueLayout(prefix),
+    });
   }
 
   close(): void {

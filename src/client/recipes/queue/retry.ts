@@ -23,12 +23,15 @@ export function retryItem(context: QueueContext, id: string, second: unknown): P
   return second.now ? retryNow(context, id) : retryDead(context, id);
 }
 
-async function retryDead(context: QueueContext, id: string): Promise<void> {
+/** `check` gets the dead key that is about to be deleted, and throws to keep it. */
+export async function retryDead(context: QueueContext, id: string, check?: (dead: Item) => void): Promise<void> {
   const { client, layout } = context;
   const key = layout.dead + id;
   const reviveIfDead = async (): Promise<boolean> => {
-    for (let dead = await client.getItem(key); dead !== undefined; dead = await client.getItem(key))
+    for (let dead = await client.getItem(key); dead !== undefined; dead = await client.getItem(key)) {
+      check?.(dead);
       if (await revive(context, id, dead)) return true;
+    }
     return false;
   };
   if (await reviveIfDead()) return;
@@ -69,7 +72,7 @@ async function revive({ client, clock, layout }: QueueContext, id: string, dead:
 }
 
 /** Moves only the waiting key, so the front of a line stays its front. False if the item has changed. */
-async function makeDue(context: QueueContext, found: Extract<Found, { state: "waiting" }>): Promise<boolean> {
+export async function makeDue(context: QueueContext, found: Extract<Found, { state: "waiting" }>): Promise<boolean> {
   const { client, clock, layout } = context;
   const { key, waiting } = found;
   if (!hasDelay(context, key)) return true;

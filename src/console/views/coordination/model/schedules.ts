@@ -37,7 +37,7 @@ export interface Schedule extends Named {
 }
 
 /** Allows for the claim's duration, and for the error of the browser's clock. */
-const overdueMs = 10_000;
+export const overdueMs = 10_000;
 
 /** The next tick is computed: the stored one is in the past once a tick has been missed. */
 export async function loadSchedule(
