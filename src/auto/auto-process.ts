@@ -23,9 +23,10 @@ import { makeClusterClient } from "./client.ts";
 import { DefaultLog } from "./default-log.ts";
 import { InstanceDirectory, type Owner } from "./directory.ts";
 import { runningJobsOf, setDrainOf } from "./hand-over/drain.ts";
-import { keepsDirectory } from "./hand-over/ending.ts";
+import { keepsDirectory, lastStepMsOf } from "./hand-over/ending.ts";
 import { startExit } from "./hand-over/exit.ts";
 import { HeldFailures } from "./hand-over/held-failures.ts";
+import { JobDrain, tasksStopMsMax } from "./hand-over/job-drain.ts";
 import { type ExitHook, onProcessEnd } from "./hand-over/process-end.ts";
 import { startTakeOver } from "./hand-over/take-over.ts";
 import { skipPreloadsInTasks } from "./offline/task-thread.ts";
@@ -35,9 +36,6 @@ import { startReleasing } from "./restart/release.ts";
 import { InstanceRunner, type RunnerConfig } from "./runner.ts";
 import { aloneLine } from "./setup/alone.ts";
 import { isProjectDirectory } from "./setup/project-directory.ts";
-
-/** How long `close` waits for tasks whose `run` ignores its signal. Their turns then end with their leases. */
-const tasksStopMsMax = 10_000;
 
 export interface StartedInstance extends AutoInstance {
   /** Where the instance was when it became ready. */
@@ -56,6 +54,9 @@ export class AutoProcess implements ExitHook {
   readonly #runner: InstanceRunner;
   readonly #failures = new HeldFailures();
   #runningTasks: () => readonly string[] = () => [];
+  #jobs: JobDrain | null = null;
+  /** Set when a signal ends the process once the jobs have ended. */
+  #isDraining = false;
   /** Set when a signal is about to end the process. */
   #isEnding = false;
   #stopped: Promise<void> = Promise.resolve();
@@ -67,7 +68,7 @@ export class AutoProcess implements ExitHook {
     if (config.options.preloads === false) skipPreloadsInTasks();
     this.#log = loggerOf(config.options.log);
     this.#runner = new InstanceRunner(config, {
-      openTasks: () => (this.isClosing ? null : this.#runningTasks()),
+      openTasks: () => (this.isClosing || this.#isDraining ? null : this.#runningTasks()),
       holdFailures: (released) => this.#holdFailures(released),
     });
     onAbort(this.#runner.replaced, () => leaseFiles?.abandon());
@@ -111,6 +112,16 @@ export class AutoProcess implements ExitHook {
     this.#runner.notify({ kind: "stopRequested" });
   }
 
+  drain(): Promise<void> | null {
+    const drained = this.#jobs?.start() ?? null;
+    this.#isDraining = drained !== null;
+    return drained;
+  }
+
+  onForced(): void {
+    this.#jobs?.cancel();
+  }
+
   async prepareExit(): Promise<void> {
     const runner = this.#runner;
     const { backups, isThrowaway } = this.#config;
@@ -119,6 +130,7 @@ export class AutoProcess implements ExitHook {
     this.#isEnding = true;
     await runner.awaitNode();
     await runner.instance?.refreshList();
+    this.#jobs?.warnOfIgnoredDrain();
     // The program's store needs the event loop. A signal runs no `exit` listener that would remove the directory.
     const needsStore = backups?.restore === true && typeof backups.destination !== "string";
     if (!needsStore && isThrowaway !== true) return;
@@ -159,14 +171,28 @@ export class AutoProcess implements ExitHook {
     return this.#config.backups?.restore === true || this.#config.isThrowaway === true;
   }
 
+  /** After a wait for jobs, the tasks get only what is left of it. */
+  get #tasksStopMsMax(): number {
+    const leftMs = this.#jobs?.hasCut === true ? 0 : this.#runner.msUntilDrainEnd;
+    return Math.min(this.#runner.waitMsMax(tasksStopMsMax), Math.max(leftMs, lastStepMsOf(this.#config.graceMs)));
+  }
+
   /** A signal that ends the process holds them for good. */
   #holdFailures(released: Promise<void>): void {
     if (!this.#isEnding) this.#failures.holdUntil(released);
   }
 
   #attach(client: BalsaClient): void {
-    setDrainOf(client, (usualMs) => this.#runner.startDrain(usualMs));
-    this.#runningTasks = () => [...runningJobsOf(client), ...internalsOf(client).runtime.labels];
+    const runner = this.#runner;
+    const { graceMs, isAlone = false } = this.#config;
+    const { runtime } = internalsOf(client);
+    setDrainOf(client, (usualMs) => runner.startDrain(usualMs));
+    this.#runningTasks = () => [...runningJobsOf(client), ...runtime.labels];
+    const startHandOver = (): number => {
+      runner.notify({ kind: "draining" });
+      return runner.msUntilDrainEnd;
+    };
+    this.#jobs = new JobDrain(runtime, { graceMs, isAlone, startHandOver, log: loggerOf(this.#write) });
   }
 
   async #start(handOver: boolean, isTemporary: boolean): Promise<StartedInstance> {
@@ -233,9 +259,13 @@ export class AutoProcess implements ExitHook {
   /** The client's tasks make way first, while the node can still commit that. */
   async #stopAfterTasks(client: BalsaClient | undefined): Promise<void> {
     this.isClosing = true;
+    // Before `closing`, after which no request would start the hand-over.
+    const drained = this.#jobs?.start() ?? null;
     this.#runner.notify({ kind: "closing" });
+    if (drained !== null) await drained;
     if (client !== undefined) {
-      await sleep(this.#runner.waitMsMax(tasksStopMsMax), undefined, { until: internalsOf(client).runtime.stopAll() });
+      await sleep(this.#tasksStopMsMax, undefined, { until: internalsOf(client).runtime.stopAll() });
+      this.#jobs?.warnOfIgnoredDrain();
       await this.#runner.awaitNode();
     }
     this.#holdFailures(this.#stopped.catch(() => undefined));

@@ -34,7 +34,9 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   /**
    * The time between the platform's stop signal and its kill, as `"10s"` or in milliseconds. With `backups.restore`,
    * waits then end early enough for the final backup, which is retried until the kill. After SIGTERM, it is saved even if
-   * the app does not close in time. A voter also waits beyond its 20 s while a successor runs or is listed. No default.
+   * the app does not close in time. A voter also waits beyond its 20 s while a successor runs or is listed. Unless the
+   * instance runs alone, `close()` and a stop signal without a listener obey each worker's `drain`, until half of this
+   * time has passed since the first signal. No default.
    */
   readonly grace?: Duration | number | undefined;
   /**
@@ -62,7 +64,7 @@ export interface AutoInstance extends AsyncDisposable {
   readonly role: "voter" | "client";
   /**
    * Leaves the cluster and stops. A voter that cannot be spared, or is not removed in time, stays a member. It
-   * waits 20 s, unless `grace` is set.
+   * waits 20 s, unless `grace` is set. Tasks get 10 s to stop. With `grace` and peers, a worker's `drain` is obeyed first.
    *
    * @example
    * process.once("SIGTERM", () => server.close(() => void balsa.close()));

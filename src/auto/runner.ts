@@ -36,6 +36,7 @@ import { Siblings } from "./hand-over/siblings.ts";
 import {
   isSuspended,
   leaveLimitsAt,
+  msUntilDrainEnd,
   needsBackup,
   newStop,
   requestsMsMaxAt,
@@ -151,6 +152,11 @@ export class InstanceRunner {
   /** Null while this process does not run it. */
   get instance(): Instance | null {
     return this.replaced.aborted ? null : this.#instance;
+  }
+
+  /** How long the stop may still wait for the workers' jobs; Infinity unless it does so. */
+  get msUntilDrainEnd(): number {
+    return msUntilDrainEnd(this.#stopState, this.#stopContext);
   }
 
   /** A final backup that has not ended counts as failed. */

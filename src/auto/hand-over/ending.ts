@@ -44,13 +44,20 @@ export function drainMsMax(usualMs: number, time: StopPlan, wallMs: number): num
 }
 
 /** Without a final backup, the node and the app get this long to stop. */
-const stopMs = 5_000;
+export const stopMs = 5_000;
+
+/** What a step still gets after the workers' jobs have used up its time: the record of their end, or a removal. */
+export function lastStepMsOf(graceMs = 0): number {
+  return Math.min(1_000, Math.floor(graceMs / 20));
+}
 
 /** How long a member waits for its removal. */
 export interface LeaveLimits {
   readonly waitMsMax: number;
   /** The limit while a successor runs or is listed. */
   readonly extendedMsMax: number;
+  /** The limit of the backup before another process takes the directory over. Default: `waitMsMax`. */
+  readonly passOnMsMax?: number;
   /** With `grace`, a voter also waits for a newcomer that has stalled. */
   readonly hasGrace?: boolean;
 }

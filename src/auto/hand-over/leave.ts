@@ -80,7 +80,7 @@ async function passOn({ node, siblings, limits, saveBeforePassingOn }: LeaveDepe
   const startMs = realClock.monotonic();
   let backupMs = 0;
   if (saveBeforePassingOn !== undefined && node.observation.state !== "standby" && (await siblings.hasLiveOffer())) {
-    await saveBeforePassingOn(limits.waitMsMax);
+    await saveBeforePassingOn(limits.passOnMsMax ?? limits.waitMsMax);
     backupMs = realClock.monotonic() - startMs;
   }
   return { kind: "offered", isPassedOn: await siblings.passOn(), backupMs };

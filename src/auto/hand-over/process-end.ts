@@ -31,6 +31,10 @@ export interface ExitHook {
   readonly onInterrupted?: (() => void) | undefined;
   /** The process was asked to stop, and keeps running for now. */
   onStopRequest(): void;
+  /** A signal is about to end the process. Returns the wait for the running jobs, if there is one. It never rejects. */
+  drain?(): Promise<void> | null;
+  /** A second signal has cancelled the stop. */
+  onForced?(): void;
   /** The last use of the event loop before a signal ends the process. Never rejects. */
   prepareExit(): Promise<void>;
   /** Starts the hand-over. Returns a function that tells whether it has ended. Neither throws. */
@@ -150,12 +154,19 @@ class ProcessEnd {
     });
     this.#state = state;
     for (const hook of this.#hooks) hook.onSignal();
+    if (state.isForced) for (const hook of this.#hooks) hook.onForced?.();
     if (effect === "leave") for (const hook of this.#hooks) hook.onStopRequest();
     else if (effect === "raise") this.#raise(signal);
     else if (effect === "end") void this.#endBy(signal);
   }
 
   async #endBy(signal: StopSignal): Promise<void> {
+    const drains = [...this.#hooks].flatMap((hook) => hook.drain?.() ?? []);
+    if (drains.length > 0) {
+      // The jobs of one instance must not delay the hand-over of another.
+      if (this.#hooks.size > 1) for (const hook of this.#hooks) hook.onStopRequest();
+      await Promise.all(drains);
+    }
     await Promise.all([...this.#hooks].map((hook) => hook.prepareExit()));
     this.#handOver();
     this.#raise(signal);

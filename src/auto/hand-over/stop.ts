@@ -16,9 +16,11 @@ import {
   type FinalOutcome,
   isFinalBackupDue,
   type LeaveLimits,
+  lastStepMsOf,
   leaveLimitsOf,
   msUntilKill,
   type StopPlan,
+  stopMs,
   waitMsMax,
   withStopRequest,
 } from "./ending.ts";
@@ -40,7 +42,7 @@ const lateKillMs = 300_000;
 const ticksPerPeriod = 40;
 /** Unlike a periodic backup, a final one first stops the node, replays its log, and writes a local file. */
 const finalCostFactor = 2;
-const namedTasksMax = 10;
+const listedNamesMax = 10;
 
 /** A grace period by the monotonic clock. Without `grace`, it never ends. */
 interface Period {
@@ -62,6 +64,8 @@ export interface StopState {
   phase: "running" | "suspending" | "suspended" | "overdue";
   /** Set while a kill is expected after a signal that the app has survived. Always null without `restore`. */
   period: Period | null;
+  /** When the wait for the workers' jobs ends at the latest: after half of the grace period. Null without such a wait. */
+  drainEndMs: number | null;
   backup: FinalOutcome | "saving";
   /** Whether a final backup has ended, and no other attempt is to follow. */
   isBackupSettled: boolean;
@@ -91,6 +95,8 @@ export type StopInput =
   | { readonly kind: "startPeriod" }
   /** A signal on which the instance leaves, while the process keeps running. */
   | { readonly kind: "stopRequested" }
+  /** Like `stopRequested`, and the stop waits for the workers' jobs. Only with `grace`. */
+  | { readonly kind: "draining" }
   /** `close()` has been called, and `stop` follows. */
   | { readonly kind: "closing" }
   | { readonly kind: "stop" }
@@ -122,6 +128,7 @@ export function newStop(plan: StopPlan): StopState {
     mode: "staying",
     phase: "running",
     period: null,
+    drainEndMs: null,
     backup: "none",
     isBackupSettled: false,
     isCheckingSiblings: false,
@@ -139,8 +146,10 @@ export function stepStop(state: StopState, input: StopInput, context: StopContex
       startPeriod(state, context);
       return [];
     case "stopRequested":
+    case "draining":
       startPeriod(state, context);
       expectKill(state, context);
+      if (input.kind === "draining") state.drainEndMs = halfTimeMsOf(state, context);
       if (state.mode !== "staying") return [];
       state.mode = "closing";
       return [{ kind: "markClosing" }, { kind: "startLeaving" }];
@@ -177,7 +186,29 @@ export function isSuspended({ phase }: StopState): boolean {
 /** How long a wait for the node's removal may take, if it starts now. */
 export function leaveLimitsAt(state: StopState, context: StopContext): LeaveLimits {
   const backupInMs = context.mayVote ? msUntilBackup(state, context) : undefined;
-  return leaveLimitsOf(leaveMsMax, state.plan, context.wallMs, backupInMs);
+  const limits = leaveLimitsOf(leaveMsMax, state.plan, context.wallMs, backupInMs);
+  if (state.drainEndMs === null) return limits;
+  // The hand-over has run beside the jobs, so it ends when it would have without them.
+  const { restore, graceMs = 0 } = state.plan;
+  const laterMs = restore && context.mayVote ? 0 : Math.max(0, graceMs / 2 - stopMs);
+  const msMax = Math.max(lastStepMsOf(graceMs), msUntilDrainEnd(state, context) + laterMs);
+  return {
+    ...limits,
+    waitMsMax: Math.min(limits.waitMsMax, msMax),
+    extendedMsMax: Math.min(limits.extendedMsMax, msMax),
+    passOnMsMax: limits.waitMsMax,
+  };
+}
+
+/** Infinity unless the stop waits for the workers' jobs. */
+export function msUntilDrainEnd({ drainEndMs }: StopState, { nowMs }: StopContext): number {
+  return Math.max(0, Math.floor((drainEndMs ?? Number.POSITIVE_INFINITY) - nowMs));
+}
+
+/** When half of the grace period has passed. The period of a signal that was delayed has started earlier. */
+function halfTimeMsOf({ plan, period }: StopState, { nowMs, wallMs }: StopContext): number {
+  const killAtMs = period?.killAtMs ?? nowMs + (msUntilKill(plan, wallMs) ?? 0);
+  return killAtMs - (plan.graceMs ?? 0) / 2;
 }
 
 /** How long a node that stops now may wait for its open requests. Infinity leaves that to the node. */
@@ -297,6 +328,11 @@ function warnOfOpenApp(detail: string, { openTasks }: StopContext): readonly Sto
 function describeTasks(tasks: readonly string[]): string {
   const names = [...new Set(tasks)];
   if (names.length === 0) return "No task of Balsa still runs: check what the app awaits before close()";
-  const more = names.length > namedTasksMax ? `, and ${names.length - namedTasksMax} more` : "";
-  return `These tasks still run: ${names.slice(0, namedTasksMax).join(", ")}${more}`;
+  return `These tasks still run: ${listNames(names)}`;
+}
+
+/** The first few names, and the number of the others. */
+export function listNames(names: readonly string[]): string {
+  const more = names.length > listedNamesMax ? `, and ${names.length - listedNamesMax} more` : "";
+  return names.slice(0, listedNamesMax).join(", ") + more;
 }

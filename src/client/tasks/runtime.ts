@@ -22,18 +22,31 @@ import type { Subscriber, Target } from "./watch-stream.ts";
 
 type Attempt = (task: TaskContext) => Promise<void>;
 
+/** A queue's worker with the option `drain`. */
+export interface DrainingWorker {
+  readonly task: TaskContext;
+  readonly ended: Promise<void>;
+  readonly drainMs: number;
+  /** Fires the signals of its jobs. It aborts by itself `drainMs` after the task has stopped. */
+  readonly interrupt: AbortController;
+  readonly jobIds: () => readonly string[];
+}
+
 /** How long a task waits for the run that it replaces before it warns. */
 const replacedWarningMs = 5_000;
 
 export class TaskRuntime extends TaskRequests {
   /** Set by `instrument` of `balsa/opentelemetry`. */
   tracer: Tracer | undefined;
+  /** Those that have not ended. */
+  readonly drainingWorkers: Set<DrainingWorker> = new Set();
   /** By their time to live. */
   readonly #leases = new Map<number, SharedLease>();
   readonly #watch: SharedWatch;
   readonly #pacer: Pacer;
   readonly #tasks = new Set<TaskContext>();
   #isClosing = false;
+  #takesWork = true;
 
   constructor(link: ClusterLink) {
     super(link);
@@ -59,6 +72,7 @@ export class TaskRuntime extends TaskRequests {
     this.#tasks.add(task);
     const claim = this.#claim(label);
     const ended = task.start(claim === undefined ? attempt : this.#takeOver(label, task, claim, attempt));
+    if (!this.#takesWork && takesWork(label)) void task.stop(stoppingError());
     void ended.then(() => {
       this.#tasks.delete(task);
       claim?.release();
@@ -87,6 +101,13 @@ export class TaskRuntime extends TaskRequests {
         return task.stop();
       },
     };
+  }
+
+  /** Stops the tasks that take work, also those that start later. Subscriptions go on, since running jobs may need them. */
+  async stopTakingWork(): Promise<void> {
+    this.#takesWork = false;
+    const tasks = [...this.#tasks].filter(({ label }) => takesWork(label));
+    await Promise.all(tasks.map((task) => task.stop(stoppingError())));
   }
 
   /** Stops all tasks, and rejects new ones. Before the client closes, this spares other processes the wait for its leases. */
@@ -144,7 +165,7 @@ export class TaskRuntime extends TaskRequests {
 
   #claim(label: string): Claim | undefined {
     if (isNamed(label)) return claimOn(this.link, "named", label);
-    return label.endsWith(").work") ? claimOn(this.link, "worker", label) : undefined;
+    return isWorker(label) ? claimOn(this.link, "worker", label) : undefined;
   }
 
   /** Stops the tasks that `task` replaces. A worker starts at once, and a schedule or singleton when they have ended. */
@@ -160,6 +181,18 @@ export class TaskRuntime extends TaskRequests {
       await attempt(task);
     };
   }
+}
+
+function stoppingError(): Error {
+  return abortError("this instance is stopping");
+}
+
+function takesWork(label: string): boolean {
+  return isWorker(label) || isNamed(label) || label.startsWith("register(");
+}
+
+function isWorker(label: string): boolean {
+  return label.endsWith(").work");
 }
 
 function isNamed(label: string): boolean {

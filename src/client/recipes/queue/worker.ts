@@ -20,8 +20,8 @@ export class Worker<T> {
   readonly #context: FullQueueContext;
   readonly #settings: WorkSettings;
   readonly #run: Run<T>;
-  /** Includes those of lost sessions: they occupy no slot, but `stop()` awaits them. */
-  readonly #attempts = new Set<Promise<unknown>>();
+  /** With their items' ids. Includes those of lost sessions: they occupy no slot, but `stop()` awaits them. */
+  readonly #attempts = new Map<Promise<unknown>, string>();
 
   constructor(context: FullQueueContext, settings: WorkSettings, run: Run<T>) {
     this.#context = context;
@@ -33,7 +33,11 @@ export class Worker<T> {
   async work(task: TaskContext): Promise<void> {
     const interrupt = new AbortController();
     const detach = onAbort(task.signal, () => void this.#drain(task, interrupt));
-    const { keepDeadMs } = this.#settings;
+    const { keepDeadMs, drainMs } = this.#settings;
+    const { drainingWorkers } = this.#context.runtime;
+    const { promise: ended, resolve: markEnded } = Promise.withResolvers<void>();
+    const draining = { task, ended, drainMs, interrupt, jobIds: () => [...this.#attempts.values()] };
+    if (drainMs > 0) drainingWorkers.add(draining);
     if (keepDeadMs !== undefined) void expireDead(this.#context, task, keepDeadMs);
     const space = new SpaceWatch(this.#context, task);
     const ticker = new Ticker(this.#context, task, space);
@@ -45,7 +49,9 @@ export class Worker<T> {
       }
       await task.sleep(retryPauseMs);
     }
-    await Promise.all([...this.#attempts, ticker.ended()]);
+    await Promise.all([...this.#attempts.keys(), ticker.ended()]);
+    drainingWorkers.delete(draining);
+    markEnded();
     detach();
     interrupt.abort(task.signal.reason);
   }
@@ -66,7 +72,7 @@ export class Worker<T> {
       await session.register();
       await new Dispatcher(session, this.#settings, space, ticker, (taken, slots) => {
         const attempt = new Attempt(session, taken, this.#settings, slots).perform(this.#run);
-        this.#attempts.add(attempt);
+        this.#attempts.set(attempt, taken.running.id);
         void attempt.then(() => this.#attempts.delete(attempt));
         return attempt;
       }).run();

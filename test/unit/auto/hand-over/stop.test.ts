@@ -3,6 +3,7 @@ import type { FinalOutcome, StopPlan } from "../../../../src/auto/hand-over/endi
 import {
   isSuspended,
   leaveLimitsAt,
+  msUntilDrainEnd,
   newStop,
   requestsMsMaxAt,
   type StopContext,
@@ -174,6 +175,40 @@ describe("the step of a stop", () => {
     rig.nowMs = 15_000;
     rig.step({ kind: "tick" }).close();
     expect([rig.timesOf("saveBackup"), rig.timesOf("releaseFailures")]).to.eql([[15_000], [15_000]]);
+  });
+
+  describe("with a wait for the workers' jobs", () => {
+    const drainMsOf = ({ state, context }: Rig): number => msUntilDrainEnd(state, context);
+
+    it("starts to leave at once, and only once", () => {
+      expect(new Rig().step({ kind: "draining" }).timesOf("startLeaving")).to.eql([0]);
+      expect(new Rig().signal().runTo(3_000).step({ kind: "draining" }).timesOf("startLeaving")).to.eql([0]);
+    });
+
+    for (const restore of [true, false]) {
+      it(`ends it half of the period after the first signal, with restore: ${restore}`, () => {
+        const rig = new Rig({}, { restore }).signal().runTo(3_000);
+        expect(drainMsOf(rig)).to.equal(Number.POSITIVE_INFINITY);
+        expect(drainMsOf(rig.signal().step({ kind: "draining" }))).to.equal(7_000);
+        expect(drainMsOf(rig.runTo(12_000))).to.equal(0);
+      });
+    }
+
+    it("ends it earlier if a stall may have delayed the signal", () => {
+      const rig = new Rig();
+      rig.nowMs = 6_500;
+      expect(drainMsOf(rig.step({ kind: "draining" }))).to.equal(4_000);
+    });
+
+    it("counts it towards the wait for a successor, but not against the backup before a sibling takes over", () => {
+      const limitsAt = (ms: number, restore: boolean) => {
+        const { state, context } = new Rig({}, { restore }).step({ kind: "draining" }).runTo(ms);
+        return leaveLimitsAt(state, context);
+      };
+      expect(limitsAt(4_000, true)).to.include({ waitMsMax: 6_000, extendedMsMax: 6_000 });
+      expect(limitsAt(10_000, true)).to.include({ waitMsMax: 1_000, extendedMsMax: 1_000, passOnMsMax: 5_000 });
+      expect(limitsAt(10_000, false)).to.include({ waitMsMax: 5_000, extendedMsMax: 5_000 });
+    });
   });
 
   it("keeps the reserved time from the waits for a successor and for open requests", () => {
