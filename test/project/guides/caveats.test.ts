@@ -15,7 +15,7 @@ import { warningsDuring } from "../../support/warnings.ts";
 
 describe("the guide to queues", () => {
   const examples = {
-    "follows Retry-After, with the caveats that it lists": "retry-after.js",
+    "follows Retry-After": "retry-after.js",
     "runs a batch and its finally once": "batches.js",
   };
   for (const [title, name] of Object.entries(examples)) {

@@ -1,13 +1,10 @@
 /**
  * @module
- * "Follow `Retry-After`" of docs/guides/queues.md, word for word, and each of its caveats.
+ * "Follow `Retry-After`" of docs/guides/queues.md, word for word.
  */
 
 import assert from "node:assert/strict";
 import { memoryCluster } from "balsa/testing";
-
-// The worker has no `onError`, so its failures are warnings.
-process.removeAllListeners("warning");
 
 const cluster = await memoryCluster({ now: new Date("2030-01-01") });
 const { client } = cluster;
@@ -43,7 +40,7 @@ const caller = calls.work(async (url, job) => {
   const response = await fetch(url, { method: "POST", signal: job.signal });
   if (response.status === 429) {
     const seconds = Number(response.headers.get("Retry-After")) || 60; // The header may be absent, or a date.
-    await calls.add(url, { id: job.id, replace: true, delay: `${seconds}s` });
+    await job.postpone(`${seconds}s`);
   } else if (!response.ok) throw new Error(`status ${response.status}`);
 });
 
@@ -56,34 +53,13 @@ for (const header of ["120", "7", "7", "7", undefined, "Tue, 01 Jan 2030 01:00:0
 await respond("/busy", 200);
 assert.equal(await calls.get("busy"), undefined);
 
-// The attempts start again, with the worker's `attempts` and `backoff`.
-await calls.add("/own", { id: "own", attempts: 2, backoff: "30s" });
-await respond("/own", 500);
-await expectPause(30);
-await respond("/own", 429, "7");
-await expectPause(7);
-assert.equal((await calls.get("own"))?.attempts, 1);
-for (const seconds of [1, 2]) {
-  await respond("/own", 500);
-  await expectPause(seconds);
-}
-await respond("/own", 200);
-
-// A pending value is lost.
+// A pending value wins.
 await calls.add("/old", { id: "edited" });
 await cluster.advance(0);
 await calls.add("/new", { id: "edited", replace: true });
 await respond("/old", 429, "7");
-await expectPause(7);
-await respond("/old", 200);
+await respond("/new", 200);
 assert.equal(await calls.get("edited"), undefined);
-
-// In a line, the call is rejected, which fails the attempt.
-await calls.add("/ordered", { id: "ordered", orderingKey: "tenant", attempts: 1 });
-await respond("/ordered", 429, "7");
-const ordered = await calls.get("ordered");
-assert.equal(ordered?.state, "dead");
-assert.match(ordered.error ?? "", /replace/);
 
 await caller.stop();
 await cluster.close();
