@@ -12,6 +12,7 @@
  * | delayed | the same without a lane, and then `-delayed` |
  * | behind a front | `<behindPrefix><line>.<since>.<number>-delayed` |
  * | waiting for a place | the same, with `@<group>` as its line |
+ * | parked until its group's window ends | a delayed one, with `-<cluster time>-rate` before `-delayed` |
  */
 
 /** The start of every queue's keys. The names below follow `<queuesPrefix><queue>/`. */
@@ -42,7 +43,7 @@ export const lineFolder = "line/";
 export const leadFolder = "lead/";
 /** The group and batch of an item, by id. It lasts as long as the item's value. */
 export const ticketFolder = "ticket/";
-/** The counters of the groups that are not idle, by group. */
+/** The counters of the groups that are not idle, or whose rate's window is open, by group. */
 export const groupFolder = "group/";
 /** The keys of batches, below `<batch>/`. */
 export const batchFolder = "batch/";
@@ -79,6 +80,8 @@ export const repeatSignalKey = "index/repeats";
 export const priorityMax = 100;
 /** The highest limit on a group's running items. */
 export const groupConcurrencyMax = 100;
+/** The first cluster version in which a group may have a rate. */
+export const groupRateClusterVersion = 18;
 /** Starts the positions with a negative priority. They sort behind any number of delayed items. */
 export const loweredPrefix = "~";
 /** Starts the position of an item behind the front of its line. As a time, it is never due. */
@@ -90,6 +93,7 @@ export const endOfBehind = "999999999999999.";
 export const timeDigits = 15;
 const numberDigits = 16;
 export const delayedSuffix = "-delayed";
+const parkedSuffix = "-rate-delayed";
 const suspectMark = "-suspect";
 /** The item has had its uncounted attempt on a full disk. `job.postpone` sets no mark. */
 const freeAttemptMark = "-postponed";
@@ -141,6 +145,21 @@ export function duePosition(marked: string, priority: number): string {
 /** It has no lane, so that it starts with the item's time. */
 export function delayedPosition(marked: string): string {
   return marked + delayedSuffix;
+}
+
+/** The time at the start of `marked` is an estimate. `windowEnd` is in cluster time. */
+export function parkedPosition(marked: string, windowEnd: number): string {
+  return `${marked}-${startOfTime(windowEnd)}${parkedSuffix}`;
+}
+
+/** Whether this position, or its key, waits for the end of its group's window. */
+export function isParked(position: string): boolean {
+  return position.endsWith(parkedSuffix);
+}
+
+/** The cluster time for which a parked position waits. It checks nothing. */
+export function windowEndOf(parked: string): number {
+  return Number(parked.slice(-parkedSuffix.length - timeDigits, -parkedSuffix.length));
 }
 
 /** The position that an item in a lane had if it was delayed. Undefined for a position without a lane. */

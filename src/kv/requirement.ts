@@ -3,7 +3,9 @@
  * The cluster version that a transaction needs, beyond the lowest one in which writes are proposed.
  */
 
+import { groupRateClusterVersion } from "../base/queue-format.ts";
 import { groupsClusterVersion } from "./limits.ts";
+import { ticketOf } from "./queue/tickets.ts";
 import { isWide, sizeOf, type Transaction, type TransactionOperation } from "./transaction.ts";
 
 export interface Requirement {
@@ -36,6 +38,8 @@ function requirementOfParts({ success, failure }: Transaction): Requirement | un
 
 /** The rules are in descending order of their versions. */
 function requirementOfPut(put: Extract<TransactionOperation, { kind: "put" }>): Requirement | undefined {
+  if (put.track && ticketOf(put)?.rateMax !== undefined)
+    return { version: groupRateClusterVersion, feature: "the rates of groups" };
   if (put.track) return { version: groupsClusterVersion, feature: "groups and batches" };
   return undefined;
 }

@@ -11,8 +11,10 @@ import {
   behindPrefix,
   endOfBehind,
   endOfFolder,
+  groupRateClusterVersion,
   heldFolder,
   isDelayed,
+  isParked,
   isSuspect,
   itemFolder,
   leadingTimeOf,
@@ -22,6 +24,7 @@ import {
   runningFolder,
   timerFolder,
   waitingFolder,
+  windowEndOf,
   workerFolder,
 } from "../../base/queue-format.ts";
 import { groupsClusterVersion, linesClusterVersion, queueOptionsClusterVersion } from "../limits.ts";
@@ -38,6 +41,7 @@ import { type QueueDraft, QueueDrafts } from "./queue-drafts.ts";
 import { RateWindow } from "./rate.ts";
 import { prefixOfQueue, type Take, type TakenItem, type TakeResult } from "./take.ts";
 import { hasTickets, Tracker } from "./tracker.ts";
+import type { WaitingKeys } from "./waiting.ts";
 
 const waitingRanges: readonly NameRange[] = [
   [waitingFolder, waitingFolder + loweredPrefix],
@@ -60,6 +64,11 @@ const skippedKeysMax = 1024;
 const renamedKeysMax = 256;
 /** The most due items that one command moves behind in their groups. */
 const heldBackMax = 256;
+/**
+ * A parked item whose estimated time is this far past goes to its group, which parks it again or starts it. Otherwise,
+ * after an outage or a restore, it would count as overdue, and use up the keys that a command may pass over.
+ */
+const estimateSlackMs = 1000;
 const nameBytesMax = 256;
 /** The command takes no further item once its result has this size. */
 const resultBytesMax = 4 * 1024 * 1024;
@@ -93,6 +102,7 @@ interface DueItem extends PositionedItem {
 
 class TakeRun {
   readonly #keys: QueueKeys;
+  readonly #waiting: WaitingKeys;
   readonly #take: Take;
   readonly #revision: number;
   readonly #copiesOwn: boolean;
@@ -113,10 +123,13 @@ class TakeRun {
   #deletedBytes = 0;
   #acceptsSuspect: boolean;
   #nextTime = Number.POSITIVE_INFINITY;
+  /** The cluster time until the first of the parked items that this command has passed over is due. */
+  #parkedMs = Number.POSITIVE_INFINITY;
 
   constructor(queue: QueueDraft, tracker: Tracker | undefined, take: Take, execution: Execution) {
     const { keys } = queue;
     this.#keys = keys;
+    this.#waiting = queue.waiting;
     this.#tracker = tracker;
     this.#advanced = queue.waiting.advanced;
     this.#take = take;
@@ -144,7 +157,9 @@ class TakeRun {
     if (end === "limit" && window !== undefined && window.allowed <= 0)
       return { end: "rate", nextTime: 0, waitMs: window.remainingMs, items: this.#items };
     const hasNextTime = end === "empty" && Number.isFinite(this.#nextTime);
-    return { end, nextTime: hasNextTime ? this.#nextTime : 0, items: this.#items };
+    const result = { end, nextTime: hasNextTime ? this.#nextTime : 0, items: this.#items };
+    const waitMs = Math.min(this.#parkedMs, this.#waiting.parkedMs);
+    return end === "empty" && Number.isFinite(waitMs) ? { ...result, waitMs } : result;
   }
 
   /** Acknowledges the slot's item if that is the finished one, and returns any other to the worker again. */
@@ -280,8 +295,15 @@ class TakeRun {
   /** An item without a delay is always due, whatever its adder's clock. Notes the time of one that is not. */
   #isDue(name: string): boolean {
     if (!isDelayed(name)) return true;
-    const time = leadingTimeOf(name);
+    let time = leadingTimeOf(name);
+    let parkedMs = Number.POSITIVE_INFINITY;
+    if (isParked(name) && this.#keys.clusterVersion >= groupRateClusterVersion) {
+      parkedMs = windowEndOf(name) - this.#keys.time;
+      if (!Number.isSafeInteger(parkedMs) || parkedMs <= 0) return true;
+      time += estimateSlackMs;
+    }
     if (!Number.isSafeInteger(time) || time <= this.#take.now) return true;
+    this.#parkedMs = Math.min(this.#parkedMs, parkedMs);
     this.#nextTime = Math.min(this.#nextTime, time);
     return false;
   }

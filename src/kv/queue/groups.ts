@@ -4,6 +4,9 @@
  *
  * A group has `concurrency` places. An item with a place is due or running. The group's other due items wait behind
  * those, as in a line, so no take reads them. An item that is delayed is not in the group until a take finds it due.
+ *
+ * A group with a rate gives only as many places as its window has starts left. When none is left, its next item is
+ * parked: it gets a place, and a position that is due when the window ends.
  */
 
 import {
@@ -21,12 +24,13 @@ import {
 } from "../../base/queue-format.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
+import { GroupRate } from "./group-rate.ts";
 import { isCount, itemRecordOf, type QueueKeys } from "./keys.ts";
 import type { QueueDraft } from "./queue-drafts.ts";
 import { hasPlace, isConcurrency, readTicket, type Ticket, writeTicket } from "./tickets.ts";
 import type { WaitingItem, WaitingKeys } from "./waiting.ts";
 
-/** The value of `group/<group>`. */
+/** The value of `group/<group>`, without what a rate adds. */
 interface Counters {
   /** The item that got the last place. Empty once it has given it up. */
   id: string;
@@ -45,6 +49,11 @@ interface Group extends Counters {
   readonly name: string;
   /** `last` before the command. A scan sees no item with a higher number. */
   readonly storedLast: number;
+  /** The numbers that the command has sent behind again, which a scan does not see either. */
+  readonly demoted: number[];
+  rate: GroupRate | undefined;
+  /** Whether the item `id` is parked. */
+  isParked: boolean;
 }
 
 export interface PositionedItem extends WaitingItem {
@@ -75,28 +84,30 @@ export class Groups {
     this.#waiting = waiting;
   }
 
-  /** For a new item. It sets the limit of a group that is not idle, and joins unless it is delayed. */
+  /** For a new item. It sets the limits of a group that is not idle, and joins unless it is delayed. */
   *add(id: string, ticket: Ticket): Steps<void> {
     const { group: name, concurrency = 1 } = ticket;
     if (name === undefined) return;
     const position = this.#positionOf(id);
     const record = isDelayed(position) ? undefined : this.#keys.get(waitingFolder + position)?.value;
-    const group = this.#open(name, concurrency);
+    const group = this.#open(name, ticket);
     group.concurrency = concurrency;
-    if (record === undefined) yield* this.#advance(group);
-    else yield* this.#join(group, { id, record, position }, ticket);
+    if (group.rate !== undefined) group.rate.limit = (GroupRate.of(this.#keys, ticket) ?? group.rate).limit;
+    if (record !== undefined) yield* this.#join(group, { id, record, position }, ticket);
+    // With a rate, an item that has just gone behind may have to be parked.
+    if (record === undefined || group.rate !== undefined) yield* this.#advance(group);
     this.#save(group);
   }
 
   /** For a due item that a take has found. Returns whether it starts; otherwise it has gone behind. */
   *start(item: PositionedItem, ticket: Ticket): Steps<boolean> {
-    const { group: name, concurrency = 1, place } = ticket;
+    const { group: name, place } = ticket;
     if (name === undefined) return true;
-    const group = this.#open(name, concurrency);
+    const group = this.#open(name, ticket);
     // An item has no place in an idle group, unless the group's key was deleted from outside.
     const joins = place === undefined || group.places === 0;
-    const starts = joins ? yield* this.#join(group, item, ticket) : group.running < group.concurrency;
-    if (starts) group.running = Math.min(group.running + 1, group.places);
+    const starts = joins ? yield* this.#join(group, item, ticket) : mayStart(group, place);
+    if (starts) countStart(group, item.id);
     else if (!joins) this.#demote(group, item, ticket, place);
     yield* this.#advance(group);
     this.#save(group);
@@ -105,14 +116,18 @@ export class Groups {
 
   /** For an item whose waiting key, running key, value or ticket is deleted. */
   *leave(id: string, ticket: Ticket, wasRunning: boolean): Steps<void> {
-    const { group: name, concurrency = 1, place } = ticket;
+    const { group: name, place } = ticket;
     if (name === undefined || place === undefined) return;
-    const group = this.#open(name, concurrency);
-    // The group may be idle when the item returns, and must not go back to an earlier limit.
-    if (this.#keys.has(ticketFolder + id))
-      writeTicket(this.#keys, id, { ...ticket, concurrency: group.concurrency, place: undefined });
-    if (wasRunning) group.running = Math.max(0, group.running - 1);
-    this.#freePlace(group, id);
+    const group = this.#open(name, ticket);
+    // `retry` makes a parked item due, as it does any delayed one. That item keeps its place, and so its turn.
+    const keepsPlace = group.isParked && group.id === id && this.#moveParked(group);
+    if (!keepsPlace) {
+      // The group may be idle when the item returns, and must not go back to an earlier limit.
+      const limits = { concurrency: group.concurrency, ...group.rate?.limit };
+      if (this.#keys.has(ticketFolder + id)) writeTicket(this.#keys, id, { ...ticket, ...limits, place: undefined });
+      if (wasRunning) group.running = Math.max(0, group.running - 1);
+      this.#freePlace(group, id);
+    }
     yield* this.#advance(group);
     this.#save(group);
   }
@@ -120,10 +135,10 @@ export class Groups {
   /** Gives the item the group's next number. Returns whether it has a place, and so keeps its position. */
   *#join(group: Group, item: PositionedItem, ticket: Ticket): Steps<boolean> {
     // A deletion of a range, or through etcd's API, frees no place. The group must not wait for those items forever.
-    if (group.places >= group.concurrency && group.id !== "" && this.#hasLostLastItem(group))
-      Object.assign(group, { places: 0, running: 0 });
+    if (!hasFreePlace(group) && group.id !== "" && this.#hasLostLastItem(group))
+      Object.assign(group, { places: 0, running: 0, isParked: false });
     yield* this.#advance(group);
-    const isNext = group.first > group.last && group.places < group.concurrency;
+    const isNext = group.first > group.last && hasFreePlace(group);
     // A restore may have set the counter back.
     do group.last++;
     while (!isNext && this.#keys.has(keyBehind(group, group.last)));
@@ -144,23 +159,43 @@ export class Groups {
     return pointer === undefined ? id : keyName(pointer.value);
   }
 
-  /** After the limit was lowered. The item keeps its number, and so its turn. */
+  /** After a limit was lowered, or for a parked item that is found too early. The item keeps its number, and so its turn. */
   #demote(group: Group, item: PositionedItem, ticket: Ticket, place: number): void {
     this.#freePlace(group, item.id);
     const number = place > group.last || this.#keys.has(keyBehind(group, place)) ? ++group.last : place;
     group.first = Math.min(group.first, number);
+    if (group.rate !== undefined) group.demoted.push(number);
     this.#putBehind(group, item, ticket, number);
   }
 
-  /** Gives free places to the next items. */
+  /** Gives free places to the next items, or parks the next one. */
   *#advance(group: Group): Steps<void> {
-    for (let count = 0; count < advancesMax && group.places < group.concurrency; count++) {
+    if (group.isParked && !isWindowFull(group)) this.#moveParked(group);
+    for (let count = 0; count < advancesMax && (hasFreePlace(group) || mayPark(group)); count++) {
       const next = yield* this.#nextOf(group);
       if (next === undefined) return;
       this.#keys.delete(keyBehind(group, group.first));
-      this.#waiting.advance(next, this.#waiting.newPosition() + (next.ticket.marks ?? ""));
+      this.#putInFront(group, next, next.ticket.marks ?? "");
       this.#place(group, next.id, next.ticket, group.first);
     }
+  }
+
+  /** The item is due at once, unless the window is full. */
+  #putInFront(group: Group, item: WaitingItem, marks: string): void {
+    group.isParked = isWindowFull(group);
+    if (group.isParked) this.#waiting.park(item, marks, group.rate?.remainingMs ?? 0);
+    else this.#waiting.advance(item, this.#waiting.newPosition() + marks);
+  }
+
+  /** Gives the parked item the position that the window now calls for. Returns false if it no longer waits. */
+  #moveParked(group: Group): boolean {
+    const { id, name } = group;
+    const position = this.#positionOf(id);
+    const record = this.#keys.get(waitingFolder + position)?.value;
+    if (record === undefined || !hasPlace(this.#keys, id, name)) return false;
+    this.#keys.delete(waitingFolder + position);
+    this.#putInFront(group, { id, record }, marksOf(position));
+    return true;
   }
 
   /** Moves `first` to the first item behind, and returns it. Scans only over the gap that removed items have left. */
@@ -179,7 +214,8 @@ export class Groups {
     while (group.first <= group.last) {
       const item = itemAt(group.first);
       if (item !== undefined) return item;
-      const end = Math.max(group.first, group.storedLast) + 1;
+      const unseen = group.demoted.filter((number) => number > group.first);
+      const end = Math.min(Math.max(group.first, group.storedLast) + 1, ...unseen);
       const gap = [keyBehind(group, group.first + 1), keyBehind(group, end)] as const;
       group.first = (group.first + 1 < end ? yield* this.#keys.find(gap, numberOf) : undefined) ?? end;
     }
@@ -194,47 +230,91 @@ export class Groups {
   #freePlace(group: Group, id: string): void {
     group.places = Math.max(0, group.places - 1);
     group.running = Math.min(group.running, group.places);
-    if (group.id === id) group.id = "";
+    if (group.id === id) Object.assign(group, { id: "", isParked: false });
   }
 
   #putBehind(group: Group, item: PositionedItem, ticket: Ticket, number: number): void {
-    const marks = markedPosition("", hadFreeAttempt(item.position), isSuspect(item.position)) || undefined;
+    const marks = marksOf(item.position) || undefined;
     this.#keys.delete(waitingFolder + item.position);
     this.#waiting.put(item, positionBehind(lineOfGroup(group.name), group.since, number));
     if (marks !== ticket.marks || ticket.place !== undefined)
       writeTicket(this.#keys, item.id, { ...ticket, place: undefined, marks });
   }
 
-  /** An idle group gets `concurrency`. */
-  #open(name: string, concurrency: number): Group {
-    let group = this.#groups.get(name);
-    if (group === undefined) {
-      const idle = { id: "", concurrency, places: 0, running: 0, since: this.#keys.revision, first: 1, last: 0 };
-      const counters = this.#read(name) ?? idle;
-      group = { ...counters, name, storedLast: counters.last };
-      this.#groups.set(name, group);
-    }
+  /** An idle group gets the ticket's concurrency, and a group without a rate gets the ticket's. */
+  #open(name: string, ticket: Ticket): Group {
+    const group = this.#groups.get(name) ?? this.#read(name) ?? this.#idle(name, ticket.concurrency ?? 1);
+    this.#groups.set(name, group);
+    group.rate ??= GroupRate.of(this.#keys, ticket);
     return group;
   }
 
-  #read(name: string): Counters | undefined {
-    const fields = itemRecordOf(this.#keys.get(groupFolder + name));
+  #idle(name: string, concurrency: number): Group {
+    const counters = { id: "", concurrency, places: 0, running: 0, since: this.#keys.revision, first: 1, last: 0 };
+    return groupOf(name, counters, undefined, false);
+  }
+
+  #read(name: string): Group | undefined {
+    const record = this.#keys.get(groupFolder + name);
+    const fields = itemRecordOf(record);
     if (fields === undefined) return undefined;
     const { id, concurrency, places, running, since, first, last } = fields;
     if (!isConcurrency(concurrency) || !isCount(places) || !isCount(running)) return undefined;
     if (!isCount(since) || !isCount(first) || !isCount(last)) return undefined;
-    return { id, concurrency, places, running, since, first, last };
+    const rate = GroupRate.of(this.#keys, fields, record?.modRevision);
+    // The key of an idle group is deleted a little after its window has ended.
+    if (places === 0 && rate?.remainingMs === 0) return undefined;
+    const counters = { id, concurrency, places, running, since, first, last };
+    return groupOf(name, counters, rate, rate !== undefined && fields["parked"] === true);
   }
 
   /** Follows `#advance`, so a group without a place has no item behind. */
-  #save({ name, id, concurrency, places, running, since, first, last }: Group): void {
-    if (places > 0) {
+  #save({ name, id, concurrency, places, running, since, first, last, rate, isParked }: Group): void {
+    const windowMs = rate?.remainingMs ?? 0;
+    if (places > 0 || windowMs > 0) {
       const counters: Counters = { id, concurrency, places, running, since, first, last };
-      return this.#keys.update(groupFolder + name, bytesOfName(JSON.stringify(counters)));
+      const fields = rate === undefined ? counters : { ...counters, ...rate.fields, parked: isParked || undefined };
+      const value = bytesOfName(JSON.stringify(fields));
+      if (places > 0) return this.#keys.update(groupFolder + name, value);
+      return this.#keys.updateFor(groupFolder + name, value, windowMs);
     }
     this.#keys.delete(groupFolder + name);
     this.#groups.delete(name);
   }
+}
+
+function groupOf(name: string, counters: Counters, rate: GroupRate | undefined, isParked: boolean): Group {
+  return { ...counters, name, storedLast: counters.last, demoted: [], rate, isParked };
+}
+
+/** Each item that waits with a place will use one of the window's starts. */
+function hasFreePlace({ concurrency, places, running, rate }: Group): boolean {
+  return places < concurrency && (rate === undefined || Math.max(0, places - running) < rate.allowed);
+}
+
+function isWindowFull({ rate }: Group): boolean {
+  return rate !== undefined && rate.allowed <= 0;
+}
+
+/** While an item waits with a place, the take that finds it advances the group. */
+function mayPark(group: Group): boolean {
+  return isWindowFull(group) && !group.isParked && group.places < group.concurrency && group.places <= group.running;
+}
+
+/** For an item with a place. With a rate, it does not overtake one that a lowered limit has sent behind. */
+function mayStart(group: Group, place: number): boolean {
+  if (group.running >= group.concurrency) return false;
+  return group.rate === undefined || (!isWindowFull(group) && place < group.first);
+}
+
+function countStart(group: Group, id: string): void {
+  group.running = Math.min(group.running + 1, group.places);
+  group.rate?.countStart();
+  if (group.id === id) group.isParked = false;
+}
+
+function marksOf(position: string): string {
+  return markedPosition("", hadFreeAttempt(position), isSuspect(position));
 }
 
 function keyBehind({ name, since }: Group, number: number): string {

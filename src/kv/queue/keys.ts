@@ -6,6 +6,7 @@
  * passes through without being decoded.
  */
 
+import { operationsMax } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
 import { type DraftedChange, type DraftedState, forEachRecord } from "../machine/transaction-run.ts";
 import { bytesOfName, type KeyRange, keyName } from "../rows/keys.ts";
@@ -16,17 +17,21 @@ import type { Head, NameRange } from "./heads.ts";
 
 /** The keys by which a head grows at a time. */
 const loadedKeys = 500;
+/** Sets the leases of `updateFor` apart from those that clients get. */
+const leaseIdOffset = 2 ** 52;
 
 export class QueueKeys {
   readonly prefix: string;
   /** The revision that the command's changes get. */
   readonly revision: number;
   readonly clusterVersion: number;
+  /** The command's cluster time. */
+  readonly time: number;
   readonly #execution: Execution;
   readonly #state: Pick<DraftedState, "present">;
   readonly #keys = new Map<string, Uint8Array>();
   /** The last change of each key, so that the command changes none twice. Null deletes it. */
-  readonly #drafted = new Map<string, KeyRecord | null>();
+  readonly #drafted = new Map<string, (KeyRecord & { readonly ttlMs?: number }) | null>();
 
   /** `state` includes the changes that the command has drafted elsewhere. */
   constructor(execution: Execution, prefix: string, state: Pick<DraftedState, "present">) {
@@ -35,6 +40,7 @@ export class QueueKeys {
     this.prefix = prefix;
     this.revision = execution.revision;
     this.clusterVersion = execution.clusterVersion;
+    this.time = execution.time;
   }
 
   get(name: string): KeyRecord | undefined {
@@ -58,6 +64,13 @@ export class QueueKeys {
     const { createRevision = revision, version = 0 } = this.#state.present(this.#keyOf(name)) ?? {};
     const record = { value, createRevision, modRevision: revision, version: version + 1, leaseId: 0, expiresAt };
     this.#drafted.set(name, record);
+  }
+
+  /** Like `update`, for a key that is deleted after `ttlMs` of cluster time, so that no wall clock ends it early. */
+  updateFor(name: string, value: Uint8Array, ttlMs: number): void {
+    this.update(name, value);
+    const record = this.get(name);
+    if (record !== undefined) this.#drafted.set(name, { ...record, ttlMs });
   }
 
   /** Returns whether the key existed. */
@@ -103,15 +116,22 @@ export class QueueKeys {
     return Array.from(this.#drafted.keys(), (name) => this.#keyOf(name));
   }
 
-  changes(): DraftedChange[] {
-    const changes: DraftedChange[] = [];
+  /** Appends to the changes of the command's other queues. */
+  addChangesTo(changes: DraftedChange[]): void {
     for (const [name, record] of this.#drafted) {
       const key = this.#keyOf(name);
       const row = this.#execution.batch.present(key)?.row;
-      if (record !== null) changes.push({ kind: "put", key, record, ttlMs: 0, isRecreated: record.version === 1 });
-      else if (row !== undefined) changes.push({ kind: "delete", rows: [{ key, value: row }] });
+      if (record !== null) {
+        const { ttlMs = 0, version } = record;
+        const leased = ttlMs === 0 ? record : { ...record, leaseId: this.#newLeaseId(changes.length) };
+        changes.push({ kind: "put", key, record: leased, ttlMs, isRecreated: version === 1 });
+      } else if (row !== undefined) changes.push({ kind: "delete", rows: [{ key, value: row }] });
     }
-    return changes;
+  }
+
+  #newLeaseId(position: number): LeaseId {
+    const { batch, index } = this.#execution;
+    return batch.leases.unusedId(leaseIdOffset + index * operationsMax + position);
   }
 
   #keyOf(name: string): Uint8Array {

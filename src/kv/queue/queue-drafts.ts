@@ -43,6 +43,8 @@ export class QueueDrafts {
   }
 
   changes(): DraftedChange[] {
-    return [...this.#queues.values()].flatMap(({ keys }) => keys.changes());
+    const changes: DraftedChange[] = [];
+    for (const { keys } of this.#queues.values()) keys.addChangesTo(changes);
+    return changes;
   }
 }

@@ -8,7 +8,13 @@ import { type TakeResult, takeEnds } from "./take.ts";
 
 export function takeResultToWire(code: number, { end, nextTime, waitMs, items }: TakeResult): unknown[] {
   const itemsWire = items.map(({ slot, fence, running, value }) => [slot, fence, running, value]);
-  return [code, takeEnds.indexOf(end), nextTime, itemsWire, ...(end === "rate" ? [waitMs ?? 0] : [])];
+  return [
+    code,
+    takeEnds.indexOf(end),
+    nextTime,
+    itemsWire,
+    ...(waitMs === undefined && end !== "rate" ? [] : [waitMs ?? 0]),
+  ];
 }
 
 export function takeResultFromWire(wire: readonly unknown[]): TakeResult {
@@ -21,5 +27,5 @@ export function takeResultFromWire(wire: readonly unknown[]): TakeResult {
       value: item[3] === null ? null : bytesAt(item, 3),
     }));
   const result = { end: takeEnds[numberAt(wire, 1)] ?? "bound", nextTime: numberAt(wire, 2), items };
-  return result.end === "rate" ? { ...result, waitMs: numberAt(wire, 4) } : result;
+  return result.end === "rate" || wire.length > 4 ? { ...result, waitMs: numberAt(wire, 4) } : result;
 }

@@ -14,6 +14,9 @@ export interface Ticket {
   /** Comes with `concurrency`, the limit that the item was added with, or had at its last place. */
   readonly group?: string | undefined;
   readonly concurrency?: number | undefined;
+  /** Like `concurrency`, for the group's rate. `rateFieldsOf` checks them. Since cluster version 18. */
+  readonly rateMax?: unknown;
+  readonly ratePerMs?: unknown;
   /** The item's number in its group, while it has a place. */
   readonly place?: number | undefined;
   /** The marks of the position that the item had before it went behind. */

@@ -9,6 +9,7 @@ import { keyName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import { Batches, countsOf, type Outcome, queueNameBytesMax } from "./batches.ts";
+import { rateFieldsOf } from "./group-rate.ts";
 import { Groups, type PositionedItem } from "./groups.ts";
 import type { NameRange } from "./heads.ts";
 import type { QueueKeys } from "./keys.ts";
@@ -27,7 +28,8 @@ export function isTrackable(key: Uint8Array, value: Uint8Array): boolean {
   const name = keyName(key).slice(prefixBytes);
   if (!name.startsWith(ticketFolder)) return batchOfKey(name) !== undefined && countsOf({ value }) !== undefined;
   const ticket = ticketOf({ value });
-  return ticket !== undefined && ticket.place === undefined;
+  if (ticket === undefined || ticket.place !== undefined) return false;
+  return (ticket.rateMax ?? ticket.ratePerMs) === undefined || rateFieldsOf(ticket) !== undefined;
 }
 
 /** Whether the queue had tickets before the command. The result is cached, so other queues read no key for an item. */

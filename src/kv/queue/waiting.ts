@@ -3,7 +3,7 @@
  * The waiting keys that the state machine itself gives to items: for lines, groups and the last steps of batches.
  */
 
-import { frontPosition, pointerFolder, waitingFolder } from "../../base/queue-format.ts";
+import { frontPosition, parkedPosition, pointerFolder, waitingFolder } from "../../base/queue-format.ts";
 import { bytesOfName } from "../rows/keys.ts";
 import type { QueueKeys } from "./keys.ts";
 
@@ -16,6 +16,8 @@ export interface WaitingItem {
 export class WaitingKeys {
   /** The keys that this command has made due. */
   readonly advanced: string[] = [];
+  /** The shortest time for which this command has parked an item. */
+  parkedMs: number = Number.POSITIVE_INFINITY;
   readonly #keys: QueueKeys;
   readonly #now: number;
   #positions = 0;
@@ -45,5 +47,13 @@ export class WaitingKeys {
   advance(item: WaitingItem, position: string): void {
     this.put(item, position);
     this.advanced.push(waitingFolder + position);
+  }
+
+  /** Lets an item wait for `delayMs` of cluster time. To clients it is a delayed item, so its key wakes idle workers. */
+  park(item: WaitingItem, marks: string, delayMs: number): void {
+    const { revision, time } = this.#keys;
+    const plain = frontPosition(this.#now + delayMs, revision, this.#positions++);
+    this.put(item, parkedPosition(plain + marks, time + delayMs));
+    this.parkedMs = Math.min(this.parkedMs, delayMs);
   }
 }

@@ -23,9 +23,14 @@ const queueBytesMax = 2048;
 const workerBytesMax = 64;
 
 export function takeItems(context: Context, call: ExchangeCall, { query }: Target): void {
-  const operationOf = (body: Uint8Array): Operation => ({ kind: "take", take: parseTake(body) });
+  let workerNow = 0;
+  const operationOf = (body: Uint8Array): Operation => {
+    const take = parseTake(body);
+    workerNow = take.now;
+    return { kind: "take", take };
+  };
   writeBody(context, call, query, operationOf, (exchange, revision, result) =>
-    sendTakeResult(context, exchange, revision, result),
+    sendTakeResult(context, exchange, revision, result, workerNow),
   );
 }
 
@@ -78,7 +83,13 @@ function flagIn(fields: Fields, name: string): boolean {
   return value;
 }
 
-function sendTakeResult({ service, options }: Context, exchange: Exchange, revision: number, result: Result): void {
+function sendTakeResult(
+  { service, options }: Context,
+  exchange: Exchange,
+  revision: number,
+  result: Result,
+  workerNow: number,
+): void {
   const headers = revisionHeaders(revision);
   if (result.kind === "leaseNotFound") {
     // The state machine only looks for the worker's key. Workers of every release register again after this code.
@@ -96,5 +107,9 @@ function sendTakeResult({ service, options }: Context, exchange: Exchange, revis
   const { tickMs = 1 } = options;
   const waitMs = result.waitMs && Math.min(Math.ceil(result.waitMs / tickMs) * tickMs, Number.MAX_SAFE_INTEGER);
   headers.push("Balsa-Cluster-Version", String(service.clusterVersion));
-  exchange.json(200, { revision, end: result.end, nextTime: result.nextTime || null, waitMs, items }, headers);
+  const { end } = result;
+  if (end === "rate") return exchange.json(200, { revision, end, nextTime: null, waitMs, items }, headers);
+  // Workers of every release wait for `nextTime` by their own clock, so it also stands for the end of a group's window.
+  const nextTime = waitMs ? Math.min(workerNow + waitMs, result.nextTime || Number.POSITIVE_INFINITY) : result.nextTime;
+  exchange.json(200, { revision, end, nextTime: nextTime || null, items }, headers);
 }

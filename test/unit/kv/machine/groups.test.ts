@@ -28,15 +28,18 @@ const startOfWorker = [
   { kind: "leaseGrant", ttlMs: 60_000, leaseId },
   txn({ ...put("index/worker/w"), leaseId }),
 ] as const;
-const takeOf = (slots: readonly { slot: number; finished: number }[]): Operation => {
+const takeOf = (slots: readonly { slot: number; finished: number }[], now = 5): Operation => {
   const settings = { fills: true, acceptsSuspect: true, runningMax: 0, attemptsMax: 3, backoffMs: 0 };
-  return { kind: "take", take: { queue: bytes("q"), worker: bytes("w"), leaseId, now: 5, slots, ...settings } };
+  return { kind: "take", take: { queue: bytes("q"), worker: bytes("w"), leaseId, now, slots, ...settings } };
 };
 
 /** A queue with one worker. */
 class Stage {
   readonly rows = new Rows();
   readonly #clusterVersion: number;
+  /** The cluster's time, and the worker's. */
+  time = 0;
+  now = 5;
 
   constructor(clusterVersion = 17) {
     this.#clusterVersion = clusterVersion;
@@ -44,7 +47,9 @@ class Stage {
   }
 
   apply(...operations: Operation[]): void {
-    this.rows.apply(operations.map((operation) => ({ ...command(operation), clusterVersion: this.#clusterVersion })));
+    this.rows.apply(
+      operations.map((operation) => ({ ...command(operation, this.time), clusterVersion: this.#clusterVersion })),
+    );
   }
 
   /** Without the worker's key. */
@@ -65,13 +70,92 @@ class Stage {
         return record?.kind === "value" ? { id: JSON.parse(text(record.value)).id, fence: record.modRevision } : null;
       });
     this.apply(
-      takeOf(running().map((item, slot) => ({ slot, finished: finished.includes(item?.id) ? (item?.fence ?? 0) : 0 }))),
+      takeOf(
+        running().map((item, slot) => ({ slot, finished: finished.includes(item?.id) ? (item?.fence ?? 0) : 0 })),
+        this.now,
+      ),
     );
     return running()
       .flatMap((item) => item?.id ?? [])
       .sort((one, other) => one - other);
   }
 }
+
+describe("a group's rate in the state machine", () => {
+  const limited = (rateMax: number, concurrency = 8) => ({ ...inGroup(concurrency), rateMax, ratePerMs: 60_000 });
+  const addAll = (ids: string, ticket: object) => txn(...ids.split("").flatMap((id) => add(id, ticket)));
+  const later = "999999999999998-delayed";
+
+  /** Runs all that may start now, and returns the ids. */
+  function runAll(stage: Stage): string {
+    const started: string[] = [];
+    for (let running = stage.take(); running.length > 0; running = stage.take(running)) started.push(...running);
+    return started.join("");
+  }
+
+  it("stores the documented keys", () => {
+    const stage = new Stage(18);
+    stage.apply(addAll("12", limited(1)));
+    expect(stage.take()).to.deep.equal(["1"]);
+    expect(stage.keys()).to.include({
+      "at/2": "000000000060005-zzzzzzzz-000000000000000300000000-000000000060000-rate-delayed",
+      "group/Zw":
+        '{"id":"2","concurrency":8,"places":2,"running":1,"since":2,"first":3,"last":2,' +
+        '"rateMax":1,"ratePerMs":60000,"windowEnd":60000,"started":1,"revision":3,"parked":true}',
+    });
+  });
+
+  it("does not exist below cluster version 18", () => {
+    const stage = new Stage(17);
+    stage.apply(addAll("123", limited(1)));
+    expect([runAll(stage), stage.keys()]).to.deep.equal(["123", {}]);
+  });
+
+  for (const skewMs of [-3_600_000, 3_600_000]) {
+    it(`ends a window by cluster time, for a worker whose clock differs by ${skewMs} ms`, () => {
+      const stage = new Stage(18);
+      stage.apply(addAll("12345", limited(2)));
+      const runAt = (time: number, skew: number): string => {
+        Object.assign(stage, { time, now: 1e12 + time + skew });
+        return runAll(stage);
+      };
+      const started = [runAt(0, 0), runAt(59_999, skewMs), runAt(60_000, skewMs), runAt(119_999, 0), runAt(120_000, 0)];
+      expect(started).to.deep.equal(["12", "", "34", "", "5"]);
+    });
+  }
+
+  it("keeps the order of items that lose their places to a lowered max, also across a gap", () => {
+    const stage = new Stage(18);
+    stage.apply(addAll("1234", limited(4)), addAll("56", limited(4)));
+    stage.apply(txn(...add("9", limited(1), later)), txn(...["item/3", "index/waiting/3"].map(remove)));
+    const started = [0, 1, 2, 3, 4].map((window) => {
+      stage.time = window * 60_000;
+      return runAll(stage);
+    });
+    expect(started).to.deep.equal(["1", "2", "4", "5", "6"]);
+  });
+
+  it("ends the window of a key that another cluster wrote, once the parked item's estimate has passed", () => {
+    const stage = new Stage(18);
+    stage.apply(addAll("12", limited(1)));
+    expect(runAll(stage)).to.equal("1");
+    stage.apply(txn(put("group/Zw", stage.keys()["group/Zw"])));
+    expect(runAll(stage)).to.equal("");
+    stage.now += 61_000;
+    expect(runAll(stage)).to.equal("2");
+  });
+
+  it("goes on with the next add after a range deletion has taken the parked item", () => {
+    const stage = new Stage(18);
+    stage.apply(addAll("123", limited(1)));
+    runAll(stage);
+    const key = bytes(`${prefix}index/waiting/${stage.keys()["at/2"]}`);
+    stage.apply({ kind: "delete", key, condition: { kind: "none" } }, addAll("4", limited(1)));
+    expect(runAll(stage)).to.equal("");
+    stage.time = 60_000;
+    expect(runAll(stage)).to.equal("3");
+  });
+});
 
 describe("groups in the state machine", () => {
   const addAll = (ids: string, concurrency: number) =>

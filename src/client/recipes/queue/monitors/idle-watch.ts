@@ -6,6 +6,7 @@
 
 import type { ClockTimer } from "../../../../base/async/clock.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { isParked } from "../../../../base/queue-format.ts";
 import type { Change } from "../../../api/change.ts";
 import { textOf } from "../../../support/bytes.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
@@ -140,7 +141,9 @@ export class IdleWatch {
         return idle === undefined || idle.end === "rate";
       }
       if (!key.startsWith(layout.waiting)) return false;
-      return idle === undefined || (idle.end === "empty" && layout.dueTimeOf(key) < idle.nextTime);
+      if (idle === undefined) return true;
+      // The time of a parked item is an estimate by another process's clock. Only a take tells when it is due.
+      return idle.end === "empty" && (isParked(key) || layout.dueTimeOf(key) < idle.nextTime);
     }
     if (key === session.key) session.abandon(unregistered());
     else if (key.startsWith(layout.workers)) this.#listener.onRecoveryDue();

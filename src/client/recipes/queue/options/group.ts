@@ -9,11 +9,13 @@ import { badRequest, formatValue, isPlain } from "../../../support/call-error.ts
 import { encodeName } from "./ordering-key.ts";
 import { isGiven } from "./other-queues.ts";
 import { countOf } from "./own-options.ts";
+import { groupRateOf, type Rate } from "./rate.ts";
 
 export interface Group {
   /** From `groupNameOf`. */
   readonly name: string;
   readonly concurrency: number;
+  readonly rate: Rate | undefined;
 }
 
 /** The form that errors suggest. */
@@ -22,6 +24,7 @@ export const groupUsage = "group: { id, concurrency: 3 }";
 /** The fields that BullMQ Pro and pg-boss have in a job's `group`. */
 const rejected = {
   priority: "a group's items start in the order in which they were added",
+  limit: 'use rate: { max: 10, per: "1s" }',
   maxsize: "a group holds any number of items",
   tier: "give each item the concurrency of its tier",
 };
@@ -30,13 +33,14 @@ const rejected = {
 export function groupOf(group: unknown): Group | undefined {
   if (!isGiven(group)) return undefined;
   if (!isPlain(group)) throw badRequest(`group is ${formatValue(group)}; use ${groupUsage}`);
-  checkOptions("group", group, { known: ["id", "concurrency"], rejected });
-  const { id, concurrency } = group;
+  checkOptions("group", group, { known: ["id", "concurrency", "rate"], rejected });
+  const { id, concurrency, rate } = group;
   if (!isGiven(concurrency))
     throw badRequest(`group needs concurrency, the number of its items that may run at once; use ${groupUsage}`);
   return {
     name: groupNameOf("group.id", id),
     concurrency: countOf("group.concurrency", concurrency, groupConcurrencyMax),
+    rate: isGiven(rate) ? groupRateOf(rate) : undefined,
   };
 }
 

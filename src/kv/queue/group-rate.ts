@@ -1,0 +1,70 @@
+/**
+ * @module
+ * A group's rate, and the window in which its starts count. Every rule here is part of cluster version 18.
+ *
+ * As for a queue's rate, the window is in cluster time, and counts only in the revision of the key that stored it.
+ */
+
+import { groupRateClusterVersion } from "../../base/queue-format.ts";
+import { leaseTtlMsMax } from "../limits.ts";
+import { isCount, type ItemRecord, type QueueKeys } from "./keys.ts";
+
+/** A rate, as tickets and the records of groups store it. */
+export interface RateFields {
+  readonly rateMax: number;
+  readonly ratePerMs: number;
+}
+
+type Fields = ItemRecord | Readonly<Partial<Record<keyof RateFields | "windowEnd" | "started" | "revision", unknown>>>;
+
+/** Undefined unless the fields have a valid rate. */
+export function rateFieldsOf({ rateMax, ratePerMs }: Fields): RateFields | undefined {
+  if (typeof rateMax !== "number" || !Number.isSafeInteger(rateMax) || rateMax < 1) return undefined;
+  return isCount(ratePerMs) && ratePerMs >= 1 && ratePerMs <= leaseTtlMsMax ? { rateMax, ratePerMs } : undefined;
+}
+
+export class GroupRate {
+  /** A new `ratePerMs` applies from the next window on. */
+  limit: RateFields;
+  readonly #keys: QueueKeys;
+  #windowEnd = 0;
+  /** 0 while no window is open. */
+  #started = 0;
+
+  private constructor(keys: QueueKeys, limit: RateFields) {
+    this.#keys = keys;
+    this.limit = limit;
+  }
+
+  /** The rate of a ticket, or with `modRevision` that of a group's record. Undefined if it has none. */
+  static of(keys: QueueKeys, fields: Fields, modRevision?: number): GroupRate | undefined {
+    const limit = keys.clusterVersion >= groupRateClusterVersion ? rateFieldsOf(fields) : undefined;
+    if (limit === undefined) return undefined;
+    const rate = new GroupRate(keys, limit);
+    const { windowEnd, started, revision } = fields;
+    if (modRevision === undefined || revision !== modRevision || !isCount(windowEnd) || !isCount(started)) return rate;
+    if (windowEnd > keys.time && windowEnd - keys.time <= leaseTtlMsMax)
+      [rate.#windowEnd, rate.#started] = [windowEnd, started];
+    return rate;
+  }
+
+  /** The items that may still start. Negative after `max` was lowered. */
+  get allowed(): number {
+    return this.limit.rateMax - this.#started;
+  }
+
+  /** 0 while no window is open. */
+  get remainingMs(): number {
+    return this.#started === 0 ? 0 : this.#windowEnd - this.#keys.time;
+  }
+
+  /** What the group's record stores. */
+  get fields(): Fields {
+    if (this.#started === 0) return this.limit;
+    return { ...this.limit, windowEnd: this.#windowEnd, started: this.#started, revision: this.#keys.revision };
+  }
+
+  countStart(): void {
+    if (this.#started++ === 0) this.#windowEnd = this.#keys.time + this.limit.ratePerMs;
+  }
+}
