@@ -190,9 +190,11 @@ export class AutoProcess implements ExitHook {
     this.#runningTasks = () => [...runningJobsOf(client), ...runtime.labels];
     const startHandOver = (): number => {
       runner.notify({ kind: "draining" });
+      runner.instance?.markDraining(true);
       return runner.msUntilDrainEnd;
     };
-    this.#jobs = new JobDrain(runtime, { graceMs, isAlone, startHandOver, log: loggerOf(this.#write) });
+    const onEnd = (): void => runner.instance?.markDraining(false);
+    this.#jobs = new JobDrain(runtime, { graceMs, isAlone, startHandOver, onEnd, log: loggerOf(this.#write) });
   }
 
   async #start(handOver: boolean, isTemporary: boolean): Promise<StartedInstance> {

@@ -213,6 +213,11 @@ export class Instance {
     this.#step({ kind: "markClosing" });
   }
 
+  /** While this is true, closing voters keep the quorum for the jobs of this process. */
+  markDraining(isDraining: boolean): void {
+    this.#step({ kind: "markDraining", isDraining });
+  }
+
   /** Has the leader remove the node as soon as it can. The instance then goes on as a client. */
   startLeaving(): void {
     this.#step({ kind: "startLeaving" });
@@ -222,6 +227,7 @@ export class Instance {
   exitPlan(): ExitPlan | null {
     const { list, credentials, options, environment, directory } = this.#config;
     list.refreshNow();
+    if (this.#state.process.isDraining === true) this.markDraining(false);
     this.markClosing();
     const departing = departingAtExit(this.#state, this.#context());
     const contact = this.#node?.running?.contact;

@@ -89,6 +89,12 @@ export class Departure {
     return this.expectsSuccessor(view, this.#hasStayingPeer(polls) ? polls : polls.filter(isRelevant));
   }
 
+  /** Whether a stopping peer waits for jobs that could not commit without this node's vote. Only with `grace`. */
+  isNeededByJobs(view: MemberView, polls: readonly Poll[]): boolean {
+    if (!this.#hasGrace || view.state !== "voter") return false;
+    return this.#peersIn(polls).some(({ isDraining }) => isDraining) && !this.#leavesMajority(view, polls);
+  }
+
   /** Whether this node stops as a voter while a listed newcomer that could take its vote starts or copies the data. */
   abandonsNewcomer(view: MemberView, polls: readonly Poll[]): boolean {
     const isOnItsWay = (poll: Poll): boolean => {

@@ -77,7 +77,7 @@ export function leaveLimitsOf(
 }
 
 /** An extended wait logs this warning again and again. It shows those who wait for the process that it has not hung. */
-export const stillWaitingPrefix = "still waiting for a newcomer that copies the data";
+export const stillWaitingPrefix = "the stop still waits for ";
 
 /** What a process that ends knows about its directory, without reading the node's files. */
 export interface Ending {

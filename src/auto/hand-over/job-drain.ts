@@ -18,6 +18,8 @@ export interface DrainConfig {
   readonly isAlone: boolean;
   /** Starts the hand-over, and returns the limit of the wait for the jobs. */
   readonly startHandOver: () => number;
+  /** Called when a wait that `startHandOver` began has ended. */
+  readonly onEnd: () => void;
   /** Must not throw. */
   readonly log: Logger;
 }
@@ -72,7 +74,7 @@ export class JobDrain {
   }
 
   async #drain(): Promise<void> {
-    const { startHandOver, graceMs, log } = this.#config;
+    const { startHandOver, onEnd, graceMs, log } = this.#config;
     const { signal } = this.#cancellation;
     const stopped = this.#runtime.stopTakingWork();
     const busy = this.#busyWorkers;
@@ -84,6 +86,7 @@ export class JobDrain {
     }
     // Finished items are acknowledged, and the others return to their queues without losing an attempt.
     await sleep(lastStepMsOf(graceMs), signal, { until: stopped });
+    if (busy.length > 0) onEnd();
   }
 
   #cut(reason: string): void {

@@ -134,6 +134,8 @@ export type Input =
   | { readonly kind: "recoveryRequested"; readonly order: RecoveryOrder }
   /** From now on the instance takes no slot, and its peers do not count on it. */
   | { readonly kind: "markClosing" }
+  /** Shows the peers whether the stop waits for running jobs. */
+  | { readonly kind: "markDraining"; readonly isDraining: boolean }
   /** Like `markClosing`, and the leader removes the node as soon as it can. The instance then goes on as a client. */
   | { readonly kind: "startLeaving" }
   /** Leave the cluster, and end. */

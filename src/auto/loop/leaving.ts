@@ -134,7 +134,8 @@ function onSurvey(state: LeavingState, survey: NonNullable<LeavingState["survey"
   const { departure, limits } = state;
   const { polls, view } = survey;
   const waitedMs = nowMs - state.waitingSinceMs;
-  const isExtended = view.state === "voter" && departure.justifiesLongWait(view, polls);
+  const awaitsJobs = departure.isNeededByJobs(view, polls);
+  const isExtended = awaitsJobs || (view.state === "voter" && departure.justifiesLongWait(view, polls));
   // The limit never falls, because a successor no longer counts once it votes, which may precede the removal.
   if (isExtended) state.waitMsMax = Math.min(waitedMs + limits.waitMsMax, limits.extendedMsMax);
   const remainingMs = state.waitMsMax - waitedMs;
@@ -142,16 +143,17 @@ function onSurvey(state: LeavingState, survey: NonNullable<LeavingState["survey"
   if (!survey.isRunning) return giveUp(state, "its node has stopped");
   if (remainingMs <= 0) return giveUp(state, `it was not removed within ${secondsOf(state.waitMsMax)} s`);
   const obstacle = departure.obstacle(view, polls);
-  if (obstacle === null) state.possibleAtMs = nowMs;
+  const mayWait = obstacle === null || awaitsJobs;
+  if (mayWait) state.possibleAtMs = nowMs;
   else if (nowMs - state.possibleAtMs >= obstacle.graceMs) return giveUp(state, obstacle.reason);
 
   const requestsRemoval = obstacle === null && !state.isRequested;
   state.isRequested ||= requestsRemoval;
-  const message = dueWarning(state, waitedMs, isExtended ? limits.extendedMsMax : state.waitMsMax);
-  const startsBackup = !state.hasStartedBackup && obstacle === null && waitsAsVoter(state, view, nowMs);
+  const message = dueWarning(state, waitedMs, isExtended ? limits.extendedMsMax : state.waitMsMax, awaitsJobs);
+  const startsBackup = !state.hasStartedBackup && mayWait && waitsAsVoter(state, view, nowMs);
   state.hasStartedBackup ||= startsBackup;
   const usualMs = waitedMs < removalMs ? recheckMs : slowRecheckMs;
-  const afterMs = Math.min(obstacle === null ? usualMs : checkMs, remainingMs);
+  const afterMs = Math.min(mayWait ? usualMs : checkMs, remainingMs);
   return {
     lines: message === null ? [] : [{ kind: "log", level: "warn", message }],
     task: { kind: "survey", afterMs, requestsRemoval },
@@ -159,14 +161,15 @@ function onSurvey(state: LeavingState, survey: NonNullable<LeavingState["survey"
   };
 }
 
-function dueWarning(state: LeavingState, waitedMs: number, limitMs: number): string | null {
+function dueWarning(state: LeavingState, waitedMs: number, limitMs: number, awaitsJobs: boolean): string | null {
+  const jobs = awaitsJobs ? "the jobs of another instance, which need this vote" : null;
   if (waitedMs >= state.reminderDueMs) {
     state.reminderDueMs = waitedMs + reminderMs;
-    return `${stillWaitingPrefix}, for up to ${secondsOf(limitMs - waitedMs)} s more`;
+    return `${stillWaitingPrefix}${jobs ?? "a newcomer that copies the data"}, for up to ${secondsOf(limitMs - waitedMs)} s more`;
   }
   if (state.hasWarned || waitedMs < quietMs) return null;
   state.hasWarned = true;
-  return `waiting up to ${secondsOf(limitMs)} s for another instance to take over`;
+  return `waiting up to ${secondsOf(limitMs)} s for ${jobs ?? "another instance to take over"}`;
 }
 
 function secondsOf(ms: number): number {

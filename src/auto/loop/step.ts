@@ -74,6 +74,9 @@ function onInput(step: Step, input: Input): void {
       return onChange(step);
     case "markClosing":
       return markClosing(step);
+    case "markDraining":
+      state.process = { ...state.process, isDraining: input.isDraining };
+      return publish(step, true);
     case "startLeaving":
       markClosing(step);
       return twinOf(situationOf(state, step)) === undefined ? startLeaving(step) : undefined;

@@ -14,7 +14,7 @@ describe("an app that is stopped during a job with `drain`", () => {
 
   beforeEach(async function () {
     skipOnWindows(this, "stop signal that a process can handle");
-    instances = await Instances.create(2);
+    instances = await Instances.create(3);
   });
 
   afterEach(async () => {
@@ -49,6 +49,7 @@ describe("an app that is stopped during a job with `drain`", () => {
         console.error("running", id);
         await once(process.stdin.resume(), "end", { signal: job.signal }).finally(() => process.stdin.destroy());
         await job.done([{ put: { key: "paid", value: id } }]);
+        console.error("committed", id);
       }, { drain: "10m" });`,
     );
     app = new Child(process.execPath, [file]);
@@ -84,6 +85,19 @@ describe("an app that is stopped during a job with `drain`", () => {
     await until("the app has left", async () => (await staying.client.members.list()).length === 1 || undefined);
     await app.finish();
     expect([app.process.signalCode, await staying.client.getText("paid")]).to.eql(["SIGINT", "a"]);
+  });
+
+  it("commits although the other voters, which run no job, stop too", async () => {
+    const options = { peers: instances.addresses(0, 1, 2), grace: "2m", tickMs: 100 } as const;
+    const lines: string[] = [];
+    const log = ({ message }: { message: string }): void => void lines.push(message);
+    const [others] = await Promise.all([instances.startAll([0, 1], { ...options, log }), startApp(2, options)]);
+    app.process.kill("SIGTERM");
+    await logged("for these jobs");
+    const closed = Promise.all(others.map((other) => other.close()));
+    await untilTrue("both wait", () => lines.filter((line) => line.includes("for the jobs of another")).length === 2);
+    expect((await app.finish()).stderr).to.include("committed a");
+    await closed;
   });
 
   it("cuts the job after half of the grace period, and saves the final backup", async () => {

@@ -79,6 +79,16 @@ describe("a voter that waits for a newcomer", () => {
   for (const [title, others, graceMs, restore, end] of cases)
     it(`waits ${title}`, () => expect(waitFor(others, graceMs, restore).end).to.equal(end));
 
+  it("waits within the same limits for a stopping peer's jobs that need its vote", () => {
+    const draining = (n: number) => hosting(n, three, {}, { mode: "closing", readyAtMs: 1, isDraining: true });
+    const all = [draining(2), draining(3)];
+    const { end, log } = waitFor((second) => (second < 25 ? all : closing), 60_000, true);
+    expect(end).to.equal(25);
+    expect(log).to.match(/^waiting up to 30 s for the jobs of another.*still waits for the jobs/s);
+    expect([waitFor(() => all, 60_000, true).end, waitFor(() => all, undefined).end]).to.eql([30, 0]);
+    expect(waitFor(() => beside(peer(4, { mode: "closing", isDraining: true })), 60_000).end).to.equal(0);
+  });
+
   it("logs its real limit, and advises a longer grace period only after it has reached that limit", () => {
     expect(waitFor(copying, 60_000).log).to.match(/^waiting up to 55 s.*within 55 s.*longer grace period/s);
     expect(waitFor(crashed, 60_000).log).to.include("readiness check").and.not.include("grace");

@@ -18,7 +18,7 @@ describe("the wait for the jobs of a stopping instance", () => {
     run.job.signal.addEventListener("abort", () => run.fail(run.job.signal.reason));
     const lines: string[] = [];
     const log = loggerOf(({ message }) => void lines.push(message));
-    const defaults = { graceMs: 120_000, isAlone: false, startHandOver: () => 60_000, log };
+    const defaults = { graceMs: 120_000, isAlone: false, startHandOver: () => 60_000, onEnd: () => undefined, log };
     return { jobs: new JobDrain(internalsOf(stage.cluster.client).runtime, { ...defaults, ...config }), run, lines };
   }
 
