@@ -7,6 +7,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { batchFolder } from "../../base/queue-format.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import { keysIn, type RangeOperation } from "../api/transaction.ts";
+import { readBatchIds } from "../recipes/queue/batches/tickets.ts";
 import {
   deadOf,
   finishedAtOf,
@@ -52,6 +53,8 @@ export interface ItemRow {
   /** For a done item, `addDoneFields` adds it, like `group`. */
   readonly orderingKey?: string | undefined;
   readonly group?: string | undefined;
+  /** `addBatchIds` adds it. */
+  readonly batchId?: string | undefined;
   /** Whether it stands for a pending value, which `replace` gave a running item. */
   readonly isPending?: boolean | undefined;
   /** `ValueStarts` adds it, unless the item has left the queue by then. */
@@ -251,6 +254,16 @@ export async function addDoneFields<Row extends ItemRow>(
   });
 }
 
+/** Adds the batch of waiting, running or dead items. */
+export async function addBatchIds<Row extends ItemRow>(
+  reader: Reader,
+  { prefix }: Named,
+  rows: readonly Row[],
+): Promise<Row[]> {
+  const batchIds = await readBatchIds(reader, new QueueLayout(prefix), rows);
+  return rows.map((row) => (batchIds.has(row.id) ? { ...row, batchId: batchIds.get(row.id) } : row));
+}
+
 /**
  * The waiting items by priority, and then by time. A delayed item is among those of priority 0 until it is due. The
  * items behind the fronts follow those, line by line, and so do the items that wait for a place in a group. Their
@@ -290,15 +303,21 @@ export async function loadStack(reader: Reader, { prefix }: Named, id: string): 
 /**
  * Retries the dead items whose id starts with `filter`, until the reader's signal fires or a retry fails. It lists them
  * first, so an item that dies again is retried only once. The items of a line go one after another, in the order in
- * which they died. `onRetried` gets the number so far, without items that were no longer dead.
+ * which they died. `onRetried` gets the number so far, without items that were no longer dead. With `batchId`, it retries
+ * only that batch's items.
  */
 export async function retryAll(
   reader: Reader,
   queue: Queue,
   filter: string,
   onRetried: (count: number) => void,
+  batchId?: string,
 ): Promise<void> {
-  const sequences = await deadSequences(reader, queue, filter);
+  let sequences = await deadSequences(reader, queue, filter);
+  if (batchId !== undefined) {
+    const batchIds = await readBatchIds(reader, new QueueLayout(queue.prefix), sequences.flat());
+    sequences = sequences.map((sequence) => sequence.filter(({ id }) => batchIds.get(id) === batchId));
+  }
   let count = 0;
   let failure: { readonly cause: unknown } | undefined;
   onRetried(count);

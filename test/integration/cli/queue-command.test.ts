@@ -183,6 +183,35 @@ describe("balsa queue", () => {
     expect((await run("ls", "--prefix", "batched")).out).to.match(/ batches=2\n$/);
   });
 
+  it("lists, retries and cancels the items of one batch", async () => {
+    const queue = node.client.queue<string>("own");
+    await queue.add("bad", { id: "other" });
+    await queue.addBatch(
+      "may",
+      ["good", "bad", "slow", "next"].map((value) => ({ value })),
+    );
+    await workUntilSlow(queue);
+    const listed = await jsonOf("ls", "own", "--batch", "may");
+    expect(listed.map(({ state, batchId, value }) => [state, batchId, value])).to.deep.equal([
+      ["dead", "may", "bad"],
+      ["running", "may", "slow"],
+      ["waiting", "may", "next"],
+    ]);
+    const response = await fetch(`${node.httpUrl}/queue/own/items?id=${String(listed[0]?.["id"])}`);
+    expect(await response.json()).to.include({ state: "dead", batchId: "may" });
+    expect(await run("retry", "own", "--batch", "may")).to.deep.equal(success("1\n"));
+    expect(await run("cancel", "own", "--batch", "may")).to.deep.equal(success("3\n"));
+    expect(await queue.counts()).to.deep.equal({ waiting: 0, running: 0, dead: 1 });
+    expect(await run("cancel", "own", "--batch", "june")).to.include({ code: 1, out: "" });
+    for (const args of [
+      ["cancel", "own"],
+      ["cancel", "own", "other", "--batch", "may"],
+      ["retry", "own", "--batch", ""],
+      ["ls", "own", "--batch", "may", "--state", "done"],
+    ])
+      expect(await run(...args)).to.include({ code: 2, out: "" });
+  });
+
   for (const filter of [[], ["--ordering-key", "a"]]) {
     it(`lists each item of a line once while a script removes them, with [${filter.join(" ")}]`, async () => {
       const name = `drained-${filter.length}`;

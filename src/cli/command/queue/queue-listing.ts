@@ -6,6 +6,7 @@
 import { assert } from "../../../base/errors/assert.ts";
 import { type BatchRow, loadBatches } from "../../../client/inspect/batches.ts";
 import {
+  addBatchIds,
   addDoneFields,
   countMax,
   doneFieldsBytes,
@@ -52,18 +53,22 @@ export async function listItems(reader: Reader, named: Named, flags: Flags): Pro
   const queue = await loadQueue(reader, named);
   const orderingKey = textFlag(flags, "orderingKey");
   const group = textFlag(flags, "group");
+  const batch = textFlag(flags, "batch");
   const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
   async function* selected(pages: Pages<ListedItem>, state: ListedItem["state"]): Pages<ListedItem> {
     for await (const page of pages) {
       const records = new ValueStarts(named, doneFieldsBytes, "doneRecord");
-      const rows = state === "done" ? await addDoneFields(reader, records, page) : page;
+      const rows =
+        state === "done" ? await addDoneFields(reader, records, page) : await addBatchIds(reader, named, page);
       yield rows
         .filter((row) => orderingKey === undefined || row.orderingKey === orderingKey)
-        .filter((row) => group === undefined || row.group === group);
+        .filter((row) => group === undefined || row.group === group)
+        .filter((row) => batch === undefined || row.batchId === batch);
     }
   }
   async function* pagesOfStates(): Pages<ListedItem> {
     for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
+      if (state === "done" && batch !== undefined) continue;
       if (state === "running" && queue.running.isCut)
         notices.push(`only the first ${countMax} running items were read`);
       const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "", { orderingKey, group });

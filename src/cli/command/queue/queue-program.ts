@@ -20,6 +20,7 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
       new Option("--prefix <text>", "only the names or ids that start with this"),
       new Option("--ordering-key <key>", "only the items with this ordering key"),
       new Option("--group <id>", "only the items of this group").conflicts("orderingKey"),
+      new Option("--batch <id>", "only the dead, running and waiting items of this batch"),
       new Option("--limit <n>", "print at most this many queues, or items of each state")
         .argParser(limitOf)
         .default(100),
@@ -30,15 +31,17 @@ capped names the counts that have stopped. Repeats and batches are counted too, 
 
 If the option replace has given a running item a new value, that value is listed as waiting, with change=true.
 
-An item has its orderingKey or group, and behind=true while it waits for earlier items of its line, or for a place in
-its group. An item that only advances in its line is printed once, so a script may remove items while it reads the output.`,
+An item has its orderingKey or group, its batchId unless it is done, and behind=true while it waits for earlier items of
+its line, or for a place in its group. An item that only advances in its line is printed once, so a script may remove
+items while it reads the output.`,
     example: "balsa queue ls\nbalsa queue ls mails --state dead\nbalsa queue ls mails --json   (one line per item)",
   },
   show: {
     usage: "show <queue> [id]",
     description: "print the exact counts of a queue, or an item with its value",
     details: `
-An item has its orderingKey or group. A queue's repeats and batches are counted too, but -o simple omits a count of 0.`,
+An item has its orderingKey or group, and its batchId. A queue's repeats and batches are counted too, but -o simple omits
+a count of 0.`,
     example: "balsa queue show mails\nbalsa queue show mails welcome/ada --json",
   },
   add: {
@@ -75,18 +78,19 @@ An item has its orderingKey or group. A queue's repeats and batches are counted 
     options: [
       new Option("--now", "with ids: also end the delay or backoff of waiting items"),
       new Option("--all", "retry each dead item once"),
+      new Option("--batch <id>", "like --all, for the dead items of this batch"),
       new Option("--prefix <text>", "with --all: only the ids that start with this"),
     ],
     details: `
 Exits 1 if it has skipped any of the ids.
 
 --all retries the dead items of each line in the order in which they died, or by id after an import. It stops at the
-first error, so repeating it keeps that order.
+first error, so repeating it keeps that order. A retry changes no count of a batch.
 
 With --now, waiting items keep their attempts, and their places in their lines. An item of a group still waits for a
 place. It cannot be used with --all.`,
     example:
-      "balsa queue retry mails welcome/ada\nbalsa queue retry mails welcome/ada --now\nbalsa queue retry mails --all",
+      "balsa queue retry mails welcome/ada\nbalsa queue retry mails welcome/ada --now\nbalsa queue retry mails --all\nbalsa queue retry rows --batch import/may",
   },
   remove: {
     usage: "remove <queue> <id...>",
@@ -96,11 +100,14 @@ Exits 1 if it has skipped any of the ids. Only balsa queue cancel deletes a runn
     example: "balsa queue remove mails welcome/ada",
   },
   cancel: {
-    usage: "cancel <queue> <id...>",
+    usage: "cancel <queue> [id...]",
     description: "delete items in any state, end their running attempts, and print how many",
+    options: [new Option("--batch <id>", "cancel the waiting and running items of this batch, and stop its adder")],
     details: `
-Exits 1 if it has skipped any of the ids.`,
-    example: "balsa queue cancel mails welcome/ada",
+Exits 1 if it has skipped any of the ids, or if the batch does not exist.
+
+With --batch, dead items stay, and the batch's finally is added as usual. If the command fails, repeat it.`,
+    example: "balsa queue cancel mails welcome/ada\nbalsa queue cancel rows --batch import/may",
   },
   clear: {
     usage: "clear <queue> <state>",
@@ -118,7 +125,7 @@ Exits 1 if it has skipped any of the ids.`,
     ],
     details: `
 A batch has finished when done, dead and removed add up to total. If added stays below total, its adder has stopped:
-repeat the call of addBatch. The ids are not in alphabetical order.`,
+repeat the call of addBatch, or use balsa queue cancel --batch. The ids are not in alphabetical order.`,
     example: "balsa queue batches rows --unfinished\nbalsa queue batches rows --json   (one line per batch)",
   },
   repeats: {

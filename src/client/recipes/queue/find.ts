@@ -10,6 +10,7 @@ import { isObject } from "../../call/response.ts";
 import { textOf } from "../../support/bytes.ts";
 import { decodeJson } from "../../support/json-value.ts";
 import { parseJson } from "../../support/parse-json.ts";
+import { batchIdIn, mayBeInBatch, ticketFieldsOf } from "./batches/tickets.ts";
 import {
   deadOf,
   exists,
@@ -45,6 +46,8 @@ export interface QueueItem<T> {
   readonly orderingKey?: string;
   /** The id of its group, if it was added with one. */
   readonly group?: string;
+  /** The id of the batch that it was added with. Absent once it is done. */
+  readonly batchId?: string;
 }
 
 /** `item` is the key with the value. */
@@ -72,6 +75,7 @@ type Keys = Readonly<Record<"item" | "dead" | "done" | "kept" | "pointer" | "pla
 export interface View {
   readonly found: Found | undefined;
   readonly pending: PendingValue | undefined;
+  readonly batchId?: string | undefined;
 }
 
 export interface Reading extends View {
@@ -105,8 +109,10 @@ export async function readAt(context: ItemSource, id: string, revision: number):
   return await readingOf(context, id, items, revision);
 }
 
-function keysOf({ items, dead, done, kept, pointers, plans, next }: QueueLayout, id: string): string[] {
-  return [items, dead, done, kept, pointers, plans, next].map((prefix) => prefix + id);
+function keysOf({ items, dead, done, kept, pointers, plans, next, tickets }: QueueLayout, id: string): string[] {
+  return [items, dead, done, kept, pointers, plans, next, ...(mayBeInBatch(id) ? [tickets] : [])].map(
+    (prefix) => prefix + id,
+  );
 }
 
 async function readingOf(
@@ -115,13 +121,14 @@ async function readingOf(
   items: readonly (Item | undefined)[],
   revision: number,
 ): Promise<Reading> {
-  const [item, dead, done, kept, pointer, plan, next] = items;
+  const [item, dead, done, kept, pointer, plan, next, ticket] = items;
   const keys = { item, dead, done, kept, pointer, plan, next };
   return {
     revision,
     found: await locate(context, id, keys, revision),
     pending: pendingValueOf(keys),
     plannedAt: plan?.modRevision ?? 0,
+    ...batchIdIn(ticketFieldsOf(ticket?.value)),
   };
 }
 
@@ -219,13 +226,17 @@ export async function getItem<T>(context: QueueContext, id: string): Promise<Que
 }
 
 export function itemOf<T>(
-  { found, pending }: View,
+  { found, pending, batchId }: View,
   decode: (value: Uint8Array) => T = decodeJson,
 ): QueueItem<T> | undefined {
   if (pending !== undefined && found?.state !== "running")
     return { state: "waiting", value: decode(pending.value), attempts: 0 };
   if (found === undefined || found.state === "stray") return undefined;
-  const value = decode(found.item.value);
+  const item = itemOfFound(found, decode(found.item.value));
+  return batchId === undefined || found.state === "done" ? item : { ...item, batchId };
+}
+
+function itemOfFound<T>(found: Exclude<Found, { state: "stray" }>, value: T): QueueItem<T> {
   switch (found.state) {
     case "waiting": {
       const { attempts, error, own } = found.waiting;

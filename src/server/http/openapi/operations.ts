@@ -172,6 +172,7 @@ export const operations: Readonly<Record<string, Operation>> = {
         "result?": anyValue,
         "orderingKey?": text,
         "group?": text,
+        "batchId?": text,
       }),
     },
   },

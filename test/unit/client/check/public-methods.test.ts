@@ -53,7 +53,7 @@ describe("public methods", () => {
     await expectGuards(client.channel("a"), { publish: 1, subscribe: 2 });
     await expectGuards(client.queue("a"), {
       ...{ add: 2, addMany: 1, work: 2, get: 1, remove: 1, cancel: 1, clear: 1, retry: 1 },
-      ...{ addBatch: 3, batch: 1, watchBatch: 2, removeBatch: 1 },
+      ...{ addBatch: 3, batch: 1, watchBatch: 2, cancelBatch: 1, removeBatch: 1 },
       ...{ list: 2, count: 1, finished: 2, isPaused: 0, repeat: 4, unrepeat: 1, repeats: 0 },
       ...{ counts: 0, dead: 0, pause: 0, resume: 0, oldestWaitMs: 0 },
     });
@@ -146,7 +146,7 @@ describe("public methods", () => {
       "use pause()": () => call("pause", "1s"),
       "use dead()": () => call("dead", 10).next(),
       "use list(state)": () => call("list", "waiting", 10).next(),
-      "list does not take batch": () => call("list", "waiting", { batch: "may" }).next(),
+      "list does not take tenant": () => call("list", "waiting", { tenant: "acme" }).next(),
       "an item has no value": () => call("addMany", [{ value: 2 }, { email: "ada@example.com" }]),
     };
     for (const [message, fail] of Object.entries(failures)) expect(String(await failureOf(fail()))).to.contain(message);

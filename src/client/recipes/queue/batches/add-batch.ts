@@ -84,10 +84,11 @@ class BatchAdder {
   /** Writes the record with the first items. Undefined if a record exists. */
   async #create(): Promise<Cursor | undefined> {
     const { clock, layout } = this.#context;
-    const { keys, items, keepMs, finally: last } = this.#batch;
+    const { keys, items, digest, keepMs, finally: last } = this.#batch;
     const token = randomName();
     const counts = { total: items.length, done: 0, dead: 0, removed: 0 };
-    const record: BatchRecord = { token, ...counts, keepMs, createdAt: Math.floor(clock.now()), finally: last?.queue };
+    const createdAt = Math.floor(clock.now());
+    const record: BatchRecord = { token, ...counts, keepMs, createdAt, finally: last?.queue, digest };
     const operations = last === undefined ? [] : writeFinally(finallyKeyIn(last.queue, layout, keys), last.json);
     // The read lets the node check the permission that a repeat of the call needs.
     operations.push({ get: { key: keys.counts } });
@@ -156,12 +157,19 @@ class BatchAdder {
   }
 
   async #findEarlier(): Promise<Cursor | undefined> {
-    const { keys, items } = this.#batch;
+    const { keys, items, digest } = this.#batch;
     const stored = await readBatch(this.#context, keys);
     if (stored === undefined) return undefined;
     const { total, added } = stored.progress;
-    if (total === items.length) return { token: stored.record.token, added };
-    throw badRequest(`a batch of this id has ${total} items, and this call has ${items.length}; use another id`);
+    if (total !== items.length)
+      throw badRequest(`a batch of this id has ${total} items, and this call has ${items.length}; use another id`);
+    // Rejecting the repeat of a half-added batch would leave it unfinished for good.
+    if (added === total && (stored.record.digest ?? digest) !== digest)
+      throw badRequest(
+        "a batch of this id was already added with other values; that batch is intact, and this call has added " +
+          "nothing; use another id for new values, or pass the same ones in each attempt",
+      );
+    return { token: stored.record.token, added };
   }
 
   async #catchUp({ token }: Cursor): Promise<Cursor> {

@@ -17,7 +17,7 @@ interface Counts {
   readonly total: number;
   readonly done: number;
   readonly dead: number;
-  /** The items that `remove`, `cancel` or `clear` has ended. */
+  /** The items that `remove`, `cancel` or `clear` has ended, and those of `cancelBatch`, even if they were never added. */
   readonly removed: number;
 }
 
@@ -43,6 +43,8 @@ export interface BatchRecord extends Counts {
   readonly createdAt: number;
   /** The name of the queue that gets the `finally`, as it appears in keys. */
   readonly finally?: string | undefined;
+  /** A hash of the values of the call that created the record. Release 0.14 writes none. */
+  readonly digest?: string | undefined;
 }
 
 export interface BatchKeys {
@@ -55,9 +57,14 @@ export interface BatchKeys {
 const idBytesMax = 128;
 
 /** Throws `BAD_REQUEST` for an unusable id. */
-export function batchKeysOf({ prefix }: QueueLayout, id: unknown): BatchKeys {
+export function batchNameOf(id: unknown): string {
   if (id === "") throw badRequest("the id of the batch is empty");
-  const name = encodeName("the id of the batch", id, idBytesMax);
+  return encodeName("the id of the batch", id, idBytesMax);
+}
+
+/** Throws like `batchNameOf`. */
+export function batchKeysOf({ prefix }: QueueLayout, id: unknown): BatchKeys {
+  const name = batchNameOf(id);
   return { name, counts: prefix + countsKeyOf(name), added: prefix + addedKeyOf(name) };
 }
 
@@ -66,9 +73,10 @@ export function batchRecordOf(value: Uint8Array | undefined): BatchRecord | unde
   const fields = value && parseJson(value);
   if (!isObject(fields) || typeof fields["token"] !== "string") return undefined;
   const counts = countsIn(fields);
-  const { token, keepMs, createdAt, finally: queue } = fields;
+  const { token, keepMs, createdAt, finally: queue, digest } = fields;
   const times = { keepMs: Number(keepMs), createdAt: Number(createdAt) };
-  return counts && { token, ...counts, ...times, finally: typeof queue === "string" ? queue : undefined };
+  const text = (field: unknown): string | undefined => (typeof field === "string" ? field : undefined);
+  return counts && { token, ...counts, ...times, finally: text(queue), digest: text(digest) };
 }
 
 /** The value of a batch's key `added`. */

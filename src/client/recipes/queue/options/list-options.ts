@@ -7,6 +7,7 @@ import { isObject, type JsonObject } from "../../../call/response.ts";
 import { checkArguments } from "../../../check/arguments.ts";
 import { checkOptions } from "../../../check/options.ts";
 import { badRequest, formatValue } from "../../../support/call-error.ts";
+import { batchNameOf } from "../batches/record.ts";
 import { groupNameOf } from "./group.ts";
 import { lineOf } from "./ordering-key.ts";
 
@@ -17,12 +18,13 @@ export interface ListSettings {
   readonly startTimes: boolean;
   readonly orderingKey: string | undefined;
   readonly group: string | undefined;
+  readonly batch: string | undefined;
 }
 
 /** The line or group to which a listing is limited. */
 export type Selection = Pick<ListSettings, "orderingKey" | "group">;
 
-const filters = ["orderingKey", "group"];
+const filters = ["orderingKey", "group", "batch"];
 const known = ["reverse", "times", ...filters, "stacks", "startTimes"];
 
 /** `given` are the arguments of `list`, and `isDetached` says that it was called without its queue. */
@@ -46,6 +48,10 @@ export function listSettingsOf(given: readonly unknown[], isDetached = false): L
   const group = selection?.["group"] as string | undefined;
   if (group !== undefined) groupNameOf("group", group);
   if (group !== undefined && orderingKey !== undefined) throw badRequest("group and orderingKey exclude each other");
+  const batch = selection?.["batch"] as string | undefined;
+  if (batch !== undefined) batchNameOf(batch);
+  if (batch !== undefined && state === "done")
+    throw badRequest("a done item does not keep its batch; batch(id) counts the done items");
   return {
     reverse: isSet("reverse"),
     times: isSet("times"),
@@ -53,6 +59,7 @@ export function listSettingsOf(given: readonly unknown[], isDetached = false): L
     startTimes: isSet("startTimes"),
     orderingKey,
     group,
+    batch,
   };
 }
 

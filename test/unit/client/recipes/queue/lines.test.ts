@@ -183,8 +183,9 @@ describe("the lines of a queue", () => {
   }
 
   it("do not filter a listing whose options have the fields of a job", () => {
-    const options = { times: true, fence: undefined, orderingKey: "a", group: "a" };
+    const options = { times: true, fence: undefined, orderingKey: "a", group: "a", batch: "a" };
     expect(listSettingsOf(["dead", options])).to.deep.equal({
+      batch: undefined,
       group: undefined,
       reverse: false,
       times: true,

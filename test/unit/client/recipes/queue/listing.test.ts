@@ -199,7 +199,9 @@ describe("the listings of a work queue", () => {
     const firstRequests = async (): Promise<string[]> => {
       stage.requests.length = 0;
       for (const state of states) for await (const _ of queue().list(state)) break;
-      return stage.requests.map((request) => /^\w+ \/\w+(?:.*limit=\d+)?/.exec(request)?.[0] ?? request);
+      // The tickets are read for the ids of a page.
+      const shape = /^GET .*ticket%2F(?=.*&end=)|^\w+ \/\w+(?:.*limit=\d+)?/;
+      return stage.requests.map((request) => shape.exec(request)?.[0] ?? request);
     };
     const fill = (count: number) => queue().addMany(numbers(count).map((value) => ({ value })));
     await queue().add("later", { delay: "1h" });

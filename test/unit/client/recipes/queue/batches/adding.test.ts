@@ -57,6 +57,50 @@ describe("addBatch", () => {
     expect(await stage.queue.count("waiting")).to.equal(3);
   });
 
+  it("rejects a repeat with other values, but not one with other options", async () => {
+    const batchOf = (...values: unknown[]) =>
+      stage.queue.addBatch(
+        "b",
+        values.map((value) => ({ value })),
+      );
+    await batchOf(1, 23, { a: "é" });
+    for (const values of [
+      [12, 3, { a: "é" }],
+      [23, 1, { a: "é" }],
+      [1, 23, { a: "è" }],
+      [1, "23", { a: "é" }],
+    ]) {
+      const failure = await failureOf(batchOf(...values));
+      expect(failure).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+      expect(String(failure)).to.include("that batch is intact");
+    }
+    await stage.queue.addBatch("b", [{ value: 1, delay: "1h" }, { value: 23, attempts: 2 }, { value: { a: "é" } }]);
+    expect(await drain(stage)).to.deep.equal([1, 23, { a: "é" }]);
+    expect(await failureOf(batchOf(1, 2, 3))).to.include({ code: "BAD_REQUEST" });
+  });
+
+  it("stores a digest that never changes, and accepts any values for a record without one", async () => {
+    const [key, { client }] = ["balsa/queue/q/batch/Yg/counts", stage.cluster];
+    await add(3);
+    const { digest, ...record } = (await client.getJson<Record<string, unknown>>(key)) ?? {};
+    expect(digest).to.equal("394a7caec26ec468");
+    await client.putJson(key, record);
+    await stage.queue.addBatch("b", itemsOf(3).toReversed());
+    expect(await drain(stage)).to.deep.equal([0, 1, 2]);
+  });
+
+  it("completes a half-added batch with other values", async () => {
+    const { call, release } = await startAndHold();
+    await stage.queue.addBatch(
+      "b",
+      numbersBelow(many).map(() => ({ value: "other" })),
+    );
+    release();
+    await call;
+    const ran = await drain(stage);
+    expect([ran.length, ran[0], ran.at(-1)]).to.deep.equal([many, 0, "other"]);
+  });
+
   it("says how far a failed call has come, and a repeat adds the rest", async () => {
     let writes = 0;
     stage.losesRequest = (request) => isWrite(request) && ++writes > 1;

@@ -1,0 +1,77 @@
+/**
+ * @module
+ * Cancels a batch: stops its adders, removes its items, and counts those that were never added. No step depends on what
+ * an earlier call has read, so a repeat completes a call that has failed.
+ */
+
+import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { withoutCall } from "../../../support/call-error.ts";
+import { isLastAttempt, writtenAt } from "../layout.ts";
+import { listRunning, type QueueContext, recover } from "../orphans.ts";
+import { cancelItems } from "./cancel-items.ts";
+import { type BatchKeys, batchKeysOf, batchRecordOf } from "./record.ts";
+import { checkClusterVersion } from "./stored.ts";
+import { readBatchIds } from "./tickets.ts";
+
+export async function cancelBatch(context: QueueContext, id: string): Promise<number> {
+  const keys = batchKeysOf(context.layout, id);
+  const { token, revision } = await stopAdders(context, keys);
+  let count = 0;
+  try {
+    await cancelItems(context, { id, name: keys.name, revision }, (cancelled) => (count += cancelled));
+    await recordDeaths(context, id);
+    await countUnadded(context, keys, token);
+    return count;
+  } catch (cause) {
+    if (!(cause instanceof BalsaError)) throw cause;
+    const detail = `${withoutCall(cause)}; at least ${count} items are cancelled; repeat the call to cancel the rest`;
+    throw new BalsaError(cause.code, detail, "unknown");
+  }
+}
+
+/**
+ * Without the key `added`, every adder takes the batch for complete. It is not compared, since an adder changes it faster
+ * than this call reads it.
+ */
+async function stopAdders(context: QueueContext, keys: BatchKeys): Promise<{ token: string; revision: number }> {
+  const { client } = context;
+  for (;;) {
+    const stored = await client.getItem(keys.counts);
+    const record = batchRecordOf(stored?.value);
+    if (stored === undefined || record === undefined) break;
+    const { succeeded, revision } = await client.txn({
+      if: [{ key: keys.counts, target: "createRevision", op: "=", operand: stored.createRevision }],
+      then: [{ delete: { key: keys.added } }],
+    });
+    if (succeeded) return { token: record.token, revision };
+  }
+  await checkClusterVersion(context, keys);
+  throw new BalsaError("KEY_NOT_FOUND", "the queue has no batch with this id");
+}
+
+/** An orphan's last attempt shows as dead, but counts only once it is recovered. */
+async function recordDeaths(context: QueueContext, id: string): Promise<void> {
+  const dead = (await listRunning(context)).orphans.filter(({ running }) => isLastAttempt(running));
+  const batchIds = await readBatchIds(
+    context,
+    context.layout,
+    dead.map(({ running }) => running),
+  );
+  await recover(
+    context,
+    dead.filter(({ running }) => batchIds.get(running.id) === id),
+  );
+}
+
+/** Every added item has counted by now, so the others are the rest. With `track`, the node finishes the batch. */
+async function countUnadded({ client }: QueueContext, { counts: key }: BatchKeys, token: string): Promise<void> {
+  for (;;) {
+    const stored = await client.getItem(key);
+    const record = batchRecordOf(stored?.value);
+    if (stored === undefined || record?.token !== token) return;
+    const removed = record.total - record.done - record.dead;
+    if (record.removed >= removed) return;
+    const put = { key, value: JSON.stringify({ ...record, removed }), track: true } as const;
+    if ((await client.txn({ if: [writtenAt(key, stored.modRevision)], then: [{ put }] })).succeeded) return;
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * @module
+ * Finds the batch of an item. Only its ticket names it, so this holds for the items of every release.
+ */
+
+import { positionOfId } from "../../../../base/queue-format.ts";
+import { isObject, type JsonObject } from "../../../call/response.ts";
+import { parseJson } from "../../../support/parse-json.ts";
+import type { QueueLayout } from "../layout.ts";
+import type { Source } from "../listing/read-groups.ts";
+import { readNamed } from "../listing/read-named.ts";
+import { decodeName } from "../options/ordering-key.ts";
+
+/** The items of a batch have generated ids. */
+export function mayBeInBatch(id: string): boolean {
+  return positionOfId(id) !== undefined;
+}
+
+/** Empty for an absent key, and for a value that no queue wrote. */
+export function ticketFieldsOf(value: Uint8Array | undefined): JsonObject {
+  const fields = value && parseJson(value);
+  return isObject(fields) ? fields : {};
+}
+
+/** The field that users see, to be spread into an item or a job. Takes a ticket, or a running record. */
+export function batchIdIn({ batch }: { readonly batch?: unknown }): { batchId: string } | undefined {
+  const batchId = decodeName(batch);
+  return batchId === undefined ? undefined : { batchId };
+}
+
+/** The id of the batch of each item that has one, by the item's id. */
+export async function readBatchIds(
+  source: Source,
+  layout: QueueLayout,
+  items: readonly { readonly id: string }[],
+): Promise<Map<string, string | undefined>> {
+  const tickets = await readNamed(source, layout.tickets, items.map(({ id }) => id).filter(mayBeInBatch));
+  return new Map(Array.from(tickets, ([id, { value }]) => [id, batchIdIn(ticketFieldsOf(value))?.batchId]));
+}
