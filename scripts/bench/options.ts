@@ -24,6 +24,7 @@ const parts = [
   "lines",
   "groups",
   "tenants",
+  "cancel-batch",
   "transact",
   "http-items",
   "continuous",
@@ -46,6 +47,7 @@ export const usage: string = `npm run bench                        Balsa beside 
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
                              lines: items of the blocked line, beside a hundredth as many lines of 3 items
                              groups: items of the backlog, and a thousandth as many groups; tenants has a tenth as many
+                             cancel-batch: items of the batch, up to 100000
                              history: keys that are searched; a history lies among ten times and a tenth as many writes
                              features: twice the keys of its snapshot; the other sizes are in proportion
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
