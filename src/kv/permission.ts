@@ -16,6 +16,7 @@ import { compareBytes, type KeyRange, successorOf } from "./rows/keys.ts";
 import type { LeaseId } from "./rows/lease-id.ts";
 import {
   type Compare,
+  type CountCompare,
   isEmptyRange,
   isInRange,
   rangeOfPrefix,
@@ -153,8 +154,9 @@ function mayTransact({ compares, success, failure }: Transaction, permissions: P
   );
 }
 
-function mayCompare({ key, target }: Compare, { read, write }: Permissions): boolean {
-  return isCovered(read, key) || (target !== "value" && isCovered(write, key));
+function mayCompare(compare: Compare | CountCompare, { read, write }: Permissions): boolean {
+  if ("range" in compare) return covers(read, compare.range);
+  return isCovered(read, compare.key) || (compare.target !== "value" && isCovered(write, compare.key));
 }
 
 /** A read of one key without its value needs only write permission. `If-Match` with several tags uses it. */

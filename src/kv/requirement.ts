@@ -4,7 +4,7 @@
  */
 
 import { groupRateClusterVersion } from "../base/queue-format.ts";
-import { groupsClusterVersion } from "./limits.ts";
+import { countComparesClusterVersion, groupsClusterVersion } from "./limits.ts";
 import { ticketOf } from "./queue/tickets.ts";
 import { isWide, sizeOf, type Transaction, type TransactionOperation } from "./transaction.ts";
 
@@ -19,13 +19,15 @@ export const wideTransactions: Requirement = {
   feature: "transactions of more than 128 operations or compares",
 };
 
+const countCompares: Requirement = { version: countComparesClusterVersion, feature: "tx.list and compares of ranges" };
+
 /** The highest requirement in any branch. Undefined if there is none. */
 export function requirementOf(transaction: Transaction): Requirement | undefined {
   return higherOf(requirementOfParts(transaction), isWide(sizeOf(transaction)) ? wideTransactions : undefined);
 }
 
-function requirementOfParts({ success, failure }: Transaction): Requirement | undefined {
-  let highest: Requirement | undefined;
+function requirementOfParts({ compares, success, failure }: Transaction): Requirement | undefined {
+  let highest = compares.some((compare) => "range" in compare) ? countCompares : undefined;
   for (const operation of success.concat(failure)) {
     if (operation.kind === "txn") highest = higherOf(highest, requirementOfParts(operation.transaction));
     if (operation.kind !== "put") continue;

@@ -61,7 +61,9 @@ async function readRows(storage: ReadableRows, [first, ...readAhead]: readonly W
   if (first === undefined) return { kind: "rowsRead", pieces: [] };
   const rows = await storage.read({ ...first.rest, rowsMax: first.rowsMin, bytesMax: scanBytesMax });
   const bytes = rows.reduce((total, { key, value }) => total + key.length + value.length, 0);
-  const complete = rows.length < first.rowsMin && bytes < scanBytesMax;
+  // A row with gaps is smaller than the one that the storage has counted, so only the next read shows the end.
+  const hasGaps = rows.some(({ gaps }) => gaps !== undefined);
+  const complete = rows.length < first.rowsMin && bytes < scanBytesMax && !hasGaps;
   const pieces: ReadPiece[] = [{ wanted: first, rows: rows.map(packed), complete }];
   const disjoint = disjointAscending(readAhead);
   const found = await storage.readScattered(
@@ -90,8 +92,9 @@ async function readDue(storage: ReadableRows, { range, leaseIds, time }: LeaseRe
  * Copies a small row into pooled memory. A large command holds 100 000 rows, and separate buffers would cost more in garbage
  * collection than all the work.
  */
-function packed({ key, value }: Row): Row {
-  return { key: copyOf(key), value: value.length > pieceBytesMax ? value : copyOf(value) };
+function packed({ key, value, gaps }: Row): Row {
+  const row = { key: copyOf(key), value: value.length > pieceBytesMax ? value : copyOf(value) };
+  return gaps === undefined ? row : { ...row, gaps };
 }
 
 /** The scans that one ascending pass can read. The others are requested again when their commands run. */

@@ -1,20 +1,21 @@
 /**
  * @module
  * What `update` and `transact` share: attempts that are repeated after conflicts, one deadline, and turns on contended
- * keys. Turns only avoid conflicts. Correctness rests on the conditions of each write.
+ * keys and ranges. Turns only avoid conflicts. Correctness rests on the conditions of each write.
  */
 
 import { type JoinedSignal, joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Outcome } from "../../base/errors/codes.ts";
-import { type KeyLike, keyPath } from "../support/bytes.ts";
+import { bytesOf, type KeyLike, keyPath } from "../support/bytes.ts";
 import { badRequest, formatValue, isTimeout, withCallName, withoutCall } from "../support/call-error.ts";
 import { RunScopes } from "../support/run-scope.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import type { Call, CallOptions } from "./call.ts";
 import type { ClusterLink } from "./cluster-link.ts";
 import type { Position } from "./key-queues.ts";
+import { Bounds } from "./range.ts";
 import { errorOf, hasCode } from "./response.ts";
 
 interface ContenderOptions {
@@ -24,6 +25,9 @@ interface ContenderOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
+
+/** What a call reads, and takes turns on. */
+export type Subject = KeyLike | Bounds;
 
 const pauseMsMax = 100;
 const scopes = new RunScopes<Contender>();
@@ -39,14 +43,14 @@ export class Contender {
   readonly #ended: JoinedSignal;
   /** The call from whose callback this call was made, if that has a scope. */
   readonly #parent = scopes.current;
-  /** The paths of the keys that the current attempt has read. */
-  readonly #readPaths = new Set<string>();
+  /** What the current attempt has read, by its path. */
+  readonly #reads = new Map<string, Subject>();
   /** The keys that the current attempt has sent a write for. */
   #writtenKeys: readonly KeyLike[] = [];
-  /** The paths of the keys whose conditions have failed, in all attempts. */
+  /** The paths of the subjects whose conditions have failed, in all attempts. */
   readonly #failedPaths = new Set<string>();
-  /** For messages: the last key whose condition has failed, or whose queue this call has joined. */
-  #contendedKey: KeyLike | undefined;
+  /** For messages: the last subject whose condition has failed, or whose queue this call has joined. */
+  #contended: Subject | undefined;
   #position: Position | undefined;
   #isInCallback = false;
   /** False for a `run` without a scope: the calls inside it could not avoid waiting for it. */
@@ -72,7 +76,7 @@ export class Contender {
         const result = await attempt();
         if (result !== undefined) return result.value;
         this.#conflicts++;
-        this.#readPaths.clear();
+        this.#reads.clear();
         this.#writtenKeys = [];
         // The random pause spreads the competitors. It shrinks with each conflict, so that the oldest tends to win.
         const pauseMs = Math.random() * Math.min(pauseMsMax, (8 * this.#writeMs) / this.#conflicts);
@@ -86,19 +90,19 @@ export class Contender {
     }
   }
 
-  /** Records a key whose condition has failed. All later attempts take turns on it. */
-  recordConflict(key: KeyLike): void {
-    this.#failedPaths.add(keyPath(key));
-    this.#contendedKey = key;
+  /** Records a subject whose condition has failed. All later attempts take turns on it. */
+  recordConflict(subject: Subject): void {
+    this.#failedPaths.add(pathOf(subject));
+    this.#contended = subject;
   }
 
   /** Records the read. Before an attempt's first one, it waits for this call's turn. */
-  async beforeRead(key: KeyLike): Promise<void> {
-    const path = keyPath(key);
-    const isFirstRead = this.#readPaths.size === 0;
-    this.#readPaths.add(path);
+  async beforeRead(subject: Subject): Promise<void> {
+    const path = pathOf(subject);
+    const isFirstRead = this.#reads.size === 0;
+    this.#reads.set(path, subject);
     if (!isFirstRead) return;
-    this.#queue(key, path);
+    this.#queue(subject, path);
     if (this.#position?.state === "waiting") await unlessAborted(this.#position.ready, this.#ended.signal);
   }
 
@@ -153,11 +157,11 @@ export class Contender {
   }
 
   #isUpdateOf(path: string): boolean {
-    return this.#options.call === "update" && this.#readPaths.has(path);
+    return this.#options.call === "update" && this.#reads.has(path);
   }
 
   /** Only a conflict starts a queue, so that a slow callback delays no other call without need. */
-  #queue(firstKey: KeyLike, path: string): void {
+  #queue(first: Subject, path: string): void {
     const queues = this.link.contendedKeys;
     // A call that others wait for must not wait for them in turn, through its callback. But a call on the key of an
     // enclosing update follows that, which it would otherwise make conflict again and again.
@@ -168,17 +172,16 @@ export class Contender {
     } else {
       queues.leave(this.#position);
       this.#position = queues.join(path);
-      if (this.#position !== undefined) this.#contendedKey = firstKey;
+      if (this.#position !== undefined) this.#contended = first;
     }
   }
 
-  /** A call that has only joined, and leaves its key unchanged, suggests that the others only read it too. */
+  /** A call that has only joined, and leaves its subject unchanged, suggests that the others only read it too. */
   #leaveQueues(): void {
     const queues = this.link.contendedKeys;
-    if (this.#isQueued && this.#failedPaths.size === 0) {
-      const written = new Set(this.#writtenKeys.map((key) => keyPath(key)));
-      for (const path of this.#position?.paths ?? []) if (!written.has(path)) queues.dismissJoined(path);
-    }
+    const joined = this.#isQueued && this.#failedPaths.size === 0 ? this.#contended : undefined;
+    if (joined !== undefined && !this.#writtenKeys.some((key) => covers(joined, key)))
+      queues.dismissJoined(pathOf(joined));
     queues.leave(this.#position);
   }
 
@@ -192,7 +195,8 @@ export class Contender {
   /** A `run` that changes, in every attempt, what this call has read would never let it finish. */
   #checkNestedWrite(keys: readonly KeyLike[]): void {
     if (this.#options.call === "update" || this.#conflicts === 0) return;
-    const key = keys.find((one) => this.#readPaths.has(keyPath(one)));
+    const ranges = [...this.#reads.values()].filter((subject) => subject instanceof Bounds);
+    const key = keys.find((one) => this.#reads.has(keyPath(one)) || ranges.some((range) => covers(range, one)));
     if (key === undefined) return;
     throw badRequest(
       `the enclosing transact has read ${formatValue(key)}, and would conflict again; write it with that call's tx`,
@@ -218,10 +222,20 @@ export class Contender {
     return withCallName(this.#withContendedKey(detail, "not-applied"), call, key);
   }
 
-  /** Returns a TIMEOUT that names a key which had conflicts, unless the call's name has it. */
+  /** Returns a TIMEOUT that names a key or range which had conflicts, unless the call's name has it. */
   #withContendedKey(detail: string, outcome: Outcome): BalsaError {
-    const key = this.#options.key === undefined ? this.#contendedKey : undefined;
-    const suffix = key === undefined ? "" : `; the contended key is ${formatValue(key)}`;
-    return new BalsaError("TIMEOUT", detail + suffix, outcome);
+    const subject = this.#options.key === undefined ? this.#contended : undefined;
+    if (subject === undefined) return new BalsaError("TIMEOUT", detail, outcome);
+    const name =
+      subject instanceof Bounds ? `range is ${formatValue(subject.range)}` : `key is ${formatValue(subject)}`;
+    return new BalsaError("TIMEOUT", `${detail}; the contended ${name}`, outcome);
   }
+}
+
+function pathOf(subject: Subject): string {
+  return subject instanceof Bounds ? subject.path : keyPath(subject);
+}
+
+function covers(subject: Subject, key: KeyLike): boolean {
+  return subject instanceof Bounds ? subject.has(bytesOf(key)) : keyPath(subject) === keyPath(key);
 }

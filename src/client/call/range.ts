@@ -3,7 +3,8 @@
  * Key ranges in byte order, read options, and their encoding in requests.
  */
 
-import { jsonField, type KeyLike, queryPair } from "../support/bytes.ts";
+import { afterPrefix } from "../inspect/key-bytes.ts";
+import { bytesOf, compareBytes, jsonField, type KeyLike, queryPair } from "../support/bytes.ts";
 import type { CallOptions } from "./call.ts";
 
 /** The keys with a prefix (`""` matches all), or those in `[start, end)`. A missing bound leaves that side open. */
@@ -30,6 +31,30 @@ export interface ReadOptions extends CallOptions {
    * Reads at this revision. Fails with `COMPACTED` if it is compacted, and with `BAD_REQUEST` if it is in the future.
    */
   readonly revision?: number | undefined;
+}
+
+/** A range as the keys in `[start, end)`. It has copies of the bounds, since a program may reuse its buffers. */
+export class Bounds {
+  /** As it was given. */
+  readonly range: KeyRange;
+  /** The same for equal bounds, and never a key's path. */
+  readonly path: string;
+  readonly #start: Uint8Array;
+  readonly #end: Uint8Array | undefined;
+
+  constructor(range: KeyRange) {
+    const copyOf = (bound: KeyLike): Uint8Array => new Uint8Array(bytesOf(bound));
+    const start = copyOf(range.prefix ?? range.start ?? "");
+    const end = range.end === undefined ? undefined : copyOf(range.end);
+    this.range = range.prefix === undefined ? { start, end } : { prefix: start };
+    this.#start = start;
+    this.#end = range.prefix === undefined ? end : afterPrefix(start);
+    this.path = queryOf("/keys", rangePairs({ start, end: this.#end }));
+  }
+
+  has(key: Uint8Array): boolean {
+    return compareBytes(key, this.#start) >= 0 && (this.#end === undefined || compareBytes(key, this.#end) < 0);
+  }
 }
 
 const names = ["prefix", "start", "end"] as const;

@@ -44,6 +44,8 @@ function each(where: string, list: unknown, check: (one: unknown, where: string)
 }
 
 function checkCompare(compare: unknown, where: string): void {
+  const fields = objectOf(where, compare);
+  if (fields["range"] !== undefined) return checkRangeCompare(fields, where);
   const { key, target, op, operand } = fieldsIn(where, compare, ["key", "target", "op", "operand"]);
   at(where, () => checkKey(key));
   if (!targets.includes(String(target)))
@@ -59,6 +61,14 @@ function checkCompare(compare: unknown, where: string): void {
   throw badRequest(
     `${where}.operand is ${formatValue(operand)}, and has to be a whole number, since the target is ${String(target)}`,
   );
+}
+
+function checkRangeCompare(fields: Fields, where: string): void {
+  checkOptions(where, fields, { known: ["range", "count", "modRevisionMax", "expiredBy"] });
+  const { range, count, modRevisionMax, expiredBy = 0 } = fields;
+  at(where, () => checkRange("txn", range, { deletes: false }));
+  for (const [name, value] of Object.entries({ count, modRevisionMax, expiredBy }))
+    checkWholeNumber(`${where}.${name}`, value);
 }
 
 function checkOperation(operation: unknown, where: string): void {

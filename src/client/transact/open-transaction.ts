@@ -7,15 +7,18 @@ import type { Clock } from "../../base/async/clock.ts";
 import { hasInexactInteger } from "../../base/json/scan.ts";
 import { valueTextOf } from "../api/key-values.ts";
 import type { PutOptions } from "../api/put.ts";
+import { Bounds, type KeyRange } from "../call/range.ts";
 import { checkArguments } from "../check/arguments.ts";
 import { checkLifetimeOptions } from "../check/call-options.ts";
+import { checkRange } from "../check/range.ts";
 import { checkBytes, checkKey, withExpiryTime } from "../check/value.ts";
 import { addOperation, contextOfQueue } from "../recipes/queue/adding/add-operation.ts";
 import { type AddOptions, addSettingsOf } from "../recipes/queue/options.ts";
 import type { Queue } from "../recipes/queue/queue-types.ts";
-import { bytesOf, type KeyLike, keyPath, textOf } from "../support/bytes.ts";
+import { bytesOf, compareBytes, type KeyLike, keyPath, textOf } from "../support/bytes.ts";
 import { badRequest, isTimeout, runCall, runCallSync, withCallName } from "../support/call-error.ts";
 import { decodeJson, encodeJson, inexactIntegerError } from "../support/json-value.ts";
+import { checkListedKeys } from "./range-reads.ts";
 import type { ReadSet } from "./read-set.ts";
 import { WriteSet } from "./write-set.ts";
 
@@ -48,6 +51,17 @@ export interface OpenTransaction {
    * await client.transact((tx) => tx.getJson<{ theme: string }>("settings"));
    */
   getJson<T = unknown>(this: void, key: KeyLike): Promise<T | undefined>;
+  /**
+   * Returns the keys of a range in ascending order, with this run's earlier puts and deletions, and without expired
+   * keys. The commit requires that no key of the range was added, changed or deleted. Fails with `BAD_REQUEST` above
+   * 1000 keys, and so does a commit above 10 000 in all its ranges. Needs cluster version 18.
+   *
+   * @example
+   * await client.transact(async (tx) => {
+   *   if ((await tx.list({ prefix: "seats/" })).length < 10) tx.put("seats/ada", "");
+   * });
+   */
+  list(this: void, range: KeyRange): Promise<{ readonly key: Uint8Array; readonly value: Uint8Array }[]>;
   /**
    * Writes a key. `keepExpiry` counts as a read of it.
    *
@@ -110,12 +124,34 @@ export class Run {
   }
 
   read<T>(method: string, given: IArguments, parse: (value: Uint8Array, key: Uint8Array) => T): Promise<T | undefined> {
-    const result = runCall(`tx.${method}`, given[0], async () => {
-      this.#checkOpen();
+    return this.#runRead(method, given[0], async () => {
       checkArguments(given, 1, `tx.${method}(key)`);
       const key = keyOf(given[0]);
       const value = (this.writes.get(key) ?? (await this.#reads.get(key)))?.value;
       return value && parse(value, key);
+    });
+  }
+
+  list(range: KeyRange, given: IArguments): ReturnType<OpenTransaction["list"]> {
+    return this.#runRead("list", range, async () => {
+      checkArguments(given, 1, "tx.list(range)");
+      checkRange("tx.list", range, { deletes: false });
+      const bounds = new Bounds(range);
+      const written = this.writes.within(bounds);
+      const stored = await this.#reads.list(bounds);
+      const latest = new Map([...stored, ...written].map((item) => [keyPath(item.key), item]));
+      const items = [...latest.values()].flatMap(({ key, value }) =>
+        value === undefined ? [] : [{ key: copyOf(key), value: copyOf(value) }],
+      );
+      checkListedKeys(items.length);
+      return items.sort((one, other) => compareBytes(one.key, other.key));
+    });
+  }
+
+  #runRead<T>(method: string, subject: unknown, read: () => Promise<T>): Promise<T> {
+    const result = runCall(`tx.${method}`, subject, async () => {
+      this.#checkOpen();
+      return await read();
     }).catch((cause: unknown) => {
       // The deadline is the whole call's, and the key that it happens to hit is not the cause.
       throw isTimeout(cause) ? withCallName(cause, "transact") : cause;
@@ -170,6 +206,9 @@ function txOf(run: Run): OpenTransaction {
     },
     getJson<T>() {
       return run.read("getJson", arguments, (value, key) => run.parseJson<T>(key, value));
+    },
+    list(range) {
+      return run.list(range, arguments);
     },
     put(key, value, options = {}) {
       checkArguments(arguments, 3, "tx.put(key, value, options)");

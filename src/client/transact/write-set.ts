@@ -5,6 +5,7 @@
 
 import type { Item } from "../api/item.ts";
 import type { Operation, PutOperation } from "../api/transaction.ts";
+import type { Bounds } from "../call/range.ts";
 import { keyPath } from "../support/bytes.ts";
 
 /** When a key ends. `stored` stands for the lease or expiry that the key has in the store. */
@@ -29,6 +30,10 @@ export class WriteSet {
 
   get(key: Uint8Array): Write | undefined {
     return this.#writes.get(keyPath(key));
+  }
+
+  within(bounds: Bounds): Write[] {
+    return [...this.#writes.values()].filter(({ key }) => bounds.has(key));
   }
 
   set(write: Write): void {

@@ -4,9 +4,10 @@
  * machine then applies the changes atomically; a read uses only the results.
  */
 
-import type { MachineLimits } from "../limits.ts";
+import { countedKeysMax, type MachineLimits } from "../limits.ts";
 import { holdsFor } from "../ranges/compare.ts";
 import type { Rejection, TransactionResult } from "../result.ts";
+import { isExpiredBy } from "../rows/expiry-row.ts";
 import { compareBytes, type KeyRange, keyName, keyOfCurrent, rowPrefixes } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
@@ -16,7 +17,13 @@ import type { KeyItem, KeyRecord, RecordHead, ValueRecord } from "../rows/record
 import type { Order, RowChange } from "../rows/row.ts";
 import { countBefore } from "../rows/sorted.ts";
 import type { Steps } from "../rows/steps.ts";
-import { rangeLimitDefault, type Transaction, type TransactionOperation } from "../transaction.ts";
+import {
+  type Compare,
+  type CountCompare,
+  rangeLimitDefault,
+  type Transaction,
+  type TransactionOperation,
+} from "../transaction.ts";
 
 export interface Keyed<Value> {
   readonly key: Uint8Array;
@@ -30,8 +37,8 @@ export interface RecordSource {
   present(key: Uint8Array): ValueRecord | undefined;
   /** Like `present`, but reads no large value. */
   headOf(key: Uint8Array): RecordHead | undefined;
-  /** May throw `RowsMissingError`. */
-  records(range: KeyRange, order: Order): Iterable<Keyed<ValueRecord>>;
+  /** With `allowsGaps`, a large value may be left empty. May throw `RowsMissingError`. */
+  records(range: KeyRange, order: Order, allowsGaps?: boolean): Iterable<Keyed<ValueRecord>>;
 }
 
 export type DraftedChange =
@@ -124,6 +131,8 @@ class DraftBuilder implements DraftedState {
   #resultKeys = 0;
   #deletedKeys = 0;
   #deletedBytes = 0;
+  /** The keys that compares of ranges have left out. */
+  #expiredKeys = 0;
 
   constructor(source: RecordSource, options: DraftOptions) {
     this.#source = source;
@@ -134,7 +143,7 @@ class DraftBuilder implements DraftedState {
     let succeeded = true;
     for (const compare of compares) {
       if (++this.#parts % partsPerStep === 0) yield null;
-      succeeded = holdsFor(compare, compare.target === "value" ? this.present(compare.key) : this.#headOf(compare.key));
+      succeeded = "range" in compare ? yield* this.#hasCount(compare) : this.#holds(compare);
       if (!succeeded) break;
     }
     const results: TransactionResult[] = [];
@@ -144,6 +153,10 @@ class DraftBuilder implements DraftedState {
       if (this.tooLarge !== null) break;
     }
     return { succeeded, results };
+  }
+
+  #holds(compare: Compare): boolean {
+    return holdsFor(compare, compare.target === "value" ? this.present(compare.key) : this.#headOf(compare.key));
   }
 
   *#execute(operation: TransactionOperation): Steps<TransactionResult> {
@@ -199,32 +212,54 @@ class DraftBuilder implements DraftedState {
   }
 
   *#range({ range, order, limit, values }: Extract<TransactionOperation, { kind: "range" }>): Steps<TransactionResult> {
-    const { itemsPerStep } = this.#options;
     const items: KeyItem[] = [];
-    const before = isBefore(order);
-    const drafted = this.#draftedIn(range);
-    if (order === "desc") drafted.reverse();
     // One key beyond the limit shows that the range is cut.
     const foundMax = limit < rangeLimitDefault ? limit : limit + 1;
     let foundKeys = 0;
-    const needsMore = (): boolean => foundKeys < foundMax && this.tooLarge === null;
-    const visit = ({ key, value }: Keyed<KeyRecord | null>): boolean => {
-      if (value !== null && needsMore() && ++foundKeys <= limit) items.push(this.#item(key, value, values));
-      return needsMore();
-    };
+    yield* this.#forEachKey({ range, order }, (key, record) => {
+      if (++foundKeys <= limit) items.push(this.#item(key, record, values));
+      return foundKeys < foundMax && this.tooLarge === null;
+    });
+    return foundKeys > limit ? { kind: "range", items, isCut: true } : { kind: "range", items };
+  }
+
+  /** Stops at the first key that disproves the compare. */
+  *#hasCount({ range, count, modRevisionMax, expiredBy }: CountCompare): Steps<boolean> {
+    let foundKeys = 0;
+    let isPossible = true;
+    yield* this.#forEachKey({ range, order: "asc", allowsGaps: true }, (_, { modRevision, expiresAt }) => {
+      isPossible = isExpiredBy(expiresAt, expiredBy)
+        ? ++this.#expiredKeys <= countedKeysMax
+        : ++foundKeys <= count && modRevision <= modRevisionMax;
+      return isPossible;
+    });
+    return isPossible && foundKeys === count;
+  }
+
+  /** Visits the keys that exist after the operations so far, until `visit` returns false. */
+  *#forEachKey(
+    scan: Pick<RecordScan, "range" | "order" | "allowsGaps">,
+    visit: (key: Uint8Array, record: KeyRecord) => boolean,
+  ): Steps<void> {
+    const { itemsPerStep } = this.#options;
+    const before = isBefore(scan.order);
+    const drafted = this.#draftedIn(scan.range);
+    if (scan.order === "desc") drafted.reverse();
+    let needsMore = true;
+    const pass = ({ key, value }: Keyed<KeyRecord | null>): boolean =>
+      (needsMore &&= value === null || visit(key, value));
     let next = 0;
-    yield* forEachRecord({ itemsPerStep, range, order, source: this.#source }, (found) => {
+    yield* forEachRecord({ ...scan, itemsPerStep, source: this.#source }, (found) => {
       for (let change = drafted[next]; change !== undefined; change = drafted[next]) {
         const isSame = compareBytes(change.key, found.key) === 0;
         if (!isSame && !before(change.key, found.key)) break;
         next++;
-        if (isSame) return visit(change);
-        if (!visit(change)) return false;
+        if (isSame) return pass(change);
+        if (!pass(change)) return false;
       }
-      return this.#isDeleted(found.key) || visit(found);
+      return this.#isDeleted(found.key) || pass(found);
     });
-    for (const change of drafted.slice(next)) if (!visit(change)) break;
-    return foundKeys > limit ? { kind: "range", items, isCut: true } : { kind: "range", items };
+    for (const change of drafted.slice(next)) if (!pass(change)) break;
   }
 
   #item(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {
@@ -293,18 +328,19 @@ interface RecordScan {
   readonly itemsPerStep: number;
   readonly range: KeyRange;
   readonly order: Order;
+  readonly allowsGaps?: boolean;
   readonly source: Pick<RecordSource, "records">;
 }
 
 /** Visits records until `visit` returns false. If rows are missing, it resumes after the ones already visited. */
 export function* forEachRecord(
-  { itemsPerStep, range, order, source }: RecordScan,
+  { itemsPerStep, range, order, allowsGaps, source }: RecordScan,
   visit: (found: Keyed<ValueRecord>) => boolean,
 ): Steps<void> {
   let remaining = range;
   for (let visited = 0, bytes = 0; ;) {
     try {
-      for (const found of source.records(remaining, order)) {
+      for (const found of source.records(remaining, order, allowsGaps)) {
         if (!visit(found)) return;
         bytes += found.value.row.length;
         if (++visited % itemsPerStep !== 0 && bytes < bytesPerStep) continue;

@@ -117,8 +117,8 @@ export class ReadAhead {
   }
 }
 
-function nameOf({ from, to, order }: Scan): string {
-  return `${order} ${from.length} ${keyName(from)}${keyName(to)}`;
+function nameOf({ from, to, order, allowsGaps }: Scan): string {
+  return `${order}${allowsGaps ? " with gaps" : ""} ${from.length} ${keyName(from)}${keyName(to)}`;
 }
 
 interface Keyed<Value> {

@@ -7,6 +7,7 @@ import { CborReader, majorTypes, simpleValues } from "../../base/cbor/cbor-reade
 import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
 import { expiresAtMax } from "../../kv/limits.ts";
 import { type LeaseId, leaseIdFromWire, leaseIdToWire } from "../../kv/rows/lease-id.ts";
+import { clusterVersionMax } from "./cluster-version.ts";
 
 /** Thrown for bytes that are not a command of a version that this node knows. The log must never contain one. */
 export class CommandFormatError extends Error {
@@ -33,8 +34,8 @@ export class CommandReader extends CborReader {
   /** The first limit that the command exceeds. It is reported only after the whole command has proved well-formed. */
   exceededLimit: string | null = null;
 
-  /** Whether the command's cluster version allows wide transactions. */
-  allowsWide = true;
+  /** The cluster version whose limits apply. */
+  clusterVersion: number = clusterVersionMax;
 
   /** Records `what` as exceeded if `count` is above `max`. */
   checkLimit(what: string, count: number, max: number): void {

@@ -19,13 +19,7 @@ import {
   type Principal,
   type SessionPosition,
 } from "../../kv/command.ts";
-import {
-  groupsClusterVersion,
-  idempotencyKeyBytesMax,
-  requestHashBytes,
-  sessionNumberMax,
-  sessionNumbersMax,
-} from "../../kv/limits.ts";
+import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumbersMax } from "../../kv/limits.ts";
 import { clusterVersionMax } from "./cluster-version.ts";
 import { CommandFormatError, CommandLimitError, CommandReader, expectLength } from "./command-reader.ts";
 import { readMetadataName } from "./metadata.ts";
@@ -101,7 +95,7 @@ function writeIdempotency({ key, requestHash, position }: Idempotency): void {
  */
 export function decodeCommand(bytes: Uint8Array, clusterVersion: number = clusterVersionMax): Command {
   const items = new CommandReader(asPlain(bytes));
-  items.allowsWide = clusterVersion >= groupsClusterVersion;
+  items.clusterVersion = clusterVersion;
   try {
     const command = readCommand(items);
     items.readEnd();

@@ -24,6 +24,10 @@ const valid: readonly Uint8Array[] = [
     '{"if":[{"key":"a","target":"version","op":">","operand":0}],"then":[{"put":{"key":"a","value":"1","ttl":"30s"}},{"get":{"key":"b"}}],' +
       '"else":[{"range":{"prefix":"a","limit":3,"order":"desc"}},{"delete":{"start":"c","end":"d"}},{"txn":{"then":[{"put":{"keyBase64":"/w==","value":""}}]}}]}',
   ),
+  posted(
+    "/txn",
+    '{"if":[{"range":{"prefix":"a"},"count":1,"modRevisionMax":9,"expiredBy":5}],"then":[{"delete":{"key":"a"}}]}',
+  ),
   posted("/txn?level=stale", '{"then":[{"get":{"key":"a"}},{"range":{"start":"a","end":"c","values":false}}]}'),
   posted("/key", '{"a":"1","b":"2"}', "Idempotency-Key: once"),
   posted("/lease", '{"ttl":"30s"}', "Idempotency-Key: lease"),

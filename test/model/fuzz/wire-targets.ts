@@ -63,7 +63,7 @@ const operations: readonly Operation[] = [
   {
     kind: "txn",
     transaction: {
-      compares: [],
+      compares: [{ range: { from: key, to: null }, count: 3, modRevisionMax: 7, expiredBy: 2 ** 40 }],
       success: [{ kind: "put", key, value, leaseId: 0, ttlMs: 0, joinsLine: true }],
       failure: [{ kind: "put", key, value, leaseId: 0, ttlMs: 0, track: true }],
     },

@@ -21,6 +21,7 @@ import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import { tokenToWire } from "../../../src/kv/token.ts";
 import {
   type Compare,
+  type CountCompare,
   compareOperators,
   numberTargets,
   type Transaction,
@@ -65,7 +66,8 @@ const condition: fc.Arbitrary<Condition> = fc.oneof(
 );
 
 const operator = fc.constantFrom(...compareOperators);
-const compare: fc.Arbitrary<Compare> = fc.oneof(
+const compare: fc.Arbitrary<Compare | CountCompare> = fc.oneof(
+  fc.record({ range, count: fc.nat(2), modRevisionMax: fc.nat(20), expiredBy: expiresAt }),
   fc.record({ key, target: fc.constant("value" as const), operator, operand: value }),
   fc.record({ key, target: fc.constantFrom(...numberTargets), operator, operand: fc.integer({ min: 0, max: 12 }) }),
 );

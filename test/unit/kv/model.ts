@@ -9,7 +9,12 @@ import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
 import { rangeOfKey } from "../../../src/kv/permission.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import type { LeaseId } from "../../../src/kv/rows/lease-id.ts";
-import type { Transaction, TransactionOperation } from "../../../src/kv/transaction.ts";
+import {
+  type CountCompare,
+  isInRange,
+  type Transaction,
+  type TransactionOperation,
+} from "../../../src/kv/transaction.ts";
 import { changesTwice } from "./changes-twice-model.ts";
 import { changeMetadata, type ModelMetadataItem } from "./metadata-model.ts";
 import { holds, netChanges, runRangeTransaction } from "./range-model.ts";
@@ -54,6 +59,13 @@ interface WorkingState {
   records: Map<string, ModelRecord>;
   leases: Map<number, ModelLease>;
   changes: ModelChange[];
+}
+
+function hasCount({ records }: WorkingState, { range, count, modRevisionMax, expiredBy }: CountCompare): boolean {
+  const counted = [...records]
+    .filter(([name]) => isInRange(Buffer.from(name, "latin1"), range))
+    .filter(([, { expiresAt = Infinity }]) => expiredBy === 0 || expiresAt > expiredBy);
+  return counted.length === count && counted.every(([, { modRevision }]) => modRevision <= modRevisionMax);
 }
 
 class RejectionError extends Error {
@@ -320,7 +332,9 @@ export class Model {
     deleted: { keys: number },
   ): { succeeded: boolean; results: Plain[] } {
     const succeeded = transaction.compares.every((compare) =>
-      holds(work.records, { ...compare, range: rangeOfKey(compare.key) }),
+      "range" in compare
+        ? hasCount(work, compare)
+        : holds(work.records, { ...compare, range: rangeOfKey(compare.key) }),
     );
     const branch = succeeded ? transaction.success : transaction.failure;
     return { succeeded, results: branch.map((operation) => this.#inTransaction(work, operation, deleted)) };

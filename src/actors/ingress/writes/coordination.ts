@@ -51,7 +51,8 @@ function isRecord({ key, value, leaseId }: Put): boolean {
 
 /** node-cron and `@Cron` store the last tick by compare-and-set, below any prefix. */
 function isTickClaim({ key, value }: Put, { compares: [compare], success }: Transaction): boolean {
-  if (success.length !== 1 || compare?.target !== "modRevision" || value.length > valueBytesMax) return false;
+  if (compare === undefined || "range" in compare) return false;
+  if (success.length !== 1 || compare.target !== "modRevision" || value.length > valueBytesMax) return false;
   return keyName(compare.key) === keyName(key) && tick.test(keyName(value));
 }
 

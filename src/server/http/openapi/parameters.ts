@@ -77,7 +77,10 @@ export const responseHeaders: Readonly<Record<string, Parameter>> = {
   "Balsa-Revision": [integer, "The store's revision at which the request was served"],
   "Balsa-Age-Ms": [integer, "After a stale read: an upper bound on the state's age"],
   "Balsa-Expires": [time, "When the key is deleted, if it has an expiry"],
-  "Balsa-Expired-By": [integer, "In a stream: the expired-by with which it resumes"],
+  "Balsa-Expired-By": [
+    integer,
+    "The listing leaves out the keys that expire by this time: for expired-by and expiredBy",
+  ],
   "Balsa-Lease": [text, "The lease that ttl granted"],
   "Balsa-Deleted": [integer, "The number of deleted keys"],
   "Balsa-Cluster-Id": [text, "The cluster that responded"],

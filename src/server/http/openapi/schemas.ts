@@ -97,6 +97,13 @@ export const schemas: Readonly<Record<string, Schema>> = {
     "operand?": { anyOf: [text, integer] },
     "operandBase64?": base64,
   }),
+  RangeCompare: {
+    ...object({ range: object(range), count: integer, modRevisionMax: integer, "expiredBy?": integer }),
+    description:
+      "The range has exactly count keys, and none has changed after modRevisionMax. expiredBy takes the " +
+      "Balsa-Expired-By of a listing. It needs read permission and cluster version 18. The counts of one " +
+      "transaction add up to at most 10 000",
+  },
   Operation: {
     oneOf: [
       object({
@@ -117,7 +124,7 @@ export const schemas: Readonly<Record<string, Schema>> = {
     ],
   },
   Transaction: object({
-    "if?": listOf(ref("Compare")),
+    "if?": listOf({ oneOf: [ref("Compare"), ref("RangeCompare")] }),
     "then?": listOf(ref("Operation")),
     "else?": listOf(ref("Operation")),
   }),

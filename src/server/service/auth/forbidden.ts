@@ -88,6 +88,7 @@ function missingIn({ compares, success, failure }: Transaction, permissions: Per
     return !isAllowed({ kind: "operation", operation: { kind: "txn", transaction } }, permissions);
   };
   const compare = compares.find((each) => isDenied({ compares: [each] }));
+  if (compare !== undefined && "range" in compare) return on("read", compare.range);
   if (compare !== undefined) return on(compare.target === "value" ? "read" : "read or write", rangeOfKey(compare.key));
   const denied = [...success, ...failure].find((each) => isDenied({ success: [each] }));
   if (denied === undefined) return "a permission for this transaction";

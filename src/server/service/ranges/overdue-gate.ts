@@ -21,7 +21,7 @@ const step = { rowsMax: 128, bytesMax: 128 * 1024 };
 const recipeKeys = rangeOfPrefix(Buffer.from(reservedPrefix));
 const backlogDetail = "a range of this transaction has many expired keys that are not deleted yet; try again";
 
-type RangeRead = Extract<TransactionOperation, { kind: "range" }>;
+type RangeRead = Pick<Extract<TransactionOperation, { kind: "range" }>, "range" | "order" | "limit">;
 
 export interface RangeWrite {
   readonly operation: Operation;
@@ -100,11 +100,14 @@ export class OverdueGate {
 function readsOf({ compares, success, failure }: Transaction): RangeRead[] {
   // Ingress looks up the key of a compare in any case.
   const isCompared = (range: KeyRange): boolean =>
-    isSingleKey(range) && compares.some(({ key }) => isInRange(key, range));
-  return [...success, ...failure].flatMap((operation) => {
+    isSingleKey(range) && compares.some((compare) => "key" in compare && isInRange(compare.key, range));
+  const reads = [...success, ...failure].flatMap((operation) => {
     if (operation.kind === "txn") return readsOf(operation.transaction);
     return operation.kind !== "range" || isOfRecipes(operation.range) || isCompared(operation.range) ? [] : [operation];
   });
+  for (const compare of compares)
+    if ("range" in compare) reads.push({ range: compare.range, order: "asc", limit: compare.count });
+  return reads;
 }
 
 /** Each lock lists its waiters, whose keys have leases. That must not delay other writes. */

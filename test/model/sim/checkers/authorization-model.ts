@@ -119,7 +119,10 @@ function touch(touched: Touched, operation: TransactionOperation): void {
       return void touched.read.push(operation.range);
     case "txn": {
       const { compares, success, failure } = operation.transaction;
-      for (const { key, target } of compares) touched[target === "value" ? "read" : "seen"].push(rangeOfKey(key));
+      for (const compare of compares) {
+        if ("range" in compare) touched.read.push(compare.range);
+        else touched[compare.target === "value" ? "read" : "seen"].push(rangeOfKey(compare.key));
+      }
       for (const each of [...success, ...failure]) touch(touched, each);
     }
   }

@@ -48,7 +48,10 @@ describe("the plan for a folder", () => {
 
   it("compares both keys of a move, even if the target is equal", () => {
     const transaction = transactionOf(planOf([pair("a", {}, {})], { deletes: false, moves: true }).steps);
-    expect(transaction.if?.map(({ key, operand }) => `${String(key)}@${String(operand)}`)).to.eql(["a@2", "from/a@1"]);
+    expect(transaction.if?.map((each) => each.key && `${String(each.key)}@${String(each.operand)}`)).to.eql([
+      "a@2",
+      "from/a@1",
+    ]);
     expect(transaction.then).to.eql([{ delete: { key: Buffer.from("from/a") } }]);
   });
 

@@ -40,6 +40,13 @@ describe("the detail of FORBIDDEN", () => {
     expect(missing({ kind: "operation", operation: { kind: "putAll", pairs } })).to.include('the key "x"');
   });
 
+  it("names the range of a compare, for which write permission is not enough", () => {
+    const compares = [{ range: rangeOfPrefix(bytes("w/")), count: 0, modRevisionMax: 0, expiredBy: 0 }];
+    expect(missing({ kind: "operation", operation: txn({ compares }) })).to.equal(
+      'read permission for the prefix "w/"',
+    );
+  });
+
   it("never names a key of a lease", () => {
     expect(missing({ kind: "readKeys", keys: [bytes("hidden")] })).to.equal(
       "read permission for a key that the lease holds",

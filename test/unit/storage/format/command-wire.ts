@@ -13,6 +13,7 @@ import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
 import { leaseIdOf, leaseIdToWire } from "../../../../src/kv/rows/lease-id.ts";
 import {
   type Compare,
+  type CountCompare,
   compareOperators,
   numberTargets,
   sizeOf,
@@ -127,7 +128,11 @@ function wireOfTransaction({ compares, success, failure }: Transaction): unknown
     ["=", "!=", "<", ">"].indexOf(operator),
     operand,
   ];
-  return [compares.map(wireOfCompare), success.map(wireOfStep), failure.map(wireOfStep)];
+  const wireOfAny = (compare: Compare | CountCompare): unknown[] =>
+    "range" in compare
+      ? [compare.range.from, compare.range.to, compare.count, compare.modRevisionMax, compare.expiredBy]
+      : wireOfCompare(compare);
+  return [compares.map(wireOfAny), success.map(wireOfStep), failure.map(wireOfStep)];
 }
 
 function wireOfStep(operation: TransactionOperation): unknown[] {
@@ -202,7 +207,8 @@ const condition: fc.Arbitrary<Condition> = fc.oneof(
   wholeNumber.map((revision): Condition => ({ kind: "modRevision", revision })),
 );
 const operator = fc.constantFrom(...compareOperators);
-const compare: fc.Arbitrary<Compare> = fc.oneof(
+const compare: fc.Arbitrary<Compare | CountCompare> = fc.oneof(
+  fc.record({ range, count: fc.nat(30), modRevisionMax: wholeNumber, expiredBy: wholeNumber }),
   fc.record({ key, target: fc.constant("value" as const), operator, operand: content }),
   fc.record({ key, target: fc.constantFrom(...numberTargets), operator, operand: wholeNumber }),
 );

@@ -336,6 +336,15 @@ describe("bytes that are not a command", () => {
       expect(errorOf(encode(wrong))).to.equal(message);
     });
 
+  it("compare ranges of at most 10 000 keys in all, from cluster version 18 on", () => {
+    const compares = (count: number) => [[bytes(""), null, count, 7, 0]];
+    const decoding = (count: number, version: number) => () =>
+      decodeCommand(encode([2, 5, 1, 6, [compares(count), [], [[6, [compares(5000), [], []]]]]]), version);
+    expect(decoding(5000, 18)).not.to.throw();
+    expect(decoding(5001, 18)).to.throw(CommandLimitError, "10001, and the limit is 10000");
+    expect(decoding(0, 17)).to.throw(CommandLimitError, "compares of ranges");
+  });
+
   it("have at most 128 operations and compares below cluster version 16", () => {
     const ofOperations = (count: number) => [[], Array(count).fill([2, bytes("k")]), []];
     const ofCompares = (count: number) => [Array(count).fill([bytes("k"), 1, 0, 1]), [], []];

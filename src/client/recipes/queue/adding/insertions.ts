@@ -42,7 +42,7 @@ function measure(operations: readonly Operation[], total: { count: number; size:
     if ("put" in operation) total.size += operation.put.key.length + operation.put.value.length;
     else if ("delete" in operation && "key" in operation.delete) total.size += operation.delete.key.length;
     else if ("txn" in operation) {
-      for (const { key } of operation.txn.if ?? []) total.size += key.length;
+      for (const { key = "" } of operation.txn.if ?? []) total.size += key.length;
       measure(operation.txn.then ?? [], total);
     }
   }

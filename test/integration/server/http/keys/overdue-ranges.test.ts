@@ -75,6 +75,29 @@ describe("a range with overdue keys", () => {
     expect([await client.count(range), map.size, node.view.revision(), deletions()]).to.deep.equal([3, 3, 1, 0]);
   });
 
+  for (const [when, before, expected] of [
+    ["the first read", [], 1],
+    ["a later read", ["a"], 2],
+  ] as const)
+    it(`lacks them in tx.list as ${when}, although each run finds new ones`, async () => {
+      setLeaderClock(late);
+      let runs = 0;
+      const seen = await client.transact(async (tx) => {
+        await put({ [`p/new/${++runs}`]: early });
+        for (const key of before) await tx.get(key);
+        tx.put("mark", "");
+        return namesOf(await tx.list(range));
+      });
+      expect([seen, runs, await client.getText("mark")]).to.deep.equal([["p/b", "p/d/2"], expected, ""]);
+    });
+
+  it("lacks them in its compare, which a write has them deleted for", async () => {
+    setLeaderClock(late);
+    const compares = [{ range, count: 2, modRevisionMax: 1 }];
+    expect([(await client.txn({ if: compares })).succeeded, deletions()]).to.deep.equal([true, 0]);
+    expect(await client.txn({ if: compares, then: [{ delete: { key: "a" } }] })).to.include({ succeeded: true });
+  });
+
   it("keeps a key that only the leader's clock has passed", async () => {
     setLeaderClock(future);
     expect([await listed(), await client.count(range)]).to.deep.equal([["p/b", "p/d/2"], 2]);

@@ -89,6 +89,15 @@ describe("ingress at cluster version 15", () => {
     expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[2]]);
   });
 
+  it("holds a nested compare of a range until version 18", () => {
+    const stepper = start();
+    const compares = [{ range: { from: key, to: null }, count: 0, modRevisionMax: 0, expiredBy: 0 }];
+    const request = write({ success: [put, { kind: "txn", transaction: { ...empty, compares } }] });
+    catchUp(stepper, stepper.step(stepper.request(request, 60_000)));
+    expect(proposals(stepper.step(ledAt(17)))).to.deep.equal([]);
+    expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[1]]);
+  });
+
   it("advises a retry if it may only be behind", () => {
     const stepper = start();
     stepper.step(stepper.request(tracked, 10_000));

@@ -3,12 +3,13 @@ import { buffer } from "node:stream/consumers";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { flipInPlace } from "../../../../../scripts/torture/running-damages.ts";
+import { runRead } from "../../../../../src/actors/store/reads.ts";
 import { DamageError } from "../../../../../src/base/errors/balsa-error.ts";
 import { machineLimits } from "../../../../../src/kv/limits.ts";
 import { applyBatch, type MachineEntry } from "../../../../../src/kv/machine/machine.ts";
 import { afterRevision, currentKey } from "../../../../../src/kv/rows/keys.ts";
 import { ReadAhead } from "../../../../../src/kv/rows/read-ahead.ts";
-import type { Compare, Transaction } from "../../../../../src/kv/transaction.ts";
+import type { Compare, CountCompare, Transaction } from "../../../../../src/kv/transaction.ts";
 import { backupChunks } from "../../../../../src/storage/backup/chunks.ts";
 import { LevelStateView } from "../../../../../src/storage/state/level-state-view.ts";
 import { RowReadView } from "../../../../../src/storage/state/read/row-read-view.ts";
@@ -34,6 +35,8 @@ const comparesOfA: readonly Compare[] = (["modRevision", "createRevision", "vers
   key: bytes("a"),
   target,
 }));
+
+const countOfA: CountCompare = { range: keysOf("a*"), count: 1, modRevisionMax: 1, expiredBy: 0 };
 
 /** File 1 holds the value of `a`, with a flipped bit. */
 async function damaged(): Promise<ValueState> {
@@ -141,7 +144,7 @@ describe("an overwrite of a large value", () => {
 describe("a read of the metadata of a large value", () => {
   cleansUp();
 
-  const comparing: Transaction = { compares: comparesOfA, success: [], failure: [] };
+  const comparing: Transaction = { compares: [...comparesOfA, countOfA], success: [], failure: [] };
 
   it("does not read the value", async () => {
     const state = await damaged();
@@ -153,6 +156,20 @@ describe("a read of the metadata of a large value", () => {
       expect(each.headOf(bytes("a"))).to.include({ modRevision: 1, version: 1, valueBytes: fileBytes });
     expect(await view.transact(comparing)).to.include({ succeeded: true });
     expect(await view.getAt(bytes("a"), 1, () => true, false)).to.include({ modRevision: 1 });
+  });
+
+  it("does not read it in a command that compares its range, first from the storage and then from the cache", async () => {
+    const { meta, storage } = await damaged();
+    const readAhead = new ReadAhead();
+    const entry = command({ kind: "txn", transaction: { ...comparing, compares: [countOfA, countOfA] } });
+    const steps = applyBatch(meta, storage, [entry], { ...options(machineLimits), trim: null, readAhead });
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) {
+      const read = await runRead(storage, { kind: "readRows", wanted: step.value === null ? [] : [step.value] });
+      for (const { wanted, rows, complete } of read.kind === "rowsRead" ? read.pieces : [])
+        readAhead.add(wanted.scan, rows, complete);
+    }
+    expect(step.value.results[0]?.result).to.include({ succeeded: true });
   });
 
   it("does not read it either once the view has fallen behind", async () => {

@@ -1,0 +1,110 @@
+/**
+ * @module
+ * The requests of `tx.list`.
+ */
+
+import { type Item, itemOf } from "../api/item.ts";
+import { pageOf } from "../api/listing.ts";
+import { transactionRequest } from "../api/transaction.ts";
+import { expectJson, storeRevisionOf } from "../call/cluster-link.ts";
+import type { Contender } from "../call/contender.ts";
+import type { KnownCluster } from "../call/known-cluster.ts";
+import { type Bounds, rangePairs } from "../call/range.ts";
+import { badRequest } from "../support/call-error.ts";
+import type { BufferedResponse } from "../transport/exchange.ts";
+
+const listedKeysMax = 1000;
+const rangeComparesClusterVersion = 18;
+
+/** The state that all reads of an attempt see. */
+export interface Snapshot {
+  readonly revision: number;
+  readonly cluster: KnownCluster;
+  /** The keys that expire by this time are absent, even if the revision has them. Only a listing reports it. */
+  readonly expiredBy?: number;
+}
+
+export interface Found<T> extends Snapshot {
+  readonly found: T;
+}
+
+export class RangeReads {
+  readonly #contender: Contender;
+  readonly #bounds: Bounds;
+
+  constructor(contender: Contender, bounds: Bounds) {
+    this.#contender = contender;
+    this.#bounds = bounds;
+  }
+
+  /** A linearizable listing. Like `listAt`, it stops once it has more keys than are allowed. */
+  async listNow(): Promise<Required<Found<readonly Item[]>>> {
+    const response = await this.#requestCurrent([`limit=${listedKeysMax + 1}`]);
+    const snapshot = this.#snapshotOf(response);
+    return { ...snapshot, found: await this.#itemsFrom(response, snapshot) };
+  }
+
+  async listAt(snapshot: Snapshot): Promise<readonly Item[]> {
+    await this.#checkClusterVersion();
+    const pairs = [`limit=${listedKeysMax + 1}`, `expired-by=${snapshot.expiredBy ?? 0}`];
+    return await this.#itemsFrom(await this.#requestPast(pairs, snapshot), snapshot);
+  }
+
+  /** The snapshot that `listNow` would have. */
+  async snapshotNow(): Promise<Required<Snapshot>> {
+    return this.#snapshotOf(await this.#requestCurrent(["limit=1", "values=false"]));
+  }
+
+  #snapshotOf(response: BufferedResponse): Required<Snapshot> {
+    // Throws the response's error, if it has one.
+    if (response.status !== 200) expectJson(response);
+    const expiredBy = Number(response.headers.get("balsa-expired-by") ?? 0);
+    return { revision: storeRevisionOf(response), cluster: this.#contender.link.clusterOf(response), expiredBy };
+  }
+
+  /** A page of large values ends before its limit. */
+  async #itemsFrom(response: BufferedResponse, snapshot: Snapshot): Promise<readonly Item[]> {
+    const items: Item[] = [];
+    for (let next = response; ;) {
+      const { items: page, cursor } = pageOf(expectJson(next), itemOf);
+      items.push(...page);
+      const limit = listedKeysMax + 1 - items.length;
+      if (cursor === undefined || limit === 0) return items;
+      next = await this.#requestPast([`limit=${limit}`, `cursor=${encodeURIComponent(cursor)}`], snapshot);
+    }
+  }
+
+  async #requestCurrent(pairs: readonly string[]): Promise<BufferedResponse> {
+    await this.#checkClusterVersion();
+    const { link } = this.#contender;
+    return await this.#contender.read((limits) => link.read("/keys", this.#withRange(pairs), limits));
+  }
+
+  /** A past revision never changes, so it needs no quorum. */
+  #requestPast(pairs: readonly string[], { revision, cluster }: Snapshot): Promise<BufferedResponse> {
+    const { link } = this.#contender;
+    return this.#contender.read((limits) =>
+      link.read("/keys", this.#withRange(pairs), { ...limits, revision, level: "stale" }, { cluster }),
+    );
+  }
+
+  #withRange(pairs: readonly string[]): string[] {
+    return [...rangePairs(this.#bounds.range), ...pairs];
+  }
+
+  /** Throws `ROUTE_NOT_FOUND` also for a run that will not commit, because earlier nodes list expired keys. */
+  async #checkClusterVersion(): Promise<void> {
+    const { link } = this.#contender;
+    if (link.cluster.version >= rangeComparesClusterVersion) return;
+    const call = transactionRequest({ if: [{ range: this.#bounds.range, count: 0, modRevisionMax: 0 }] });
+    expectJson(await this.#contender.read((limits) => link.sendRead({ ...call, ...limits })));
+  }
+}
+
+export function checkListedKeys(count: number): void {
+  if (count > listedKeysMax) throw badRequest(`the range has more than ${listedKeysMax} keys; list a narrower one`);
+}
+
+export function isExpiredBy({ expires }: Item, expiredBy = 0): boolean {
+  return expiredBy > 0 && expires !== undefined && Number(expires) <= expiredBy;
+}
