@@ -105,6 +105,12 @@ describe("the commands that inspect a cluster", () => {
       expect(stderr).to.match(/^balsa: 2 voters survive the loss of 0, as 1 does: with one more, .* of 1\n$/);
     });
 
+    it("does not claim what an even number of voters survives while one is down", async () => {
+      await nodes.pop()?.close();
+      unhealthy = ["n2"];
+      expect(await run("health")).to.include({ result: 3, stderr: "" });
+    });
+
     it("is 3 for an alarm that only the leader has", async () => {
       alarms = [mismatch];
       const { result, stdout } = await run("health", { endpoints: endpoints().slice(2), output: "json" });

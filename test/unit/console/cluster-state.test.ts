@@ -13,6 +13,7 @@ import {
   type MemberReport,
   type NodeStatus,
   nextState,
+  quorumOf,
 } from "../../../src/console/views/cluster/cluster-state.ts";
 import { eventsBetween } from "../../../src/console/views/cluster/events.ts";
 import { cardHeight, layoutOf, linkBetween } from "../../../src/console/views/cluster/layout.ts";
@@ -54,14 +55,14 @@ describe("console: the state of the cluster", () => {
   const linksOf = ({ nodes }: ClusterState): string[] => nodes.map(({ link }) => link);
   const titlesOf = (state: ClusterState): string[] => alarmsOf(state).map(({ text }) => text);
 
-  it("shows an election after the leader was killed, and keeps its last position", () => {
+  it("shows an election after the leader was killed, whose lag is then unknown", () => {
     expect(healthOf(poll(leads("n1"), follows("n1"), follows("n1")))).to.equal("healthy");
     expect(healthOf(poll("stopped", follows("n1"), campaigns))).to.equal("electing");
     expect(events).to.deep.equal(["n1 is down", "n3 asks for votes", "The cluster has no leader"]);
     const state = poll("stopped", follows("n3", 2, 15), leads("n3", 2, 15));
     expect(events).to.deep.equal(["n3 leads in term 2"]);
     expect(healthOf(state)).to.equal("degraded");
-    expect(state.nodes[0]).to.include({ role: "stopped", link: "cut", lag: 5 });
+    expect(state.nodes[0]).to.include({ role: "stopped", link: "cut", lag: undefined });
   });
 
   it("reports a new term of the same leader", () => {
@@ -87,13 +88,15 @@ describe("console: the state of the cluster", () => {
     expect(poll("silent", campaigns, "silent", follows("n1")).leaderId).to.equal(null);
   });
 
-  it("takes the link of a learner, and the lag of a node that it never saw, from the leader", () => {
+  it("takes links from the leader, but not the lag of a node without a status", () => {
     const progress = ["n3", "n4"].map((id) => ({ id, fault: "unreachable", lagEntries: 7 }));
     const given: Given[] = [{ ...leads("n1"), progress }, follows("n1"), "silent", follows("n1")];
     poll(...given);
     const { nodes } = poll(...given);
-    expect(nodes[2]).to.include({ link: "cut", lag: 7 });
+    expect(nodes[2]).to.include({ link: "cut", lag: undefined });
     expect(nodes[3]).to.include({ role: "learner", link: "cut" });
+    expect(quorumOf(poll({ ...leads("n1"), progress }, follows("n1"), "failed")).missing).to.deep.equal(["n3"]);
+    expect(quorumOf(poll(leads("n1"), follows("n1"), "failed")).missing).to.deep.equal([]);
   });
 
   it("does not mistake entries in flight for a catch-up", () => {
@@ -112,7 +115,7 @@ describe("console: the state of the cluster", () => {
   it("shows a catch-up on a scale that stays until it ends", () => {
     const pollWith = (n3: Given): ClusterState => poll(leads("n1", 1, 1_010), follows("n1", 1, 1_010), n3);
     expect(poll(leads("n1"), follows("n1"), follows("n1")).span).to.equal(10);
-    expect(pollWith("stopped").span).to.equal(1_000);
+    expect(pollWith("stopped").span).to.equal(logCells);
     pollWith({ uptimeMs: 100 });
     expect(events).to.deep.equal(["n3 has restarted"]);
     expect(pollWith({ ...follows("n1", 1, 610), uptimeMs: 200 }).span).to.equal(1_000);

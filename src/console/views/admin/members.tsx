@@ -3,25 +3,14 @@
  * Lists, adds, promotes and removes members, and transfers leadership.
  */
 
-import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { createContext, type VNode } from "preact";
+import { useContext, useState } from "preact/hooks";
 import type { ListedMember, MemberRole } from "../../../client/api/members.ts";
 import { usePoll, useSession } from "../../api/index.ts";
-import {
-  Badge,
-  Button,
-  Card,
-  type Column,
-  Field,
-  formatCount,
-  Loaded,
-  Notice,
-  plural,
-  Select,
-  Table,
-} from "../../ui/index.ts";
+import { Badge, Button, Card, type Column, Field, formatCount, Loaded, Notice, Select, Table } from "../../ui/index.ts";
 import { Change, type Changes, useChanges } from "./change.tsx";
 import { segmentOf } from "./model/paths.ts";
+import { describeQuorum, type Voter } from "./model/quorum.ts";
 
 /** Longer than the 30 s after which a node responds to a membership change. */
 const timeoutMs = 35_000;
@@ -36,8 +25,10 @@ type Member = Omit<ListedMember, "joining"> & {
 interface MemberProps {
   readonly changes: Changes;
   readonly member: Member;
-  readonly voters: number;
 }
+
+/** A context, so that an open dialog follows the voters' health. */
+const VotersContext = createContext<readonly Voter[]>([]);
 
 const columns: readonly Column<Member>[] = [
   { header: "Member", cell: ({ id }) => <strong class="name">{id}</strong> },
@@ -49,7 +40,8 @@ const columns: readonly Column<Member>[] = [
     header: "Log position",
     kind: "number",
     optional: true,
-    cell: ({ matchIndex }) => (matchIndex === null ? "–" : formatCount(matchIndex)),
+    // A leader has 0 for a member that has acknowledged nothing to it, whatever that member's log holds.
+    cell: ({ matchIndex }) => (matchIndex === null || matchIndex === 0 ? "unknown" : formatCount(matchIndex)),
   },
 ];
 
@@ -57,19 +49,23 @@ export function Members(): VNode {
   const { api, identity } = useSession();
   const polled = usePoll((signal) => api.get<{ members: readonly Member[] }>("/cluster/members", signal), 2_000);
   const changes = useChanges(polled.refresh);
-  const voters = polled.data?.members.filter(({ role }) => role === "voter").length ?? 0;
+  const voters = (polled.data?.members ?? [])
+    .filter(({ role }) => role === "voter")
+    .map((voter) => (polled.error === undefined ? voter : { ...voter, matchIndex: null }));
   const actions: Column<Member> = {
     header: "Actions",
     kind: "actions",
-    cell: (member) => <Actions changes={changes} member={member} voters={voters} />,
+    cell: (member) => (
+      <Actions changes={changes} member={member} isLast={member.role === "voter" && voters.length === 1} />
+    ),
   };
   return (
     <Card
       title="Members"
-      description={voters > 0 && `The cluster has ${describeQuorum(voters)}.`}
+      description={voters.length > 0 && `The cluster has ${describeQuorum(voters)}.`}
       actions={identity.admin && <Button onClick={() => changes.open(<Add changes={changes} />)}>Add member</Button>}
     >
-      {changes.view}
+      <VotersContext.Provider value={voters}>{changes.view}</VotersContext.Provider>
       <Loaded polled={polled}>
         {({ members }) => (
           <Table
@@ -109,10 +105,9 @@ function Health({ member: { healthy, matchIndex } }: { readonly member: Member }
   return healthy ? <Badge tone="good">Healthy</Badge> : <Badge tone="bad">Unhealthy</Badge>;
 }
 
-function Actions(props: MemberProps): VNode {
-  const { changes, member, voters } = props;
+function Actions({ isLast, ...props }: MemberProps & { readonly isLast: boolean }): VNode {
+  const { changes, member } = props;
   const isVoter = member.role === "voter";
-  const isLast = isVoter && voters === 1;
   return (
     <div class="row end">
       {isVoter && !member.leader && (
@@ -185,7 +180,10 @@ function Transfer({ changes, member: { id } }: MemberProps): VNode {
   );
 }
 
-function Promote({ changes, member: { id }, voters }: MemberProps): VNode {
+function Promote({ changes, member }: MemberProps): VNode {
+  const { id } = member;
+  // It is promoted only once it keeps up.
+  const voters = [...useOtherVoters(id), { ...member, healthy: true }];
   const { api } = useSession();
   const run = async (): Promise<string> => {
     await api.json("POST", `/cluster/members/${segmentOf(id)}/promote`, { timeoutMs });
@@ -193,12 +191,13 @@ function Promote({ changes, member: { id }, voters }: MemberProps): VNode {
   };
   return (
     <Change changes={changes} title={`Promote ${id}?`} action="Promote" run={run}>
-      <p>It becomes a voter once it has caught up. The cluster then has {describeQuorum(voters + 1)}.</p>
+      <p>It becomes a voter once it has caught up. The cluster then has {describeQuorum(voters)}.</p>
     </Change>
   );
 }
 
-function Remove({ changes, member: { id, role, leader }, voters }: MemberProps): VNode {
+function Remove({ changes, member: { id, role, leader } }: MemberProps): VNode {
+  const voters = useOtherVoters(id);
   const { api } = useSession();
   const ownId = usePoll((signal) => api.get<{ id: string }>("/status", signal), Number.POSITIVE_INFINITY).data?.id;
   const run = async (): Promise<string> => {
@@ -209,7 +208,7 @@ function Remove({ changes, member: { id, role, leader }, voters }: MemberProps):
     <Change changes={changes} title={`Remove ${id}?`} action="Remove" danger run={run}>
       <p>
         A removed node does not come back by being restarted. {leader && "It transfers its leadership first. "}
-        {role === "voter" && `The cluster then has ${describeQuorum(voters - 1)}.`}
+        {role === "voter" && `The cluster then has ${describeQuorum(voters)}.`}
       </p>
       {ownId === id && (
         <Notice tone="warn" title="This node serves the console">
@@ -220,8 +219,6 @@ function Remove({ changes, member: { id, role, leader }, voters }: MemberProps):
   );
 }
 
-/** `3 voters and survives the loss of 1` */
-function describeQuorum(voters: number): string {
-  const losses = Math.floor((voters - 1) / 2);
-  return `${plural(voters, "voter")} and survives ${losses === 0 ? "no loss of a voter" : `the loss of ${losses}`}`;
+function useOtherVoters(id: string): readonly Voter[] {
+  return useContext(VotersContext).filter((voter) => voter.id !== id);
 }

@@ -13,7 +13,6 @@ export interface StatusAlarm {
 interface Progress {
   readonly id: string;
   readonly fault: string | null;
-  readonly lagEntries: number;
 }
 
 /** `GET /status`. A node that waits for its resync has no term or positions. */
@@ -56,9 +55,12 @@ export type Link = "none" | "in-sync" | "behind" | "catching-up" | "snapshot" | 
 export interface NodeState extends MemberReport {
   readonly role: NodeRole;
   readonly isVoter: boolean;
-  /** Its status, or the last one that this page saw. */
+  /** Its status, or the last one that this page saw. That may be of any age, so it is never shown. */
   readonly known: NodeStatus | undefined;
-  /** Committed entries that it has not applied; undefined if neither it nor the leader has reported that. */
+  /**
+   * Committed entries that it has not applied; undefined unless it reports its position now. The leader's figure would
+   * not do: it is the whole log for a member that has acknowledged nothing to this leader.
+   */
   readonly lag: number | undefined;
   readonly link: Link;
 }
@@ -99,15 +101,14 @@ export function nextState(previous: ClusterState | undefined, report: ClusterRep
   const commitIndex = highest("commitIndex");
   const nodes = members.map(({ member, before, known }): NodeState => {
     const isVoter = !isLearner(leader?.status ?? statusOf(report.id), member.id);
-    const applied = known?.appliedIndex;
+    const applied = member.status?.appliedIndex;
     const role = member.status?.role ?? member.error?.kind ?? "failed";
     return {
       ...member,
       role: role === "follower" && !isVoter ? "learner" : role,
       isVoter,
       known,
-      lag:
-        applied === undefined ? progressOf(leader?.status, member.id)?.lagEntries : Math.max(0, commitIndex - applied),
+      lag: applied === undefined ? undefined : Math.max(0, commitIndex - applied),
       link: linkOf(member, leader, before, previous?.commitIndex ?? 0),
     };
   });
@@ -186,7 +187,9 @@ export interface Quorum {
 
 export function quorumOf({ nodes }: ClusterState): Quorum {
   const voters = nodes.filter(({ isVoter }) => isVoter);
-  const missing = voters.filter(({ role }) => role === "stopped" || role === "silent" || role === "repairing");
+  const missing = voters.filter(({ role, link }) =>
+    role === "failed" ? link === "cut" : role === "stopped" || role === "silent" || role === "repairing",
+  );
   return { voters: voters.length, needed: Math.floor(voters.length / 2) + 1, missing: missing.map(({ id }) => id) };
 }
 

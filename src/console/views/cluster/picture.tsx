@@ -83,11 +83,11 @@ function Pill({ label, x, y, align }: { label: Label; x: number; y: number; alig
 
 function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterState; layout: Layout }): VNode {
   const { cardWidth } = layout;
-  const { id, known, status } = node;
+  const { id, status } = node;
   const role = roleLabels[node.role];
   const inner = cardWidth - 2 * padding;
   const idLengthMax = Math.floor((inner - pillWidthOf(role) - 6) / idCharacterWidth);
-  const positions = { log: known?.lastLogIndex, committed: known?.commitIndex, applied: known?.appliedIndex };
+  const positions = { log: status?.lastLogIndex, committed: status?.commitIndex, applied: status?.appliedIndex };
   const classes = `node ${role.tone} ${node.role}${status === undefined ? " absent" : ""}`;
   return (
     <g class={classes} transform={`translate(${centre.x - cardWidth / 2} ${centre.y - cardHeight / 2})`}>
@@ -100,7 +100,7 @@ function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterStat
       </text>
       <Pill label={role} x={cardWidth - padding} y={21} align={1} />
       <text class="note" x={padding} y={46}>
-        term {formatIndex(known?.term)}
+        term {formatIndex(status?.term)}
         {id === state.selfId && " · this node"}
       </text>
       <text class={`note end lag ${linkLabels[node.link].tone}`} x={cardWidth - padding} y={46}>
@@ -122,7 +122,8 @@ function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterStat
 }
 
 /** A column has no space for labels on its links, so the card names the link. */
-function lagText({ role, link, lag = 0 }: NodeState, { kind }: Layout): string {
+function lagText({ role, link, lag }: NodeState, { kind }: Layout): string {
+  if (lag === undefined) return "lag unknown";
   if (role === "leader" && link === "none") return "";
   if (lag > 0 && link !== "in-sync") return `${formatCount(lag)} behind`;
   if (link === "none") return "";
@@ -131,9 +132,10 @@ function lagText({ role, link, lag = 0 }: NodeState, { kind }: Layout): string {
 
 /** The newest entries of the cluster, and how far this node has stored and applied them. */
 function LogStrip({ state, node, width }: { state: ClusterState; node: NodeState; width: number }): VNode {
+  if (node.lag === undefined) return <rect class="log-unknown" x={padding} y={57} width={width} height={16} rx={2} />;
   const step = (width + 2) / logCells;
   const start = Math.max(0, state.commitIndex - state.span);
-  const { appliedIndex = 0, lastLogIndex = 0 } = node.known ?? {};
+  const { appliedIndex = 0, lastLogIndex = 0 } = node.status ?? {};
   return (
     <g transform={`translate(${padding} 57)`}>
       {Array.from({ length: logCells }, (_, at) => {
