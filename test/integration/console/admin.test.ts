@@ -21,6 +21,8 @@ let origin = "";
 let page: Page;
 let problems: string[];
 
+/** No test reads from a group, so it is never contacted. */
+const cacheOrigin = "http://origin.test/";
 const sent = "The request was sent, and cannot be cancelled";
 
 const dialog = (): Locator => page.getByRole("dialog");
@@ -67,7 +69,7 @@ describe("the console's administration in Chromium", function () {
   before(async function () {
     const path = findChromium();
     if (path === undefined) skip(this, "no Chromium is on the PATH, and CHROMIUM names none");
-    cluster = await startCluster({ nodes: 1 });
+    cluster = await startCluster({ nodes: 1, cacheOrigins: [cacheOrigin] });
     ({ client } = cluster.node("n1"));
     origin = String(cluster.node("n1").httpUrl);
     browser = await launchChromium(path);
@@ -158,6 +160,20 @@ function testSentRequests(): void {
 }
 
 function testGroups(): void {
+  it("saves only what the form shows after a switch to the store", async () => {
+    const body = JSON.stringify({ source: { origin: { url: cacheOrigin } }, ttl: "30s", passContentType: true });
+    await fetch(`${origin}/cache/switched`, { method: "PUT", body });
+    await open("/admin");
+    await button("Edit switched").click();
+    await page.getByLabel("Time to live").fill("");
+    await page.getByLabel("Source").selectOption("store");
+    await page.getByLabel("Prefix").fill("mine/");
+    await page.keyboard.press("Enter");
+    await shows(page, "The group switched was changed.");
+    expect(await storedPrefix("switched")).to.equal("mine/");
+    expect(await (await fetch(`${origin}/cache/switched`)).json()).not.to.have.any.keys("ttl", "passContentType");
+  });
+
   it("keeps another writer's change and the draft, until the user overwrites it", async () => {
     await editGroup("changed");
     await putGroup("changed", "theirs/");

@@ -8,7 +8,7 @@ import { useState } from "preact/hooks";
 import { useSession } from "../../api/index.ts";
 import { Checkbox, Field, KeyText, Select, visibleText } from "../../ui/index.ts";
 import { Change, type Changes } from "./change.tsx";
-import { formOf, type Group, type GroupForm, isProgramGroup, settingsOf } from "./model/group-form.ts";
+import { formOf, type Group, type GroupForm, isProgramGroup, settingsOf, showsOptions } from "./model/group-form.ts";
 import { emptyGroup, GroupConflict, pathOf, saveGroup, storedSettings } from "./model/group-writes.ts";
 import { segmentOf } from "./model/paths.ts";
 
@@ -67,17 +67,8 @@ export function EditGroup({ changes, group }: { readonly changes: Changes; reado
         <Select label="Source" value={form.kind} options={sources} onChange={(kind) => set({ kind })} />
         <Field label="Memory limit per node" value={form.size} onInput={(size) => set({ size })} placeholder="64 MiB" />
       </div>
-      {form.kind === "store" ? (
-        <Field
-          label="Prefix"
-          value={form.prefix}
-          onInput={(prefix) => set({ prefix })}
-          hint="An empty prefix means all keys. What you type is literal, without escapes."
-          mono
-        />
-      ) : (
-        <OriginFields form={form} set={set} />
-      )}
+      <SourceField form={form} set={set} />
+      {showsOptions(form, group) && <OptionFields form={form} set={set} />}
       {conflict?.stored !== undefined && (
         <section aria-label="Stored settings">
           <h3>Stored settings</h3>
@@ -97,15 +88,29 @@ export function EditGroup({ changes, group }: { readonly changes: Changes; reado
   );
 }
 
-function OriginFields({ form, set }: FieldsProps): VNode {
+function SourceField({ form, set }: FieldsProps): VNode {
+  if (form.kind === "store")
+    return (
+      <Field
+        label="Prefix"
+        value={form.prefix}
+        onInput={(prefix) => set({ prefix })}
+        hint="An empty prefix means all keys. What you type is literal, without escapes."
+        mono
+      />
+    );
   const hint = (
     <>
       It ends in a slash. Every node must allow it with <code>--cache-origin</code>.
     </>
   );
+  return <Field label="URL" value={form.url} onInput={(url) => set({ url })} hint={hint} mono required />;
+}
+
+function OptionFields({ form, set }: FieldsProps): VNode {
   return (
     <>
-      <Field label="URL" value={form.url} onInput={(url) => set({ url })} hint={hint} mono required />
+      {form.kind === "store" && <p class="muted">The following settings do not apply to a group over the store.</p>}
       <div class="pair">
         <Field
           label="Time to live"

@@ -11,8 +11,10 @@ import {
   type Group,
   type GroupSettings,
   settingsOf,
+  showsOptions,
 } from "../../../../src/console/views/admin/model/group-form.ts";
 import { segmentOf } from "../../../../src/console/views/admin/model/paths.ts";
+import { describeQuorum } from "../../../../src/console/views/admin/model/quorum.ts";
 import {
   emptyTokenForm,
   isLastAdmin,
@@ -80,12 +82,46 @@ describe("the console's cache group form", () => {
     expect(settingsOf(form, group)).to.deep.equal({ source: { store: { prefix: "users/" } } });
   });
 
+  it("drops the options of an origin with the switch to the store", () => {
+    const options = { ttl: "30s", staleWhileRevalidate: "1m", timeout: "2s", followCacheControl: true };
+    const group = groupOf({ source: origin, ...options, passContentType: true });
+    const form = { ...formOf(group), kind: "store", size: "" } as const;
+    expect(settingsOf(form, group)).to.deep.equal({ source: { store: { prefix: "" } } });
+  });
+
+  it("shows the options that a group over the store has, so that they can be cleared", () => {
+    const source = { store: { prefix: "" } };
+    const group = groupOf({ source, ttl: "5m" });
+    const form = { ...formOf(group), size: "", ttl: "" };
+    expect([showsOptions(form, group), settingsOf(form, group)]).to.deep.equal([true, { source }]);
+  });
+
   it("reads sizes, and rejects what is none", () => {
     const bytesOf = (size: string) => settingsOf({ ...formOf(), size }).bytesMax;
     expect(["100", "1.5 KiB", " 2mib "].map(bytesOf)).to.deep.equal([100, 1536, 2 * 1024 * 1024]);
     for (const size of ["0", "-1", "64 MB", "lots", "1e3", "9".repeat(20)])
       expect(() => bytesOf(size), size).to.throw("such as 64 MiB");
   });
+});
+
+describe("what the console says that a cluster survives", () => {
+  for (const [health, text] of [
+    ["+", "1 voter and survives no loss of a voter"],
+    ["+++", "3 voters and survives the loss of 1"],
+    ["++-", "3 voters. While n3 is unhealthy, it survives no further loss"],
+    ["-+++", "4 voters. While n1 is unhealthy, it survives no further loss"],
+    ["+-+++", "5 voters. While n2 is unhealthy, it survives the loss of 1 more"],
+    ["+--", "3 voters. While n2, n3 are unhealthy, it has no healthy majority"],
+    ["???", "3 voters, whose health is unknown"],
+  ] as const)
+    it(text, () => {
+      const voterOf = (mark: string, at: number) => ({
+        id: `n${at + 1}`,
+        healthy: mark === "+",
+        matchIndex: mark === "?" ? null : 1,
+      });
+      expect(describeQuorum(Array.from(health, voterOf))).to.equal(text);
+    });
 });
 
 describe("a name in a path of the console", () => {

@@ -76,16 +76,23 @@ export function formOf(group?: Group): GroupForm {
   };
 }
 
+/** The options of an origin do not apply to the store. A group over the store shows them only if it has some already. */
+export function showsOptions({ kind }: GroupForm, original?: Group): boolean {
+  if (kind === "origin") return true;
+  if (original?.source.store === undefined) return false;
+  const { ttl, staleWhileRevalidate, timeout, followCacheControl, passContentType } = original;
+  return [ttl, staleWhileRevalidate, timeout, followCacheControl, passContentType].some(Boolean);
+}
+
 /**
- * An unchanged form gives the settings of `original`, even for a prefix that a text field cannot hold. Throws
- * BAD_REQUEST for an invalid size; the node validates the rest.
+ * Has only what the form shows. An unchanged form gives the settings of `original`, even for a prefix that a text field
+ * cannot hold. Throws BAD_REQUEST for an invalid size; the node validates the rest.
  */
 export function settingsOf(form: GroupForm, original?: Group): GroupSettings {
   const isPrefixKept = form.prefix === formOf(original).prefix;
   const store = (isPrefixKept ? original?.source.store : undefined) ?? { prefix: form.prefix };
   const source = form.kind === "store" ? { store } : { origin: { url: form.url.trim() } };
-  // The form hides the options of an origin for a group over the store.
-  const options = form.kind === "origin" ? form : formOf(original);
+  const options = showsOptions(form, original) ? form : formOf();
   const durations = (["ttl", "staleWhileRevalidate", "timeout"] as const).map((name) => [name, options[name].trim()]);
   return {
     source,
