@@ -4,7 +4,7 @@
  */
 
 import type { VNode } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Api, codeOf } from "../api/api.ts";
 import { type Connection, loadConnection } from "../api/connection.ts";
 import { ConsoleClient } from "../api/console-client.ts";
@@ -13,10 +13,11 @@ import { ConnectionContext, SessionContext } from "../api/session.ts";
 import { usePoll } from "../api/use-poll.ts";
 import { Badge, Button, Loaded, visibleText } from "../ui/index.ts";
 import { clearNotices } from "../ui/notices.tsx";
-import { useEditGuard } from "../views/keys/edits.tsx";
+import { discardEdits, resumeEdits, savesEnded, useEditGuard } from "../views/keys/edits.tsx";
 import { Frame } from "./frame.tsx";
 import { SignIn } from "./sign-in.tsx";
 import { readStored, writeStored } from "./storage.ts";
+import { SignOut } from "./unsaved-edits.tsx";
 import { Views } from "./views.tsx";
 
 const connectionPollMs = 1_000;
@@ -34,8 +35,11 @@ export function App(): VNode {
   }));
   const changeToken = (next: string | undefined): void => {
     writeStored("sessionStorage", "token", next);
+    // Before the views end, so that the outcomes of their requests are still shown.
+    clearNotices();
     setToken((last) => ({ token: next, round: last.round + 1 }));
   };
+  useEditGuard();
   // In a tab that shows the console already, the link loads no page.
   useEffect(() => {
     const followLink = (): void => {
@@ -89,9 +93,8 @@ interface WithTokenProps {
 function WithToken({ token, onToken }: WithTokenProps): VNode {
   const api = useMemo(() => new Api(location.origin, token), []);
   const client = useMemo(() => new ConsoleClient({ endpoints: [location.origin], token }), []);
-  useEffect(() => () => client.close(), []);
-  useEffect(clearNotices, []);
-  useEditGuard(client);
+  // Closing would abort a save, and leave its outcome unknown.
+  useEffect(() => () => void savesEnded().then(() => client.close()), []);
   const [isRejected, setRejected] = useState(false);
   const [wantsSignIn, setWantsSignIn] = useState(false);
   // A rejected token is not sent again: each attempt is a line in the audit log.
@@ -106,6 +109,7 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
     setRejected(true);
   }, [isRejectedNow]);
   const session = useMemo(() => identity && { api, client, identity }, [JSON.stringify(identity)]);
+  useLayoutEffect(() => session && resumeEdits(session.identity), [session]);
   if (isRejected || isRejectedNow || wantsSignIn) {
     const hasEnded = !wantsSignIn && token !== undefined;
     const onCancel = wantsSignIn ? () => setWantsSignIn(false) : hasEnded ? () => onToken(undefined) : undefined;
@@ -121,9 +125,11 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
         <Loaded polled={polled}>{() => null}</Loaded>
       </Frame>
     );
-  const account = (
-    <Account identity={session.identity} onSignIn={() => setWantsSignIn(true)} onSignOut={() => onToken(undefined)} />
-  );
+  const signOut = (): void => {
+    onToken(undefined);
+    discardEdits();
+  };
+  const account = <Account identity={session.identity} onSignIn={() => setWantsSignIn(true)} onSignOut={signOut} />;
   return (
     <SessionContext.Provider value={session}>
       <Views account={account} />
@@ -139,12 +145,16 @@ interface AccountProps {
 
 function Account({ identity: { name, mode }, onSignIn, onSignOut }: AccountProps): VNode | null {
   if (mode === "off") return null;
+  if (name === null)
+    return (
+      <Button kind="quiet" small onClick={onSignIn}>
+        Sign in
+      </Button>
+    );
   return (
     <>
-      {name !== null && <Badge title="The name of your token">{visibleText(name)}</Badge>}
-      <Button kind="quiet" small onClick={name === null ? onSignIn : onSignOut}>
-        {name === null ? "Sign in" : "Sign out"}
-      </Button>
+      <Badge title="The name of your token">{visibleText(name)}</Badge>
+      <SignOut onSignOut={onSignOut} />
     </>
   );
 }

@@ -10,6 +10,7 @@ import { Api, codeOf } from "../api/api.ts";
 import { loadIdentity } from "../api/identity.ts";
 import { useAction } from "../api/use-action.ts";
 import { Button, Card, Field, Notice, Problem } from "../ui/index.ts";
+import { UnsavedEdits } from "./unsaved-edits.tsx";
 
 interface SignInProps {
   /** Whether the node rejects the token that was in use. */
@@ -34,7 +35,7 @@ export function SignIn({ hasEnded, onSignIn, onCancel }: SignInProps): VNode {
     });
   };
   return (
-    <div class="sign-in">
+    <div class="sign-in stack">
       <Card title="Sign in" description="The console shows what your token may see.">
         <form class="stack" onSubmit={submit}>
           {hasEnded && error === undefined && <Notice tone="warn" title="Your token has expired or was revoked" />}
@@ -71,6 +72,7 @@ export function SignIn({ hasEnded, onSignIn, onCancel }: SignInProps): VNode {
           </div>
         </form>
       </Card>
+      <UnsavedEdits />
     </div>
   );
 }

@@ -29,6 +29,8 @@ function copy(text: string): boolean {
     event.clipboardData?.setData("text/plain", text);
     isCopied = true;
   };
+  // Chromium copies nothing while the caret is in a password field, even one that has lost the focus.
+  getSelection()?.removeAllRanges();
   document.addEventListener("copy", onCopy);
   document.execCommand("copy");
   document.removeEventListener("copy", onCopy);

@@ -83,6 +83,7 @@ describe("the console's keys in Chromium, at a phone's width", function () {
   describe("editor", testEditor);
   describe("lists", testLists);
   describe("search", testSearch);
+  describe("a search's result", testOwnWrites);
 });
 
 function testHistory(): void {
@@ -288,5 +289,41 @@ function testSearch(): void {
     await page.keyboard.press("Enter");
     await shows(page, "Done: 11 matches in 11,000 keys");
     await expectPlainAndNarrow();
+  });
+}
+
+function testOwnWrites(): void {
+  it("follows the user's own restore, edit, new key and deletion", async () => {
+    for (const key of ["own/sought", "own/z"]) await put(key, "sought");
+    await client.delete("own/sought");
+    await page.setViewportSize({ width: 1280, height: 720 });
+    await open("prefix=own/");
+    const finds = async (summary: string, expected: string[]): Promise<void> => {
+      await shows(page, `Done: ${summary}`);
+      expect(await names()).to.deep.equal(expected);
+    };
+    const deleted = region("Browse").getByText("was deleted");
+    await field("Search").fill("sought");
+    await deleted.getByRole("link").press("Enter");
+    await page.getByRole("button", { name: /^Restore the value deleted/ }).press("Enter");
+    await button("Save").press("Enter");
+    await finds("2 matches in 2 keys", ["sought", "z"]);
+    await deleted.waitFor({ state: "detached" });
+
+    await button("Delete").click();
+    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+    await finds("1 match in 1 key", ["z"]);
+    await deleted.waitFor();
+
+    await button("New key").click();
+    await field("Key").fill("own/a");
+    await field("Value").fill("sought");
+    await button("Create").click();
+    await finds("2 matches in 2 keys", ["a", "z"]);
+
+    await button("Edit").click();
+    await field("Value").fill("hay");
+    await button("Save").click();
+    await finds("1 match in 2 keys", ["z"]);
   });
 }

@@ -4,8 +4,8 @@
  */
 
 import type { ComponentChildren, VNode } from "preact";
-import { useState } from "preact/hooks";
-import { Confirm, Notice } from "../../ui/index.ts";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { announce, Confirm, CopyButton, KeyText, Notice } from "../../ui/index.ts";
 
 export interface Changes {
   /** The open dialog and the last result, for the section to render. */
@@ -41,11 +41,62 @@ interface ChangeProps {
   readonly children: ComponentChildren;
 }
 
-/** Asks first, then makes the change. */
-export function Change({ changes, run, ...props }: ChangeProps): VNode {
-  const confirm = (): Promise<string> => {
+let lastFormId = 0;
+
+/** Asks first, then makes the change. If the dialog ends with its view or its token, a notice keeps what was typed. */
+export function Change({ changes, run, children, ...props }: ChangeProps): VNode {
+  const editedForm = useRef<HTMLElement>(undefined);
+  const noticeId = useState(() => `form ${++lastFormId}`)[0];
+  useLayoutEffect(
+    () => () => {
+      const form = editedForm.current;
+      if (form !== undefined) announce(noticeId, <TypedNotice title={props.title} text={textOf(form)} />);
+    },
+    [],
+  );
+  const confirm = async (): Promise<string> => {
     changes.report(undefined);
-    return run().finally(changes.refresh);
+    const result = await run().finally(changes.refresh);
+    editedForm.current = undefined;
+    announce(noticeId, undefined);
+    return result;
   };
-  return <Confirm {...props} onConfirm={confirm} onDone={changes.report} onClose={() => changes.open(null)} />;
+  const close = (): void => {
+    editedForm.current = undefined;
+    changes.open(null);
+  };
+  const onInput = ({ currentTarget }: { currentTarget: HTMLElement }): void => {
+    editedForm.current = currentTarget;
+  };
+  return (
+    <Confirm {...props} onConfirm={confirm} onDone={changes.report} onClose={close}>
+      <div class="stack" onInput={onInput}>
+        {children}
+      </div>
+    </Confirm>
+  );
+}
+
+function TypedNotice({ title, text }: { readonly title: string; readonly text: string }): VNode {
+  return (
+    <Notice tone="warn" title={`The form "${title}" was closed`}>
+      <p>
+        <KeyText value={text} multiline />
+      </p>
+      <div class="row">
+        <CopyButton text={text} />
+      </div>
+    </Notice>
+  );
+}
+
+/** A line for each field that is filled in or checked. */
+function textOf(form: HTMLElement): string {
+  const lines = Array.from(form.querySelectorAll("label"), ({ control, textContent: label }) => {
+    if (control instanceof HTMLSelectElement) return `${label}: ${control.selectedOptions[0]?.text}`;
+    const { type, checked, value } = control as HTMLInputElement;
+    if (type === "checkbox") return checked ? label : [];
+    return value === "" ? [] : `${label}: ${value}`;
+  });
+  return lines.flat().join("\n");
 }

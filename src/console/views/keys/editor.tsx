@@ -45,7 +45,7 @@ const hints: Readonly<Record<Format, string | undefined>> = {
 
 const blank: Edit = { base: undefined, draft: { format: "text", text: "" } };
 
-export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly onSaved: () => void }): VNode {
+export function NewKey({ route }: { readonly route: KeysRoute }): VNode {
   const { identity } = useSession();
   const { edit = blank, setEdit, save } = useEdit(undefined, (key) => open(key));
   const isBusy = edit.save?.isRunning === true;
@@ -58,7 +58,6 @@ export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly
     navigate(keysHref(target), { replace: true });
   };
   const open = (key: Uint8Array): void => {
-    onSaved();
     if (mayRead(identity, key)) return close({ key });
     setUnreadable(key);
   };

@@ -1,18 +1,19 @@
 /**
  * @module
  * Edits in progress, and their saves. Both outlast their component, so following a link loses neither the text nor the
- * outcome. They stay in memory, and end with the token's session.
+ * outcome. They stay in memory, also when a token ends, until the user signs out.
  */
 
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
-import { type Session, useSession } from "../../api/index.ts";
-import { announce } from "../../ui/index.ts";
+import { type Identity, mayRead, mayWrite, type Session, useSession } from "../../api/index.ts";
+import { announce, Notice, plural } from "../../ui/index.ts";
 import { type Draft, parseDraft } from "./model/draft.ts";
 import { hexOf } from "./model/value-text.ts";
 import { type Save, saveOrCompare, type Write } from "./model/writes.ts";
-import { SavedNotice, UnsavedNotice } from "./save-notices.tsx";
+import { publishWrite } from "./own-writes.ts";
+import { SavedNotice, SavingNotice, UnsavedNotice } from "./save-notices.tsx";
 
 export interface Edit {
   /** The key as the user saw it; undefined if it did not exist. */
@@ -44,7 +45,9 @@ const newKeyId = "new";
 class Edits {
   readonly byId = new Map<string, Edit>();
   readonly views = new Map<string, View>();
-  hasEnded = false;
+  /** Called after any edit has changed. */
+  readonly listeners = new Set<() => void>();
+  readonly savesInFlight = new Set<Promise<void>>();
 
   isSaving(id: string): boolean {
     return this.byId.get(id)?.save?.isRunning === true;
@@ -54,41 +57,48 @@ class Edits {
     if (edit === undefined) this.byId.delete(id);
     else this.byId.set(id, edit);
     this.views.get(id)?.render();
+    for (const listener of this.listeners) listener();
     this.updateNotice(id);
   }
 
   /** A save that has not succeeded is shown by its editor, or else by a notice. */
   updateNotice(id: string): void {
     const save = this.views.has(id) ? undefined : this.byId.get(id)?.save;
-    announce(`edit ${id}`, save && <UnsavedNotice save={save} isNew={id === newKeyId} hasEdit={!this.hasEnded} />);
+    announce(`edit ${id}`, save && <UnsavedNotice save={save} isNew={id === newKeyId} hasEdit />);
+  }
+
+  /** A save in flight goes on, and a notice shows its outcome. */
+  discard(id: string): void {
+    const save = this.byId.get(id)?.save;
+    this.set(id, undefined);
+    if (save?.isRunning === true) announce(outcomeIdOf(save.key), <SavingNotice name={save.key} />);
   }
 
   async save(session: Session, id: string, edit: Edit, write: Write): Promise<void> {
     if (this.isSaving(id)) return;
     const { key } = write;
-    const savedId = `saved ${hexOf(key)}`;
-    const update = (change: Partial<Save>): void =>
-      this.set(id, { ...edit, save: { key, isRunning: false, conflict: conflictOf(edit, key), ...change } });
-    announce(savedId, undefined);
-    update({ isRunning: true });
-    try {
-      const conflict = await saveOrCompare(session, write);
-      if (conflict !== undefined) return update({ conflict });
-    } catch (error) {
-      return update({ error });
-    }
-    this.set(id, undefined);
-    announce(savedId, <SavedNotice name={key} />, { isBrief: true });
-    this.views.get(id)?.onSaved(key);
+    const running: Save = { key, isRunning: true, conflict: conflictOf(edit, key) };
+    announce(outcomeIdOf(key), undefined);
+    this.set(id, { ...edit, save: running });
+    const failure = await saveOrCompare(session, write).then(
+      (conflict) => conflict && { conflict },
+      (error: unknown) => ({ error }),
+    );
+    publishWrite({ key, keysAdded: failure === undefined && write.base === undefined ? 1 : 0 });
+    const save = failure && { ...running, isRunning: false, ...failure };
+    const isDiscarded = this.byId.get(id)?.save !== running;
+    if (!isDiscarded) this.set(id, save && { ...edit, save });
+    if (save === undefined) {
+      announce(outcomeIdOf(key), <SavedNotice name={key} />, { isBrief: true });
+      if (!isDiscarded) this.views.get(id)?.onSaved(key);
+    } else if (isDiscarded) announce(outcomeIdOf(key), <UnsavedNotice save={save} isNew={false} hasEdit={false} />);
   }
 }
 
-const editsByClient = new WeakMap<object, Edits>();
+const edits = new Edits();
 
-function editsOf(client: object): Edits {
-  const edits = editsByClient.get(client) ?? new Edits();
-  editsByClient.set(client, edits);
-  return edits;
+function outcomeIdOf(key: Uint8Array): string {
+  return `outcome ${hexOf(key)}`;
 }
 
 /** The conflict of the last save, unless the user has changed the name since. */
@@ -99,7 +109,6 @@ export function conflictOf({ save }: Edit, key: Uint8Array): Save["conflict"] {
 /** The edit of a key, or of a new key if that is undefined. `onSaved` is called only while the component is mounted. */
 export function useEdit(key: Uint8Array | undefined, onSaved: View["onSaved"]): EditHandle {
   const session = useSession();
-  const edits = editsOf(session.client);
   const id = key === undefined ? newKeyId : hexOf(key);
   const [, setRound] = useState({});
   const render = (): void => setRound({});
@@ -114,23 +123,68 @@ export function useEdit(key: Uint8Array | undefined, onSaved: View["onSaved"]): 
   return {
     edit: edits.byId.get(id),
     setEdit: (edit) => (edits.isSaving(id) ? render() : edits.set(id, edit)),
-    save: (edit, write) => void edits.save(session, id, edit, write),
+    save: (edit, write) => {
+      const saving = edits.save(session, id, edit, write).finally(() => edits.savesInFlight.delete(saving));
+      edits.savesInFlight.add(saving);
+    },
   };
 }
 
-/** Makes the browser ask before it discards an edit, in whichever view. The edits end when the component unmounts. */
-export function useEditGuard(client: Session["client"]): void {
+/** Resolves once the saves that are in flight now have their outcomes. */
+export async function savesEnded(): Promise<void> {
+  await Promise.all(edits.savesInFlight);
+}
+
+/** The edits that have text to lose, by their ids. */
+export function unsavedEdits(): (readonly [id: string, edit: Edit])[] {
+  return [...edits.byId].filter(([, edit]) => isUnsaved(edit));
+}
+
+export function useUnsavedEdits(): ReturnType<typeof unsavedEdits> {
+  const [, setRound] = useState({});
+  useLayoutEffect(() => {
+    const render = (): void => setRound({});
+    edits.listeners.add(render);
+    return () => void edits.listeners.delete(render);
+  }, []);
+  return unsavedEdits();
+}
+
+export function discardEdits(): void {
+  for (const id of edits.byId.keys()) edits.discard(id);
+}
+
+/** Continues the edits after a sign-in. An edit holds stored values, so it ends unless this token may see them. */
+export function resumeEdits(identity: Identity): void {
+  const lost = unsavedEdits().filter(([, edit]) => !mayResume(identity, edit));
+  for (const [id, edit] of edits.byId) {
+    if (mayResume(identity, edit)) edits.updateNotice(id);
+    else edits.discard(id);
+  }
+  if (lost.length === 0) return;
+  announce(
+    "discarded edits",
+    <Notice tone="warn" title={`Discarded ${plural(lost.length, "unsaved edit")}`}>
+      This token lacks the permission to continue.
+    </Notice>,
+  );
+}
+
+function mayResume(identity: Identity, { base, restored, save }: Edit): boolean {
+  const stored = base ?? restored ?? save?.conflict?.stored;
+  if (stored === undefined) return identity.write.length > 0;
+  return mayRead(identity, stored.key) && mayWrite(identity, stored.key);
+}
+
+/** Makes the browser ask before it discards an edit, in whichever view. */
+export function useEditGuard(): void {
   useEffect(() => {
-    const edits = editsOf(client);
     const ask = (event: Event): void => {
-      if ([...edits.byId.values()].some(isUnsaved)) event.preventDefault();
+      if (unsavedEdits().length > 0) event.preventDefault();
     };
     addEventListener("beforeunload", ask);
-    return () => {
-      edits.hasEnded = true;
-      removeEventListener("beforeunload", ask);
-    };
-  }, [client]);
+    return () => removeEventListener("beforeunload", ask);
+  }, []);
 }
 
 function isUnsaved({ base, draft, name, save }: Edit): boolean {

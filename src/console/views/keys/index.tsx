@@ -39,7 +39,7 @@ export function KeysView(): VNode {
               Back to the list
             </a>
           )}
-          {isNew && <NewKey route={route} onSaved={live.reload} />}
+          {isNew && <NewKey route={route} />}
           {!isNew && key !== undefined && <KeyPanel key={hexOf(key)} name={key} route={route} live={live} />}
           {isReadable && <Changes route={route} live={live} />}
           {!isReadable && !hasPanel && identity.read.length > 0 && (

@@ -18,6 +18,7 @@ import { draftOf } from "./model/draft.ts";
 import { readItem } from "./model/history.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { deleteKey } from "./model/writes.ts";
+import { publishWrite } from "./own-writes.ts";
 import { Panel } from "./panel.tsx";
 import { ValueView } from "./value-view.tsx";
 
@@ -43,17 +44,20 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
   const polled = useItem(name, live, saves);
   const item = polled.data?.item;
   const history = useHistory(name, live);
-  const { edit, setEdit, save } = useEdit(name, () => {
-    setSaves(saves + 1);
-    live.reload();
-  });
+  const { edit, setEdit, save } = useEdit(name, () => setSaves(saves + 1));
   const [deleting, setDeleting] = useState<Item>();
   const isMounted = useIsMounted();
   const mayEdit = edit === undefined && polled.data !== undefined && mayWrite(identity, name);
   const restore = (restored: Item, base: Item | undefined): void =>
     setEdit({ base, restored, draft: draftOf(restored.value) });
   const remove = async (head: Item): Promise<void> => {
-    await deleteKey(client, head).finally(live.reload);
+    let keysAdded = 0;
+    try {
+      await deleteKey(client, head);
+      keysAdded = -1;
+    } finally {
+      publishWrite({ key: name, keysAdded });
+    }
     if (isMounted()) navigate(keysHref({ ...route, key: undefined }));
   };
   const actions = mayEdit && item !== undefined && (

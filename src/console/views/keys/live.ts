@@ -11,6 +11,7 @@ import type { ScanOptions } from "./model/browse.ts";
 import { ChangeLog, type LoggedChange } from "./model/change-log.ts";
 import type { KeysRoute } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
+import { useOwnWrites } from "./own-writes.ts";
 
 /** Changes within this time cause one render and one load. */
 const batchMs = 150;
@@ -25,8 +26,6 @@ export interface Live {
   /** Counters that grow when any watched key, or the open key, may have changed. */
   readonly counts: { readonly all: number; readonly key: number };
   readonly setPaused: (isPaused: boolean) => void;
-  /** Loads everything again, as after a write. */
-  readonly reload: () => void;
 }
 
 export function useLive({ prefix, key }: KeysRoute): Live {
@@ -48,6 +47,7 @@ export function useLive({ prefix, key }: KeysRoute): Live {
     if (!log.add(change, Date.now())) setMode("flooded");
     count(key !== undefined && isSame(key, change.key));
   };
+  useOwnWrites(() => count(true));
   const isOpen = useWatch(mode === "on" ? watched : null, onChange, [subjectId, subject === prefix, mode]);
   useEffect(() => {
     const timer = mode === "flooded" ? setTimeout(() => setMode("on"), floodPauseMs) : undefined;
@@ -59,7 +59,6 @@ export function useLive({ prefix, key }: KeysRoute): Live {
     changes: log.entries,
     counts: shownCounts,
     setPaused: (isPaused) => setMode(isPaused ? "paused" : "on"),
-    reload: () => count(true),
   };
 }
 

@@ -4,6 +4,8 @@
  */
 
 import type { VNode } from "preact";
+import { useContext } from "preact/hooks";
+import { SessionContext } from "../../api/session.ts";
 import { KeyText, Notice, Problem } from "../../ui/index.ts";
 import { keysHref } from "./model/keys-route.ts";
 import type { Save } from "./model/writes.ts";
@@ -21,13 +23,14 @@ export function SavingNotice({ name }: { readonly name: Uint8Array }): VNode {
 interface UnsavedProps {
   readonly save: Save;
   readonly isNew: boolean;
-  /** False once the user has signed out. */
+  /** False once the edit is discarded. */
   readonly hasEdit: boolean;
 }
 
 export function UnsavedNotice({ save: { key, isRunning, conflict, error }, isNew, hasEdit }: UnsavedProps): VNode {
+  const isSignedIn = useContext(SessionContext) !== null;
   if (isRunning) return <SavingNotice name={key} />;
-  const back = hasEdit && <a href={keysHref(isNew ? { isNew } : { key })}>Back to your edit</a>;
+  const back = hasEdit && isSignedIn && <a href={keysHref(isNew ? { isNew } : { key })}>Back to your edit</a>;
   if (error !== undefined)
     return (
       <Problem error={error} isWrite>

@@ -13,7 +13,9 @@ import { DeletedKey } from "./deleted-key.tsx";
 import { KeyTable } from "./key-table.tsx";
 import { useReadLevel } from "./live.ts";
 import type { KeysRoute } from "./model/keys-route.ts";
-import { noProgress, searchRound } from "./model/search.ts";
+import { noProgress, searchAgain, searchRound } from "./model/search.ts";
+import type { OwnWrite } from "./model/writes.ts";
+import { useOwnWrites } from "./own-writes.ts";
 import { typingPauseMs } from "./prefix.tsx";
 
 /** Applies the text on Enter, and after a pause in typing. */
@@ -52,7 +54,7 @@ interface ResultsProps {
 
 const rowsStep = 100;
 
-/** One search. Mount it again for another text or prefix. */
+/** One search, which follows the user's own writes. Mount it again for another text or prefix. */
 export function SearchResults({ route, text, showsValues }: ResultsProps): VNode {
   const { client } = useSession();
   const level = useReadLevel();
@@ -62,20 +64,32 @@ export function SearchResults({ route, text, showsValues }: ResultsProps): VNode
   });
   const [rowsMax, setRowsMax] = useState(rowsStep);
   const isRunning = phase === "Searching";
+  const [writes, setWrites] = useState<readonly OwnWrite[]>([]);
+  useOwnWrites((write) => setWrites((last) => [...last, write]));
   useEffect(() => {
     const controller = new AbortController();
     const { signal } = controller;
+    const query = { prefix: route.prefix, text };
+    const follow = async (write: OwnWrite): Promise<void> => {
+      const next = await searchAgain(client, query, progress, write, { level, signal });
+      signal.throwIfAborted();
+      setProgress(next);
+      setWrites((last) => last.filter((each) => each !== write));
+    };
     const run = async (): Promise<void> => {
-      for await (const next of searchRound(client, { prefix: route.prefix, text }, progress, { level, signal })) {
+      if (writes[0] !== undefined) return await follow(writes[0]);
+      if (!isRunning) return;
+      for await (const next of searchRound(client, query, progress, { level, signal })) {
         signal.throwIfAborted();
         setProgress(next);
       }
       setState({ phase: "Paused" });
     };
-    if (isRunning) run().catch((cause: unknown) => signal.aborted || setState({ phase: "Stopped", error: cause }));
+    run().catch((cause: unknown) => signal.aborted || setState({ phase: "Stopped", error: cause }));
     return () => controller.abort();
-  }, [isRunning]);
-  const { matches, keys, bytes, isComplete } = progress;
+  }, [isRunning, writes[0]]);
+  const { matches, keys, bytes } = progress;
+  const isComplete = progress.isComplete && error === undefined;
   return (
     <>
       <div class="row pager">

@@ -7,7 +7,12 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { ConsoleClient } from "../../../../src/console/api/console-client.ts";
 import { PageStarts, readPage } from "../../../../src/console/views/keys/model/browse.ts";
-import { noProgress, type Progress, searchRound } from "../../../../src/console/views/keys/model/search.ts";
+import {
+  noProgress,
+  type Progress,
+  searchAgain,
+  searchRound,
+} from "../../../../src/console/views/keys/model/search.ts";
 import { bytes, KeyStage, latin1 } from "../../../support/server/key-stage.ts";
 
 const options = { level: "linearizable" } as const;
@@ -40,6 +45,19 @@ describe("the console's search and value starts", () => {
     const { matches, isComplete } = await round("V", paused);
     expect([matches.map(({ name }) => latin1(name)), isComplete]).to.deep.equal([keysOf(20), true]);
     for (const { start } of matches) expect(start.buffer.byteLength).to.be.below(100);
+  });
+
+  it("searches a written key again only within the part that it has searched", async () => {
+    stage.put(["k/a", "k/c"], "needle");
+    const paused = { ...(await round("needle")), isComplete: false };
+    stage.put(["j", "k/b", "k/d"], "needle");
+    let progress: Progress = paused;
+    for (const key of ["j", "k/b", "k/d"]) {
+      const query = { prefix: bytes("k/"), text: "needle" };
+      progress = await searchAgain(store, query, progress, { key: bytes(key), keysAdded: 1 }, options);
+    }
+    const { matches, keys } = await round("needle", progress);
+    expect([matches.map(({ name }) => latin1(name)), keys]).to.deep.equal([["k/a", "k/b", "k/c", "k/d"], 4]);
   });
 
   it("reads the starts of a page that exceeds one response, and then only those that change", async () => {

@@ -3,12 +3,15 @@
  * Searches the names and values below a prefix, by filtering listings.
  */
 
-import type { KeyHead } from "../../../../client/api/item.ts";
+import type { Item, KeyHead } from "../../../../client/api/item.ts";
 import { rangeAfter } from "../../../../client/api/listing.ts";
+import { startsWith } from "../../../../client/inspect/key-bytes.ts";
 import { TextSearch } from "../../../../client/inspect/search.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
 import type { ScanOptions } from "./browse.ts";
-import { type Excerpt, excerptOf, startOf } from "./value-text.ts";
+import { readItem } from "./history.ts";
+import { type Excerpt, excerptOf, hexOf, startOf } from "./value-text.ts";
+import type { OwnWrite } from "./writes.ts";
 
 export interface Match {
   readonly kind: "key";
@@ -30,6 +33,11 @@ export interface Progress {
   readonly isComplete: boolean;
 }
 
+interface Query {
+  readonly prefix: Uint8Array;
+  readonly text: string;
+}
+
 export const noProgress: Progress = { matches: [], keys: 0, bytes: 0, isComplete: false };
 
 const roundKeys = 10_000;
@@ -39,7 +47,7 @@ const pageKeys = 1_000;
 /** Continues a search for 10 000 keys or 16 MiB, and yields its progress after each request. */
 export async function* searchRound(
   client: Pick<KeyClient, "listPage">,
-  { prefix, text }: { readonly prefix: Uint8Array; readonly text: string },
+  { prefix, text }: Query,
   from: Progress,
   options: ScanOptions,
 ): AsyncGenerator<Progress, void, void> {
@@ -52,17 +60,43 @@ export async function* searchRound(
     const found: Match[] = [];
     for (const item of items) {
       if (isSpent()) break;
-      const { value, ...head } = item;
-      const matchAt = search.indexIn(value);
-      const excerpt = matchAt < 0 ? undefined : excerptOf(value, matchAt);
-      if (excerpt !== undefined || search.isIn(head.key))
-        found.push({ kind: "key", name: head.key, head, start: startOf(value), excerpt });
+      found.push(...matchesOf(search, item));
       keys++;
-      bytes += head.key.length + value.length;
-      last = head.key;
+      bytes += item.key.length + item.value.length;
+      last = item.key;
     }
     matches = matches.concat(found);
     isComplete = cursor === undefined && (items.length === 0 || last === items.at(-1)?.key);
     yield { matches, keys, bytes, last, isComplete };
   }
+}
+
+/** Searches a written key again, unless the search has yet to reach it. */
+export async function searchAgain(
+  client: Pick<KeyClient, "listPage">,
+  { prefix, text }: Query,
+  from: Progress,
+  { key, keysAdded }: OwnWrite,
+  options: ScanOptions,
+): Promise<Progress> {
+  // Hex sorts as its bytes do.
+  const id = hexOf(key);
+  const isReached = from.isComplete || (from.last !== undefined && id <= hexOf(from.last));
+  if (!startsWith(key, prefix) || !isReached) return from;
+  const item = await readItem(client, key, options);
+  const matches = [
+    ...from.matches.filter(({ name }) => hexOf(name) < id),
+    ...(item === undefined ? [] : matchesOf(new TextSearch(text), item)),
+    ...from.matches.filter(({ name }) => hexOf(name) > id),
+  ];
+  // Another writer may have created the key since the search passed it.
+  return { ...from, matches, keys: Math.max(from.keys + keysAdded, matches.length) };
+}
+
+/** One match, or none. */
+function matchesOf(search: TextSearch, { value, ...head }: Item): Match[] {
+  const matchAt = search.indexIn(value);
+  const excerpt = matchAt < 0 ? undefined : excerptOf(value, matchAt);
+  if (excerpt === undefined && !search.isIn(head.key)) return [];
+  return [{ kind: "key", name: head.key, head, start: startOf(value), excerpt }];
 }

@@ -24,6 +24,13 @@ export interface Write {
   readonly base: KeyHead | undefined;
 }
 
+/** A write of this page that has ended. */
+export interface OwnWrite {
+  readonly key: Uint8Array;
+  /** 1 if it has created the key, and -1 if it has deleted it. */
+  readonly keysAdded: number;
+}
+
 export interface Conflict {
   /** Undefined if the key was deleted. */
   readonly stored: Item | undefined;
