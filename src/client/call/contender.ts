@@ -127,6 +127,11 @@ export class Contender {
     return this.#mayQueue ? scopes.runAs(this, () => this.#callBack(run)) : this.#callBack(run);
   }
 
+  /** Awaits something that has to precede the write, until the call ends. */
+  wait<T>(earlier: Promise<T>): Promise<T> {
+    return unlessAborted(earlier, this.#ended.signal);
+  }
+
   /** Sends a read within the call's time. Its failure has written nothing. */
   async read<T>(send: (limits: CallOptions) => Promise<T>): Promise<T> {
     return await send(await this.#limits()).catch((cause: unknown) => {

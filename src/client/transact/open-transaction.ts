@@ -10,14 +10,17 @@ import type { PutOptions } from "../api/put.ts";
 import { Bounds, type KeyRange } from "../call/range.ts";
 import { checkArguments } from "../check/arguments.ts";
 import { checkLifetimeOptions } from "../check/call-options.ts";
+import { checkOptions } from "../check/options.ts";
 import { checkRange } from "../check/range.ts";
 import { checkBytes, checkKey, withExpiryTime } from "../check/value.ts";
 import { addOperation, contextOfQueue } from "../recipes/queue/adding/add-operation.ts";
+import type { Job } from "../recipes/queue/job.ts";
 import { type AddOptions, addSettingsOf } from "../recipes/queue/options.ts";
 import type { Queue } from "../recipes/queue/queue-types.ts";
 import { bytesOf, compareBytes, type KeyLike, keyPath, textOf } from "../support/bytes.ts";
 import { badRequest, isTimeout, runCall, runCallSync, withCallName } from "../support/call-error.ts";
 import { decodeJson, encodeJson, inexactIntegerError } from "../support/json-value.ts";
+import { JobSet } from "./job-set.ts";
 import { checkListedKeys } from "./range-reads.ts";
 import type { ReadSet } from "./read-set.ts";
 import { WriteSet } from "./write-set.ts";
@@ -91,6 +94,22 @@ export interface OpenTransaction {
    * await client.transact((tx) => tx.add(client.queue("mails"), "ada@example.com"));
    */
   add<T, Value extends T = T>(this: void, queue: Queue<T>, value: Value, options?: AddOptions): void;
+  /**
+   * Acknowledges a queue's job in the commit, so the writes happen exactly once. A worker with `keep` stores `result`.
+   * If the attempt has lost its item, `transact` fails with `PRECONDITION_FAILED`, writes nothing, and does not call
+   * `run` again. After an unknown outcome, returning from the worker's function acknowledges nothing, and the item runs
+   * again only if nothing was committed.
+   *
+   * Unlike `job.done`, it keeps trying only for the timeout of `transact`, and does not wait for space on a full disk.
+   * It takes several jobs, also those of another client of the cluster.
+   *
+   * @example
+   * await client.transact(async (tx) => {
+   *   tx.putJson("sent", ((await tx.getJson<number>("sent")) ?? 0) + 1);
+   *   tx.done(job);
+   * });
+   */
+  done<Result>(this: void, job: Job<Result>, options?: { readonly result?: NoInfer<Result> | undefined }): void;
 }
 
 const lateUse = "tx was used after its run had ended; run has to await everything that uses tx";
@@ -98,6 +117,7 @@ const lateUse = "tx was used after its run had ended; run has to await everythin
 /** One run: its `tx`, and what that has collected. */
 export class Run {
   readonly writes: WriteSet = new WriteSet();
+  readonly jobs: JobSet = new JobSet();
   readonly tx: OpenTransaction = txOf(this);
   readonly #reads: ReadSet;
   readonly #clock: Clock;
@@ -228,6 +248,13 @@ function txOf(run: Run): OpenTransaction {
         const operation = addOperation(queue, value, options);
         const { id } = addSettingsOf("tx.add", options, 0);
         run.writes.add(operation, id && `${contextOfQueue.get(queue)?.layout.items}${id}`);
+      });
+    },
+    done(job, options = {}) {
+      checkArguments(arguments, 2, "tx.done(job, { result })");
+      run.write("done", undefined, () => {
+        checkOptions("tx.done", options, { known: ["result"] });
+        run.jobs.add(job, options.result);
       });
     },
   };

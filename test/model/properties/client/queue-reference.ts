@@ -53,9 +53,9 @@ interface Item {
   isDelayed: boolean;
   isSuspect: boolean;
   /** Whether it has had its free attempt on a full disk. */
-  wasPostponed?: boolean;
+  hadFreeAttempt?: boolean;
   /** Whether it waits after that attempt, and so has no raised priority. */
-  isPostponed?: boolean;
+  isMovedToEnd?: boolean;
   /** Whether it returns from a stopped or crashed worker in this step, so that others may not have seen it yet. */
   isReturning?: boolean;
   /** Whether it was a change. A busy worker notices a change late, so other items may overtake it. */
@@ -141,7 +141,7 @@ export class ReferenceQueue {
   retry(id: string): boolean {
     const item = this.#items.get(id);
     if (item?.state !== "dead") return false;
-    Object.assign(item, this.#waiting(0), { attempts: 0, wasPostponed: false });
+    Object.assign(item, this.#waiting(0), { attempts: 0, hadFreeAttempt: false });
     return true;
   }
 
@@ -168,11 +168,11 @@ export class ReferenceQueue {
     const item = this.#itemOf(id);
     // A paused worker does not look for changes, and the others do so once a second.
     if (item.change !== undefined) item.change.unnoticedUntil = this.now + 1_000;
-    const isFree = item.wasPostponed !== true && this.#attemptsMaxOf(item) > 1;
+    const isFree = item.hadFreeAttempt !== true && this.#attemptsMaxOf(item) > 1;
     if (!isFree || item.change !== undefined) return this.fail(id, "error");
     const { isSuspect, attempts } = item;
     Object.assign(item, this.#waiting(1_000), { isSuspect, attempts: attempts - 1 });
-    Object.assign(item, { wasPostponed: true, isPostponed: true });
+    Object.assign(item, { hadFreeAttempt: true, isMovedToEnd: true });
   }
 
   giveBack(id: string): void {
@@ -191,7 +191,7 @@ export class ReferenceQueue {
     );
     expect(overtaken, `the items before ${id}`).to.deep.equal([]);
     expect(run).to.deep.equal({ value: item.value, attempt: item.attempts + 1 });
-    Object.assign(item, { state: "running", worker, attempts: run.attempt, isChange: false, isPostponed: false });
+    Object.assign(item, { state: "running", worker, attempts: run.attempt, isChange: false, isMovedToEnd: false });
     if (this.now >= this.#window.end) this.#window = { end: this.now + (this.#rules.rate?.perMs ?? 0), takes: 0 };
     this.#window.takes += 1;
   }
@@ -265,8 +265,8 @@ export class ReferenceQueue {
   }
 
   #compare(one: Item, other: Item): number {
-    const priorityOf = ({ priority, isPostponed }: Item): number => {
-      return isPostponed === true ? Math.min(priority, 0) : priority;
+    const priorityOf = ({ priority, isMovedToEnd }: Item): number => {
+      return isMovedToEnd === true ? Math.min(priority, 0) : priority;
     };
     return priorityOf(other) - priorityOf(one) || one.time - other.time || one.step - other.step;
   }

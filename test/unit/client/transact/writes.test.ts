@@ -159,7 +159,7 @@ describe("transact rejects", () => {
     for (const options of [{ timeout: 1 }, { idempotencyKey: "a" }, { timeoutMs: 0 }, { signal: 1 }, 1])
       expect(await failureOf(client.transact(run, options as never))).to.include({ code: "BAD_REQUEST" });
     expect(String(await failureOf(client.transact({} as never)))).to.contain("transact: run is {}");
-    const arities = { get: 1, getText: 1, getJson: 1, list: 1, put: 3, putJson: 3, delete: 1, add: 3 };
+    const arities = { get: 1, getText: 1, getJson: 1, list: 1, put: 3, putJson: 3, delete: 1, add: 3, done: 2 };
     await client.transact((tx) => expectGuards(tx, arities));
   });
 
