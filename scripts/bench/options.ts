@@ -24,6 +24,7 @@ const parts = [
   "lines",
   "groups",
   "tenants",
+  "rates",
   "cancel-batch",
   "transact",
   "http-items",
@@ -41,13 +42,14 @@ export const usage: string = `npm run bench                        Balsa beside 
                              listing reads pages of 500 keys
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
-    --rounds N               slices of each store, for each workload (default 3); imports, lines, groups and transact
-                             have 8 pairs in each, and tenants, http-items, continuous and history 4
+    --rounds N               slices of each store, for each workload (default 3); imports, lines, groups, rates and
+                             transact have 8 pairs in each, and tenants, http-items, continuous and history 4
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
                              lines: items of the blocked line, beside a hundredth as many lines of 3 items
                              groups: items of the backlog, and a thousandth as many groups; tenants has a tenth as many
                              cancel-batch: items of the batch, up to 100000
+                             rates: fifty times the items of a slice
                              history: keys that are searched; a history lies among ten times and a tenth as many writes
                              features: twice the keys of its snapshot; the other sizes are in proportion
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)

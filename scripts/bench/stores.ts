@@ -20,6 +20,7 @@ import { measureListings } from "./ranges/listing.ts";
 import { benchScans } from "./ranges/scans.ts";
 import { benchCancelBatch } from "./recipes/cancel-batch.ts";
 import { benchContinuous } from "./recipes/continuous.ts";
+import { benchGroupRates } from "./recipes/group-rates.ts";
 import { benchGroups } from "./recipes/groups.ts";
 import { benchHttpItems } from "./recipes/http-items.ts";
 import { benchLines } from "./recipes/lines.ts";
@@ -61,6 +62,7 @@ const titles: Readonly<Record<Part, string>> = {
   groups: "Queue items of 200 bytes in groups and batches, 64 at a time, without TLS",
   tenants: "An idle worker and three nodes, after all items have finished",
   "cancel-batch": "Cancelling a batch of items of 200 bytes beside a busy worker, without TLS",
+  rates: "Queue items of 200 bytes beside groups that wait for their rates, without TLS",
   transact: "Adding 1 to a number through `transact` and through `update`, at the leader, without TLS",
   continuous: "Puts of 256 bytes with and without continuous backups to a directory, without TLS",
   history: "A key's history and a search, on one node with values of 100 bytes, without TLS",
@@ -76,6 +78,7 @@ const standalone: Partial<Record<Part, (stage: Stage, options: StoresOptions) =>
   lines: benchLines,
   groups: benchGroups,
   tenants: benchTenants,
+  rates: benchGroupRates,
   "cancel-batch": benchCancelBatch,
   transact: benchTransact,
   "http-items": benchHttpItems,

@@ -25,6 +25,7 @@ describe("the bench's command line", () => {
       "lines",
       "groups",
       "tenants",
+      "rates",
       "cancel-batch",
       "transact",
       "http-items",
@@ -91,7 +92,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
     [
       ["--parts", "open,closed"],
-      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, imports, lines, groups, tenants, cancel-batch, transact, http-items, continuous, history, features, not "closed"/,
+      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, imports, lines, groups, tenants, rates, cancel-batch, transact, http-items, continuous, history, features, not "closed"/,
     ],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],
