@@ -13,19 +13,22 @@ export interface GroupRecord {
   readonly isParked: boolean;
 }
 
-/** The largest record that the state machine reads. */
-const recordBytesMax = 64 * 1024;
+/** A record has one id, of at most 4 KiB, which may be escaped. */
+const recordBytesMax = 32 * 1024;
 
 /** Undefined for a value that no queue wrote. */
 export function groupRecordOf(value: Uint8Array): GroupRecord | undefined {
+  const { concurrency, places, running, rateMax: max, ratePerMs: perMs, parked } = smallJsonOf(value) ?? {};
+  if (typeof concurrency !== "number" || typeof places !== "number" || typeof running !== "number") return undefined;
+  const record = { concurrency, places, running, isParked: parked === true };
+  return typeof max === "number" && typeof perMs === "number" ? { ...record, rate: { max, perMs } } : record;
+}
+
+/** The fields of a record or ticket. Text that is not ASCII is not decoded. */
+export function smallJsonOf(value: Uint8Array): Readonly<Record<string, unknown>> | undefined {
   if (value.length > recordBytesMax) return undefined;
   try {
-    const text = Array.from(value, (byte) => String.fromCharCode(byte)).join("");
-    const fields = JSON.parse(text) as Readonly<Record<string, unknown>>;
-    const { concurrency, places, running, rateMax: max, ratePerMs: perMs, parked } = fields;
-    if (typeof concurrency !== "number" || typeof places !== "number" || typeof running !== "number") return undefined;
-    const record = { concurrency, places, running, isParked: parked === true };
-    return typeof max === "number" && typeof perMs === "number" ? { ...record, rate: { max, perMs } } : record;
+    return (JSON.parse(String.fromCharCode(...value)) ?? undefined) as Record<string, unknown> | undefined;
   } catch {
     return undefined;
   }

@@ -5,6 +5,7 @@
  * queue-format.ts has the names of a queue's keys.
  */
 
+import { smallJsonOf } from "./group-record.ts";
 import {
   batchFolder,
   cancelledFolder,
@@ -157,6 +158,17 @@ export function signalKeyOf(key: string): string | undefined {
 /** The key that a queue has for each line that is not empty. */
 export function isLineKey(key: string): boolean {
   return queueAbove(lineFolder, key) !== undefined;
+}
+
+/** The key with a group's counters. It has a lease while the group is idle, and its rate's window is open. */
+export function isGroupKey(key: string): boolean {
+  return queueAbove(groupFolder, key) !== undefined;
+}
+
+/** Whether this key is a ticket or a group's record, and its value has a rate. */
+export function hasGroupRate(key: string, value: Uint8Array): boolean {
+  if (!isGroupKey(key) && queueAbove(ticketFolder, key) === undefined) return false;
+  return smallJsonOf(value)?.["ratePerMs"] !== undefined;
 }
 
 export function isGroupOrBatchKey(key: string): boolean {

@@ -143,6 +143,13 @@ describe("the groups and batches of a queue", () => {
     expect(versions).to.deep.equal([16, 16, 16, 16, 1]);
   });
 
+  it("make a restored cluster start at version 18 if they have a rate", async () => {
+    for (const name of ["ticket/a", "group/YQ"]) {
+      writeFileSync(path("made"), backupBytes([backupKey(`balsa/queue/q/${name}`, '{"rateMax":1,"ratePerMs":1}')]));
+      expect((await scanBackup(path("made"), false, () => undefined)).clusterVersion).to.equal(18);
+    }
+  });
+
   it("survive restore --into, also if it is repeated", async () => {
     await cli(...restoreArgs());
     await cli(...restoreArgs(), "--overwrite");

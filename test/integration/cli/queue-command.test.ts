@@ -151,6 +151,12 @@ describe("balsa queue", () => {
     expect(linesOf(await run("show", "groups", "good"))).to.include(pair);
   });
 
+  it("sets a group's rate", async () => {
+    const flags = ["--group", "a", "--group-concurrency", "2", "--group-rate-max", "5", "--group-rate-per", "1m"];
+    expect(await run("add", "rates", "1", "--id", "a", ...flags)).to.deep.equal(success("a\n"));
+    expect(await node.client.getJson("balsa/queue/rates/group/YQ")).to.include({ rateMax: 5, ratePerMs: 60_000 });
+  });
+
   it("adds an id only once with --unique-for, even if its item is gone", async () => {
     const add = () => run("add", "unique", "1", "--id", "x", "--unique-for", "1h");
     expect(await add()).to.deep.equal(success("x\n"));
@@ -332,6 +338,9 @@ describe("balsa queue", () => {
       "--group needs a queue": ["ls", "--group", "g"],
       "the group is empty": ["add", "q", "1", "--group", "", "--group-concurrency", "1"],
       "--group needs --group-concurrency": ["add", "q", "1", "--group", "g"],
+      "--group-rate-per need each other": ["add", "q", "1", "--group-rate-max", "1"],
+      "--group-rate-max needs --group": ["add", "q", "1", "--group-rate-max", "1", "--group-rate-per", "1s"],
+      "maximum is an integer from 1": ["add", "q", "1", "--group-rate-max", "0"],
       "--group-concurrency needs --group": ["add", "q", "1", "--group-concurrency", "1"],
       "concurrency is an integer from 1 to 100": ["add", "q", "1", "--group", "g", "--group-concurrency", "101"],
       "cannot be used with option '--priority": ["add", "q", "1", "--group", "g", "--priority", "1"],

@@ -2,12 +2,13 @@
  * @module
  * What `balsa snapshot restore --into` does with the keys that a cluster already has. A running app creates leased keys,
  * schedule state, repeats and a rate's window by itself. They do not count as data, and a restore takes none of them
- * from the app, except the window.
+ * from the app, except windows.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import {
   isCronTickKey,
+  isGroupKey,
   isRepeatOrRateKey,
   isScheduleNoteKey,
   isScheduleStateKey,
@@ -61,6 +62,8 @@ export async function resolveConflicts(
     const { modRevision } = current;
     if ("value" in current && isProgress(key)) return [resolveProgress(current, put) ?? []].flat();
     if (isRepeatOrRateKey(latin1(key))) return ruleless.includes(put) ? [{ ...put, modRevision }] : [];
+    // The group is idle here. Without the backup's counters, its items would never get places.
+    if (current.lease !== null && isGroupKey(latin1(key))) return [{ ...put, modRevision }];
     if (current.lease !== null || isScheduleNote(key)) return [];
     if ("value" in current && isScheduleState(current)) {
       const value = mergeScheduleStates(current, put);

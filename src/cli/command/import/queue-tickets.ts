@@ -10,10 +10,11 @@ import {
   deadFolder,
   finallyFolder,
   groupFolder,
+  groupRateClusterVersion,
   itemFolder,
   ticketFolder,
 } from "../../../base/queue-format.ts";
-import { groupAndBatchFolders, isGroupOrBatchKey, queuePrefixIn } from "../../../base/recipe-keys.ts";
+import { groupAndBatchFolders, hasGroupRate, isGroupOrBatchKey, queuePrefixIn } from "../../../base/recipe-keys.ts";
 import { keysIn } from "../../../client/api/transaction.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import type { Ticket } from "../../../client/recipes/queue/layout.ts";
@@ -27,6 +28,7 @@ export class TicketCheck {
   readonly #client: BalsaClient;
   #queue: QueueCheck | undefined;
   #hasCheckedVersion = false;
+  #hasCheckedRates = false;
 
   constructor(client: BalsaClient) {
     this.#client = client;
@@ -41,6 +43,8 @@ export class TicketCheck {
     const isTracked = isGroupOrBatchKey(key);
     if (!isTracked && !name.startsWith(itemFolder) && !name.startsWith(deadFolder)) return;
     if (isTracked && !this.#hasCheckedVersion) await this.#checkVersion(prefix);
+    if (!this.#hasCheckedRates && hasGroupRate(key, item.value))
+      await this.#checkVersion(prefix, groupRateClusterVersion);
     this.#queue ??= await QueueCheck.read(this.#client, prefix);
     if (isTracked) this.#queue.addTracked(name, item.value);
     else this.#queue.addOther(name);
@@ -54,14 +58,16 @@ export class TicketCheck {
   }
 
   /** A node rejects `track` below the version for groups, even in a branch that cannot run. */
-  async #checkVersion(queue: string): Promise<void> {
+  async #checkVersion(queue: string, clusterVersion?: number): Promise<void> {
+    const put = { key: `${queue}${ticketFolder}-`, value: "{}", track: true, clusterVersion };
     try {
-      await this.#client.txn({ else: [{ put: { key: `${queue}${ticketFolder}-`, value: "{}", track: true } }] });
+      await this.#client.txn({ else: [{ put }] });
     } catch (cause) {
       if (!(cause instanceof BalsaError) || cause.code !== "ROUTE_NOT_FOUND") throw cause;
       throw new BalsaError(cause.code, `${queue} has keys of groups or batches: ${cause.message}`);
     }
     this.#hasCheckedVersion = true;
+    this.#hasCheckedRates = clusterVersion !== undefined;
   }
 }
 
@@ -129,7 +135,9 @@ class QueueCheck {
     });
     const used = groupAndBatchFolders.filter((_, at) => keysIn(results?.[at]).length > 0);
     for (const folder of used)
-      for await (const { key, value } of client.list({ prefix: prefix + folder })) this.#live.set(nameOf(key), value);
+      // Only the key of an idle group has a lease.
+      for await (const { key, value, lease } of client.list({ prefix: prefix + folder }))
+        if (lease === null) this.#live.set(nameOf(key), value);
     if (!used.includes(ticketFolder)) return;
     for await (const { key } of client.keys({ prefix: prefix + deadFolder })) this.#dead.add(nameOf(key));
   }

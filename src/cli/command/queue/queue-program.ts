@@ -60,6 +60,8 @@ a count of 0.`,
         "priority",
       ]),
       new Option("--group-concurrency <n>", `that limit, from 1 to ${groupConcurrencyMax}`).argParser(concurrencyOf),
+      new Option("--group-rate-max <n>", "how many of the group's items may start in a window").argParser(rateMaxOf),
+      new Option("--group-rate-per <time>", "the length of that window, such as 1m").argParser(durationOf),
       new Option("--unique-for <time>", "with --id: add that id only once in this time, such as 3d").argParser(
         durationOf,
       ),
@@ -67,7 +69,8 @@ a count of 0.`,
     details: `
 --ordering-key appends the item to the line of that key, and cannot be used with --delay or --priority.
 
---group needs --group-concurrency, and cannot be used with --ordering-key or --priority.
+--group needs --group-concurrency, and cannot be used with --ordering-key or --priority. --group-rate-max and
+--group-rate-per set the group's rate. Without them it stays, until the group is idle and its window has ended.
 
 --unique-for exits 1 if an add with that option has added the id within its time, even if the item is done or removed.`,
     example: `balsa queue add mails ${shellWord('{"to":"ada@example.com"}')} --id welcome/ada\nbalsa queue add mails - < mail.json`,
@@ -170,6 +173,11 @@ export function addQueueCommands(program: Command, run: Run): void {
 function concurrencyOf(text: string): number {
   if (/^[1-9]\d*$/.test(text) && Number(text) <= groupConcurrencyMax) return Number(text);
   throw new InvalidArgumentError(`A group's concurrency is an integer from 1 to ${groupConcurrencyMax}.`);
+}
+
+function rateMaxOf(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InvalidArgumentError("A rate's maximum is an integer from 1.");
 }
 
 function priorityOf(text: string): number {

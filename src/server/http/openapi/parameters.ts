@@ -48,6 +48,8 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   orderingKey: [text, "Items with the same key run one at a time, in order; excludes delay and priority"],
   group: [text, "The id of the item's group; needs groupConcurrency, and excludes orderingKey and priority"],
   groupConcurrency: [integer, "How many of the group's items run at once, from 1 to 100"],
+  groupRateMax: [integer, "How many of the group's items start in a window; without it, the group's rate stays"],
+  groupRatePer: [duration, "The length of that window, up to a year; it and groupRateMax need each other"],
   uniqueFor: [duration, "For this long, a further add of this id with uniqueFor changes nothing; needs id"],
   attempts: [integer, "The item is dead after this many failed attempts"],
   backoff: [duration, "The pause after the first failed attempt, which doubles after each further one"],

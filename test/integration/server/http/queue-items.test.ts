@@ -92,6 +92,16 @@ describe("the items of a queue over HTTP", () => {
     await worker.stop();
   });
 
+  it("sets a group's rate", async () => {
+    await add("rates", "?id=a&group=g&groupConcurrency=2&groupRateMax=1&groupRatePer=1h");
+    await add("rates", "?id=b&group=g&groupConcurrency=2");
+    const queue = node.client.queue("rates");
+    const worker = queue.work(() => undefined, { keep: "1h", concurrency: 2 });
+    await untilState("rates", "a", "done");
+    expect([(await get("rates", "b"))["state"], await queue.count("delayed")]).to.deep.equal(["waiting", 1]);
+    await worker.stop();
+  });
+
   it("adds no id that uniqueFor holds, whoever has added it", async () => {
     const queue = node.client.queue("unique");
     expect(await add("unique", "?id=a&uniqueFor=1h")).to.include({ added: true });
@@ -174,6 +184,10 @@ describe("the items of a queue over HTTP", () => {
       "orderingKey=k&delay=1s": "exclude",
       "group=a": "group=acme&groupConcurrency=3",
       "groupConcurrency=1": "need each other",
+      "groupRateMax=1&groupRatePer=1s": "need group",
+      "group=a&groupConcurrency=1&groupRateMax=1": "groupRateMax=100&groupRatePer=1m",
+      "group=a&groupConcurrency=1&groupRateMax=0&groupRatePer=1s": "groupRateMax is",
+      "group=a&groupConcurrency=1&groupRateMax=1&groupRatePer=0s": "groupRatePer is",
       "group=&groupConcurrency=1": "group is empty",
       "group=a&groupConcurrency=101": "groupConcurrency is",
       "group=a&groupConcurrency=1&priority=1": "exclude",

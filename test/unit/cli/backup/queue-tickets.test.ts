@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { firstPutOf, resolveConflicts } from "../../../../src/cli/command/backup/existing-keys.ts";
 import { KeyLoader, type LoadedKey } from "../../../../src/cli/command/import/key-loader.ts";
 import { QueueOrder } from "../../../../src/cli/command/import/queue-order.ts";
 import { textOf } from "../../../../src/client/index.ts";
@@ -74,6 +75,63 @@ function useClusters(): void {
   });
   afterEach(() => Promise.all([source.close(), target.close()]));
 }
+
+describe("a load of a group with a rate", () => {
+  const rate = { max: 1, per: "1m" } as const;
+
+  /** Adds the values, and runs the first. */
+  async function startWindow(cluster: MemoryCluster, ...ids: string[]): Promise<void> {
+    const queue = cluster.client.queue("q");
+    await queue.addMany(ids.map((value) => ({ value, group: { ...group, rate } })));
+    const task = queue.work(() => undefined);
+    await cluster.advance(0);
+    await task.stop();
+  }
+
+  async function runAll(): Promise<unknown[]> {
+    const ran: unknown[] = [];
+    const task = target.client.queue("q").work((value) => void ran.push(value));
+    await target.advance("5m");
+    await task.stop();
+    return ran;
+  }
+
+  beforeEach(async () => {
+    const now = new Date("2030-01-01T00:00:00Z");
+    [source, target] = [await memoryCluster({ now }), await memoryCluster({ now })];
+  });
+  afterEach(() => Promise.all([source.close(), target.close()]));
+
+  for (const command of ["import", "restore"] as const) {
+    it(`by ${command} replaces the window of the cluster's idle group, and keeps the rate and the order`, async () => {
+      await source.advance("1d");
+      await startWindow(source, ...values);
+      await target.advance("1d");
+      await startWindow(target, "other");
+      if (command === "import") await load();
+      else {
+        const loader = new KeyLoader(target.client, (puts) =>
+          resolveConflicts(target.client, puts, { overwrite: false }),
+        );
+        const order = new QueueOrder(target.client, loader);
+        for await (const { key, value } of source.client.list({ prefix: "" }))
+          await order.add(firstPutOf({ key, value }));
+        await order.finish();
+      }
+      expect(await target.client.getText("balsa/queue/q/group/Zw")).to.include('"rateMax":1');
+      expect([await runAll(), await foldersOf(target)]).to.deep.equal([["b", "c", "d"], []]);
+    });
+  }
+
+  it("leaves out the window of an idle group, which the cluster may be using", async () => {
+    await startWindow(source, "a");
+    await startWindow(target, ...values);
+    const order = new QueueOrder(target.client, new KeyLoader(target.client));
+    for await (const { key, value } of source.client.list({ prefix: "" })) await order.add({ key, value });
+    await order.finish();
+    expect(await runAll()).to.deep.equal(["b", "c", "d"]);
+  });
+});
 
 describe("a load of a batch in a group", () => {
   useClusters();

@@ -5,6 +5,7 @@
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { groupRateClusterVersion } from "../../../../base/queue-format.ts";
 import type { Compare, Operation, Transaction, TransactionResult } from "../../../api/transaction.ts";
 import { bytesOf } from "../../../support/bytes.ts";
 import { badRequest, withoutCall } from "../../../support/call-error.ts";
@@ -92,7 +93,9 @@ class BatchAdder {
     const operations = last === undefined ? [] : writeFinally(finallyKeyIn(last.queue, layout, keys), last.json);
     // The read lets the node check the permission that a repeat of the call needs.
     operations.push({ get: { key: keys.counts } });
-    operations.push({ put: { key: keys.counts, value: JSON.stringify(record), track: true } });
+    // A cluster without the rates of groups has to reject the first transaction, even if its items have none.
+    const clusterVersion = items.some(({ settings }) => settings.group?.rate) ? groupRateClusterVersion : undefined;
+    operations.push({ put: { key: keys.counts, value: JSON.stringify(record), track: true, clusterVersion } });
     const step = this.#stepOf([isAbsent(keys.counts)], operations, { token, added: 0 });
     // The nodes accept or reject a batch of one transaction as a whole.
     if (step.to.added < items.length) await this.#checkLargestValue();

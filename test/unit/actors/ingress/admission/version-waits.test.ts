@@ -89,6 +89,14 @@ describe("ingress at cluster version 15", () => {
     expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[2]]);
   });
 
+  it("holds a ticket with a rate until version 18, even if its put names no version", () => {
+    const stepper = start();
+    const value = new TextEncoder().encode('{"group":"YQ","concurrency":1,"rateMax":1,"ratePerMs":1}');
+    catchUp(stepper, stepper.step(stepper.request(write({ success: [{ ...put, value, track: true }] }), 60_000)));
+    expect(proposals(stepper.step(ledAt(17)))).to.deep.equal([]);
+    expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[1]]);
+  });
+
   it("holds a nested compare of a range until version 18", () => {
     const stepper = start();
     const compares = [{ range: { from: key, to: null }, count: 0, modRevisionMax: 0, expiredBy: 0 }];
