@@ -46,10 +46,3 @@ const inviter = invitations.work(
   { onError: (error, item) => console.log(String(error), `(attempt ${item?.attempt}, dead: ${item?.dead})`) },
 );
 await stopWhenEmpty("invitations", inviter);
-
-const callsOf = (tenant: string) => client.queue<string>(`calls/${tenant}`);
-const startCaller = (tenant: string) =>
-  callsOf(tenant).work((path) => console.log(`${tenant} calls ${path}`), { rate: { max: 100, per: "1m" } });
-const callers = ["acme", "globex"].map(startCaller);
-await callsOf("acme").add("/orders");
-for (const caller of callers) await stopWhenEmpty("calls/acme", caller);
