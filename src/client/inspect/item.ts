@@ -7,6 +7,7 @@ import type { Compare } from "../api/transaction.ts";
 import { type Found, find, itemOf, type QueueItem, type Reading, unchanged } from "../recipes/queue/find.ts";
 import { deadOf, exists, finishedAtOf, QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
 import { bytesOf, textOf } from "../support/bytes.ts";
+import { rowOfWaiting, type WaitingRow } from "./queues.ts";
 import type { Named, Reader } from "./scan.ts";
 
 /** Tells a state of an item from its later ones. A move among the waiting items is no change. */
@@ -24,8 +25,8 @@ export interface ItemDetails extends QueueItem<Uint8Array> {
   /** The value that `replace` gave a running item. */
   readonly pendingValue?: Uint8Array | undefined;
   readonly stack?: string | undefined;
-  /** When the delay or backoff of a waiting item ends, in Unix milliseconds; negative infinity without one. */
-  readonly dueMs?: number | undefined;
+  /** Present if it has a position among the waiting items. */
+  readonly row?: WaitingRow | undefined;
   readonly version: ItemVersion;
   /** They hold while the item's keys are as they were read. */
   readonly compares: readonly Compare[];
@@ -70,9 +71,9 @@ export function versionOf(reading: Reading): ItemVersion | undefined {
   };
 }
 
-function recordedIn(layout: QueueLayout, found: Found | undefined): Pick<ItemDetails, "stack" | "dueMs" | "result"> {
+function recordedIn(layout: QueueLayout, found: Found | undefined): Pick<ItemDetails, "stack" | "row" | "result"> {
   const textOnly = (stack: unknown): string | undefined => (typeof stack === "string" ? stack : undefined);
-  if (found?.state === "waiting") return { stack: textOnly(found.waiting.stack), dueMs: layout.delayEndOf(found.key) };
+  if (found?.state === "waiting") return { stack: textOnly(found.waiting.stack), row: rowOfWaiting(layout, found) };
   if (found?.state === "dead") return { stack: textOnly(deadOf(found.record.value).stack) };
   // The result is the last field of a done record.
   const result = found?.state === "done" ? /"result":(.*)\}$/s.exec(textOf(found.record.value))?.[1] : undefined;

@@ -93,6 +93,8 @@ export interface WaitingRow extends ItemRow {
   readonly dueMs: number;
   /** Whether it waits behind the front of its line, or for a place in its group. */
   readonly isBehind?: true | undefined;
+  /** The revision of a pending value. */
+  readonly plannedAt?: number | undefined;
 }
 
 export const countMax = 1_000;
@@ -190,7 +192,16 @@ function rowOfPending(layout: QueueLayout, record: Item): WaitingRow {
   const plan = planOf(record.value);
   // A position's name starts with its time.
   const dueMs = plan?.isDelayed === true ? Number.parseInt(plan.name, 10) : Number.NEGATIVE_INFINITY;
-  return { key, id, attempts: 0, priority: Number(plan?.priority ?? 0), error: undefined, dueMs, isPending: true };
+  return {
+    key,
+    id,
+    attempts: 0,
+    priority: Number(plan?.priority ?? 0),
+    error: undefined,
+    dueMs,
+    isPending: true,
+    plannedAt: record.modRevision,
+  };
 }
 
 /** The running items that `loadQueue` finds, by id. The filter is the start of the id. */
@@ -303,8 +314,8 @@ export async function loadStack(reader: Reader, { prefix }: Named, id: string): 
 /**
  * Retries the dead items whose id starts with `filter`, until the reader's signal fires or a retry fails. It lists them
  * first, so an item that dies again is retried only once. The items of a line go one after another, in the order in
- * which they died. `onRetried` gets the number so far, without items that were no longer dead. With `batchId`, it retries
- * only that batch's items.
+ * which they died. `onRetried` gets the number so far, without items that were no longer dead. With `batchId` or
+ * `group`, it retries only their items.
  */
 export async function retryAll(
   reader: Reader,
@@ -312,8 +323,9 @@ export async function retryAll(
   filter: string,
   onRetried: (count: number) => void,
   batchId?: string,
+  group?: string,
 ): Promise<void> {
-  let sequences = await deadSequences(reader, queue, filter);
+  let sequences = await deadSequences(reader, queue, filter, group);
   if (batchId !== undefined) {
     const batchIds = await readBatchIds(reader, new QueueLayout(queue.prefix), sequences.flat());
     sequences = sequences.map((sequence) => sequence.filter(({ id }) => batchIds.get(id) === batchId));
@@ -342,24 +354,29 @@ interface Death {
 }
 
 /** One sequence for each line, and for each other item. It reads at one revision, and keeps no error or stack. */
-async function deadSequences({ client, signal }: Reader, queue: Queue, filter: string): Promise<Death[][]> {
+async function deadSequences(
+  { client, signal }: Reader,
+  queue: Queue,
+  filter: string,
+  group?: string,
+): Promise<Death[][]> {
   const { dead } = new QueueLayout(queue.prefix);
   const sequences = new Map<string | Death, Death[]>();
-  const add = (death: Death, orderingKey: string | undefined): void => {
+  const add = (death: Death, { orderingKey, group: own }: Pick<ItemRow, "orderingKey" | "group">): void => {
+    if (group !== undefined && own !== group) return;
     const sequence = sequences.get(orderingKey ?? death);
     if (sequence === undefined) sequences.set(orderingKey ?? death, [death]);
     else sequence.push(death);
   };
-  const abandoned = new Map(queue.abandoned.map(({ id, orderingKey }) => [id, orderingKey]));
+  const abandoned = new Map(queue.abandoned.map((row) => [row.id, row]));
   for await (const { key, value, createRevision } of client.list({ prefix: bytesOf(dead + filter) }, { signal })) {
     const id = utf8Of(key)?.slice(dead.length);
     if (!id) continue;
     abandoned.delete(id);
-    add({ id, revision: createRevision }, orderingKeyIn(deadOf(value).own)?.orderingKey);
+    add({ id, revision: createRevision }, namesIn(deadOf(value).own));
   }
   // Such an item is still the front of its line, so it has died last.
-  for (const [id, orderingKey] of abandoned)
-    if (id.startsWith(filter)) add({ id, revision: Number.MAX_SAFE_INTEGER }, orderingKey);
+  for (const [id, row] of abandoned) if (id.startsWith(filter)) add({ id, revision: Number.MAX_SAFE_INTEGER }, row);
   return Array.from(sequences.values(), (sequence) => sequence.sort((a, b) => a.revision - b.revision));
 }
 

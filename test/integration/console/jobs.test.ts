@@ -26,6 +26,11 @@ const notices = (): Locator => page.getByRole("region", { name: "Notices" });
 const rows = (): Locator => page.locator("tbody tr");
 const open = (query: string): Promise<unknown> => page.goto(`${origin}/ui#/coordination/queues?${query}`);
 const shows = (where: Locator, text: string | RegExp): Promise<void> => where.getByText(text).first().waitFor();
+const rowOf = (id: string): Locator => rows().filter({ has: page.getByTitle(id, { exact: true }) });
+const question = (): Locator => page.getByRole("dialog", { name: /\?$/ });
+const tab = (name: string): Locator => page.getByRole("navigation", { name: "States" }).getByRole("link", { name });
+const quiet = { onError: () => undefined };
+const untilAborted = (_: unknown, { signal }: { signal: AbortSignal }): Promise<unknown> => once(signal, "abort");
 const idsOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `job-${1_000 + at}`);
 
 /** Adds items, and fails each once. With one attempt they are dead, and otherwise in their backoff. */
@@ -47,6 +52,42 @@ async function doubleClick(target: Locator, between: () => Promise<unknown>): Pr
   await between();
   await page.mouse.down({ clickCount: 2 });
   await page.mouse.up({ clickCount: 2 });
+}
+
+/** For each row, the capitals and digits of its id that nothing clips, or replaces by an ellipsis. */
+const visibleMarks = `Array.from(document.querySelectorAll("td:first-child .clipped"), (cell) => {
+  const texts = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
+  let marks = "";
+  for (let text; (text = texts.nextNode()); )
+    for (const { 0: mark, index } of text.data.matchAll(/[A-Z\\d]/g)) {
+      const range = new Range();
+      range.setStart(text, index);
+      range.setEnd(text, index + 1);
+      const { left, right, width } = range.getBoundingClientRect();
+      const shows = (box) => {
+        const edges = box.getBoundingClientRect();
+        return left >= edges.left - 1 && right <= edges.right + 1 - (box.scrollWidth > box.clientWidth ? width : 0);
+      };
+      if (shows(cell) && shows(text.parentElement.closest(".piece, .clipped"))) marks += mark;
+    }
+  return marks;
+})`;
+
+async function untilIds(ids: readonly string[]): Promise<void> {
+  const shown = async (): Promise<string> => (await rows().locator("td:first-child").allTextContents()).join();
+  await until(`the rows ${ids.join()}`, async () => (await shown()) === ids.join() || undefined);
+}
+
+/** Makes `change` after the page has decided on its next write, and before the node gets that. */
+async function beforeWrite(change: () => Promise<unknown>): Promise<void> {
+  let isFirst = true;
+  await page.route("**/txn*", async (route) => {
+    if (isFirst && route.request().postData()?.includes('"delete"')) {
+      isFirst = false;
+      await change();
+    }
+    await route.continue();
+  });
 }
 
 async function lookUp(id: string): Promise<void> {
@@ -244,5 +285,201 @@ describe("the console's queues in Chromium", function () {
     await button("Copy", dialog()).click();
     await shows(dialog(), /^Copied$/);
     expect(await page.evaluate("navigator.clipboard.readText()")).to.equal(JSON.stringify(value));
+  });
+
+  it("finds a group's items behind thousands of others, keeps the group in the URL, and pages through them", async () => {
+    const queue = client.queue<string>("tenants");
+    const group = { id: "<b>a&b?\u202e", concurrency: 1 };
+    const own = idsOf(30).map((id) => `own-${id}`);
+    await queue.add("", { id: "own-first", group });
+    await queue.addMany(idsOf(2_100).map((id) => ({ id, value: id })));
+    await queue.addMany(own.map((id) => ({ id, value: id, group })));
+    await queue.add("", { id: "own-later", group, delay: "1h" });
+    await queue.add("", { id: "other", group: { id: "<b>a", concurrency: 1 } });
+    await open("name=tenants");
+    await page.getByLabel("Group", { exact: true }).pressSequentially(group.id);
+    await untilIds(["own-first", ...own.slice(0, 24)]);
+    await page.reload();
+    await shows(rowOf("own-first"), /^No worker$/);
+    await shows(rowOf("own-job-1000"), "Group's places (1 of 1 taken), No worker");
+    expect(await page.getByLabel("Group", { exact: true }).inputValue()).to.equal(group.id);
+    expect(await page.locator("main b").count()).to.equal(0);
+    await button("Next").click();
+    await untilIds([...own.slice(24), "own-later"]);
+    await shows(rowOf("own-later"), /^Delay$/);
+    await tab("Dead").click();
+    await shows(page.locator("main"), "No dead items match");
+  });
+
+  it("says what holds an item back, and for how long an item has run", async () => {
+    const queue = client.queue<string>("held");
+    const rated = { id: "rated", concurrency: 5, rate: { max: 1, per: "1h" } } as const;
+    await queue.addMany(["r1", "r2", "r3"].map((id) => ({ id, value: id, group: rated })));
+    await queue.addMany(["p1", "p2"].map((id) => ({ id, value: id, group: { id: "narrow", concurrency: 1 } })));
+    const worker = queue.work(untilAborted, { ...quiet, concurrency: 9, rate: { max: 3, per: "1h" } });
+    try {
+      await until("two runs", async () => (await queue.counts()).running === 2 || undefined);
+      await open("name=held&state=waiting");
+      for (const id of ["r2", "r3"]) await shows(rowOf(id), /^Group's rate \(1 per 1 h\)$/);
+      expect(await button("Run now: r2").count()).to.equal(0);
+      await shows(rowOf("p2"), /^Group's places \(1 of 1 taken\)$/);
+      await queue.addMany(["q1", "q2"].map((id) => ({ id, value: id })));
+      await shows(rowOf("q2"), /^Queue's rate \(3 per 1 h\)$/);
+      await queue.pause();
+      await button("View q2").click();
+      await shows(dialog(), /^Pause$/);
+      await close();
+      await rowOf("p2").getByRole("link", { name: "narrow" }).press("Enter");
+      await untilIds(["p2"]);
+      await tab("Running").click();
+      await untilIds(["p1"]);
+      // It has run since before the first poll above, which a clock that started with the tab would miss.
+      expect(await rowOf("p1").locator('[data-header="Running for"]').textContent()).to.match(/^(?!1 s)\d+ (s|min)/);
+    } finally {
+      await worker.stop();
+    }
+  });
+
+  it("leads from a batch to its dead items, retries only those, and cancels the batch", async () => {
+    await addFailed("runs", idsOf(65), 1);
+    const queue = client.queue<string>("runs");
+    const items = (count: number) => Array.from({ length: count }, () => ({ value: "" }));
+    await queue.addBatch("run/1", items(3));
+    await queue.addBatch("run/2", items(1));
+    const worker = queue.work(() => Promise.reject(new Error("no route")), { ...quiet, attempts: 1 });
+    await until("69 dead items", async () => (await queue.counts()).dead === 69 || undefined);
+    await worker.stop();
+    await open("name=runs&state=batches");
+    expect(await rowOf("run/1").getByText("Finished").getAttribute("class")).to.equal("badge bad");
+    await page.getByRole("link", { name: "3 dead" }).click();
+    await button("Retry all that match").waitFor();
+    expect(await rows().count()).to.equal(3);
+    await button("Retry all that match").click();
+    await button("Retry", question()).click();
+    await shows(page.locator("main"), "3 items queued again");
+    expect(await queue.counts()).to.deep.equal({ waiting: 3, running: 0, dead: 66 });
+    await queue.add("", { id: "apart" });
+    await tab("Batches").click();
+    await button("Cancel the batch run/1").click();
+    await button("Cancel batch").click();
+    await shows(notices(), "3 items cancelled");
+    expect(await queue.counts()).to.deep.equal({ waiting: 1, running: 0, dead: 66 });
+  });
+
+  it("retries only the dead items of the chosen group", async () => {
+    const queue = client.queue<string>("mixed");
+    await queue.addMany(["a", "b"].map((id) => ({ id, value: id, group: { id, concurrency: 1 } })));
+    await addFailed("mixed", ["plain"], 1);
+    await open("name=mixed&state=dead&group=b");
+    await untilIds(["b"]);
+    await button("Retry all that match").click();
+    await button("Retry", question()).click();
+    await shows(page.locator("main"), "1 item queued again");
+    expect([(await queue.get("a"))?.state, (await queue.get("b"))?.state]).to.deep.equal(["dead", "waiting"]);
+  });
+
+  it("marks a blocked and an overdue repeat, and links to the item", async () => {
+    const queue = client.queue<string>("ticks");
+    await queue.repeat("stuck", "* * * * * *", "");
+    await queue.repeat("yearly", "0 0 1 1 *", "");
+    const worker = queue.work(() => Promise.reject(new Error("no route")), { ...quiet, backoff: "1h" });
+    try {
+      await open("name=ticks&state=repeats");
+      await shows(rowOf("stuck"), /^Blocked$/);
+      await shows(rowOf("yearly"), /^Idle$/);
+      await page.getByRole("link", { name: "Item of stuck" }).click();
+      for (const text of [/^repeat:stuck:/, "no route", /^Backoff$/]) await shows(dialog(), text);
+      await close();
+    } finally {
+      await worker.stop();
+    }
+    await page.clock.setFixedTime(Date.now() + 60_000);
+    await shows(rowOf("stuck"), /^Overdue$/);
+    await page.getByRole("link", { name: "Item of stuck" }).waitFor();
+  });
+
+  it("has every column at a phone's width", async () => {
+    const queue = client.queue<string>("phone");
+    await queue.addBatch("run", [{ value: "", group: { id: "tenant", concurrency: 1 } }]);
+    await queue.repeat("yearly", "0 0 1 1 *", "");
+    await page.setViewportSize({ width: 390, height: 720 });
+    for (const [state, header, text] of [
+      ["waiting", "Group", "tenant"],
+      ["batches", "Total", "1"],
+      ["repeats", "Last tick", "never"],
+    ] as const) {
+      await open(`name=phone&state=${state}`);
+      await rows().locator(`[data-header="${header}"]`).waitFor({ state: "attached" });
+      await button("All columns").press("Enter");
+      await shows(rows().locator(`[data-header="${header}"]`), text);
+      for (const cell of await rows().locator("td:not(:empty)").all()) {
+        const box = await cell.boundingBox();
+        expect(box && box.x + box.width).to.be.below(390);
+      }
+    }
+  });
+
+  it("keeps the record of an item that runs while its removal is on its way", async () => {
+    const queue = client.queue<string>("raced");
+    await queue.add("", { id: "one" });
+    await open("name=raced");
+    await button("Remove one").click();
+    await beforeWrite(async () => {
+      const worker = queue.work(() => "paid", { keep: "1h" });
+      await queue.finished("one");
+      await worker.stop();
+    });
+    await button("Remove", question()).click();
+    await shows(question(), "The item is done now. Nothing was changed.");
+    expect(await queue.get("one")).to.include({ state: "done", result: "paid" });
+  });
+
+  it("changes no item or repeat that was replaced after the user saw it", async () => {
+    const queue = client.queue<string>("replaced");
+    await queue.add("old", { id: "one", delay: "1h" });
+    await queue.repeat("yearly", "0 0 1 1 *", "old");
+    await open("name=replaced");
+    await beforeWrite(() => queue.add("new", { id: "one", delay: "1h", replace: true }));
+    await button("Run now: one").click();
+    await shows(notices(), "The item has a new value. Nothing was changed.");
+    expect(await queue.count("delayed")).to.equal(1);
+    await tab("Repeats").click();
+    await button("Remove the repeat yearly").click();
+    await beforeWrite(() => queue.repeat("yearly", "0 0 1 1 *", "new"));
+    await button("Remove", question()).click();
+    await shows(question(), /replaced or removed meanwhile\. Nothing was changed/);
+    expect(await queue.unrepeat("yearly")).to.equal(true);
+  });
+
+  it("follows an item in its dialogs, and no longer offers to cancel an attempt that has ended", async () => {
+    const queue = client.queue<string>("followed");
+    await queue.add("", { id: "one" });
+    await open("name=followed&id=one");
+    await shows(dialog(), /^Waiting$/);
+    const result = Promise.withResolvers<string>();
+    const worker = queue.work(() => result.promise, { keep: "1h" });
+    try {
+      await button("Cancel item", dialog()).click();
+      result.resolve("paid");
+      await shows(question(), "The item is done now.");
+      expect(await button("Cancel item", question()).isDisabled()).to.equal(true);
+      await button("Close", question()).click();
+      for (const text of [/^Done$/, '"paid"']) await shows(dialog(), text);
+    } finally {
+      result.resolve("paid");
+      await worker.stop();
+    }
+  });
+
+  it("shows where long ids differ, at their start, in their middle, or at their end", async () => {
+    const same = "/the-same-long-text-in-each-id".repeat(2);
+    const ids = ["A", "B"].flatMap((mark) => [mark + same + same, `${same}${mark}${same}1`, `${same}${mark}${same}2`]);
+    await client.queue("alike").addMany(ids.map((id) => ({ id, value: 1 })));
+    await open("name=alike");
+    await untilIds(ids);
+    for (const width of [1280, 390]) {
+      await page.setViewportSize({ width, height: 900 });
+      expect(await page.evaluate(visibleMarks)).to.deep.equal(["A", "A1", "A2", "B", "B1", "B2"]);
+    }
   });
 });

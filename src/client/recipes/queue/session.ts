@@ -13,6 +13,8 @@ import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { TaskContext } from "../../tasks/task.ts";
 import { randomName } from "./layout.ts";
 import { isFullDisk } from "./monitors/space-watch.ts";
+import type { Rate } from "./options/rate.ts";
+import { workerValueOf } from "./options/worker-rate.ts";
 import type { FullQueueContext } from "./orphans.ts";
 
 /** Giving up after a lost response costs the items of that request an attempt. */
@@ -74,9 +76,9 @@ export class Session {
     return `${this.context.layout.held}${this.id}/${slot}`;
   }
 
-  async register(): Promise<void> {
+  async register(rate: Rate | undefined): Promise<void> {
     try {
-      const value = `busy${this.context.runtime.link.holderTag}`;
+      const value = workerValueOf(rate) + this.context.runtime.link.holderTag;
       await this.txn({ then: [{ put: { key: this.key, value, lease: this.lease.id } }] }, this.task.signal);
       this.#isRegistered = true;
     } catch (cause) {

@@ -69,7 +69,7 @@ export class Worker<T> {
     const lease = await this.#context.runtime.lease(this.#settings.ttlMs, task.signal);
     const session = new Session(this.#context, task, lease, interrupt);
     try {
-      await session.register();
+      await session.register(this.#settings.rate);
       await new Dispatcher(session, this.#settings, space, ticker, (taken, slots) => {
         const attempt = new Attempt(session, taken, this.#settings, slots).perform(this.#run);
         this.#attempts.set(attempt, taken.running.id);

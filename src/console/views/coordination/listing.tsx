@@ -44,6 +44,8 @@ export interface ListProps {
 export interface Paged<Row> extends Polled<RowPage<Row, unknown>> {
   readonly filter: string;
   readonly setFilter: (filter: string) => void;
+  /** Whether something other than `filter` limits the rows. */
+  readonly isNarrowed?: boolean;
   /** Counted from 1. */
   readonly number: number;
   readonly goBack: (() => void) | undefined;
@@ -113,8 +115,9 @@ export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, ch
   const noun = title.toLowerCase();
   const hasMore = paged.goOn !== undefined;
   const isWhole = !hasMore && paged.number === 1;
+  const isAll = paged.filter === "" && paged.isNarrowed !== true;
   const empty = isWhole ? (
-    <Empty title={paged.filter === "" ? `No ${noun}` : `No ${noun} match`}>{paged.filter === "" && hint}</Empty>
+    <Empty title={isAll ? `No ${noun}` : `No ${noun} match`}>{isAll && hint}</Empty>
   ) : (
     <Empty title={`No ${noun} on this page`}>{hasMore && "More keys remain to be searched."}</Empty>
   );

@@ -4,10 +4,14 @@
  */
 
 import type { VNode } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { type ItemDetails, loadItem } from "../../../client/inspect/item.ts";
 import { type Queue, retryAll } from "../../../client/inspect/queues.ts";
-import { mayWrite, useAction, useSession } from "../../api/index.ts";
+import { mayWrite, type Polled, useAction, useSession } from "../../api/index.ts";
 import { announce, Button, Confirm, KeyText, Notice, Problem, plural, visibleText } from "../../ui/index.ts";
+import { useLoad } from "./listing.tsx";
+import { isScoped, type Scope } from "./model/scope.ts";
+import { changeOf, removeSeen, type Seen, startSeen } from "./model/seen.ts";
 
 export interface ChangeProps {
   readonly queue: Queue;
@@ -53,48 +57,46 @@ export function PauseButton({ queue, onChange }: ChangeProps): VNode | null {
   );
 }
 
-export function RemoveDialog({ queue, id, onChange, onClose }: DialogProps & { readonly id: string }): VNode {
-  const { client } = useSession();
-  const remove = async (): Promise<void> => {
-    const isRemoved = await client.queue(queue.name).remove(id).finally(onChange);
-    if (!isRemoved) throw new Error("The item is running, or the queue no longer has it.");
-  };
+/** Follows an item. Null if the queue does not have it. */
+export function useItem(queue: Queue, id: string): Polled<ItemDetails | null> {
+  const last = useRef<ItemDetails | null>(null);
+  return useLoad(async (reader) => (last.current = await loadItem(reader, queue, id, last.current)));
+}
+
+/** Says why a dialog no longer offers its action. */
+export function Changed({ change }: { readonly change: string | undefined }): VNode | null {
+  if (change === undefined) return null;
   return (
-    <Confirm
-      title="Remove this item?"
-      subject={<Named action="Remove" name={id} />}
-      action="Remove"
-      danger
-      onConfirm={remove}
-      onClose={onClose}
-    >
-      <p>
-        This deletes <KeyText value={id} max={200} /> with its value. It cannot be undone.
-      </p>
-    </Confirm>
+    <Notice tone="warn" title={change}>
+      Close this dialog, and look at it again.
+    </Notice>
   );
 }
 
-export function CancelDialog({ queue, id, onChange, onClose }: DialogProps & { readonly id: string }): VNode {
+/** Cancels an item that was seen running, and removes any other. */
+export function RemoveDialog({ queue, seen, onChange, onClose }: DialogProps & { readonly seen: Seen }): VNode {
   const { client } = useSession();
-  const cancel = async (): Promise<void> => {
-    const isCancelled = await client.queue(queue.name).cancel(id).finally(onChange);
-    if (!isCancelled) throw new Error("The queue no longer has this item. It may have finished.");
-  };
+  const { data } = useItem(queue, seen.id);
+  const change = data === undefined ? undefined : changeOf(seen, data?.version);
+  const isRunning = seen.state === "running";
+  const verb = isRunning ? "Cancel" : "Remove";
   return (
     <Confirm
-      title="Cancel this item?"
-      subject={<Named action="Cancel" name={id} />}
-      action="Cancel item"
-      dismissal="Keep item"
+      title={`${verb} this item?`}
+      subject={<Named action={verb} name={seen.id} />}
+      action={isRunning ? "Cancel item" : "Remove"}
+      dismissal={change === undefined ? (isRunning ? "Keep item" : "Cancel") : "Close"}
       danger
-      onConfirm={cancel}
+      disabled={change !== undefined}
+      onConfirm={() => removeSeen(client.queueContext(queue.prefix), seen).finally(onChange)}
       onClose={onClose}
     >
       <p>
-        This tells the worker to stop, and deletes <KeyText value={id} max={200} /> with its value, even if the attempt
-        has ended by now. What the worker has already done is not undone.
+        This {isRunning && "tells the worker to stop, and "}deletes the {seen.state} item{" "}
+        <KeyText value={seen.id} max={200} /> with its value.{" "}
+        {isRunning ? "What the worker has already done is not undone." : "It cannot be undone."}
       </p>
+      <Changed change={change} />
     </Confirm>
   );
 }
@@ -102,23 +104,32 @@ export function CancelDialog({ queue, id, onChange, onClose }: DialogProps & { r
 interface RetryAllProps extends DialogProps {
   /** The start of the ids. */
   readonly filter: string;
+  readonly scope: Scope;
   readonly retried: number | undefined;
   readonly onRetried: (count: number) => void;
 }
 
 /** Closing it stops the retries. */
-export function RetryAllDialog({ queue, filter, retried, onRetried, onChange, onClose }: RetryAllProps): VNode {
+export function RetryAllDialog(props: RetryAllProps): VNode {
+  const { queue, filter, scope, retried, onRetried, onChange, onClose } = props;
   const { client, identity } = useSession();
   const closed = useMemo(() => new AbortController(), []);
   useEffect(() => () => closed.abort(), []);
   return (
     <Confirm
-      title={filter === "" ? "Retry all dead items?" : "Retry all dead items that match?"}
+      title={filter === "" && !isScoped(scope) ? "Retry all dead items?" : "Retry all dead items that match?"}
       action="Retry"
       stoppable
       subject={<Named action="Retry the dead items of" name={queue.name} />}
       onConfirm={() =>
-        retryAll({ client, identity, signal: closed.signal }, queue, filter, onRetried).finally(onChange)
+        retryAll(
+          { client, identity, signal: closed.signal },
+          queue,
+          filter,
+          onRetried,
+          scope.batch,
+          scope.group,
+        ).finally(onChange)
       }
       onClose={onClose}
     >
@@ -129,21 +140,21 @@ export function RetryAllDialog({ queue, filter, retried, onRetried, onChange, on
 }
 
 interface StartProps extends ChangeProps {
-  readonly id: string;
-  /** Ends a delay or a backoff. Otherwise the item has to be dead. */
-  readonly now?: boolean;
+  readonly seen: Seen;
 }
 
-/** "Retry" or "Run now". It acts at once, so its notice names the item. */
-export function StartButton({ queue, id, now = false, onChange }: StartProps): VNode {
+/** "Retry" for a dead item, and "Run now" for a delayed one. It acts at once, so its notice names the item. */
+export function StartButton({ queue, seen, onChange }: StartProps): VNode {
+  const { id, state } = seen;
   const { client } = useSession();
   const { run, isBusy } = useAction();
-  const [text, label, done] = now ? ["Run now", "Run now:", "Due now:"] : ["Retry", "Retry", "Queued again:"];
+  const [text, label, done] =
+    state === "waiting" ? ["Run now", "Run now:", "Due now:"] : ["Retry", "Retry", "Queued again:"];
   const start = async (): Promise<void> => {
     // Each item's failure stays, whereas a success replaces the previous one.
     const failureId = `start ${queue.prefix}${id}`;
     try {
-      await client.queue(queue.name).retry(id, { now });
+      await startSeen(client.queueContext(queue.prefix), seen);
       announce(failureId, undefined);
       announce("started", <Notice tone="good" title={<Named action={done} name={id} />} />, { isBrief: true });
     } catch (error) {

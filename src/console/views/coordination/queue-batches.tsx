@@ -4,36 +4,135 @@
  */
 
 import type { VNode } from "preact";
+import { useState } from "preact/hooks";
 import { type BatchRow, loadBatches } from "../../../client/inspect/batches.ts";
-import { Badge, type Column, formatCount, Table } from "../../ui/index.ts";
-import { ListCard, Moment, usePaged } from "./listing.tsx";
-import type { ChangeProps } from "./queue-actions.tsx";
+import type { Queue } from "../../../client/inspect/queues.ts";
+import { batchKeysOf } from "../../../client/recipes/queue/batches/record.ts";
+import { readBatch, type StoredBatch } from "../../../client/recipes/queue/batches/stored.ts";
+import { mayWrite, useSession } from "../../api/index.ts";
+import {
+  announce,
+  Badge,
+  Button,
+  type Column,
+  Confirm,
+  formatCount,
+  KeyText,
+  Notice,
+  plural,
+  Table,
+  visibleText,
+} from "../../ui/index.ts";
+import { ListCard, Moment, useLoad, usePaged } from "./listing.tsx";
+import { Changed, type ChangeProps, Named } from "./queue-actions.tsx";
 import { idColumn } from "./queue-columns.tsx";
+import { queueHref } from "./queue-scope.tsx";
 
-function stateOf({ finished, added, total }: BatchRow): VNode {
-  if (finished) return <Badge tone="good">Finished</Badge>;
+function stateOf({ finished, added, total, dead, removed }: BatchRow): VNode {
+  if (finished) return <Badge tone={dead > 0 ? "bad" : removed > 0 ? "neutral" : "good"}>Finished</Badge>;
   return added < total ? <Badge tone="warn">{formatCount(added)} added</Badge> : <Badge>Unfinished</Badge>;
 }
 
-const columns: readonly Column<BatchRow>[] = [
-  idColumn,
-  { header: "State", cell: stateOf },
-  { header: "Total", kind: "number", cell: ({ total }) => formatCount(total) },
-  { header: "Done", kind: "number", cell: ({ done }) => formatCount(done) },
-  { header: "Dead", kind: "number", optional: true, cell: ({ dead }) => formatCount(dead) },
-  { header: "Removed", kind: "number", optional: true, cell: ({ removed }) => formatCount(removed) },
-  {
-    header: "Created",
-    optional: true,
-    cell: ({ createdMs }) => createdMs !== undefined && <Moment atMs={createdMs} />,
-  },
-];
+function columnsOf({ name }: Queue, rows: readonly BatchRow[]): Column<BatchRow>[] {
+  const deadLink = ({ id, dead }: BatchRow): VNode => (
+    <a href={queueHref(name, { state: "dead", batch: id })}>
+      <Badge tone="bad">{formatCount(dead)} dead</Badge>
+    </a>
+  );
+  return [
+    idColumn(rows, (batch) => queueHref(name, { state: "waiting", batch })),
+    { header: "State", cell: stateOf },
+    { header: "Total", kind: "number", optional: true, cell: ({ total }) => formatCount(total) },
+    { header: "Done", kind: "number", optional: true, cell: ({ done }) => formatCount(done) },
+    { header: "Dead", kind: "number", cell: (row) => (row.dead === 0 ? "0" : deadLink(row)) },
+    { header: "Removed", kind: "number", optional: true, cell: ({ removed }) => formatCount(removed) },
+    {
+      header: "Created",
+      optional: true,
+      cell: ({ createdMs }) => createdMs !== undefined && <Moment atMs={createdMs} />,
+    },
+  ];
+}
 
-export function Batches({ queue }: ChangeProps): VNode {
+export function Batches({ queue, onChange }: ChangeProps): VNode {
+  const mayChange = mayWrite(useSession().identity, queue.prefix);
   const paged = usePaged<BatchRow, Uint8Array>((reader, request) => loadBatches(reader, queue, request));
+  const [cancelled, setCancelled] = useState<BatchRow>();
+  const refresh = (): void => {
+    paged.refresh();
+    onChange();
+  };
+  // A finished batch has waiting items again if its dead ones are retried.
+  const cell = (row: BatchRow): VNode | false =>
+    (!row.finished || row.dead > 0) && (
+      <Button small label={`Cancel the batch ${visibleText(row.id)}`} onClick={() => setCancelled(row)}>
+        Cancel
+      </Button>
+    );
+  const actions: Column<BatchRow>[] = mayChange ? [{ header: "Actions", kind: "actions", cell }] : [];
   return (
-    <ListCard title="Batches" paged={paged} filter="Id starts with">
-      {(table) => <Table {...table} columns={columns} keyOf={({ id }) => id} />}
-    </ListCard>
+    <>
+      <ListCard title="Batches" paged={paged} filter="Id starts with">
+        {(table) => <Table {...table} columns={[...columnsOf(queue, table.rows), ...actions]} keyOf={({ id }) => id} />}
+      </ListCard>
+      {cancelled !== undefined && (
+        <CancelDialog queue={queue} seen={cancelled} onChange={refresh} onClose={() => setCancelled(undefined)} />
+      )}
+    </>
+  );
+}
+
+function changeOf(seen: BatchRow, now: StoredBatch | undefined): string | undefined {
+  if (now === undefined) return "The queue no longer has this batch.";
+  return (now.record.createdAt || undefined) === seen.createdMs ? undefined : "Another batch has this id now.";
+}
+
+interface CancelProps extends ChangeProps {
+  readonly seen: BatchRow;
+  readonly onClose: () => void;
+}
+
+function CancelDialog({ queue, seen, onChange, onClose }: CancelProps): VNode {
+  const { client } = useSession();
+  const context = client.queueContext(queue.prefix);
+  const read = (): Promise<StoredBatch | undefined> => readBatch(context, batchKeysOf(context.layout, seen.id));
+  const { data } = useLoad(async () => ({ stored: await read() }));
+  const change = data && changeOf(seen, data.stored);
+  const { total, done, dead, removed } = data?.stored?.progress ?? seen;
+  const cancel = async (): Promise<string> => {
+    const lateChange = changeOf(seen, await read());
+    if (lateChange !== undefined) throw new Error(`${lateChange} Nothing was changed.`);
+    return `${plural(await client.queue(queue.name).cancelBatch(seen.id).finally(onChange), "item")} cancelled.`;
+  };
+  const subject = <Named action="Cancel the batch" name={seen.id} />;
+  const showResult = (text: string): void =>
+    announce(
+      "batch",
+      <Notice tone="good" title={subject}>
+        {text}
+      </Notice>,
+      { isBrief: true },
+    );
+  return (
+    <Confirm
+      title="Cancel this batch?"
+      subject={subject}
+      action="Cancel batch"
+      dismissal={change === undefined ? "Keep batch" : "Close"}
+      danger
+      disabled={change !== undefined}
+      onConfirm={cancel}
+      onDone={showResult}
+      onClose={onClose}
+    >
+      <p>
+        This deletes the waiting and running items of <KeyText value={seen.id} />, and tells their workers to stop. Dead
+        items stay, and a <code>finally</code> still runs. It cannot be undone.
+      </p>
+      <p class="muted">
+        {formatCount(done + dead + removed)} of {plural(total, "item")} ended so far.
+      </p>
+      <Changed change={change} />
+    </Confirm>
   );
 }

@@ -5,12 +5,16 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
-import { type ItemDetails, loadItem } from "../../../client/inspect/item.ts";
+import type { ItemDetails } from "../../../client/inspect/item.ts";
+import type { Queue, WaitingRow } from "../../../client/inspect/queues.ts";
 import { mayWrite, useIsMounted, useSession } from "../../api/index.ts";
 import { Badge, Button, Empty, Facts, Field, KeyText, Loaded, Viewer } from "../../ui/index.ts";
 import { replaceParams } from "../../ui/route.ts";
 import { Moment, useLoad } from "./listing.tsx";
-import { CancelDialog, type ChangeProps, RemoveDialog, StartButton } from "./queue-actions.tsx";
+import { describeHold, hasOwnDelay, loadLimits } from "./model/holds.ts";
+import type { Seen } from "./model/seen.ts";
+import { type ChangeProps, RemoveDialog, StartButton, useItem } from "./queue-actions.tsx";
+import { queueHref } from "./queue-scope.tsx";
 import { TextBlock, ValueBlock } from "./text-block.tsx";
 
 const badges = {
@@ -40,8 +44,8 @@ interface ItemProps extends ChangeProps {
 
 export function ItemDialog({ queue, id, onChange }: ItemProps): VNode {
   const mayChange = mayWrite(useSession().identity, queue.prefix);
-  const polled = useLoad((reader) => loadItem(reader, queue, id), Number.POSITIVE_INFINITY);
-  const [asked, setAsked] = useState<"Cancel" | "Remove">();
+  const polled = useItem(queue, id);
+  const [asked, setAsked] = useState<Seen>();
   const refresh = (): void => {
     polled.refresh();
     onChange();
@@ -53,19 +57,18 @@ export function ItemDialog({ queue, id, onChange }: ItemProps): VNode {
     onChange();
     if (isMounted()) close();
   };
-  const buttons = ({ state, dueMs = 0 }: ItemDetails): VNode => {
-    const removal = state === "running" ? "Cancel" : "Remove";
+  const buttons = ({ state, row, version }: ItemDetails): VNode => {
+    const seen = { id, ...version };
+    const mayStart = state === "dead" || (row !== undefined && hasOwnDelay(row));
     return (
       <div class="row">
-        {state === "dead" && <StartButton queue={queue} id={id} onChange={leave} />}
-        {dueMs > Date.now() && <StartButton now queue={queue} id={id} onChange={leave} />}
-        <Button small onClick={() => setAsked(removal)}>
-          {removal} item
+        {mayStart && <StartButton key={state} queue={queue} seen={seen} onChange={leave} />}
+        <Button small onClick={() => setAsked(seen)}>
+          {state === "running" ? "Cancel" : "Remove"} item
         </Button>
       </div>
     );
   };
-  const Removal = asked === "Cancel" ? CancelDialog : RemoveDialog;
   return (
     <>
       <Viewer wide title="Queue item" onClose={close}>
@@ -77,26 +80,49 @@ export function ItemDialog({ queue, id, onChange }: ItemProps): VNode {
                 A done item stays only if its worker has the option <code>keep</code>.
               </Empty>
             ) : (
-              <Details item={item}>{mayChange && buttons(item)}</Details>
+              <Details queue={queue} item={item}>
+                {mayChange && buttons(item)}
+              </Details>
             )
           }
         </Loaded>
       </Viewer>
-      {asked !== undefined && <Removal queue={queue} id={id} onChange={refresh} onClose={() => setAsked(undefined)} />}
+      {asked !== undefined && (
+        <RemoveDialog queue={queue} seen={asked} onChange={refresh} onClose={() => setAsked(undefined)} />
+      )}
     </>
   );
 }
 
-function Details({ item, children }: { readonly item: ItemDetails; readonly children: ComponentChildren }): VNode {
-  const { state, attempts, dueMs = 0, orderingKey, group, error, stack, value, pendingValue, result } = item;
+function Hold({ queue, row }: { readonly queue: Queue; readonly row: WaitingRow }): VNode {
+  const { client } = useSession();
+  const { data } = useLoad((reader) => loadLimits(reader, client.historyPage, queue, [row]));
+  return <>{data && describeHold(queue, data, row)}</>;
+}
+
+interface DetailsProps {
+  readonly queue: Queue;
+  readonly item: ItemDetails;
+  readonly children: ComponentChildren;
+}
+
+function Details({ queue, item, children }: DetailsProps): VNode {
+  const { state, attempts, row, orderingKey, group, batchId, error, stack, value, pendingValue, result } = item;
   const [tone, text] = badges[state];
   const facts: [string, ComponentChildren][] = [
     ["State", <Badge tone={tone}>{text}</Badge>],
     ["Attempts", attempts],
   ];
-  if (dueMs > Date.now()) facts.push(["Due", <Moment atMs={dueMs} />]);
+  const link = (field: "group" | "batch", name: string): VNode => (
+    <a href={queueHref(queue.name, { state, [field]: name })}>
+      <KeyText value={name} />
+    </a>
+  );
+  if (row !== undefined && row.dueMs > Date.now()) facts.push(["Due", <Moment atMs={row.dueMs} />]);
+  if (row !== undefined) facts.push(["Held back by", <Hold key={row.key} queue={queue} row={row} />]);
   if (orderingKey !== undefined) facts.push(["Ordering key", <KeyText value={orderingKey} />]);
-  if (group !== undefined) facts.push(["Group", <KeyText value={group} />]);
+  if (group !== undefined) facts.push(["Group", link("group", group)]);
+  if (batchId !== undefined) facts.push(["Batch", link("batch", batchId)]);
   return (
     <>
       <div class="section-head">

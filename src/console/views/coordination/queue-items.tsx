@@ -4,94 +4,128 @@
  */
 
 import type { ComponentChildren, VNode } from "preact";
-import { useMemo, useState } from "preact/hooks";
-import type { ItemRow, Queue } from "../../../client/inspect/queues.ts";
+import { useMemo, useRef, useState } from "preact/hooks";
 import {
-  addDoneFields,
   type DeadRow,
   type DoneRow,
   doneFieldsBytes,
-  loadDead,
-  loadDone,
-  loadRunning,
-  loadWaiting,
-  type RunningRow,
+  type ItemRow,
   type WaitingRow,
 } from "../../../client/inspect/queues.ts";
-import type { Named, PageRequest, Reader, RowPage } from "../../../client/inspect/scan.ts";
+import type { Named, Reader } from "../../../client/inspect/scan.ts";
 import { ValueStarts } from "../../../client/inspect/value-starts.ts";
-import { mayWrite, useSession } from "../../api/index.ts";
-import { Button, type Column, Notice, plural, Table, visibleText } from "../../ui/index.ts";
+import { mayWrite, useNow, useSession } from "../../api/index.ts";
+import {
+  Button,
+  Card,
+  type Column,
+  Empty,
+  formatDuration,
+  Notice,
+  plural,
+  Table,
+  visibleText,
+} from "../../ui/index.ts";
 import { replaceParams } from "../../ui/route.ts";
 import { HolderLink, ListCard, Moment, type Paged, usePaged } from "./listing.tsx";
-import { CancelDialog, type ChangeProps, RemoveDialog, RetryAllDialog, StartButton } from "./queue-actions.tsx";
+import { describeHold, hasOwnDelay, isAfterRun, type Limits, loadLimits } from "./model/holds.ts";
+import { RunTimes, type TimedRow } from "./model/run-times.ts";
+import {
+  deadSource,
+  doneSource,
+  isScoped,
+  loadScoped,
+  type Position,
+  rowsIn,
+  runningSource,
+  type Source,
+  waitingSource,
+} from "./model/scope.ts";
+import type { Seen } from "./model/seen.ts";
+import { type ChangeProps, RemoveDialog, RetryAllDialog, StartButton } from "./queue-actions.tsx";
 import { Clipped, finishedColumn, itemColumns, shownBytesMax } from "./queue-columns.tsx";
+import { useScope } from "./queue-scope.tsx";
 
 interface ItemActions {
-  /** The buttons of a row, with `more` between View and Remove. */
-  readonly buttons: (item: ItemRow, more?: ComponentChildren) => VNode;
+  /** View, "Retry" or "Run now" if `mayStart`, and "Remove" or "Cancel". */
+  readonly buttons: (seen: Seen, mayStart?: boolean) => VNode;
   /** Belongs outside the rows, which come and go while it is open. */
   readonly dialog: ComponentChildren;
   readonly refresh: () => void;
   readonly mayChange: boolean;
 }
 
+interface ItemList<Found, Row> {
+  readonly source: Source<Found>;
+  /** The items that have no key of this state. They lead the first page. */
+  readonly first?: readonly Found[];
+  readonly valuesOf?: "done";
+  /** Adds what else the rows of a page show. */
+  readonly complete: (reader: Reader, rows: readonly Found[]) => Promise<readonly Row[]> | readonly Row[];
+}
+
 function errorColumn(header: string): Column<DeadRow | WaitingRow> {
   return { header, optional: true, cell: ({ error }) => error !== undefined && <Clipped text={error} kind="long" /> };
 }
 
-/** The rows, preceded by those of `first` that they lack. */
-function withFirst<Row extends ItemRow>(first: readonly Row[], rows: readonly Row[]): Row[] {
-  return [...first.filter(({ id }) => !rows.some((row) => row.id === id)), ...rows];
-}
-
-export function useValueStarts(queue: Named, source?: "done" | "doneRecord"): ValueStarts {
+function useValueStarts(queue: Named, source?: "done" | "doneRecord"): ValueStarts {
   const bytesMax = source === "doneRecord" ? doneFieldsBytes : shownBytesMax;
   return useMemo(() => new ValueStarts(queue, bytesMax, source), [queue.prefix, source]);
 }
 
-function useItems<Row extends ItemRow>(
-  queue: Queue,
-  load: (reader: Reader, queue: Named, request: PageRequest) => Promise<RowPage<Row>>,
-  state?: "done",
-): Paged<Row> {
-  const values = useValueStarts(queue, state);
-  return usePaged<Row, Uint8Array>(async (reader, request) => {
-    const { rows, next } = await load(reader, queue, request);
-    return { rows: await values.addTo(reader, rows), next };
+function useItems<Found extends ItemRow, Row>(list: ItemList<Found, Row>): Paged<Row> {
+  const { source, first = [], valuesOf, complete } = list;
+  const scope = useScope();
+  const values = useValueStarts(source.named, valuesOf);
+  const latest = useRef(first);
+  // A poll keeps the function that it started with.
+  latest.current = first;
+  const paged = usePaged<Row, Position>(async (reader, request) => {
+    const { rows, next } = await loadScoped(reader, source, scope, request);
+    const leads = ({ id }: Found): boolean => id.startsWith(request.filter) && !rows.some((row) => row.id === id);
+    const leading =
+      request.from === undefined ? await rowsIn(reader, source.named, scope, latest.current.filter(leads)) : [];
+    return { rows: await complete(reader, await values.addTo(reader, [...leading, ...rows])), next };
   });
+  return { ...paged, isNarrowed: isScoped(scope) };
+}
+
+/** A row without a value has left the queue, so no item matches its revision. */
+function seenIn({ id, value }: ItemRow, state: Seen["state"], details?: Partial<Seen>): Seen {
+  return { id, state, revision: value?.modRevision ?? 0, ...details };
 }
 
 function useItemActions({ queue, onChange }: ChangeProps, paged: Paged<unknown>): ItemActions {
   const mayChange = mayWrite(useSession().identity, queue.prefix);
-  const [removed, setRemoved] = useState<string>();
+  const [removed, setRemoved] = useState<Seen>();
   const refresh = (): void => {
     paged.refresh();
     onChange();
   };
-  return {
-    buttons: (item, more) => (
+  const buttons = (seen: Seen, mayStart = false): VNode => {
+    const removal = seen.state === "running" ? "Cancel" : "Remove";
+    return (
       <>
-        <ViewButton id={item.id} />
-        {mayChange && more}
+        <ViewButton id={seen.id} />
+        {mayChange && mayStart && <StartButton queue={queue} seen={seen} onChange={refresh} />}
         {mayChange && (
-          <Button small label={`Remove ${visibleText(item.id)}`} onClick={() => setRemoved(item.id)}>
-            Remove
+          <Button small label={`${removal} ${visibleText(seen.id)}`} onClick={() => setRemoved(seen)}>
+            {removal}
           </Button>
         )}
       </>
-    ),
-    dialog: removed !== undefined && (
-      <RemoveDialog queue={queue} id={removed} onChange={refresh} onClose={() => setRemoved(undefined)} />
-    ),
-    refresh,
-    mayChange,
+    );
   };
+  const dialog = removed !== undefined && (
+    <RemoveDialog queue={queue} seen={removed} onChange={refresh} onClose={() => setRemoved(undefined)} />
+  );
+  return { buttons, dialog, refresh, mayChange };
 }
 
 export function DeadItems(props: ChangeProps): VNode {
   const { queue } = props;
-  const paged = useItems(queue, loadDead);
+  const scope = useScope();
+  const paged = useItems({ source: deadSource(queue), first: queue.abandoned, complete: (_, rows) => rows });
   const { buttons, dialog, refresh, mayChange } = useItemActions(props, paged);
   const [retried, setRetried] = useState<number>();
   const [isAsked, setAsked] = useState(false);
@@ -99,39 +133,35 @@ export function DeadItems(props: ChangeProps): VNode {
     setRetried(undefined);
     setAsked(true);
   };
-  const actions: Column<DeadRow> = {
-    header: "Actions",
-    kind: "actions",
-    cell: (row) => buttons(row, <StartButton queue={queue} id={row.id} onChange={refresh} />),
-  };
-  const columns = [errorColumn("Error"), { ...finishedColumn("Died"), optional: true }, actions];
+  const columns: Column<DeadRow>[] = [
+    errorColumn("Error"),
+    { ...finishedColumn("Died"), optional: true },
+    {
+      header: "Actions",
+      kind: "actions",
+      cell: (row) => buttons(seenIn(row, "dead", { diedAt: row.finishedAt }), true),
+    },
+  ];
   const { filter } = paged;
-  const abandoned = paged.number === 1 ? queue.abandoned.filter(({ id }) => id.startsWith(filter)) : [];
-  const shared = { queue, filter, retried, onRetried: setRetried, onChange: refresh };
+  const shared = { queue, filter, scope, retried, onRetried: setRetried, onChange: refresh };
   return (
     <>
       <ListCard title="Dead items" paged={paged} filter="Id starts with">
-        {(table) => {
-          const rows = withFirst(abandoned, table.rows);
-          return (
-            <>
-              {retried !== undefined && !isAsked && (
-                <Notice tone="good" title={`${plural(retried, "item")} queued again`} />
-              )}
-              <Table<DeadRow>
-                {...table}
-                columns={itemColumns<DeadRow>(rows, columns)}
-                rows={rows}
-                keyOf={({ id }) => id}
-              />
-              {mayChange && rows.length > 0 && (
-                <div class="row">
-                  <Button onClick={ask}>{filter === "" ? "Retry all" : "Retry all that match"}</Button>
-                </div>
-              )}
-            </>
-          );
-        }}
+        {(table) => (
+          <>
+            {retried !== undefined && !isAsked && (
+              <Notice tone="good" title={`${plural(retried, "item")} queued again`} />
+            )}
+            <Table {...table} columns={itemColumns(table.rows, columns)} keyOf={({ id }) => id} />
+            {mayChange && (table.rows.length > 0 || paged.goOn !== undefined) && (
+              <div class="row">
+                <Button onClick={ask}>
+                  {filter === "" && !isScoped(scope) ? "Retry all" : "Retry all that match"}
+                </Button>
+              </div>
+            )}
+          </>
+        )}
       </ListCard>
       {dialog}
       {isAsked && <RetryAllDialog {...shared} onClose={() => setAsked(false)} />}
@@ -139,85 +169,98 @@ export function DeadItems(props: ChangeProps): VNode {
   );
 }
 
-export function RunningItems({ queue, onChange }: ChangeProps): VNode {
-  const mayChange = mayWrite(useSession().identity, queue.prefix);
-  const [cancelled, setCancelled] = useState<string>();
-  const paged = useItems(queue, loadRunning);
-  const refresh = (): void => {
-    paged.refresh();
-    onChange();
+function RunTime({ startedMs }: Pick<TimedRow, "startedMs">): VNode | null {
+  useNow();
+  if (startedMs === undefined) return null;
+  if (startedMs === null)
+    return <span title="It started before the oldest change that the cluster has.">before the history</span>;
+  return <>{formatDuration(Math.max(1, Math.floor((Date.now() - startedMs) / 1_000)) * 1_000)}</>;
+}
+
+export function RunningItems(props: ChangeProps): VNode {
+  const { queue } = props;
+  const { client } = useSession();
+  const times = useMemo(() => new RunTimes(client.historyPage), []);
+  const paged = useItems({ source: runningSource(queue), complete: ({ signal }, rows) => times.addTo(rows, signal) });
+  const { buttons, dialog } = useItemActions(props, paged);
+  const seenOf = (row: TimedRow): Seen => {
+    const seen = seenIn(row, "running", { attempts: row.attempt });
+    // A pending value goes with the item.
+    const pending = queue.unqueued.find(({ id, isPending }) => id === row.id && isPending === true);
+    return { ...seen, revision: Math.max(seen.revision, pending?.plannedAt ?? 0) };
   };
-  const buttons = (row: RunningRow): VNode => (
-    <>
-      <ViewButton id={row.id} />
-      {mayChange && (
-        <Button small label={`Cancel ${visibleText(row.id)}`} onClick={() => setCancelled(row.id)}>
-          Cancel
-        </Button>
-      )}
-    </>
-  );
-  const columns: Column<RunningRow>[] = [
+  const columns: Column<TimedRow>[] = [
     {
       header: "Process",
+      optional: true,
       cell: ({ holder, lease }) => (
-        <div class="clipped long">
+        <div class="clipped hold">
           <HolderLink holder={holder} lease={lease} />
         </div>
       ),
     },
+    { header: "Running for", cell: ({ startedMs }) => <RunTime startedMs={startedMs} /> },
     { header: "Attempt", optional: true, cell: ({ attempt, attemptsMax }) => `${attempt} of ${attemptsMax}` },
-    { header: "Actions", kind: "actions", cell: buttons },
+    { header: "Actions", kind: "actions", cell: (row) => buttons(seenOf(row)) },
   ];
   return (
     <>
       <ListCard title="Running items" paged={paged} filter="Id starts with">
         {(table) => <Table {...table} columns={itemColumns(table.rows, columns)} keyOf={({ id }) => id} />}
       </ListCard>
-      {cancelled !== undefined && (
-        <CancelDialog queue={queue} id={cancelled} onChange={refresh} onClose={() => setCancelled(undefined)} />
-      )}
+      {dialog}
     </>
   );
 }
 
 function dueOf({ dueMs, group, isBehind, isPending }: WaitingRow): ComponentChildren {
-  if (isBehind && group !== undefined)
-    return (
-      <span class="muted" title="It waits for a place in its group.">
-        in group
-      </span>
-    );
-  if (isBehind)
-    return (
-      <span class="muted" title="It waits for the earlier items with its ordering key.">
-        in line
-      </span>
-    );
+  if (isBehind) return <span class="muted">{group === undefined ? "in line" : "in group"}</span>;
   if (dueMs > Date.now()) return <Moment atMs={dueMs} />;
   return isPending ? "after its current run" : "now";
 }
 
 export function WaitingItems(props: ChangeProps): VNode {
-  const paged = useItems(props.queue, loadWaiting);
-  const unqueued = paged.number === 1 ? props.queue.unqueued : [];
-  const { buttons, dialog, refresh } = useItemActions(props, paged);
-  const runButton = ({ id, dueMs, isPending }: WaitingRow): ComponentChildren =>
-    !isPending && dueMs > Date.now() && <StartButton now queue={props.queue} id={id} onChange={refresh} />;
-  const columns: Column<WaitingRow>[] = [
-    { header: "Due", cell: dueOf },
+  const { queue } = props;
+  const { client } = useSession();
+  type Row = WaitingRow & { readonly limits: Limits };
+  const paged = useItems<WaitingRow, Row>({
+    source: waitingSource(queue),
+    first: queue.unqueued,
+    complete: async (reader, rows) => {
+      const limits = await loadLimits(reader, client.historyPage, queue, rows);
+      return rows.map((row) => ({ ...row, limits }));
+    },
+  });
+  const { buttons, dialog } = useItemActions(props, paged);
+  const hold = (row: Row): VNode => {
+    const text = describeHold(queue, row.limits, row);
+    return (
+      <div class="clipped hold" title={text}>
+        {text}
+      </div>
+    );
+  };
+  // A running item is cancelled as a whole, with its pending value.
+  const actions = (row: Row): VNode =>
+    isAfterRun(queue, row) ? (
+      <ViewButton id={row.id} />
+    ) : (
+      buttons(seenIn(row, "waiting", { attempts: row.attempts }), !row.isPending && hasOwnDelay(row))
+    );
+  const columns: Column<Row>[] = [
+    { header: "Due", optional: true, cell: dueOf },
+    { header: "Held back by", cell: hold },
     { header: "Priority", kind: "number", optional: true, cell: ({ priority }) => priority },
     { header: "Failed attempts", kind: "number", optional: true, cell: ({ attempts }) => attempts },
-    { header: "Actions", kind: "actions", cell: (row) => buttons(row, runButton(row)) },
+    { header: "Actions", kind: "actions", cell: actions },
   ];
   return (
     <>
       <ListCard title="Waiting items" paged={paged}>
         {(table) => {
-          const rows = withFirst(unqueued, table.rows);
-          const errors = rows.some(({ error }) => error !== undefined) ? [errorColumn("Last error")] : [];
-          const all = itemColumns<WaitingRow>(rows, [...errors, ...columns]);
-          return <Table {...table} columns={all} rows={rows} keyOf={({ key }) => key} />;
+          const errors = table.rows.some(({ error }) => error !== undefined) ? [errorColumn("Last error")] : [];
+          const all = itemColumns<Row>(table.rows, [...errors, ...columns]);
+          return <Table {...table} columns={all} keyOf={({ key }) => key} />;
         }}
       </ListCard>
       {dialog}
@@ -226,17 +269,22 @@ export function WaitingItems(props: ChangeProps): VNode {
 }
 
 export function DoneItems(props: ChangeProps): VNode {
-  const records = useValueStarts(props.queue, "doneRecord");
-  const load: typeof loadDone = async (reader, queue, request) => {
-    const { rows, next } = await loadDone(reader, queue, request);
-    return { rows: await addDoneFields(reader, records, rows), next };
-  };
-  const paged = useItems(props.queue, load, "done");
+  if (useScope().batch === undefined) return <KeptItems {...props} />;
+  return (
+    <Card title="Done items">
+      <Empty title="A done item does not keep its batch">The tab Batches has their number.</Empty>
+    </Card>
+  );
+}
+
+function KeptItems(props: ChangeProps): VNode {
+  const source = doneSource(props.queue, useValueStarts(props.queue, "doneRecord"));
+  const paged = useItems({ source, valuesOf: "done", complete: (_, rows) => rows });
   const { buttons, dialog } = useItemActions(props, paged);
   const columns: Column<DoneRow>[] = [
     finishedColumn("Finished"),
     { header: "Expires", optional: true, cell: ({ expires }) => expires && <Moment atMs={expires.getTime()} /> },
-    { header: "Actions", kind: "actions", cell: (row) => buttons(row) },
+    { header: "Actions", kind: "actions", cell: (row) => buttons(seenIn(row, "done")) },
   ];
   return (
     <>

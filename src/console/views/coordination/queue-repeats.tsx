@@ -6,7 +6,8 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Queue } from "../../../client/inspect/queues.ts";
-import { loadRepeats, loadRepeatValue, type RepeatRow } from "../../../client/inspect/repeats.ts";
+import { loadRepeats, loadRepeatValue } from "../../../client/inspect/repeats.ts";
+import { removeRepeat } from "../../../client/recipes/queue/repeats/repeats.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
 import {
   Badge,
@@ -21,74 +22,109 @@ import {
   visibleText,
 } from "../../ui/index.ts";
 import { ListCard, Moment, useLoad, usePaged } from "./listing.tsx";
-import { type ChangeProps, Named } from "./queue-actions.tsx";
+import { addRepeatStates, type Repeat } from "./model/repeats.ts";
+import { Changed, type ChangeProps, Named } from "./queue-actions.tsx";
 import { idColumn, shownBytesMax, valueColumn } from "./queue-columns.tsx";
+import { queueHref } from "./queue-scope.tsx";
 import { Expression } from "./schedules.tsx";
 import { ValueBlock } from "./text-block.tsx";
 
 interface DialogProps {
   readonly queue: Queue;
   readonly id: string;
+  /** The revision of the repeat in the list. Undefined if the list no longer has it. */
+  readonly revision: number | undefined;
   readonly onClose: () => void;
 }
 
-const columns: readonly Column<RepeatRow>[] = [
-  idColumn,
-  {
-    header: "Expression",
-    optional: true,
-    cell: (row) => (row.cron === undefined ? <Badge tone="bad">Invalid</Badge> : <Expression {...row} />),
-  },
-  valueColumn,
-  {
-    header: "Last tick",
-    optional: true,
-    cell: ({ lastMs }) => (lastMs === undefined ? <span class="muted">never</span> : <Moment atMs={lastMs} />),
-  },
-  { header: "Next tick", cell: ({ nextMs }) => nextMs !== undefined && <Moment atMs={nextMs} /> },
-];
+const badges = {
+  idle: ["neutral", "Idle", "It waits for its next tick."],
+  active: ["info", "Active", "Its last item waits or runs."],
+  failing: ["bad", "Failing", "Its last item is dead."],
+  blocked: ["bad", "Blocked", "Its ticks add nothing while its last item waits or runs."],
+  overdue: ["warn", "Overdue", "No worker has handled its next tick."],
+  invalid: ["bad", "Invalid", "Its keys were changed from outside."],
+} as const;
+
+function columnsOf({ name }: Queue, rows: readonly Repeat[]): Column<Repeat>[] {
+  const stateOf = ({ id, state, itemId }: Repeat): VNode => {
+    const [tone, text, title] = badges[state];
+    return (
+      <>
+        <Badge tone={tone} title={title}>
+          {text}
+        </Badge>{" "}
+        {itemId !== undefined && (
+          <a href={queueHref(name, { state: "repeats", id: itemId })} aria-label={`Item of ${visibleText(id)}`}>
+            Item
+          </a>
+        )}
+      </>
+    );
+  };
+  return [
+    idColumn(rows),
+    { header: "Expression", optional: true, cell: (row) => <Expression {...row} /> },
+    valueColumn,
+    { header: "State", cell: stateOf },
+    {
+      header: "Last tick",
+      optional: true,
+      cell: ({ lastMs }) => (lastMs === undefined ? <span class="muted">never</span> : <Moment atMs={lastMs} />),
+    },
+    { header: "Next tick", optional: true, cell: ({ nextMs }) => nextMs !== undefined && <Moment atMs={nextMs} /> },
+  ];
+}
 
 export function Repeats({ queue, onChange }: ChangeProps): VNode {
   const mayChange = mayWrite(useSession().identity, queue.prefix);
-  const paged = usePaged<RepeatRow, Uint8Array>((reader, request) =>
-    loadRepeats(reader, queue, request, shownBytesMax),
-  );
+  const paged = usePaged<Repeat, Uint8Array>(async (reader, request) => {
+    const { rows, next } = await loadRepeats(reader, queue, request, shownBytesMax);
+    return { rows: await addRepeatStates(reader, queue, rows), next };
+  });
+  const follow = (id: string) => ({ queue, id, revision: paged.data?.rows.find((row) => row.id === id)?.revision });
   const [viewed, setViewed] = useState<string>();
-  const [removed, setRemoved] = useState<string>();
+  const [removed, setRemoved] = useState<Repeat>();
   const refresh = (): void => {
     paged.refresh();
     onChange();
   };
-  const buttons = ({ id }: RepeatRow): VNode => (
+  const buttons = ({ id, ...row }: Repeat): VNode => (
     <>
       <Button small kind="quiet" label={`View the repeat ${visibleText(id)}`} onClick={() => setViewed(id)}>
         View
       </Button>
       {mayChange && (
-        <Button small label={`Remove the repeat ${visibleText(id)}`} onClick={() => setRemoved(id)}>
+        <Button small label={`Remove the repeat ${visibleText(id)}`} onClick={() => setRemoved({ id, ...row })}>
           Remove
         </Button>
       )}
     </>
   );
-  const actions: Column<RepeatRow> = { header: "Actions", kind: "actions", cell: buttons };
+  const actions: Column<Repeat> = { header: "Actions", kind: "actions", cell: buttons };
   return (
     <>
       <ListCard title="Repeats" paged={paged} filter="Id starts with">
-        {(table) => <Table {...table} columns={[...columns, actions]} keyOf={({ id }) => id} />}
+        {(table) => <Table {...table} columns={[...columnsOf(queue, table.rows), actions]} keyOf={({ id }) => id} />}
       </ListCard>
-      {viewed !== undefined && <ValueDialog queue={queue} id={viewed} onClose={() => setViewed(undefined)} />}
+      {viewed !== undefined && <ValueDialog {...follow(viewed)} onClose={() => setViewed(undefined)} />}
       {removed !== undefined && (
-        <RemoveDialog queue={queue} id={removed} onChange={refresh} onClose={() => setRemoved(undefined)} />
+        <RemoveDialog
+          {...follow(removed.id)}
+          seen={removed.revision}
+          onChange={refresh}
+          onClose={() => setRemoved(undefined)}
+        />
       )}
     </>
   );
 }
 
-function ValueDialog({ queue, id, onClose }: DialogProps): VNode {
+function ValueDialog({ queue, id, revision, onClose }: DialogProps): VNode {
   const polled = useLoad(
     async (reader) => (await loadRepeatValue(reader, queue, id))?.value ?? null,
     Number.POSITIVE_INFINITY,
+    [revision],
   );
   return (
     <Viewer wide title="Repeat" onClose={onClose}>
@@ -106,18 +142,24 @@ function ValueDialog({ queue, id, onClose }: DialogProps): VNode {
   );
 }
 
-function RemoveDialog({ queue, id, onChange, onClose }: DialogProps & ChangeProps): VNode {
+const changeText = "The repeat was replaced or removed meanwhile.";
+
+/** `seen` is the revision of the repeat whose button was pressed. */
+function RemoveDialog(props: DialogProps & ChangeProps & { readonly seen: number }): VNode {
+  const { queue, id, revision, seen, onChange, onClose } = props;
   const { client } = useSession();
   const remove = async (): Promise<void> => {
-    const isRemoved = await client.queue(queue.name).unrepeat(id).finally(onChange);
-    if (!isRemoved) throw new Error("The queue no longer has this repeat.");
+    const isRemoved = await removeRepeat(client.queueContext(queue.prefix), id, seen).finally(onChange);
+    if (!isRemoved) throw new Error(`${changeText} Nothing was changed.`);
   };
   return (
     <Confirm
       title="Remove this repeat?"
       subject={<Named action="Remove the repeat" name={id} />}
       action="Remove"
+      dismissal={revision === seen ? "Cancel" : "Close"}
       danger
+      disabled={revision !== seen}
       onConfirm={remove}
       onClose={onClose}
     >
@@ -125,6 +167,7 @@ function RemoveDialog({ queue, id, onChange, onClose }: DialogProps & ChangeProp
         <KeyText value={id} max={200} /> adds no more items. Those that it has added stay. It returns if a program calls{" "}
         <code>repeat</code> again, as many do when they start.
       </p>
+      <Changed change={revision === seen ? undefined : changeText} />
     </Confirm>
   );
 }

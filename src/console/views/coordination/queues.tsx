@@ -6,9 +6,9 @@
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { type Count, loadQueue, type Queue } from "../../../client/inspect/queues.ts";
-import { type Named, namedOf } from "../../../client/inspect/scan.ts";
+import { namedOf } from "../../../client/inspect/scan.ts";
 import type { QueueCounts } from "../../../client/recipes/queue/orphans.ts";
-import { type Polled, useAction, useSession } from "../../api/index.ts";
+import { useAction, useSession } from "../../api/index.ts";
 import {
   Badge,
   Button,
@@ -17,7 +17,6 @@ import {
   formatCount,
   formatDuration,
   formatTime,
-  hrefOf,
   Loaded,
   Notice,
   Problem,
@@ -26,11 +25,13 @@ import {
 } from "../../ui/index.ts";
 import { replaceParams } from "../../ui/route.ts";
 import { type ListProps, NamedList, NameLink, Subject, useLoad } from "./listing.tsx";
+import { isScoped } from "./model/scope.ts";
 import { type ChangeProps, PauseButton } from "./queue-actions.tsx";
 import { Batches } from "./queue-batches.tsx";
 import { ItemDialog, ItemLookup } from "./queue-item.tsx";
-import { DeadItems, DoneItems, RunningItems, useValueStarts, WaitingItems } from "./queue-items.tsx";
+import { DeadItems, DoneItems, RunningItems, WaitingItems } from "./queue-items.tsx";
 import { Repeats } from "./queue-repeats.tsx";
+import { queueHref, ScopeBar, useScope } from "./queue-scope.tsx";
 
 const tabs = [
   { state: "waiting", title: "Waiting", Content: WaitingItems },
@@ -40,10 +41,6 @@ const tabs = [
   { state: "batches", title: "Batches", Content: Batches },
   { state: "repeats", title: "Repeats", Content: Repeats },
 ] as const;
-
-function tabHref(name: string, state: (typeof tabs)[number]["state"]): string {
-  return hrefOf("/coordination/queues", { name, state });
-}
 
 const columns: readonly Column<Queue>[] = [
   {
@@ -66,7 +63,7 @@ const columns: readonly Column<Queue>[] = [
       dead.count === 0 ? (
         "0"
       ) : (
-        <a href={tabHref(name, "dead")}>
+        <a href={queueHref(name, { state: "dead" })}>
           <Badge tone="bad">{textOfCount(dead)} dead</Badge>
         </a>
       ),
@@ -89,22 +86,8 @@ export function QueueList({ isPreview }: ListProps): VNode {
   );
 }
 
-/** The queue, with the values of the items that have no key of their state. */
-function useQueue(named: Named): Polled<Queue> {
-  const abandoned = useValueStarts(named);
-  const unqueued = useValueStarts(named);
-  return useLoad(async (reader) => {
-    const queue = await loadQueue(reader, named);
-    return {
-      ...queue,
-      abandoned: await abandoned.addTo(reader, queue.abandoned),
-      unqueued: await unqueued.addTo(reader, queue.unqueued),
-    };
-  });
-}
-
 export function QueuePage({ name }: { readonly name: string }): VNode {
-  const polled = useQueue(namedOf("queue", name));
+  const polled = useLoad((reader) => loadQueue(reader, namedOf("queue", name)));
   return (
     <>
       <Subject kind="Queue" name={name}>
@@ -137,20 +120,27 @@ function StateTabs({ queue, onChange }: ChangeProps): VNode {
     if (chosen === undefined) replaceParams({ state: current.state });
   }, [chosen]);
   const id = params.get("id") ?? "";
+  const scope = useScope();
+  const hasItems = (state: string): boolean => state !== "batches" && state !== "repeats";
   const links = tabs.map(({ state, title }) => ({
-    href: tabHref(queue.name, state),
+    href: queueHref(queue.name, { state, ...scope }),
     isCurrent: state === current.state,
-    text: (
-      <>
-        {title}{" "}
-        <Badge tone={state === "dead" && queue.dead.count > 0 ? "bad" : "neutral"}>{textOfCount(queue[state])}</Badge>
-      </>
-    ),
+    // The counts are those of the whole queue.
+    text:
+      isScoped(scope) && hasItems(state) ? (
+        title
+      ) : (
+        <>
+          {title}{" "}
+          <Badge tone={state === "dead" && queue.dead.count > 0 ? "bad" : "neutral"}>{textOfCount(queue[state])}</Badge>
+        </>
+      ),
   }));
   return (
     <div class="stack queue-items">
       <Tabs label="States" tabs={links} />
-      <current.Content queue={queue} onChange={onChange} />
+      {hasItems(current.state) && <ScopeBar />}
+      <current.Content key={JSON.stringify(scope)} queue={queue} onChange={onChange} />
       {id !== "" && <ItemDialog key={id} queue={queue} id={id} onChange={onChange} />}
     </div>
   );

@@ -1,0 +1,18 @@
+/**
+ * @module
+ * A worker's rate in the value of its key. It is only shown: the node goes by the rate of each take.
+ */
+
+import { textOf } from "../../../support/bytes.ts";
+import type { Rate } from "./rate.ts";
+
+/** What precedes the holder's tag. */
+export function workerValueOf(rate: Rate | undefined): string {
+  return rate === undefined ? "busy" : `busy:${rate.max}/${rate.perMs}`;
+}
+
+/** Undefined for a worker without a rate, and for one of a release before 0.15. */
+export function rateOfWorker(value: Uint8Array): Rate | undefined {
+  const [, max, perMs] = /^busy:(\d+)\/(\d+)/.exec(textOf(value)) ?? [];
+  return max === undefined ? undefined : { max: Number(max), perMs: Number(perMs) };
+}

@@ -1,0 +1,46 @@
+/**
+ * @module
+ * The group and the batch to which the page of a queue is limited. The URL keeps both.
+ */
+
+import type { VNode } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { Button, Field, hrefOf, KeyText, useRoute } from "../../ui/index.ts";
+import { parseRoute, replaceParams } from "../../ui/route.ts";
+import type { Scope } from "./model/scope.ts";
+
+export function useScope(): Scope {
+  const { params } = useRoute();
+  return { group: params.get("group") || undefined, batch: params.get("batch") || undefined };
+}
+
+/** A tab of a queue, and with `id` the dialog of that item. */
+export function queueHref(name: string, params: Scope & { readonly state: string; readonly id?: string }): string {
+  return hrefOf("/coordination/queues", { name, ...params });
+}
+
+export function ScopeBar(): VNode {
+  const { group = "", batch } = useScope();
+  // The route changes only after a delay, in which a field that showed it would lose keystrokes.
+  const [typed, setTyped] = useState(group);
+  useLayoutEffect(() => setTyped(parseRoute(location.hash).params.get("group") ?? ""), [group]);
+  const type = (text: string): void => {
+    setTyped(text);
+    replaceParams({ group: text || undefined });
+  };
+  return (
+    <div class="row lookup">
+      <Field label="Group" placeholder="All groups" value={typed} onInput={type} mono />
+      {batch !== undefined && (
+        <>
+          <span>
+            <span class="muted">Batch</span> <KeyText value={batch} />
+          </span>
+          <Button small onClick={() => replaceParams({ batch: undefined })}>
+            Leave the batch
+          </Button>
+        </>
+      )}
+    </div>
+  );
+}
