@@ -123,6 +123,22 @@ describe("a group's rate", () => {
     expect(starts).to.deep.equal([0, 1, 2, 3, 4, 5]);
   });
 
+  it("counts a postponed start, and lets a cancelled batch start nothing", async () => {
+    await stage.queue.addBatch(
+      "b",
+      ["1", "2", "3", "4"].map((value) => ({ value, ...limited(2) })),
+    );
+    const started: unknown[] = [];
+    stage.work((value, job) => {
+      started.push(value);
+      return job.postpone("1s");
+    });
+    await stage.cluster.advance("59s");
+    expect(await stage.queue.cancelBatch("b")).to.equal(4);
+    await stage.cluster.advance("2s");
+    expect([started, (await keys()).filter((key) => !key.startsWith("batch/"))]).to.deep.equal([["1", "2"], []]);
+  });
+
   it("is named in a call's first write, so that an earlier cluster version rejects the whole call", async () => {
     const items = Array.from({ length: 400 }, (_, at) => ({
       value: 0,
