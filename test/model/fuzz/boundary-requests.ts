@@ -52,9 +52,10 @@ const transaction: Sample = (f) => ({
     if: [
       { key: f("a"), target: f("value"), op: f("!="), operand: f("v") },
       { keyBase64: base64(f("a")), target: "version", op: "=", operand: f(0) },
+      { range: { prefix: f("a") }, count: f(1), modRevisionMax: f(9), expiredBy: f(5) },
     ],
     then: [
-      { put: { key: f("b"), value: f("v"), ttl: f("1000ms") } },
+      { put: { key: f("b"), value: f("v"), ttl: f("1000ms"), clusterVersion: f(18) } },
       { range: { prefix: f("a"), limit: f(1), order: f("asc") } },
     ],
     else: [

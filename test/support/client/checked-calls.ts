@@ -73,6 +73,8 @@ const uses: Readonly<Record<string, Use>> = {
       tx.putJson(to, ((await tx.getJson<number>(to)) ?? 0) + 1);
     });
     equal(await client.transact((tx) => Promise.all([tx.getJson(from), tx.getJson(to)])), [-1, 1]);
+    await client.transact(async (tx) => tx.putJson(name, (await tx.list({ prefix: `${name}/` })).length));
+    equal(await client.getJson(name), 2);
   },
   async range(client, name) {
     const prefix = `${name}/`;

@@ -122,8 +122,7 @@ then counts matches, and --count and --delimiter are rejected.`,
     options: [yesOption("do not ask; a script needs it to delete the whole store")],
     details: `
 A compare names a key, as in the example, or a range. This one requires exactly 2 keys, none newer than revision 7:
-{"range":{"prefix":"jobs/"},"count":2,"modRevisionMax":7}
-`,
+{"range":{"prefix":"jobs/"},"count":2,"modRevisionMax":7}`,
     example: `balsa txn ${shellWord('{"if":[{"key":"a","target":"version","op":"=","operand":0}],"then":[{"put":{"key":"a","value":"1"}}]}')}`,
   },
   compact: {

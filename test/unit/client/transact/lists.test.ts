@@ -70,7 +70,7 @@ describe("tx.list", () => {
         await stage.other.putAll({ a: "1", "r/a": "1" });
         return [found, await second(tx), await pairsIn(tx, { start: "r" }), await tx.getText("r/a")];
       });
-      expect(seen.flat().toSorted()).to.deep.equal(["0", "0", "r/a=0", "r/a=0"]);
+      expect(seen.flat()).to.have.members(["0", "0", "r/a=0", "r/a=0"]);
     }
   });
 
@@ -81,7 +81,12 @@ describe("tx.list", () => {
       for (const { key } of await tx.list(range)) tx.put(key, `${await tx.getText(key)}1`, { keepExpiry: true });
     });
     expect(await client.getText("r/999")).to.equal("1");
-    const own = await failureOf(client.transact((tx) => Promise.all([tx.put("r/more", ""), tx.list(range)])));
+    const own = await failureOf(
+      client.transact((tx) => {
+        tx.put("r/more", "");
+        return tx.list(range);
+      }),
+    );
     await client.put("r/more", "");
     for (const error of [own, await failureOf(client.transact((tx) => tx.list(range)))]) {
       expect(error).to.include({ code: "BAD_REQUEST" });
@@ -127,7 +132,10 @@ describe("tx.list", () => {
     const slow = client.transact(async (tx) => {
       await Promise.all([tx.list({ prefix: "calm/" }), tx.list(range)]);
       tx.put("a", "");
-      if (++runs === 1) return void (await other.put("r/a", ""));
+      if (++runs === 1) {
+        await other.put("r/a", "");
+        return;
+      }
       repeated.open();
       await resumed.opened;
     });
