@@ -4,10 +4,9 @@
  * it moves, so no pass misses one.
  */
 
-import { endOfFolder, isDelayed } from "../../../../base/queue-format.ts";
+import { endOfFolder, isDelayed, isParked } from "../../../../base/queue-format.ts";
 import type { Item } from "../../../api/item.ts";
 import type { Compare } from "../../../api/transaction.ts";
-import type { JsonObject } from "../../../call/response.ts";
 import { textOf } from "../../../support/bytes.ts";
 import { stateOf } from "../find.ts";
 import { exists, isAbsent, isLastAttempt, runningOf, waitingOf, writtenAt } from "../layout.ts";
@@ -36,7 +35,7 @@ const ranks = {
 
 interface Member {
   readonly id: string;
-  readonly ticket: JsonObject;
+  readonly hasGroup: boolean;
   /** Fails if the id belongs to another item by now. */
   readonly isSame: Compare;
 }
@@ -58,6 +57,7 @@ interface Pass extends TicketRange {
 }
 
 const pageSize = 256;
+const pagesInFlightMax = 3;
 
 /** `onCancelled` gets the number of items of each transaction. */
 export async function cancelItems(
@@ -79,28 +79,37 @@ async function runPass(
 ): Promise<Pass | undefined> {
   const { tickets } = context.layout;
   let next: Pass | undefined;
-  const removePage = async (members: readonly RankedMember[]): Promise<void> => {
+  const removePage = async (page: readonly Member[]): Promise<void> => {
+    const members = await ranked(context, batch, page);
     const selected = members.filter(({ rank }) => rank <= pass.rank);
     const isComplete = await removeMembers(context, batch, selected, onCancelled);
     for (const { id, rank } of members)
-      if (rank > pass.rank || !isComplete) {
-        const lowest = Math.min(Math.max(rank, pass.rank), next?.rank ?? ranks.running);
-        next = { start: tickets + id, end: next?.end ?? `${tickets}${id}\0`, rank: lowest };
-      }
+      if (rank > pass.rank || !isComplete) next = including(next, tickets + id, Math.max(rank, pass.rank));
   };
-  // The next page is read while this one is removed.
-  let removing = Promise.resolve();
+  const inFlight: Promise<void>[] = [];
   try {
     for await (const page of membersIn(context, batch, pass)) {
-      const members = await ranked(context, page);
-      await removing;
-      removing = removePage(members);
+      if (inFlight.length === pagesInFlightMax) await inFlight.shift();
+      const removing = removePage(page);
+      // Its failure is thrown when its turn comes.
       removing.catch(() => undefined);
+      inFlight.push(removing);
     }
+    await Promise.all(inFlight);
   } finally {
-    await removing;
+    await Promise.allSettled(inFlight);
   }
   return next;
+}
+
+/** Extends a pass to the item with this ticket and rank. */
+function including(pass: Pass | undefined, key: string, rank: number): Pass {
+  const after = `${key}\0`;
+  return {
+    start: pass === undefined || key < pass.start ? key : pass.start,
+    end: pass === undefined || after > pass.end ? after : pass.end,
+    rank: Math.min(rank, pass?.rank ?? rank),
+  };
 }
 
 /** The newest items come first. Workers take the oldest, and so spoil few removals. */
@@ -114,7 +123,7 @@ async function* membersIn(
     if (ticket["batch"] !== batch.name || createRevision > batch.revision) return [];
     const id = textOf(key).slice(layout.tickets.length);
     const isSame: Compare = { key: layout.tickets + id, target: "createRevision", op: "=", operand: createRevision };
-    return mayBeInBatch(id) ? { id, ticket, isSame } : [];
+    return mayBeInBatch(id) ? { id, hasGroup: ticket["group"] !== undefined, isSame } : [];
   };
   for (let before: string | Uint8Array | undefined = end; before !== undefined;) {
     const page: { readonly items: readonly Item[]; readonly cursor?: string | undefined } = await client.listPage(
@@ -127,7 +136,11 @@ async function* membersIn(
 }
 
 /** Omits the dead items. */
-async function ranked(context: QueueContext, members: readonly Member[]): Promise<RankedMember[]> {
+async function ranked(
+  context: QueueContext,
+  batch: CancelledBatch,
+  members: readonly Member[],
+): Promise<RankedMember[]> {
   const { layout } = context;
   const ids = members.map(({ id }) => id);
   const pointers = await readNamed(context, layout.pointers, ids);
@@ -142,16 +155,17 @@ async function ranked(context: QueueContext, members: readonly Member[]): Promis
     ids.filter((id) => !records.has(positionOf(id))),
   );
   return members.flatMap((member): RankedMember | [] => {
-    const { id, ticket, isSame } = member;
+    const { id, hasGroup, isSame } = member;
     const position = positionOf(id);
     const record = records.get(position);
     const waiting = record && waitingOf(record.value);
     if (record === undefined || waiting?.id !== id)
       return dead.has(id) ? [] : { ...member, rank: ranks.running, removal: undefined };
     const key = layout.waiting + position;
-    const removal = { if: [isSame, writtenAt(key, record.modRevision)], then: deletionsOfWaiting(layout, id, key) };
-    // The ticket is older than the position, so it may lack a place. A place is delayed only by its group's rate.
-    const mayHavePlace = ticket["group"] !== undefined && (!isDelayed(position) || ticket["place"] !== undefined);
+    // A key that is older than the call belongs to the item of the ticket.
+    const compares = [writtenAt(key, record.modRevision), ...(record.modRevision > batch.revision ? [isSame] : [])];
+    const removal = { if: compares, then: deletionsOfWaiting(layout, id, key) };
+    const mayHavePlace = hasGroup && (!isDelayed(position) || isParked(position));
     const isFront = !key.startsWith(layout.behind) && (mayHavePlace || waiting.own?.line !== undefined);
     return { ...member, rank: isFront ? ranks.front : ranks.independent, removal };
   });
