@@ -82,6 +82,8 @@ export const priorityMax = 100;
 export const groupConcurrencyMax = 100;
 /** The first cluster version in which a group may have a rate. */
 export const groupRateClusterVersion = 18;
+/** The first cluster version in which a take copies the batch of an item's ticket into its running record. */
+export const runningBatchClusterVersion = 18;
 /** Starts the positions with a negative priority. They sort behind any number of delayed items. */
 export const loweredPrefix = "~";
 /** Starts the position of an item behind the front of its line. As a time, it is never due. */

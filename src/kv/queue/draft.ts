@@ -21,6 +21,7 @@ import {
   loweredPrefix,
   pausedKey,
   pointerFolder,
+  runningBatchClusterVersion,
   runningFolder,
   timerFolder,
   waitingFolder,
@@ -40,6 +41,7 @@ import { Lines } from "./lines.ts";
 import { type QueueDraft, QueueDrafts } from "./queue-drafts.ts";
 import { RateWindow } from "./rate.ts";
 import { prefixOfQueue, type Take, type TakenItem, type TakeResult } from "./take.ts";
+import { readTicket } from "./tickets.ts";
 import { hasTickets, Tracker } from "./tracker.ts";
 import type { WaitingKeys } from "./waiting.ts";
 
@@ -283,6 +285,8 @@ class TakeRun {
     const fields = { id, attempt: attempts + 1, attemptsMax, backoffMs, from };
     if (typeof priority === "number") Object.assign(fields, { priority });
     if (this.#copiesOwn) Object.assign(fields, ownFieldsOf(record));
+    if (this.#tracker !== undefined && keys.clusterVersion >= runningBatchClusterVersion)
+      Object.assign(fields, { batch: readTicket(keys, id)?.batch });
     const running = bytesOfName(JSON.stringify(fields));
     keys.delete(waitingFolder + from);
     if (from !== id) keys.delete(pointerFolder + id);

@@ -20,6 +20,8 @@ export interface Job<Result = unknown> extends Turn {
   readonly orderingKey?: string;
   /** The id of the item's group, if it has one. */
   readonly group?: string;
+  /** The id of the batch that the item was added with. A `finally` has `batch` instead. */
+  readonly batchId?: string;
   /** Present if the item is the `finally` of a batch: that batch's id and counts. */
   readonly batch?: FinishedBatch;
   /**

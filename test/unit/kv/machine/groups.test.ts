@@ -289,6 +289,17 @@ describe("batches in the state machine", () => {
   const lastStep = (stage: Stage) =>
     Object.values(stage.keys(`${other}index/waiting/`)).map((json) => JSON.parse(json).own);
 
+  for (const [version, batch] of [
+    [17, undefined],
+    [18, "Yg"],
+  ] as const)
+    it(`give a running record the batch ${batch} in cluster version ${version}`, () => {
+      const stage = new Stage(version);
+      stage.apply(txn(...item("a")));
+      expect(stage.take()).to.deep.equal(["a"]);
+      expect(JSON.parse(stage.keys()["running/w/0"] ?? "").batch).to.equal(batch);
+    });
+
   it("count each item once, and add the last step with the last one", () => {
     const stage = new Stage();
     stage.apply(txn(...open(4), ...["1", "2", "3", "4"].flatMap((id) => item(id)), ...item("5", "earlier")));

@@ -4,6 +4,7 @@
  */
 
 import { positionOfId } from "../../../../base/queue-format.ts";
+import type { Item } from "../../../api/item.ts";
 import { isObject, type JsonObject } from "../../../call/response.ts";
 import { parseJson } from "../../../support/parse-json.ts";
 import type { QueueLayout } from "../layout.ts";
@@ -28,12 +29,21 @@ export function batchIdIn({ batch }: { readonly batch?: unknown }): { batchId: s
   return batchId === undefined ? undefined : { batchId };
 }
 
+/** By the item's id. It skips the items that cannot be in a batch. */
+export function readTickets(
+  source: Source,
+  layout: QueueLayout,
+  items: readonly { readonly id: string }[],
+): Promise<Map<string, Item>> {
+  return readNamed(source, layout.tickets, items.map(({ id }) => id).filter(mayBeInBatch));
+}
+
 /** The id of the batch of each item that has one, by the item's id. */
 export async function readBatchIds(
   source: Source,
   layout: QueueLayout,
   items: readonly { readonly id: string }[],
 ): Promise<Map<string, string | undefined>> {
-  const tickets = await readNamed(source, layout.tickets, items.map(({ id }) => id).filter(mayBeInBatch));
+  const tickets = await readTickets(source, layout, items);
   return new Map(Array.from(tickets, ([id, { value }]) => [id, batchIdIn(ticketFieldsOf(value))?.batchId]));
 }

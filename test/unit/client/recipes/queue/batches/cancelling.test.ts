@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { MemoryTransport } from "../../../../../../src/testing/memory-transport.ts";
 import { drain, itemsOf, numbersBelow, queueKeys, withFinally } from "../../../../../support/client/batch-stage.ts";
 import { queueStage } from "../../../../../support/client/queue-stage.ts";
 import { collect } from "../../../../../support/streams.ts";
@@ -13,7 +14,8 @@ import { failureOf } from "../../../../../support/until.ts";
 /** More than two pages hold. */
 const many = 600;
 const group = { id: "g", concurrency: 3 };
-const isRemoval = (request: string): boolean => request.startsWith('POST /txn {"if":[{"key":"balsa/queue/q/ticket/');
+const isRemoval = (request: string): boolean =>
+  /^POST \/txn \{"if":\[\{"key":"balsa\/queue\/q\/(?:ticket|index\/waiting)\//.test(request);
 
 describe("the items of a batch", () => {
   const stage = queueStage();
@@ -35,10 +37,49 @@ describe("the items of a batch", () => {
       expect(items.map(({ batchId }) => batchId)).to.deep.equal(expected[state]);
       for (const { id, ...item } of items) expect(await stage.queue.get(id)).to.deep.equal(item);
     }
+    expect(runs.map(({ job }) => [job.batchId, job.batch])).to.deep.equal(runs.map(() => ["é/b", undefined]));
     const id = runs[0]?.job.id ?? "";
     await stage.queue.retry(id);
     expect(await stage.queue.get(id)).to.include({ state: "waiting", batchId: "é/b" });
     runs[2]?.finish();
+  });
+
+  it("give batchId only to their own jobs, and a worker reads no ticket for it", async () => {
+    await stage.queue.addBatch("b", itemsOf(1, { group }), { finally: { queue: stage.queue, value: "end" } });
+    await stage.queue.add("grouped", { group });
+    const seen: unknown[] = [];
+    stage.requests.length = 0;
+    stage.work((value, job) => void seen.push([value, "batchId" in job && job.batchId]));
+    await stage.settle();
+    expect(seen).to.have.deep.members([
+      [0, "b"],
+      ["grouped", false],
+      ["end", false],
+    ]);
+    expect(stage.requests.filter((request) => request.includes("ticket"))).to.deep.equal([]);
+  });
+
+  it("give batchId to their jobs before cluster version 18 too, even if the first read fails", async () => {
+    await stage.queue.addBatch("b", itemsOf(2));
+    // The stage restores this method after the test.
+    const send = Reflect.get(MemoryTransport.prototype, "request");
+    MemoryTransport.prototype.request = async function (request) {
+      const response = await send.call(this, request);
+      const get = (name: string) => (name === "balsa-cluster-version" ? "17" : response.headers.get(name));
+      return { ...response, headers: { ...response.headers, get } };
+    };
+    const isTicketRead = (request: string): boolean => request.includes("ticket%2F");
+    stage.losesRequest = isTicketRead;
+    const seen: unknown[] = [];
+    stage.work((value, job) => void seen.push([value, job.attempt, job.batchId]), {}, stage.cluster.connect());
+    await stage.cluster.advance("1m");
+    expect(seen).to.deep.equal([]);
+    stage.losesRequest = () => false;
+    await stage.cluster.advance("1m");
+    expect(seen).to.deep.equal([
+      [0, 1, "b"],
+      [1, 1, "b"],
+    ]);
   });
 
   it("are listed apart from those of others", async () => {
@@ -105,6 +146,16 @@ describe("cancelBatch", () => {
     });
   }
 
+  it("makes no item start in a group that waits for its rate", async () => {
+    await add(itemsOf(many, { group: { ...group, rate: { max: 2, per: "1m" } } }));
+    expect(await drain(stage)).to.deep.equal([0, 1]);
+    const { runs } = stage.hold({ concurrency: 20 });
+    expect(await stage.queue.cancelBatch("b")).to.equal(many - 2);
+    await stage.cluster.advance("2m");
+    expect(runs).to.deep.equal([]);
+    expect(await drain(stage, "last")).to.deep.equal(ended(many, { done: 2, removed: many - 2 }));
+  });
+
   it("removes the items behind a front before it, even if they are older", async () => {
     await add(itemsOf(2, { orderingKey: "a", attempts: 1 }));
     const { runs } = stage.hold();
@@ -114,7 +165,7 @@ describe("cancelBatch", () => {
     await stage.queue.retry(runs[0]?.job.id ?? "");
     stage.requests.length = 0;
     expect(await stage.queue.cancelBatch("b")).to.equal(2);
-    const removed = stage.requests.filter(isRemoval).map((request) => /ticket\/([^"]+)/.exec(request)?.[1]);
+    const removed = stage.requests.filter(isRemoval).map((request) => /item\/([^"]+)/.exec(request)?.[1]);
     expect(removed).to.deep.equal(runs.map(({ job }) => job.id));
     runs[1]?.finish();
   });
