@@ -97,6 +97,12 @@ export interface WaitingRow extends ItemRow {
   readonly plannedAt?: number | undefined;
 }
 
+/** The group and the batch to which a list or a change is limited, by their ids. */
+export interface Scope {
+  readonly group?: string | undefined;
+  readonly batch?: string | undefined;
+}
+
 export const countMax = 1_000;
 /** The start of a done record that contains all fields but the result. */
 export const doneFieldsBytes = 512;
@@ -314,21 +320,20 @@ export async function loadStack(reader: Reader, { prefix }: Named, id: string): 
 /**
  * Retries the dead items whose id starts with `filter`, until the reader's signal fires or a retry fails. It lists them
  * first, so an item that dies again is retried only once. The items of a line go one after another, in the order in
- * which they died. `onRetried` gets the number so far, without items that were no longer dead. With `batchId` or
- * `group`, it retries only their items.
+ * which they died. `onRetried` gets the number so far, without items that were no longer dead. It retries only the
+ * items of the scope.
  */
 export async function retryAll(
   reader: Reader,
   queue: Queue,
   filter: string,
   onRetried: (count: number) => void,
-  batchId?: string,
-  group?: string,
+  { batch, group }: Scope = {},
 ): Promise<void> {
   let sequences = await deadSequences(reader, queue, filter, group);
-  if (batchId !== undefined) {
+  if (batch !== undefined) {
     const batchIds = await readBatchIds(reader, new QueueLayout(queue.prefix), sequences.flat());
-    sequences = sequences.map((sequence) => sequence.filter(({ id }) => batchIds.get(id) === batchId));
+    sequences = sequences.map((sequence) => sequence.filter(({ id }) => batchIds.get(id) === batch));
   }
   let count = 0;
   let failure: { readonly cause: unknown } | undefined;

@@ -92,7 +92,7 @@ export function Table<Row>({ label, columns, rows, keyOf, empty, rowClass }: Tab
     <div class={isStacked ? "table stacked" : "table"}>
       {columns.some(({ optional }) => optional) && (
         <div class="all-columns">
-          <Button small repeatable kind="quiet" pressed={isStacked} onClick={() => setStacked(!isStacked)}>
+          <Button small repeatable pressed={isStacked} onClick={() => setStacked(!isStacked)}>
             All columns
           </Button>
         </div>

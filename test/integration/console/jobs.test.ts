@@ -451,6 +451,20 @@ describe("the console's queues in Chromium", function () {
     expect(await queue.unrepeat("yearly")).to.equal(true);
   });
 
+  it("does not cancel a later batch of the same id", async () => {
+    const queue = client.queue<string>("again");
+    await queue.addBatch("run", [{ value: "old" }]);
+    await open("name=again&state=batches");
+    await button("Cancel the batch run").click();
+    await beforeWrite(async () => {
+      await queue.removeBatch("run");
+      await queue.addBatch("run", [{ value: "new" }]);
+    });
+    await button("Cancel batch").click();
+    await shows(question(), "Another batch has this id now. Nothing was changed.");
+    expect(await queue.batch("run")).to.include({ removed: 0, finished: false });
+  });
+
   it("follows an item in its dialogs, and no longer offers to cancel an attempt that has ended", async () => {
     const queue = client.queue<string>("followed");
     await queue.add("", { id: "one" });

@@ -6,11 +6,11 @@
 import type { VNode } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type ItemDetails, loadItem } from "../../../client/inspect/item.ts";
-import { type Queue, retryAll } from "../../../client/inspect/queues.ts";
+import { type Queue, retryAll, type Scope } from "../../../client/inspect/queues.ts";
 import { mayWrite, type Polled, useAction, useSession } from "../../api/index.ts";
 import { announce, Button, Confirm, KeyText, Notice, Problem, plural, visibleText } from "../../ui/index.ts";
 import { useLoad } from "./listing.tsx";
-import { isScoped, type Scope } from "./model/scope.ts";
+import { isScoped } from "./model/scope.ts";
 import { changeOf, removeSeen, type Seen, startSeen } from "./model/seen.ts";
 
 export interface ChangeProps {
@@ -122,14 +122,7 @@ export function RetryAllDialog(props: RetryAllProps): VNode {
       stoppable
       subject={<Named action="Retry the dead items of" name={queue.name} />}
       onConfirm={() =>
-        retryAll(
-          { client, identity, signal: closed.signal },
-          queue,
-          filter,
-          onRetried,
-          scope.batch,
-          scope.group,
-        ).finally(onChange)
+        retryAll({ client, identity, signal: closed.signal }, queue, filter, onRetried, scope).finally(onChange)
       }
       onClose={onClose}
     >

@@ -7,8 +7,9 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type BatchRow, loadBatches } from "../../../client/inspect/batches.ts";
 import type { Queue } from "../../../client/inspect/queues.ts";
-import { batchKeysOf } from "../../../client/recipes/queue/batches/record.ts";
-import { readBatch, type StoredBatch } from "../../../client/recipes/queue/batches/stored.ts";
+import { cancelBatch } from "../../../client/recipes/queue/batches/cancel-batch.ts";
+import { type BatchRecord, batchKeysOf } from "../../../client/recipes/queue/batches/record.ts";
+import { readBatch } from "../../../client/recipes/queue/batches/stored.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
 import {
   announce,
@@ -82,9 +83,9 @@ export function Batches({ queue, onChange }: ChangeProps): VNode {
   );
 }
 
-function changeOf(seen: BatchRow, now: StoredBatch | undefined): string | undefined {
+function changeOf(seen: BatchRow, now: BatchRecord | undefined): string | undefined {
   if (now === undefined) return "The queue no longer has this batch.";
-  return (now.record.createdAt || undefined) === seen.createdMs ? undefined : "Another batch has this id now.";
+  return (now.createdAt || undefined) === seen.createdMs ? undefined : "Another batch has this id now.";
 }
 
 interface CancelProps extends ChangeProps {
@@ -95,15 +96,15 @@ interface CancelProps extends ChangeProps {
 function CancelDialog({ queue, seen, onChange, onClose }: CancelProps): VNode {
   const { client } = useSession();
   const context = client.queueContext(queue.prefix);
-  const read = (): Promise<StoredBatch | undefined> => readBatch(context, batchKeysOf(context.layout, seen.id));
-  const { data } = useLoad(async () => ({ stored: await read() }));
-  const change = data && changeOf(seen, data.stored);
+  const { data } = useLoad(async () => ({ stored: await readBatch(context, batchKeysOf(context.layout, seen.id)) }));
+  const change = data && changeOf(seen, data.stored?.record);
   const { total, done, dead, removed } = data?.stored?.progress ?? seen;
-  const cancel = async (): Promise<string> => {
-    const lateChange = changeOf(seen, await read());
+  const check = (record: BatchRecord): void => {
+    const lateChange = changeOf(seen, record);
     if (lateChange !== undefined) throw new Error(`${lateChange} Nothing was changed.`);
-    return `${plural(await client.queue(queue.name).cancelBatch(seen.id).finally(onChange), "item")} cancelled.`;
   };
+  const cancel = async (): Promise<string> =>
+    `${plural(await cancelBatch(context, seen.id, check).finally(onChange), "item")} cancelled.`;
   const subject = <Named action="Cancel the batch" name={seen.id} />;
   const showResult = (text: string): void =>
     announce(

@@ -194,7 +194,7 @@ export function RunningItems(props: ChangeProps): VNode {
       header: "Process",
       optional: true,
       cell: ({ holder, lease }) => (
-        <div class="clipped hold">
+        <div class="clipped medium">
           <HolderLink holder={holder} lease={lease} />
         </div>
       ),
@@ -235,7 +235,7 @@ export function WaitingItems(props: ChangeProps): VNode {
   const hold = (row: Row): VNode => {
     const text = describeHold(queue, row.limits, row);
     return (
-      <div class="clipped hold" title={text}>
+      <div class="clipped medium" title={text}>
         {text}
       </div>
     );

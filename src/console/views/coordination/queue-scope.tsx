@@ -5,9 +5,9 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
+import type { Scope } from "../../../client/inspect/queues.ts";
 import { Button, Field, hrefOf, KeyText, useRoute } from "../../ui/index.ts";
 import { parseRoute, replaceParams } from "../../ui/route.ts";
-import type { Scope } from "./model/scope.ts";
 
 export function useScope(): Scope {
   const { params } = useRoute();
@@ -37,7 +37,7 @@ export function ScopeBar(): VNode {
             <span class="muted">Batch</span> <KeyText value={batch} />
           </span>
           <Button small onClick={() => replaceParams({ batch: undefined })}>
-            Leave the batch
+            Show all items
           </Button>
         </>
       )}

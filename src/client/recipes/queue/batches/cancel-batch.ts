@@ -9,13 +9,16 @@ import { withoutCall } from "../../../support/call-error.ts";
 import { isLastAttempt, writtenAt } from "../layout.ts";
 import { listRunning, type QueueContext, recover } from "../orphans.ts";
 import { cancelItems } from "./cancel-items.ts";
-import { type BatchKeys, batchKeysOf, batchRecordOf } from "./record.ts";
+import { type BatchKeys, type BatchRecord, batchKeysOf, batchRecordOf } from "./record.ts";
 import { checkClusterVersion } from "./stored.ts";
 import { readBatchIds } from "./tickets.ts";
 
-export async function cancelBatch(context: QueueContext, id: string): Promise<number> {
+type Check = (record: BatchRecord) => void;
+
+/** `check` gets the record of the batch that is about to be cancelled, and throws to keep it. */
+export async function cancelBatch(context: QueueContext, id: string, check?: Check): Promise<number> {
   const keys = batchKeysOf(context.layout, id);
-  const { token, revision } = await stopAdders(context, keys);
+  const { token, revision } = await stopAdders(context, keys, check);
   let count = 0;
   try {
     await cancelItems(context, { id, name: keys.name, revision }, (cancelled) => (count += cancelled));
@@ -33,12 +36,17 @@ export async function cancelBatch(context: QueueContext, id: string): Promise<nu
  * Without the key `added`, every adder takes the batch for complete. It is not compared, since an adder changes it faster
  * than this call reads it.
  */
-async function stopAdders(context: QueueContext, keys: BatchKeys): Promise<{ token: string; revision: number }> {
+async function stopAdders(
+  context: QueueContext,
+  keys: BatchKeys,
+  check?: Check,
+): Promise<{ token: string; revision: number }> {
   const { client } = context;
   for (;;) {
     const stored = await client.getItem(keys.counts);
     const record = batchRecordOf(stored?.value);
     if (stored === undefined || record === undefined) break;
+    check?.(record);
     const { succeeded, revision } = await client.txn({
       if: [{ key: keys.counts, target: "createRevision", op: "=", operand: stored.createRevision }],
       then: [{ delete: { key: keys.added } }],

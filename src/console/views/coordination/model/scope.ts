@@ -18,6 +18,7 @@ import {
   loadRunning,
   loadWaiting,
   type RunningRow,
+  type Scope,
   type WaitingRow,
 } from "../../../../client/inspect/queues.ts";
 import type { Named, PageRequest, Reader, RowPage } from "../../../../client/inspect/scan.ts";
@@ -25,12 +26,6 @@ import type { ValueStarts } from "../../../../client/inspect/value-starts.ts";
 import { QueueLayout } from "../../../../client/recipes/queue/layout.ts";
 import { groupNameOf } from "../../../../client/recipes/queue/options/group.ts";
 import { bytesOf, compareBytes } from "../../../../client/support/bytes.ts";
-
-/** The ids to which a list is limited. */
-export interface Scope {
-  readonly group?: string | undefined;
-  readonly batch?: string | undefined;
-}
 
 /** A part of a list that remains to be searched. `end` is exclusive. */
 interface Part {
