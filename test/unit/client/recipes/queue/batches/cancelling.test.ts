@@ -65,8 +65,7 @@ describe("the items of a batch", () => {
     const send = Reflect.get(MemoryTransport.prototype, "request");
     MemoryTransport.prototype.request = async function (request) {
       const response = await send.call(this, request);
-      const get = (name: string) => (name === "balsa-cluster-version" ? "17" : response.headers.get(name));
-      return { ...response, headers: { ...response.headers, get } };
+      return { ...response, headers: new Map(response.headers).set("balsa-cluster-version", "17") };
     };
     const isTicketRead = (request: string): boolean => request.includes("ticket%2F");
     stage.losesRequest = isTicketRead;
@@ -174,7 +173,7 @@ describe("cancelBatch", () => {
     await add(itemsOf(many, { group }));
     let [runs, removals] = [0, 0];
     stage.losesResponse = (request) => isRemoval(request) && ++removals === 1;
-    const worker = stage.work(() => void runs++, { concurrency: 2 });
+    const worker = stage.work(() => runs++, { concurrency: 2 });
     const [cancelled] = await Promise.all([stage.queue.cancelBatch("b"), stage.cluster.advance("5s")]);
     await worker.stop();
     expect(runs).to.be.within(many - cancelled, many - cancelled + 2);
