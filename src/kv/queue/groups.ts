@@ -94,7 +94,7 @@ export class Groups {
     group.concurrency = concurrency;
     if (group.rate !== undefined) group.rate.limit = (GroupRate.of(this.#keys, ticket) ?? group.rate).limit;
     if (record !== undefined) yield* this.#join(group, { id, record, position }, ticket);
-    // With a rate, an item that has just gone behind may have to be parked.
+    // With a rate, an item that has just gone behind may have to be parked, or get a later position.
     if (record === undefined || group.rate !== undefined) yield* this.#advance(group);
     this.#save(group);
   }
@@ -138,13 +138,20 @@ export class Groups {
     if (!hasFreePlace(group) && group.id !== "" && this.#hasLostLastItem(group))
       Object.assign(group, { places: 0, running: 0, isParked: false });
     yield* this.#advance(group);
-    const isNext = group.first > group.last && hasFreePlace(group);
+    const isNext = group.first > group.last && hasFreePlace(group) && !this.#wouldOvertake(group, item);
     // A restore may have set the counter back.
     do group.last++;
     while (!isNext && this.#keys.has(keyBehind(group, group.last)));
     if (isNext) this.#place(group, item.id, ticket, group.last);
     else this.#putBehind(group, item, ticket, group.last);
     return isNext;
+  }
+
+  /** The item that got the last place may have got a later position with it, as one that was parked does. */
+  #wouldOvertake({ id, rate }: Group, item: PositionedItem): boolean {
+    if (rate === undefined || id === "") return false;
+    const position = this.#positionOf(id);
+    return item.position < position && this.#keys.has(waitingFolder + position);
   }
 
   /** Whether the item that got the last place can no longer give it up. */

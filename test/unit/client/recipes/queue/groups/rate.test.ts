@@ -74,6 +74,20 @@ describe("a group's rate", () => {
     expect([await startedIn(1), await startedIn("1s")]).to.deep.equal(["456", "78"]);
   });
 
+  it("lets no new item overtake a parked one, after a raised max or the window's end", async () => {
+    await add("12", limited(1));
+    const startedIn = work();
+    await startedIn("1s");
+    await add("34", limited(4));
+    await add("5", limited(4));
+    expect(await startedIn()).to.equal("234");
+    await stage.queue.pause();
+    await startedIn("1m");
+    await add("67", limited(4));
+    await stage.queue.resume();
+    expect(await startedIn()).to.equal("567");
+  });
+
   it("uses none of the queue's rate while it waits, and holds beside it", async () => {
     await add("123", limited(1));
     await add("wxyz", {});
