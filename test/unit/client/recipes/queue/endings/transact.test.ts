@@ -131,12 +131,34 @@ describe("tx.done", () => {
       stage[fault] = isCommit;
       await Promise.all([failureOf(chargeFor(job)), stage.cluster.advance("3s")]);
       stage[fault] = () => false;
-      expect((await failureOf(chargeFor(job))) === undefined).to.equal(fault === "losesRequest");
+      const failure = await failureOf(chargeFor(job));
+      if (fault === "losesRequest") expect(failure).to.equal(undefined);
+      else expect(failure).to.include({ outcome: "unknown" });
       finish();
       await stage.cluster.advance("2s");
       expect([runs.length, await usage(), await stage.queue.counts()]).to.deep.equal([1, 1, empty]);
     });
   }
+
+  it("lets no later ending deny a commit of unknown outcome, also after the timeout", async () => {
+    const { job } = await holdOne({ timeout: "10s" });
+    stage.losesResponse = isCommit;
+    await Promise.all([failureOf(chargeFor(job)), stage.cluster.advance("3s")]);
+    stage.losesResponse = () => false;
+    for (const pause of ["1s", "11s"] as const) {
+      await stage.cluster.advance(pause);
+      for (const end of [() => chargeFor(job), () => job.done(), () => job.postpone("1s")])
+        expect(await failureOf(end())).to.include({ outcome: "unknown" });
+    }
+    expect(await usage()).to.equal(1);
+  });
+
+  it("is rejected beside an addition of the job's own id, which would be lost", async () => {
+    const { job } = await holdOne();
+    const call = stage.cluster.client.transact((tx) => [tx.done(job), tx.add(stage.queue, 2, { id: job.id })]);
+    expect(await failureOf(call)).to.include({ code: "BAD_REQUEST" });
+    expect(await stage.queue.count("running")).to.equal(1);
+  });
 
   it("waits for a done in flight only until its own timeout", async () => {
     const { job } = await holdOne();
