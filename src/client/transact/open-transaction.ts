@@ -98,7 +98,10 @@ export interface OpenTransaction {
    * Acknowledges a queue's job in the commit, so the writes happen exactly once. A worker with `keep` stores `result`.
    * If the attempt has lost its item, `transact` fails with `PRECONDITION_FAILED`, writes nothing, and does not call
    * `run` again. After an unknown outcome, returning from the worker's function acknowledges nothing, and the item runs
-   * again only if nothing was committed.
+   * again only if nothing was committed. A further commit then either succeeds, or repeats that error if the item is gone.
+   *
+   * Await the `transact`: if the worker's function returns before the commit is sent, that acknowledges the item without
+   * the writes, and `transact` fails.
    *
    * Unlike `job.done`, it keeps trying only for the timeout of `transact`, and does not wait for space on a full disk.
    * It takes several jobs, also those of another client of the cluster.
