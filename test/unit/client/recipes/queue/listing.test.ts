@@ -195,13 +195,18 @@ describe("the listings of a work queue", () => {
     expect((await list("done")).filter((item) => item.value === value && item.result === result)).to.have.length(18);
   });
 
+  it("make no request for the tickets of a queue that has none", async () => {
+    await queue().addMany(numbers(200).map((value) => ({ value })));
+    stage.requests.length = 0;
+    expect(await list("waiting")).to.have.length(200);
+    expect(stage.requests.filter((request) => /ticket(%2F|\/\d)/.test(request))).to.deep.equal([]);
+  });
+
   it("read as much for the first page of a long, aged backlog as for that of a short one @slow", async () => {
     const firstRequests = async (): Promise<string[]> => {
       stage.requests.length = 0;
       for (const state of states) for await (const _ of queue().list(state)) break;
-      // The tickets are read for the ids of a page.
-      const shape = /^GET .*ticket%2F(?=.*&end=)|^\w+ \/\w+(?:.*limit=\d+)?/;
-      return stage.requests.map((request) => shape.exec(request)?.[0] ?? request);
+      return stage.requests.map((request) => /^\w+ \/\w+(?:.*limit=\d+)?/.exec(request)?.[0] ?? request);
     };
     const fill = (count: number) => queue().addMany(numbers(count).map((value) => ({ value })));
     await queue().add("later", { delay: "1h" });
