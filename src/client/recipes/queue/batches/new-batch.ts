@@ -15,6 +15,7 @@ import { checkHasValue, type NewItem } from "../adding/new-item.ts";
 import { type AddSettings, addSettingsOf } from "../options.ts";
 import type { QueueContext } from "../orphans.ts";
 import type { BatchOptions } from "../queue-types.ts";
+import { digestOf } from "./digest.ts";
 import { type BatchKeys, batchKeysOf } from "./record.ts";
 import { nameInKeys } from "./stored.ts";
 
@@ -45,23 +46,6 @@ export function newBatch(context: QueueContext, id: unknown, entries: unknown, o
   const last = finallyOf(options.finally);
   const items = itemsOf(entries, Math.floor(context.clock.now()));
   return { keys, items, digest: digestOf(items), keepMs, finally: last };
-}
-
-/**
- * 64 bits in two lanes of multiplications and rotations. It has to notice a mistake, not an attack, and a browser has no
- * synchronous hash. Records store it, so it never changes.
- */
-function digestOf(items: readonly CheckedItem[]): string {
-  let high = 0x811c9dc5;
-  let low = 0x9747b28c;
-  // A code of 0, which JSON never has, ends each value.
-  for (const { json } of items)
-    for (let at = 0; at <= json.length; at++) {
-      const code = at < json.length ? json.charCodeAt(at) : 0;
-      high = Math.imul(((high << 13) | (high >>> 19)) ^ code, 0x9e3779b1);
-      low = Math.imul(((low << 17) | (low >>> 15)) ^ code, 0x85ebca6b);
-    }
-  return [high, low].map((lane) => (lane >>> 0).toString(16).padStart(8, "0")).join("");
 }
 
 /** Runs without a pause, since the program may change its values after the call. So it does little besides encoding. */

@@ -79,11 +79,27 @@ describe("addBatch", () => {
     expect(await failureOf(batchOf(1, 2, 3))).to.include({ code: "BAD_REQUEST" });
   });
 
+  it("accepts a repeat whose objects have their keys in another order, but not one with moved values", async () => {
+    const repeat = (value: unknown) => stage.queue.addBatch("b", [{ value }]);
+    const text = '\\",}{[\\';
+    await repeat({ a: 1, b: 2, text, list: [{ c: 3, d: {} }, { c: 4 }] });
+    await repeat({ list: [{ d: {}, c: 3 }, { c: 4 }], text, b: 2, a: 1 });
+    for (const value of [
+      { a: 2, b: 1, text, list: [{ c: 3, d: {} }, { c: 4 }] },
+      { a: 1, b: 2, text, list: [{ c: 4 }, { c: 3, d: {} }] },
+      { a: 1, b: 2, text, list: [{ c: 3 }, { c: 4, d: {} }] },
+      { a: 1, text, list: [{ c: 3, d: { b: 2 } }, { c: 4 }] },
+    ])
+      expect(await failureOf(repeat(value))).to.include({ code: "BAD_REQUEST" });
+  });
+
   it("stores a digest that never changes, and accepts any values for a record without one", async () => {
     const [key, { client }] = ["balsa/queue/q/batch/Yg/counts", stage.cluster];
     await add(3);
     const { digest, ...record } = (await client.getJson<Record<string, unknown>>(key)) ?? {};
     expect(digest).to.equal("394a7caec26ec468");
+    await client.queue("other").addBatch("b", [{ value: { b: [1, { c: '"' }], a: 2 } }]);
+    expect(await client.getJson("balsa/queue/other/batch/Yg/counts")).to.include({ digest: "12ef590991b6cb9a" });
     await client.putJson(key, record);
     await stage.queue.addBatch("b", itemsOf(3).toReversed());
     expect(await drain(stage)).to.deep.equal([0, 1, 2]);
