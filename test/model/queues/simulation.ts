@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { Random } from "../../../scripts/stage/random.ts";
+import type { Clock } from "../../../src/base/async/clock.ts";
 import { TransportError } from "../../../src/client/transport/transport.ts";
 import type { ManualClock } from "../../../src/testing/manual-clock.ts";
 import { type SimulatedProcess, SimulatedProcesses } from "../../support/client/simulated-processes.ts";
@@ -32,7 +33,7 @@ export async function disturbRequests(victim: SimulatedProcess, random: Random):
     victim.onNext((body) => /"(?:then|slots)"/.test(body), random.pick(["lose response", "delay"]));
 }
 
-export function sleep(clock: ManualClock, ms: number): Promise<void> {
+export function sleep(clock: Pick<Clock, "setTimer">, ms: number): Promise<void> {
   return new Promise((resolve) => clock.setTimer(ms, resolve));
 }
 

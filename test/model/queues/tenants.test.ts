@@ -1,6 +1,6 @@
 /**
  * @module
- * Groups and batches beside a reference, on the node of `memoryCluster`. Attempts fail, workers and adders stop, crash and
+ * Groups, rates, batches and the ends of attempts beside a reference, on the node of `memoryCluster`. Attempts fail, workers and adders stop, crash and
  * are cut off, requests are delayed, and responses are lost.
  */
 
@@ -8,7 +8,9 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { testSeed } from "../../support/host/seed.ts";
 import { failureOf } from "../../support/until.ts";
-import { plantedBugs } from "./tenants/planted.ts";
+import { attemptBugs } from "./tenants/planted/attempts.ts";
+import { batchBugs } from "./tenants/planted/batches.ts";
+import { groupBugs, rateBugs } from "./tenants/planted/groups.ts";
 import { simulate } from "./tenants/simulation.ts";
 
 const itemEvents = ["done", "removed", "cancel", "crash", "death", "retry", "removal after death", "delay", "backoff"];
@@ -19,6 +21,17 @@ const eventKinds = [
   ...["idle group", "idle group with delayed items"],
   ...["empty batch", "batch that another call continues", "removed batch with items", "end that does not count"],
   ...["finally in rows", "finally in imports"],
+  ...["cancelled batch", "cancelled batch that was partly added", "cancelled batch with dead items"],
+  ...["cancellation that dies", "repeat with the same values", "repeat with other values"],
+  ...["waiting", "running", "dead"].map((state) => `listed ${state} item of a batch`),
+  ...["in a group", "in a batch", "in a line", "of a finally", "of a tick"].map((item) => `postpone ${item}`),
+  ...["postponement after a failure", "postponement with a pending value", "postpone with the outcome not-applied"],
+  ...["tx.done in a group", "tx.done in a batch", "tx.done with the outcome not-applied"],
+  ...["tx.done in doubt that has committed", "tx.done in doubt that has not committed"],
+];
+const rateEvents = [
+  ...["wait for a rate", "add to an idle group with a full window", "add without a rate in a full window"],
+  ...["raised max in a full window", "changed per in a full window"],
 ];
 
 describe("a queue's groups and batches under random steps", () => {
@@ -27,11 +40,32 @@ describe("a queue's groups and batches under random steps", () => {
   }).timeout(120_000);
 
   it("do so through every kind of event @slow", async () => {
-    expect([...(await simulate({ seed: 2, steps: 250 }))]).to.include.members(eventKinds);
+    expect([...(await simulate({ seed: 3, steps: 300 }))]).to.include.members(eventKinds);
   }).timeout(300_000);
 
   it(`do so with the suite's seed, ${testSeed} @slow`, async () => {
-    expect([...(await simulate({ seed: testSeed, steps: 200 }))]).to.include("done in a group");
+    expect([...(await simulate({ seed: testSeed, steps: 200, hasRates: testSeed % 2 === 1 }))]).to.include(
+      "done in a group",
+    );
+  }).timeout(300_000);
+
+  it("do so while groups have rates @slow", async () => {
+    expect([...(await simulate({ seed: 11, steps: 250, hasRates: true }))]).to.include.members(rateEvents);
+  }).timeout(300_000);
+
+  it("do so while the queue has a rate too @slow", async () => {
+    const events = await simulate({ seed: 1, steps: 80, hasRates: true, queueRate: { max: 6, per: "2000ms" } });
+    expect([...events]).to.include.members(["wait for a rate", "wait for the queue's rate"]);
+  }).timeout(300_000);
+
+  it("keep their rates while the workers' clocks are hours apart @slow", async () => {
+    const events = await simulate({ seed: 1, steps: 80, hasRates: true, hasSkewedClocks: true });
+    expect([...events]).to.include("wait for a rate");
+  }).timeout(300_000);
+
+  it("cancel batches of several pages without starting an item @slow", async () => {
+    const events = await simulate({ seed: 4, steps: 0, hasRates: true, hasLargeBatches: true });
+    expect([...events]).to.include("cancelled batch");
   }).timeout(300_000);
 
   it("are not blocked by items that a client of 0.13 replaces @slow", async () => {
@@ -47,9 +81,9 @@ describe("a queue's groups and batches under random steps", () => {
     expect([...(await simulate({ seed: 1, steps: 15, hasBacklog: true }))]).to.include("reached limit");
   }).timeout(300_000);
 
-  for (const { name, guarantee, hasFewSlots, plant } of plantedBugs)
+  for (const { name, guarantee, run, plant } of [...groupBugs, ...rateBugs, ...batchBugs, ...attemptBugs])
     it(`violate "${guarantee}" if ${name} @slow`, async () => {
       using _ = plant();
-      expect(await failureOf(simulate({ seed: 1, steps: 600, hasFewSlots }))).to.have.property("guarantee", guarantee);
+      expect(await failureOf(simulate({ seed: 1, steps: 600, ...run }))).to.have.property("guarantee", guarantee);
     }).timeout(120_000);
 });

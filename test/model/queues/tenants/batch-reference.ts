@@ -3,8 +3,7 @@
  * Checks the guarantees of batches. A batch lasts as long as its record, so a later one of the same id is another object.
  */
 
-import { isDeepStrictEqual } from "node:util";
-import { check, finallyQueues, type Value } from "./guarantees.ts";
+import { check, checkEqual, finallyQueues, type Value } from "./guarantees.ts";
 
 type End = "done" | "dead" | "removed";
 
@@ -21,6 +20,9 @@ interface Batch {
   /** The items that have not ended. */
   readonly open: Set<Value>;
   isFinished: boolean;
+  /** Whether `cancelBatch` has been called, and how many items it has kept from being added. */
+  isCancelled: boolean;
+  dropped: number;
   /** Whether a client of 0.13 has replaced one of its items. */
   mayMiscount: boolean;
 }
@@ -51,6 +53,8 @@ export class BatchReference {
       calls: [],
       open: new Set(),
       isFinished: false,
+      isCancelled: false,
+      dropped: 0,
       mayMiscount: false,
     });
     if (total === 0) this.#events.add("empty batch");
@@ -70,14 +74,23 @@ export class BatchReference {
     return ids;
   }
 
-  get(id: string): Readonly<Pick<Batch, "total" | "isFinished">> | undefined {
+  get(id: string): Readonly<Pick<Batch, "total" | "calls" | "isFinished" | "isCancelled" | "dropped">> | undefined {
     return this.#batches.get(id);
+  }
+
+  cancel(id: string): void {
+    const batch = this.#batches.get(id);
+    if (batch !== undefined) batch.isCancelled = true;
   }
 
   add(value: Value, { id, index, total, call }: NonNullable<Value["batch"]>): void {
     const batch = this.#batches.get(id);
     const detail = `item ${index} of ${total} is added to ${id}, which has ${batch?.calls.length} of ${batch?.total}`;
-    check("a batch is added once", batch?.total === total && batch.calls.length === index, detail);
+    check(
+      "a batch is added once",
+      batch?.total === total && batch.calls.length === index && batch.dropped === 0,
+      detail,
+    );
     if (index > 0 && batch.calls.at(-1) !== call) this.#events.add("batch that another call continues");
     batch.calls.push(call);
     batch.open.add(value);
@@ -106,8 +119,9 @@ export class BatchReference {
     const steps = added.flatMap(({ queue, value }) => (value.finallyOf ? [{ queue, ...value.finallyOf }] : []));
     for (const batch of this.#batches.values()) {
       const { id, total, calls, open } = batch;
+      this.#countDropped(batch);
       if (!batch.mayMiscount) checkEqual("each item counts once", batch.stored, batch.counts);
-      if (batch.isFinished || calls.length < total || open.size > 0) continue;
+      if (batch.isFinished || calls.length + batch.dropped < total || open.size > 0) continue;
       batch.isFinished = true;
       const queue = finallyQueues.get(id);
       if (queue === undefined) continue;
@@ -124,14 +138,16 @@ export class BatchReference {
   /** A call of `addBatch` has resolved. */
   checkAdded(id: string): void {
     const batch = this.#batches.get(id);
-    check("a batch is added once", batch !== undefined && batch.calls.length === batch.total, `${id} lacks items`);
+    const isAdded = batch !== undefined && batch.calls.length + batch.dropped === batch.total;
+    check("a batch is added once", isAdded, `${id} lacks items`);
   }
 
   /** `actual` is what `queue.batch` gives. */
   checkRecord(id: string, actual: object | undefined): void {
     const batch = this.#batches.get(id);
     const counts = batch?.mayMiscount ? actual : batch?.counts;
-    const expected = batch && { ...counts, total: batch.total, added: batch.calls.length, finished: batch.isFinished };
+    const added = batch && batch.calls.length + batch.dropped;
+    const expected = batch && { ...counts, total: batch.total, added, finished: batch.isFinished };
     checkEqual("each item counts once", actual, expected);
   }
 
@@ -141,8 +157,14 @@ export class BatchReference {
     const expected = batch && { ...(batch.mayMiscount ? actual : batch.counts), id: batch.id, total: batch.total };
     checkEqual("a job shows its group and batch", actual, expected);
   }
-}
 
-function checkEqual(guarantee: Parameters<typeof check>[0], actual: unknown, expected: unknown): void {
-  check(guarantee, isDeepStrictEqual(actual, expected), `${JSON.stringify(actual)} for ${JSON.stringify(expected)}`);
+  /** Any one commit after the start of `cancelBatch` may count the items that were not added. */
+  #countDropped(batch: Batch): void {
+    const { total, calls, counts, stored } = batch;
+    const missing = total - calls.length - batch.dropped;
+    if (!batch.isCancelled || missing === 0 || stored.removed !== counts.removed + missing) return;
+    counts.removed += missing;
+    batch.dropped = missing;
+    this.#events.add("cancelled batch that was partly added");
+  }
 }

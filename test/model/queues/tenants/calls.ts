@@ -3,35 +3,36 @@
  * The random calls of an app that uses groups and batches.
  */
 
-import { expect } from "chai";
 import type { Random } from "../../../../scripts/stage/random.ts";
 import { addOperation, type Operation } from "../../../../src/client/index.ts";
 import { internalsOf } from "../../../../src/client/internals.ts";
 import { findSettled, unchanged } from "../../../../src/client/recipes/queue/find.ts";
 import { QueueLayout, uniqueName } from "../../../../src/client/recipes/queue/layout.ts";
 import type { SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
+import { sleep } from "../simulation.ts";
+import { BatchCalls, expectNotFound } from "./batch-calls.ts";
 import { check, finallyQueues, mainQueue, type Value } from "./guarantees.ts";
+import { NewItems } from "./new-items.ts";
 import type { Reference } from "./reference.ts";
+import type { Run } from "./run.ts";
 
-const groupIds = ["tenant/a", "tenant/é", "a third tenant"];
-/** Such an item is sent alone, so its batch takes several transactions. */
-const padding = "x".repeat(128 * 1024);
+const repeatId = "each second";
 
 export class Calls {
   /** Checks what the last call has promised, once the reference has seen its commits. */
   verify: (() => void) | undefined;
-  readonly #processes: SimulatedProcesses;
+  readonly batches: BatchCalls;
   readonly #reference: Reference;
   readonly #random: Random;
-  readonly #hasOldClient: boolean;
-  readonly #limits = new Map(groupIds.map((id, at) => [id, at + 1]));
-  #serial = 0;
+  readonly #run: Run;
+  readonly #newItems: NewItems;
 
-  constructor(processes: SimulatedProcesses, reference: Reference, random: Random, hasOldClient: boolean) {
-    this.#processes = processes;
+  constructor(processes: SimulatedProcesses, reference: Reference, random: Random, run: Run) {
     this.#reference = reference;
     this.#random = random;
-    this.#hasOldClient = hasOldClient;
+    this.#run = run;
+    this.#newItems = new NewItems(processes.clock, random, run);
+    this.batches = new BatchCalls(processes, reference, random, this.#newItems);
   }
 
   step(caller: SimulatedProcess): Promise<unknown> {
@@ -39,18 +40,23 @@ export class Calls {
     const queue = caller.client.queue<Value>(mainQueue);
     const batchId = random.pick([...finallyQueues.keys()]);
     const isCrowded = this.#reference.items.size > 30;
+    const { hasOldClient, hasSkewedClocks } = this.#run;
     const calls: [weight: number, call: () => Promise<unknown>][] = [
       [isCrowded ? 1 : 6, () => this.#add(caller)],
-      [isCrowded ? 0 : 1, () => queue.addMany(this.#items(8, random.pick(groupIds)))],
-      [isCrowded ? 1 : 4, () => this.#addBatches(caller, batchId)],
-      [isCrowded ? 0 : 2, () => this.#addAndDie(batchId)],
+      [isCrowded ? 0 : 3, () => queue.addMany(this.#newItems.many(8, random.pick(this.#newItems.groupIds)))],
+      [isCrowded ? 0 : 2, () => queue.addMany(Array.from({ length: 4 }, () => this.#newItems.one(undefined)))],
+      [isCrowded ? 1 : 4, () => this.#addBatch(caller, batchId)],
+      [isCrowded ? 0 : 2, () => this.batches.addAndDie(batchId)],
+      [hasOldClient ? 0 : 3, () => this.batches.cancel(caller, this.#unfinishedBatch() ?? batchId)],
+      [hasOldClient ? 0 : 2, () => this.#replace(caller)],
+      [hasOldClient || hasSkewedClocks ? 0 : 1, () => this.#changeRepeat(caller)],
       [1, () => queue.removeBatch(batchId)],
       [2, () => queue.remove(this.#idIn(random.pick(["waiting", "waiting", "dead"])))],
       [2, () => queue.cancel(this.#idIn(random.pick(["running", "running", "orphan", "waiting"])))],
       [2, () => queue.retry(this.#idIn(random.pick(["dead", "dead", "waiting"])), { now: true }).catch(expectNotFound)],
       [isCrowded ? 3 : 1, () => (random.below(3) === 0 ? queue.clear("dead") : this.#clearWaiting(caller))],
       [this.#reference.isPaused ? 10 : 1, () => (this.#reference.isPaused ? queue.resume() : queue.pause())],
-      [this.#hasOldClient ? 5 : 0, () => this.#replaceAsOldClient(caller)],
+      [hasOldClient ? 5 : 0, () => this.#replaceAsOldClient(caller)],
     ];
     this.verify = undefined;
     return random.pick(calls.flatMap(([weight, call]) => Array.from({ length: weight }, () => call)))();
@@ -58,28 +64,34 @@ export class Calls {
 
   /** Adds more items to one group than a take skips, and more that become due together than it lets join. */
   async flood({ client, clock }: SimulatedProcess): Promise<void> {
+    const { groupIds } = this.#newItems;
     const at = clock.now() + 300;
-    const delayed = this.#items(400, groupIds[1]).map((item) => ({
+    const delayed = this.#newItems.many(400, groupIds[1]).map((item) => ({
       ...item,
       value: { ...item.value, at },
       at: new Date(at),
     }));
-    await client.queue<Value>(mainQueue).addMany([...this.#items(1_400, groupIds[0]), ...delayed]);
+    await client.queue<Value>(mainQueue).addMany([...this.#newItems.many(1_400, groupIds[0]), ...delayed]);
   }
 
-  /** Adds the items that a dead adder has left out. */
+  /** Adds a few items to each group, and some to none. */
+  async fill({ client }: SimulatedProcess): Promise<void> {
+    const items = [...this.#newItems.groupIds, undefined].flatMap((id) => this.#newItems.many(6, id));
+    await client.queue<Value>(mainQueue).addMany(items);
+  }
+
+  /** Leaves nothing that would keep the queue from draining. */
   async complete(caller: SimulatedProcess): Promise<void> {
-    for (const id of finallyQueues.keys()) {
-      const total = this.#reference.batches.get(id)?.total;
-      if (total !== undefined) await this.#addBatch(caller, id, total);
-    }
+    await caller.client.queue(mainQueue).unrepeat(repeatId);
+    await this.batches.complete(caller);
   }
 
   /** Ids recur, so an item may take the place of a dead or done one of another group. */
   async #add({ client }: SimulatedProcess): Promise<unknown> {
     const random = this.#random;
     const queue = client.queue<Value>(mainQueue);
-    const { value, ...options } = this.#item(random.pick([...groupIds, ...groupIds, undefined]));
+    const { groupIds } = this.#newItems;
+    const { value, ...options } = this.#newItems.one(random.pick([...groupIds, ...groupIds, undefined]));
     const id = random.pick([undefined, "x", "y", "é/z"]);
     if (random.below(3) === 0) return await client.txn({ then: [addOperation(queue, value, { ...options, id })] });
     return await queue.add(value, { ...options, id, ...(id !== undefined && { removeOnFail: true }) });
@@ -100,55 +112,29 @@ export class Calls {
     };
   }
 
-  /** Repeats a batch, or adds a later one of the same id. Two processes may call at once. */
-  async #addBatches(caller: SimulatedProcess, id: string): Promise<void> {
-    const total = await this.#totalOf(caller, id);
-    const callers = this.#random.below(2) === 0 ? [caller, this.#processes.add()] : [caller];
-    await Promise.all(callers.map((each) => this.#addBatch(each, id, total, callers.length > 1)));
+  async #addBatch(caller: SimulatedProcess, id: string): Promise<void> {
+    await this.batches.add(caller, id);
     this.verify = () => this.#reference.batches.checkAdded(id);
   }
 
-  async #addAndDie(id: string): Promise<void> {
-    const adder = this.#processes.add({ roundsMax: 1, timeoutMs: 100 });
-    const total = await this.#totalOf(adder, id);
-    let writes = 0;
-    adder.onNext((body) => body.includes('"put"') && ++writes === 2, "outage");
-    await this.#addBatch(adder, id, total, true).catch((cause: unknown) => expect(writes, String(cause)).to.equal(2));
-    adder.client.close();
+  /** The second value is pending if the first has started meanwhile. */
+  async #replace({ client, clock }: SimulatedProcess): Promise<void> {
+    for (let count = 0; count < 2; count++) {
+      const value = { serial: this.#newItems.nextSerial() };
+      await client.queue<Value>(mainQueue).add(value, { id: "draft", replace: true, backoff: "0ms" });
+      await sleep(clock, 50);
+    }
   }
 
-  /** The length of the next call for this id. It may remove the earlier batch first. */
-  async #totalOf({ client }: SimulatedProcess, id: string): Promise<number> {
-    const earlier = this.#reference.batches.get(id);
-    if (earlier !== undefined && this.#random.below(4) < (earlier.isFinished ? 1 : 3)) return earlier.total;
-    await client.queue(mainQueue).removeBatch(id);
-    return this.#random.pick([0, 1, 2, 3, 5, 5]);
+  #changeRepeat({ client }: SimulatedProcess): Promise<unknown> {
+    const queue = client.queue<Value>(mainQueue);
+    if (this.#random.below(3) === 0) return queue.unrepeat(repeatId);
+    return queue.repeat(repeatId, "* * * * * *", { isTick: true }, { attempts: 2 });
   }
 
-  #addBatch({ client }: SimulatedProcess, id: string, total: number, isLarge = false): Promise<unknown> {
-    const call = { id, total, call: ++this.#serial };
-    const items = this.#items(total).map((item, index) => ({
-      ...item,
-      ...(item.group === undefined && item.at === undefined && { orderingKey: this.#random.pick(["", "line"]) }),
-      value: { ...item.value, batch: { ...call, index }, ...(isLarge && index === 1 && { padding }) },
-    }));
-    const name = finallyQueues.get(id);
-    const last = name === undefined ? undefined : { queue: client.queue<Value>(name), value: { finallyOf: call } };
-    return client.queue<Value>(mainQueue).addBatch(id, items, { finally: last });
-  }
-
-  #items(length: number, groupId?: string) {
-    return Array.from({ length }, () => this.#item(groupId ?? this.#random.pick([...groupIds, undefined, undefined])));
-  }
-
-  #item(groupId: string | undefined) {
-    const random = this.#random;
-    if (groupId !== undefined && random.below(8) === 0) this.#limits.set(groupId, 1 + random.below(3));
-    const group = groupId === undefined ? undefined : { id: groupId, concurrency: this.#limits.get(groupId) ?? 1 };
-    const at = random.below(6) === 0 ? this.#processes.clock.now() + random.pick([300, 4_000]) : undefined;
-    const value: Value = { serial: ++this.#serial, group, at };
-    const [attempts, backoff] = [random.pick([1, 2, 3]), random.pick(["0ms", "200ms", "3s"])];
-    return { value, group, attempts, backoff, at: at === undefined ? undefined : new Date(at) };
+  #unfinishedBatch(): string | undefined {
+    const ids = [...finallyQueues.keys()].filter((id) => this.#reference.batches.get(id)?.isFinished === false);
+    return this.#random.pick([...ids, ...ids, undefined]);
   }
 
   #idIn(state: string): string {
@@ -180,8 +166,4 @@ export class Calls {
           ];
     await client.txn({ if: unchanged(layout, id, found), then });
   }
-}
-
-function expectNotFound(cause: unknown): void {
-  expect(cause).to.have.property("code", "KEY_NOT_FOUND");
 }

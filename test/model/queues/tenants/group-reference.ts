@@ -3,24 +3,11 @@
  * Checks the guarantees of groups. Where they leave a group's limit open, it keeps the lowest and highest possible one.
  */
 
-import { check, nameOf, type Value } from "./guarantees.ts";
+/// <reference lib="es2026.collection" />
 
-export interface GroupItem {
-  readonly value: Value;
-  state: "waiting" | "running" | "orphan" | "dead";
-  /** When its delay or backoff ends. */
-  dueAt: number;
-  /** Whether it was added without a delay, and has never started. */
-  isFresh: boolean;
-  /** The limits that it may give an idle group. */
-  limits: readonly number[];
-  starts: number;
-  mayBeSuspect?: boolean;
-  /** The group of the item that a client of 0.13 has replaced with this one. */
-  formerGroup?: string | undefined;
-  /** By group, how many fresh items have started before this one. Only for an item that found a free place. */
-  overtaken?: Map<string, number> | undefined;
-}
+import { check, nameOf, type Value } from "./guarantees.ts";
+import { type Item, isActive, isDue, isRunning, isUntouched, type Shortfall, shortfallOf } from "./item.ts";
+import { RateReference } from "./rate-reference.ts";
 
 interface Limits {
   /** The limit that must be reached. It follows a raised limit by one for each item that starts. */
@@ -31,22 +18,35 @@ interface Limits {
   peak: number;
 }
 
+/** The time that the node has to delete the key of an idle group whose window has ended. */
+const expiryMsMax = 10;
+
 export class GroupReference {
-  readonly #items: ReadonlyMap<string, GroupItem>;
+  readonly #items: ReadonlyMap<string, Item>;
   readonly #events: Set<string>;
   readonly #limits = new Map<string, Limits>();
+  readonly #rates = new Map<string, RateReference>();
+  readonly #hasEqualClocks: boolean;
 
-  constructor(items: ReadonlyMap<string, GroupItem>, events: Set<string>) {
+  constructor(items: ReadonlyMap<string, Item>, events: Set<string>, hasEqualClocks: boolean) {
     this.#items = items;
     this.#events = events;
+    this.#hasEqualClocks = hasEqualClocks;
+  }
+
+  get rates(): RateReference[] {
+    return [...this.#rates.values()];
   }
 
   /** Call it before the item is among the items. */
-  add(item: GroupItem, { id, concurrency }: NonNullable<Value["group"]>, now: number): void {
+  add(item: Item, { id, concurrency, rate }: NonNullable<Value["group"]>, now: number): void {
     const members = this.#membersOf(id);
     const limits = this.#limits.get(id) ?? { reached: concurrency, min: concurrency, max: concurrency, peak: 0 };
     this.#limits.set(id, limits);
     const isBusy = members.some(isActive);
+    const rates = this.#rateOf(id);
+    rates.add(rate, { isBusy, isDue: item.isFresh }, now);
+    if (members.length === 0 && rates.mayBeFull(now)) this.#events.add("add to an idle group with a full window");
     if (isBusy && concurrency > limits.max) this.#events.add("raised limit");
     if (isBusy && concurrency < limits.min) this.#events.add("lowered limit");
     // A lowered limit may take their places.
@@ -54,11 +54,12 @@ export class GroupReference {
     if (isBusy || item.isFresh) limits.min = limits.max = concurrency;
     limits.reached = members.some((each) => isDue(each, now)) ? Math.min(limits.reached, concurrency) : limits.min;
     limits.peak = Math.max(limits.peak, concurrency);
-    if (item.isFresh && members.length < limits.reached) item.overtaken = new Map();
+    const goesFirst = item.isFresh && members.length < limits.reached && this.#hasEqualClocks;
+    if (goesFirst) item.overtaken = new Map();
   }
 
   /** The items of one take, which are running already. */
-  start(taken: readonly GroupItem[]): void {
+  start(taken: readonly Item[], now: number): void {
     for (const item of taken) {
       const id = item.value.group?.id ?? "";
       const limits = this.#limits.get(id);
@@ -67,6 +68,7 @@ export class GroupReference {
       const running = members.filter(({ state }) => state === "running").length;
       const mayExceed = members.some(({ formerGroup }) => formerGroup !== undefined);
       check("the limit holds", running <= limits.max || mayExceed, `${running} of ${id} run, for ${limits.max}`);
+      this.#rateOf(id).start(now);
       limits.reached = Math.min(limits.reached + 1, limits.min);
       if (!item.isFresh) continue;
       const earlier = members.slice(0, members.indexOf(item)).filter(isUntouched).length;
@@ -79,10 +81,12 @@ export class GroupReference {
   reopen(now: number): void {
     for (const [id, limits] of this.#limits) {
       const members = this.#membersOf(id);
+      const rates = this.#rateOf(id);
+      rates.reopen(members, now);
       if (members.some(isActive)) continue;
       // Until a take has seen them, due items may leave their group idle. Any of them may then be the next.
       const possible = members.flatMap((item) => item.limits);
-      if (members.some((item) => isDue(item, now) || isRunning(item)))
+      if (members.some((item) => isDue(item, now) || isRunning(item)) || rates.mayBeOpen(now))
         possible.push(limits.min, limits.max, limits.reached);
       if (possible.length > 0) Object.assign(limits, { min: Math.min(...possible), max: Math.max(...possible) });
       limits.reached = limits.min;
@@ -96,31 +100,32 @@ export class GroupReference {
       // An add sets the limit for the running items too, so they return with it.
       for (const item of members.filter(isRunning)) item.limits = [min, max];
       if (members.some((item) => isDue(item, now) || isRunning(item))) continue;
+      if (this.#rateOf(id).mayBeOpen(now - expiryMsMax)) continue;
       const key = [...keys].find((each) => each.includes(nameOf(id)));
       check("an idle group costs nothing", key === undefined, `${id} has the key ${key}`);
       this.#events.add(members.length > 0 ? "idle group with delayed items" : "idle group");
     }
   }
 
-  /** Describes a group of which another item has to start, if a worker has a free slot. */
-  shortfall(now: number): string | undefined {
-    const hasSuspect = [...this.#items.values()].some((item) => isRunning(item) && item.mayBeSuspect);
-    for (const [id, { reached }] of this.#limits) {
-      const members = this.#membersOf(id);
-      const due = members.filter((item) => isDue(item, now));
-      const busy = members.filter(isRunning).length;
-      const blocked = hasSuspect ? due.filter(({ mayBeSuspect }) => mayBeSuspect).length : 0;
-      if (due.length > blocked && busy + blocked < reached)
-        return `${busy} of ${id} run, for ${reached}, and ${due.length} are due`;
-      if (due.length > 0 && busy >= reached) this.#events.add("reached limit");
-    }
-    return undefined;
+  /** The groups of which another item has to start, if a worker has a free slot. */
+  shortfalls(now: number): Shortfall[] {
+    return [...this.#limits].flatMap(([id, { reached }]) => {
+      const [members, rates] = [this.#membersOf(id), this.#rateOf(id)];
+      const hasDue = members.some((item) => isDue(item, now));
+      const isAtLimit = members.filter(isRunning).length >= reached;
+      if (hasDue && isAtLimit) this.#events.add("reached limit");
+      if (hasDue && !isAtLimit && rates.mayBeFull(now)) this.#events.add("wait for a rate");
+      const detail = rates.mayBeFull(now) ? undefined : shortfallOf(members, reached, this.#items, now);
+      const guarantee = rates.mayHaveRate ? "the rate is reached" : "the limit is reached";
+      return detail === undefined ? [] : { guarantee, detail: `in ${id}, ${detail}` };
+    });
   }
 
   #overtake(id: string, limit: number): void {
     for (const item of this.#items.values()) {
       const { overtaken, value } = item;
       if (overtaken === undefined || !isUntouched(item) || value.group?.id === id) continue;
+      if (this.#rateOf(value.group?.id ?? "").mayHaveRate) continue;
       const count = (overtaken.get(id) ?? 0) + 1;
       overtaken.set(id, count);
       check("a backlog delays no other group", count <= limit, `${count} of ${id} start before ${value.group?.id}`);
@@ -128,26 +133,13 @@ export class GroupReference {
     }
   }
 
+  #rateOf(id: string): RateReference {
+    return this.#rates.getOrInsertComputed(id, () => new RateReference(id, this.#events));
+  }
+
   /** The items that are not dead, in the order of their commits. */
-  #membersOf(id: string): GroupItem[] {
-    const isMember = ({ value, formerGroup }: GroupItem): boolean => (value.group?.id ?? formerGroup) === id;
+  #membersOf(id: string): Item[] {
+    const isMember = ({ value, formerGroup }: Item): boolean => (value.group?.id ?? formerGroup) === id;
     return [...this.#items.values()].filter((item) => item.state !== "dead" && isMember(item));
   }
-}
-
-function isDue({ state, dueAt }: GroupItem, now: number): boolean {
-  return state === "waiting" && dueAt <= now;
-}
-
-function isRunning({ state }: GroupItem): boolean {
-  return state === "running" || state === "orphan";
-}
-
-function isUntouched({ state, isFresh }: GroupItem): boolean {
-  return state === "waiting" && isFresh;
-}
-
-/** Whether the item certainly keeps its group from being idle. */
-function isActive(item: GroupItem): boolean {
-  return item.value.group !== undefined && (item.state !== "waiting" || item.isFresh);
 }

@@ -1,7 +1,10 @@
 /**
  * @module
- * The guarantees of groups and batches, and the values by which items tell the reference what their adder asked for.
+ * The guarantees of groups, batches and attempts, and the values by which items tell the reference what their adder asked
+ * for.
  */
+
+import { isDeepStrictEqual } from "node:util";
 
 export type Guarantee =
   | "the limit holds"
@@ -9,10 +12,25 @@ export type Guarantee =
   | "a backlog delays no other group"
   | "an idle group costs nothing"
   | "items get their places in order"
+  | "no window has more than max starts"
+  | "the rate is reached"
+  | "a wait for a rate costs others nothing"
+  | "workers do not poll"
   | "a batch is added once"
+  | "a complete batch rejects other values"
   | "each item counts once"
   | "finally is added exactly once"
   | "a job shows its group and batch"
+  | "a listing has the items of its batch"
+  | "cancelBatch ends the items that wait or run"
+  | "cancelling makes no item start"
+  | "a postponed attempt does not count"
+  | "a pending value wins"
+  | "only its holder ends an attempt, once"
+  | "tx.done acknowledges in its commit"
+  | "an item starts when it is due"
+  | "the front of a line stays its front"
+  | "a repeat's item blocks later ticks"
   | "clear removes the items that wait"
   | "a drained queue has no key";
 
@@ -29,10 +47,32 @@ export function check(guarantee: Guarantee, holds: boolean, detail: string): ass
   if (!holds) throw new Violation(guarantee, detail);
 }
 
+export function checkEqual(guarantee: Guarantee, actual: unknown, expected: unknown): void {
+  check(guarantee, isDeepStrictEqual(actual, expected), `${JSON.stringify(actual)} for ${JSON.stringify(expected)}`);
+}
+
 /** Has all groups and batches. */
 export const mainQueue = "rows";
 /** Gets only last steps. */
 export const otherQueue = "imports";
+
+/** The commit of a `tx.done` also puts `<fence>/<id>` here. */
+export const receiptFolder = "receipts/";
+/** Gets a batch's id before a call of `cancelBatch`, so that the reference sees that call among the commits. */
+export const cancellingKey = "cancelling";
+/** Gets a `Cancellation` once that call has ended. */
+export const cancelledKey = "cancelled";
+
+export interface Cancellation {
+  readonly id: string;
+  /** What the call has resolved with. Absent after `KEY_NOT_FOUND`. */
+  readonly count?: number | undefined;
+}
+
+export interface Rate {
+  readonly max: number;
+  readonly per: `${number}ms`;
+}
 
 /** One call of `addBatch`. Calls for one id differ in `call`, and their last steps with it. */
 export interface BatchCall {
@@ -44,7 +84,9 @@ export interface BatchCall {
 export interface Value {
   /** Grows with the order in which one call lists its items. */
   readonly serial?: number;
-  readonly group?: { readonly id: string; readonly concurrency: number } | undefined;
+  readonly group?: { readonly id: string; readonly concurrency: number; readonly rate?: Rate | undefined } | undefined;
+  readonly orderingKey?: string | undefined;
+  readonly isTick?: true;
   /** When its delay ends. */
   readonly at?: number | undefined;
   readonly batch?: BatchCall & { readonly index: number };

@@ -4,29 +4,23 @@
  */
 
 import { Random } from "../../../../scripts/stage/random.ts";
-import type { Change, Job } from "../../../../src/client/index.ts";
+import type { Job } from "../../../../src/client/index.ts";
 import type { SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
 import { advanceUntil, disturbRequests, withProcesses } from "../simulation.ts";
 import { Calls } from "./calls.ts";
-import { check, mainQueue, otherQueue, type Value } from "./guarantees.ts";
+import { Commit } from "./commit.ts";
+import type { JobListener } from "./endings.ts";
+import { check, checkEqual, finallyQueues, mainQueue, otherQueue, type Value } from "./guarantees.ts";
+import { checkBatchListing, checkDelayed } from "./listings.ts";
 import { Reference } from "./reference.ts";
+import type { Run } from "./run.ts";
 import { Workers } from "./workers.ts";
-
-export interface Run {
-  readonly seed: number;
-  readonly steps: number;
-  /** Whether a client of release 0.13 replaces items. */
-  readonly hasOldClient?: boolean;
-  /** Whether it starts with a large backlog. */
-  readonly hasBacklog?: boolean;
-  /** Whether each worker has one slot, so that groups compete for them. */
-  readonly hasFewSlots?: boolean | undefined;
-}
 
 /** Longer than a worker takes to repeat a request, or to register again after an outage. */
 const recoveryMsMax = 8_000;
 const drainedItemsMax = 100;
 const drainStepsMax = 400;
+const calmSteps = 24;
 const pollMs = 250;
 
 /** Returns the kinds of events that have happened. Throws the first `Violation`. */
@@ -34,53 +28,114 @@ export function simulate(run: Run): Promise<ReadonlySet<string>> {
   return withProcesses(run.seed, async (processes) => {
     const simulation = new Simulation(processes, run);
     if (run.hasBacklog) await simulation.flood();
+    if (run.hasLargeBatches) await simulation.cancelLargeBatches();
+    if (run.hasRates) await simulation.runCalmly();
     for (let step = 0; step < run.steps; step++) await simulation.step();
+    if (run.hasRates) await simulation.recover().then(() => simulation.runCalmly());
     return await simulation.finish();
   });
 }
 
-class Simulation {
+class Simulation implements JobListener {
   readonly #processes: SimulatedProcesses;
   readonly #random: Random;
-  readonly #reference = new Reference();
+  readonly #reference: Reference;
   readonly #calls: Calls;
   readonly #workers: Workers;
   readonly #caller: SimulatedProcess;
   /** Has no faults. */
   readonly #observer: SimulatedProcess;
-  /** The commits and jobs that the reference has not seen. */
-  readonly #commits: { readonly changes: Change[]; readonly now: number }[] = [];
-  readonly #jobs: [Value, Job][] = [];
+  /** The commits that the reference has not seen, and the checks that wait for them. */
+  readonly #commits: Commit[] = [];
+  readonly #checks: (() => void)[] = [];
+  /** The time of the last commit. */
+  #changedAt = 0;
 
-  constructor(processes: SimulatedProcesses, { seed, hasOldClient = false, hasFewSlots }: Run) {
-    const onJob = (value: Value, job: Job): void => void this.#jobs.push([value, job]);
+  constructor(processes: SimulatedProcesses, run: Run) {
     this.#processes = processes;
-    this.#random = new Random(seed);
+    this.#random = new Random(run.seed);
+    this.#reference = new Reference({ queueRate: run.queueRate, hasEqualClocks: !run.hasSkewedClocks });
     this.#caller = processes.add();
     this.#observer = processes.add();
-    this.#calls = new Calls(processes, this.#reference, this.#random, hasOldClient);
-    this.#workers = new Workers(processes, this.#random, hasFewSlots ? [1] : [1, 1, 3, 8], onJob);
-    this.#observer.client.queue<Value>(otherQueue).work(onJob);
+    this.#calls = new Calls(processes, this.#reference, this.#random, run);
+    this.#workers = new Workers(processes, this.#random, run, this);
+    this.#observer.client.queue<Value>(otherQueue).work((value, job) => this.onJob(value, job));
     // The watch fails when its client is closed. If it failed earlier, the reference would disagree with the records.
     this.#watch().catch(() => undefined);
+  }
+
+  onJob(value: Value, job: Job): void {
+    this.#checks.push(() => {
+      checkEqual("a job shows its group and batch", job.group, value.group?.id);
+      // A client of 0.13 leaves the item in its batch.
+      if (!value.isReplacement) checkEqual("a job shows its group and batch", job.batchId, value.batch?.id);
+      this.#reference.batches.checkJob(value, job.batch);
+    });
+  }
+
+  readonly onCall: JobListener["onCall"] = (value, call) => {
+    if (call.outcome === "applied") this.#reference.note(value, call.kind);
+    this.#checks.push(() => this.#reference.attempts.checkCall(call));
+  };
+
+  onFalseReport(error: unknown): void {
+    this.#checks.push(() => check("a postponed attempt does not count", false, `the worker reports ${String(error)}`));
   }
 
   async flood(): Promise<void> {
     await advanceUntil(this.#processes.clock, this.#calls.flood(this.#caller));
     await this.#advance(2 * pollMs);
-    await this.#awaitLimits();
+    await this.#awaitStarts();
   }
 
-  async step(): Promise<void> {
+  async cancelLargeBatches(): Promise<void> {
+    const { batches } = this.#calls;
+    for (const id of [...finallyQueues.keys()].slice(0, 2)) {
+      await this.step(() => batches.addLarge(this.#caller, id));
+      await this.step(() => batches.cancel(this.#caller, id));
+    }
+  }
+
+  async step(call: () => Promise<unknown> = () => this.#calls.step(this.#caller)): Promise<void> {
     const random = this.#random;
-    await disturbRequests(random.pick([this.#caller, this.#workers.pick()]), random);
+    await disturbRequests(random.pick([this.#caller, random.pick(this.#workers.processes)]), random);
     // The call races with the runs that end in the same step.
-    const work = Promise.all([this.#calls.step(this.#caller), random.below(7) === 0 && this.#workers.disturb()]);
+    const work = Promise.all([call(), random.below(7) === 0 && this.#workers.disturb()]);
+    // Chance alone would seldom let these jobs make such a call.
+    const isRare = (job: Job): boolean => job.batch !== undefined || this.#reference.attempts.isSuperseded(job);
+    if (random.below(2) === 0) this.#workers.endByCalls(isRare);
     this.#workers.endRuns(random.pick([0, 0.3, 0.8]));
     await advanceUntil(this.#processes.clock, work);
     await this.#advance(random.pick([0, 0, pollMs]));
     this.#calls.verify?.();
-    if (random.below(2) === 0) await this.#awaitLimits();
+    const queue = this.#observer.client.queue<Value>(mainQueue);
+    if (random.below(5) === 0) await checkBatchListing(queue, this.#reference, random.pick([...finallyQueues.keys()]));
+    if (random.below(2) === 0) await this.#awaitStarts();
+  }
+
+  /** Ends all faults, and their effects. */
+  async recover(): Promise<void> {
+    for (const process of this.#workers.processes) process.onNext(() => false, "delay");
+    await advanceUntil(this.#processes.clock, this.#observer.client.queue(mainQueue).resume());
+    await this.#advance(recoveryMsMax);
+  }
+
+  /** A fault may delay an item for longer than a window. Without faults, it starts at once, and no take is in vain. */
+  async runCalmly(): Promise<void> {
+    const { clock } = this.#processes;
+    await advanceUntil(clock, this.#calls.fill(this.#observer));
+    for (let step = 0; step < calmSteps; step++) {
+      this.#workers.endRuns(0.8, ["return", "return", "done", "error"]);
+      await this.#advance(0);
+      const [start, takes] = [clock.now(), this.#workers.takes];
+      const mayWake = this.#reference.wakeTimes.some((time) => time >= start && time <= start + pollMs);
+      await this.#advance(pollMs);
+      // A watch that has just been opened reports a commit a little later.
+      const polls = mayWake || this.#changedAt > start - pollMs ? 0 : this.#workers.takes - takes;
+      check("workers do not poll", polls === 0, `${polls} takes are sent while nothing changes`);
+      await this.#awaitStarts(pollMs);
+    }
+    await checkDelayed(this.#observer.client.queue<Value>(mainQueue), this.#reference, clock.now());
   }
 
   async finish(): Promise<ReadonlySet<string>> {
@@ -89,13 +144,14 @@ class Simulation {
     const queue = this.#observer.client.queue(mainQueue);
     if (items.size > drainedItemsMax) await advanceUntil(clock, queue.clear("waiting"));
     await advanceUntil(clock, Promise.all([queue.resume(), this.#calls.complete(this.#observer)]));
-    // A finished batch keeps its record, and the workers have their keys.
-    const isLasting = (key: string): boolean => !/\/(?:done|kept|cancelled|worker)\/|\/counts$|\/changed$/.test(key);
+    // The records of batches and repeats expire later. The queue keeps its rate, and the keys that wake workers.
+    const isLasting = (key: string): boolean =>
+      !/\/(?:done|kept|cancelled|worker|repeat\/last)\/|\/(?:counts|changed|repeats|rate)$/.test(key);
     for (let step = 0; step === 0 || (step < drainStepsMax && [...keys].some(isLasting)); step++) {
       this.#workers.endRuns(1, ["return", "done"]);
       if ([...items.values()].some(({ state }) => state === "dead")) await advanceUntil(clock, queue.clear("dead"));
       await this.#advance(pollMs);
-      await this.#awaitLimits();
+      await this.#awaitStarts();
     }
     await advanceUntil(clock, this.#workers.stop());
     const left = [...keys].filter(isLasting);
@@ -103,37 +159,31 @@ class Simulation {
     return events;
   }
 
-  async #awaitLimits(): Promise<void> {
-    const { groups } = this.#reference;
+  async #awaitStarts(waitMsMax = recoveryMsMax): Promise<void> {
     const { clock } = this.#processes;
-    for (
-      const start = clock.now();
-      this.#workers.hasFreeSlot && !this.#reference.isPaused;
-      await this.#advance(pollMs)
-    ) {
-      const shortfall = groups.shortfall(start);
+    for (const start = clock.now(); this.#workers.hasFreeSlot; await this.#advance(pollMs)) {
+      const shortfall = this.#reference.shortfall(start);
       if (shortfall === undefined) return;
-      check("the limit is reached", clock.now() < start + recoveryMsMax, shortfall);
+      check(shortfall.guarantee, clock.now() < start + waitMsMax, shortfall.detail);
     }
   }
 
   async #advance(ms: number): Promise<void> {
     const reference = this.#reference;
     await this.#processes.clock.advance(ms);
-    for (const { changes, now } of this.#commits.splice(0)) reference.apply(changes, now);
-    for (const [value, job] of this.#jobs.splice(0)) {
-      check("a job shows its group and batch", job.group === value.group?.id, `${job.group} for ${value.group?.id}`);
-      reference.batches.checkJob(value, job.batch);
-    }
+    for (const commit of this.#commits.splice(0)) reference.apply(commit);
+    reference.groups.endCommit(reference.keys, this.#processes.clock.now());
+    for (const each of this.#checks.splice(0)) each();
     const queue = this.#observer.client.queue(mainQueue);
     for (const id of reference.batches.takeChanged()) reference.batches.checkRecord(id, await queue.batch(id));
   }
 
   async #watch(): Promise<void> {
-    for await (const change of this.#observer.client.watch({ prefix: "balsa/queue/" }, { since: 0 })) {
-      const last = this.#commits.at(-1)?.changes;
-      if (last?.[0]?.revision === change.revision) last.push(change);
-      else this.#commits.push({ changes: [change], now: this.#processes.clock.now() });
+    for await (const change of this.#observer.client.watch({ prefix: "" }, { since: 0 })) {
+      this.#changedAt = this.#processes.clock.now();
+      if (change.revision !== this.#commits.at(-1)?.revision)
+        this.#commits.push(new Commit(change.revision, this.#changedAt));
+      this.#commits.at(-1)?.changes.push(change);
     }
   }
 }

@@ -4,57 +4,66 @@
  */
 
 import type { Random } from "../../../../scripts/stage/random.ts";
-import { type Job, PermanentError, type Task } from "../../../../src/client/index.ts";
+import type { Job, Task } from "../../../../src/client/index.ts";
 import type { SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
 import { sleep } from "../simulation.ts";
+import { Endings, type JobListener, type RunEnd, runEnds } from "./endings.ts";
 import { mainQueue, type Value } from "./guarantees.ts";
+import type { Run } from "./run.ts";
 
-type RunEnd = "return" | "done" | "error" | "permanent";
+const hourMs = 3_600_000;
 
 interface Worker {
   readonly process: SimulatedProcess;
   readonly task: Task;
   readonly concurrency: number;
-  /** Each function ends a run. */
-  readonly runs: Set<(end: RunEnd) => void>;
+  /** Each function ends its job's run. */
+  readonly runs: Map<Job, (end: RunEnd) => void>;
   isCutOff: boolean;
 }
 
 export class Workers {
   readonly #processes: SimulatedProcesses;
   readonly #random: Random;
-  readonly #onJob: (value: Value, job: Job) => void;
-  readonly #slots: readonly number[];
+  readonly #listener: JobListener;
+  readonly #run: Run;
+  readonly #ends: readonly RunEnd[];
   readonly #workers: Worker[];
+  #started = 0;
 
-  constructor(
-    processes: SimulatedProcesses,
-    random: Random,
-    slots: readonly number[],
-    onJob: (value: Value, job: Job) => void,
-  ) {
+  constructor(processes: SimulatedProcesses, random: Random, run: Run, listener: JobListener) {
     this.#processes = processes;
     this.#random = random;
-    this.#onJob = onJob;
-    this.#slots = slots;
+    this.#listener = listener;
+    this.#run = run;
+    this.#ends = runEnds.filter((end) => !run.hasSkewedClocks || !end.includes("postpone"));
     this.#workers = [this.#start(), this.#start()];
+  }
+
+  get processes(): SimulatedProcess[] {
+    return this.#workers.map(({ process }) => process);
+  }
+
+  /** The takes that the current workers have sent. */
+  get takes(): number {
+    return this.processes.flatMap(({ requests }) => requests).filter((request) => request.endsWith("/take")).length;
   }
 
   get hasFreeSlot(): boolean {
     return this.#workers.some(({ isCutOff, runs, concurrency }) => !isCutOff && runs.size < concurrency);
   }
 
-  pick(): SimulatedProcess {
-    return this.#random.pick(this.#workers).process;
+  /** Ends each run with this probability. */
+  endRuns(probability: number, ends: readonly RunEnd[] = this.#ends): void {
+    for (const { runs } of this.#workers)
+      for (const end of runs.values()) if (this.#random.next() < probability) end(this.#random.pick(ends));
   }
 
-  /** Ends each run with this probability. */
-  endRuns(
-    probability: number,
-    ends: readonly RunEnd[] = ["return", "return", "done", "error", "error", "permanent"],
-  ): void {
+  /** Lets each of these runs make a call that ends its attempt. */
+  endByCalls(isChosen: (job: Job) => boolean): void {
+    const calls = this.#ends.filter((end) => /done|postpone/.test(end));
     for (const { runs } of this.#workers)
-      for (const end of runs) if (this.#random.next() < probability) end(this.#random.pick(ends));
+      for (const [job, end] of runs) if (isChosen(job)) end(this.#random.pick(calls));
   }
 
   async disturb(): Promise<void> {
@@ -82,30 +91,26 @@ export class Workers {
   }
 
   #start(): Worker {
+    const random = this.#random;
+    const { hasFewSlots, hasSkewedClocks, queueRate: rate } = this.#run;
     const process = this.#processes.add();
-    const concurrency = this.#random.pick(this.#slots);
-    const runs: Worker["runs"] = new Set();
+    if (hasSkewedClocks) process.skewMs = this.#started++ % 2 === 0 ? hourMs : -hourMs;
+    const concurrency = hasFewSlots ? 1 : random.pick([1, 1, 3, 8]);
+    const runs: Worker["runs"] = new Map();
+    const endings = new Endings(process, random, this.#listener);
     const run = async (value: Value, job: Job): Promise<void> => {
-      this.#onJob(value, job);
-      let resolve: (end: RunEnd) => void = () => undefined;
-      const end = await new Promise<RunEnd>((given) => {
-        resolve = given;
-        runs.add(resolve);
-        job.signal.addEventListener("abort", () => resolve("error"));
-      });
-      runs.delete(resolve);
-      job.signal.throwIfAborted();
-      if (end === "done") await job.done();
-      else if (end !== "return") throw end === "error" ? new Error(end) : new PermanentError(end);
+      this.#listener.onJob(value, job);
+      const { promise, resolve } = Promise.withResolvers<RunEnd>();
+      runs.set(job, resolve);
+      // A run may overlook that it has lost its item.
+      const last = random.pick(this.#ends.filter((end) => end !== "return"));
+      job.signal.addEventListener("abort", () => resolve(random.pick(["abort", "abort", last])));
+      await endings.end(value, job, await promise.finally(() => runs.delete(job)));
     };
-    const keep = this.#random.pick([undefined, undefined, "1h"]);
-    const options = { concurrency, keep, ttl: "2s", timeout: "1h", backoff: "200ms", onError: () => undefined };
-    return {
-      process,
-      concurrency,
-      runs,
-      isCutOff: false,
-      task: process.client.queue<Value>(mainQueue).work(run, options),
-    };
+    const keep = random.pick([undefined, undefined, "3h"]);
+    const backoff = hasSkewedClocks ? "0ms" : "200ms";
+    const options = { concurrency, keep, rate, ttl: "2s", timeout: "1h", backoff, onError: endings.onError };
+    const task = process.client.queue<Value>(mainQueue).work(run, options);
+    return { process, concurrency, runs, isCutOff: false, task };
   }
 }

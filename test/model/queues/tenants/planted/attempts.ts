@@ -1,0 +1,179 @@
+/**
+ * @module
+ * A bug for each main guarantee of `job.postpone` and `tx.done`.
+ */
+
+import { Attempt } from "../../../../../src/client/recipes/queue/attempt.ts";
+import type { ForeignCommit } from "../../../../../src/client/recipes/queue/job.ts";
+import { isAbsent, QueueLayout } from "../../../../../src/client/recipes/queue/layout.ts";
+import { Session } from "../../../../../src/client/recipes/queue/session.ts";
+import { Lines } from "../../../../../src/kv/queue/lines.ts";
+import { Tracker } from "../../../../../src/kv/queue/tracker.ts";
+import { type PlantedBug, replace, together } from "./plant.ts";
+
+/** Plants a bug for the synchronous part of each `job.postpone`, which builds its operations. */
+function inPostpone(plant: (id: string) => Disposable | undefined): Disposable {
+  return replace(
+    Attempt.prototype,
+    "perform",
+    (shipped) =>
+      function (run) {
+        return shipped.call(this, (value, job) => {
+          const postpone: typeof job.postpone = (when) => {
+            using _ = plant(job.id);
+            return job.postpone(when);
+          };
+          return run(value, { ...job, postpone });
+        });
+      },
+  );
+}
+
+/** The bug gets the ids of the items that were postponed, and may take them out. */
+function afterPostpone(plant: (ids: Set<string>) => Disposable): Disposable {
+  const ids = new Set<string>();
+  return together(
+    inPostpone((id) => void ids.add(id)),
+    plant(ids),
+  );
+}
+
+/** Replaces the way in which `transact` sends an acknowledgement. */
+function inTxDone(faulty: (commit: ForeignCommit) => ForeignCommit["send"]): Disposable {
+  return replace(
+    Attempt.prototype,
+    "prepareDone",
+    (shipped) =>
+      function (result) {
+        const acknowledge = shipped.call(this, result);
+        return (commit: ForeignCommit) => acknowledge({ ...commit, send: faulty(commit) });
+      },
+  );
+}
+
+export const attemptBugs: readonly PlantedBug[] = [
+  {
+    name: "postpone counts the attempt",
+    guarantee: "a postponed attempt does not count",
+    plant: () =>
+      inPostpone(() =>
+        replace(
+          QueueLayout.prototype,
+          "enqueue",
+          (shipped) =>
+            function (waiting, position) {
+              return shipped.call(this, { ...waiting, attempts: waiting.attempts + 1 }, position);
+            },
+        ),
+      ),
+  },
+  {
+    name: "a postponed item keeps its place",
+    guarantee: "an idle group costs nothing",
+    plant: () =>
+      afterPostpone((ids) =>
+        replace(
+          Tracker.prototype,
+          "vacate",
+          (shipped) =>
+            function* (id, wasRunning) {
+              if (!ids.delete(id)) yield* shipped.call(this, id, wasRunning);
+            },
+        ),
+      ),
+  },
+  {
+    name: "a postponed item counts in its batch",
+    guarantee: "each item counts once",
+    plant: () =>
+      afterPostpone((ids) =>
+        replace(
+          Tracker.prototype,
+          "vacate",
+          (shipped) =>
+            function* (id, wasRunning) {
+              yield* shipped.call(this, id, wasRunning);
+              if (ids.delete(id)) yield* this.end(id, "dead");
+            },
+        ),
+      ),
+  },
+  {
+    name: "an add to a line passes a postponed front",
+    guarantee: "the front of a line stays its front",
+    plant: () =>
+      afterPostpone((ids) =>
+        replace(
+          Lines.prototype,
+          "join",
+          (shipped) =>
+            function* (item, position) {
+              for (const id of ids) yield* this.leave(id);
+              yield* shipped.call(this, item, position);
+            },
+        ),
+      ),
+  },
+  {
+    name: "postpone overlooks a pending value",
+    guarantee: "a pending value wins",
+    plant: () =>
+      inPostpone(() =>
+        replace(QueueLayout.prototype, "unlessReplaced", () => (_id, _fence, then) => ({ txn: { then } })),
+      ),
+  },
+  {
+    name: "postpone is not fenced",
+    guarantee: "only its holder ends an attempt, once",
+    plant: () =>
+      replace(
+        Session.prototype,
+        "decide",
+        (shipped) =>
+          function (transaction, ...rest) {
+            const isPostponement =
+              String(transaction.if?.[0]?.key).includes("/held/") && "txn" in (transaction.then?.[0] ?? {});
+            return shipped.call(this, isPostponement ? { ...transaction, if: [] } : transaction, ...rest);
+          },
+      ),
+  },
+  {
+    name: "tx.done leaves the item out of its commit",
+    guarantee: "tx.done acknowledges in its commit",
+    plant: () =>
+      inTxDone(
+        ({ send }) =>
+          (held) =>
+            send(held, { operations: [] }),
+      ),
+  },
+  {
+    name: "tx.done is not fenced",
+    guarantee: "tx.done acknowledges in its commit",
+    plant: () =>
+      inTxDone(
+        ({ send }) =>
+          (_held, ending) =>
+            send(isAbsent("any key"), ending),
+      ),
+  },
+  {
+    name: "a run acknowledges its item after an unknown outcome of tx.done",
+    guarantee: "tx.done acknowledges in its commit",
+    plant: () =>
+      replace(
+        Attempt.prototype,
+        "prepareDone",
+        (shipped) =>
+          function (result) {
+            const acknowledge = shipped.call(this, result);
+            return async (commit: ForeignCommit) => {
+              let sent = Promise.resolve(false);
+              // Only `transact` gets the error.
+              await acknowledge({ ...commit, send: (...given) => (sent = commit.send(...given)).catch(() => false) });
+              return await sent;
+            };
+          },
+      ),
+  },
+];
