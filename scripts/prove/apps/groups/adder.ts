@@ -14,9 +14,11 @@ import {
   batchSizes,
   fateOf,
   groupOf,
+  hasRate,
   importsName,
   limitOf,
   type Row,
+  rate,
   releasedKey,
   rowsName,
   rowsOf,
@@ -35,11 +37,16 @@ const random = new Random(Number(seed));
 let shouldCrash = false;
 process.once("SIGUSR2", () => (shouldCrash = true));
 
+function optionsOf(group: number) {
+  const limit = { id: `tenant/${group}`, concurrency: limitOf(group) };
+  return hasRate(group) ? { ...limit, rate: { max: rate.max, per: `${rate.perMs}ms` } } : limit;
+}
+
 function itemOf(value: Row) {
   const [group, fate] = [groupOf(value), fateOf(value)];
   return {
     value,
-    group: group === undefined ? undefined : { id: `tenant/${group}`, concurrency: limitOf(group) },
+    group: group === undefined ? undefined : optionsOf(group),
     delay: fate === "remove" ? "1h" : fate === "delay" ? "300ms" : undefined,
     attempts: fate === "die" ? 2 : undefined,
   };

@@ -4,22 +4,28 @@
  * counters by which the state machine keeps groups and batches.
  */
 
-import { behindPrefix, isDelayed, isSuspect, queuesPrefix } from "../../../../src/base/queue-format.ts";
+/// <reference lib="es2026.collection" />
+
+import { behindPrefix, isDelayed, isParked, isSuspect, queuesPrefix } from "../../../../src/base/queue-format.ts";
 import type { Change } from "../../../../src/client/index.ts";
 import { type Fault, type Folder, faultAt, folderOf } from "../revisions.ts";
 import {
   batchIdOf,
   type Counts,
+  cancelledPrefix,
   countsOf,
   describeCounts,
   fateOf,
   groupOf,
+  hasRate,
   importsName,
   limitOf,
   type Row,
   receiptPrefix,
   rowsName,
+  timeKey,
 } from "./plan.ts";
+import { Windows } from "./windows.ts";
 
 export const faultKinds = [
   "groups above their limit",
@@ -30,18 +36,23 @@ export const faultKinds = [
   "last steps outside the commit that ends the last item",
   "last steps with wrong counts",
   "last steps that were not acknowledged exactly once",
+  "groups above their rate",
+  "postponed attempts that counted",
+  "items that were added or started after cancelBatch",
 ] as const;
 
 /** What must have happened to items of groups, or a run proves little. */
 export const eventKinds = [
   "take that reaches a limit above 1",
   "wait for a place",
+  "wait for a rate",
   "repeated attempt",
   "attempt after a crash",
   "death",
   "retry",
   "cancel",
   "remove",
+  "removal by cancelBatch",
 ] as const;
 
 type FaultKind = (typeof faultKinds)[number];
@@ -51,6 +62,10 @@ interface Batch {
   readonly total: number;
   readonly added: Set<number>;
   readonly ended: Set<number>;
+  readonly counts: Record<"done" | "dead", number>;
+  /** Whether the plan cancels it, and whether that call has resolved. */
+  readonly mayBeCancelled: boolean;
+  isCancelled: boolean;
   lastSteps: number;
   receipts: number;
 }
@@ -60,6 +75,14 @@ interface Group {
   readonly running: Set<string>;
   readonly due: Set<string>;
   readonly behind: Set<string>;
+  readonly parked: Set<string>;
+}
+
+interface Attempt {
+  readonly slot: string;
+  readonly number: number;
+  /** Whether its worker is gone. */
+  isOrphan: boolean;
 }
 
 const rowsPrefix = `${queuesPrefix}${rowsName}/`;
@@ -67,24 +90,30 @@ const importsPrefix = `${queuesPrefix}${importsName}/`;
 
 export class History {
   readonly faults: Fault<FaultKind>[] = [];
-  /** How often each of `eventKinds` has happened, and how often a last step has seen `job.batch`. */
+  /** How often each of `eventKinds` has happened, and each "postponement" and "job.batch" of a last step. */
   readonly events: Map<string, number> = new Map();
   readonly #batches: readonly Batch[];
   readonly #groups = new Map<number, Group>();
   readonly #rows = new Map<string, Row>();
   /** By waiting or running key, the id of its item. */
   readonly #ids = new Map<string, string>();
-  readonly #runningIds = new Set<string>();
+  /** By id, the running items. */
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #windows = new Windows();
   readonly #takenIds = new Set<string>();
   /** By the id of a last step, its batch. */
   readonly #lastSteps = new Map<string, number>();
   #changes: readonly Change[] = [];
 
-  constructor(batchSizes: readonly number[]) {
-    this.#batches = batchSizes.map((total) => ({
+  constructor(batchSizes: readonly number[], cancelled: Iterable<number> = []) {
+    const cancelledBatches = new Set(cancelled);
+    this.#batches = batchSizes.map((total, batch) => ({
       total,
       added: new Set(),
       ended: new Set(),
+      counts: { done: 0, dead: 0 },
+      mayBeCancelled: cancelledBatches.has(batch),
+      isCancelled: false,
       lastSteps: 0,
       receipts: 0,
     }));
@@ -96,9 +125,23 @@ export class History {
     return { behind: sum("behind"), running: sum("running") };
   }
 
+  /** The counts that a finished batch must have. Those of a cancelled one follow from the history. */
+  countsOf(batch: number): Counts {
+    const { total, counts, mayBeCancelled } = this.#batchAt(batch);
+    return mayBeCancelled ? { total, ...counts, removed: total - counts.done - counts.dead } : countsOf(batch, total);
+  }
+
+  /** The number of items that were never added. */
+  missingIn(batch: number): number {
+    const { total, added } = this.#batchAt(batch);
+    return total - added.size;
+  }
+
   /** Judges the changes of the next revision. */
   apply(changes: readonly Change[]): void {
     this.#changes = changes;
+    for (const time of folderOf(changes, timeKey).puts.values()) this.#windows.addTime(Number(time));
+    for (const batch of folderOf(changes, cancelledPrefix).puts.keys()) this.#batchAt(Number(batch)).isCancelled = true;
     const items = folderOf(changes, `${rowsPrefix}item/`);
     for (const [id, json] of items.puts) this.#add(id, JSON.parse(json) as Row);
     const finished = this.#applyEnds(items, folderOf(changes, `${rowsPrefix}dead/`));
@@ -107,19 +150,32 @@ export class History {
     this.#changes = [];
   }
 
+  /** A restore ends all windows, and the workers' leases. */
+  restore(): void {
+    this.#checkWindows();
+    for (const attempt of this.#attempts.values()) attempt.isOrphan = true;
+  }
+
   /** Judges what is missing once all work has ended. */
   finish(): void {
-    for (const [batch, { total, added, ended, lastSteps, receipts }] of this.#batches.entries()) {
+    this.#checkWindows();
+    for (const [batch, { total, added, ended, isCancelled, lastSteps, receipts }] of this.#batches.entries()) {
       const id = batchIdOf(batch);
-      if (added.size !== total) this.#fail("items that were not added exactly once", `${added.size} in ${id}`);
+      if (added.size !== total && !isCancelled)
+        this.#fail("items that were not added exactly once", `${added.size} in ${id}`);
       if (ended.size !== added.size) this.#fail("items that did not end as planned", `${ended.size} ended in ${id}`);
       if (lastSteps !== 1) this.#fail("last steps that were not added exactly once", `${lastSteps} of ${id}`);
       if (receipts !== 1) this.#fail("last steps that were not acknowledged exactly once", `${receipts} of ${id}`);
     }
   }
 
+  #checkWindows(): void {
+    for (const excess of this.#windows.takeExcesses()) this.#fail("groups above their rate", excess);
+  }
+
   #add(id: string, row: Row): void {
-    const { added } = this.#batchAt(row.batch);
+    const { added, isCancelled } = this.#batchAt(row.batch);
+    if (isCancelled) this.#fail("items that were added or started after cancelBatch", JSON.stringify(row));
     if (added.has(row.index)) this.#fail("items that were not added exactly once", JSON.stringify(row));
     added.add(row.index);
     this.#rows.set(id, row);
@@ -131,48 +187,80 @@ export class History {
     const finished = new Set<number>();
     for (const id of [...dead.puts.keys(), ...items.deletes]) {
       const row = this.#rowOf(id);
-      const { total, ended } = this.#batchAt(row.batch);
+      const { total, ended, counts } = this.#batchAt(row.batch);
       if (ended.has(row.index)) continue;
-      const [fate, hasDied] = [fateOf(row), dead.puts.has(id)];
-      // An item may lose its worker between the listing that shows it as running and its `cancel`.
-      const hasRun = (fate === "cancel" ? this.#takenIds : this.#runningIds).has(id);
-      if (hasDied !== (fate === "die") || hasRun === (fate === "remove"))
-        this.#fail("items that did not end as planned", `${JSON.stringify(row)}, "${fate}"`);
-      this.#count(id, hasDied ? "death" : fate);
+      const end = dead.puts.has(id) ? "dead" : this.#isAcknowledged(id) ? "done" : "removed";
+      if (end !== "removed") counts[end]++;
+      this.#checkEnd(id, end);
       if (ended.add(row.index).size === total) finished.add(row.batch);
     }
     return finished;
   }
 
+  /** For an item whose value is deleted. */
+  #isAcknowledged(id: string): boolean {
+    const attempt = this.#attempts.get(id);
+    return attempt?.isOrphan === false && !folderOf(this.#changes, `${rowsPrefix}cancelled/`).puts.has(attempt.slot);
+  }
+
+  #checkEnd(id: string, end: "done" | "dead" | "removed"): void {
+    const row = this.#rowOf(id);
+    const fate = fateOf(row);
+    const planned = fate === "die" ? "dead" : fate === "remove" || fate === "cancel" ? "removed" : "done";
+    // An item may lose its worker between the listing that shows it as running and its `cancel`.
+    if (end === planned && this.#takenIds.has(id) !== (fate === "remove"))
+      this.#count(id, end === "dead" ? "death" : fate);
+    else if (end === "removed" && this.#batchAt(row.batch).mayBeCancelled) this.#count(id, "removal by cancelBatch");
+    else this.#fail("items that did not end as planned", `${JSON.stringify(row)}, "${fate}", is ${end}`);
+  }
+
   /** Checks each group after each revision, because a later add or take might repair it. */
   #applyPositions({ puts, deletes }: Folder): void {
+    for (const [key, json] of puts) if (key.startsWith("index/waiting/")) this.#checkReturn(key, json);
+    for (const attempt of this.#attempts.values()) attempt.isOrphan ||= deletes.includes(`held/${attempt.slot}`);
     for (const key of [...deletes, ...puts.keys()]) {
       const id = this.#ids.get(key);
       if (id === undefined) continue;
       this.#ids.delete(key);
-      if (key.startsWith("running/")) this.#runningIds.delete(id);
+      if (key.startsWith("running/")) this.#attempts.delete(id);
       for (const keys of Object.values({ ...this.#groupOf(id) })) keys.delete(key);
     }
     for (const [key, json] of puts) {
       if (key.startsWith("running/")) this.#take(key, json);
       else if (key.startsWith("index/waiting/")) this.#wait(key, json);
     }
-    for (const [number, { running, due, behind }] of this.#groups) {
+    for (const [number, { running, due, behind, parked }] of this.#groups) {
       const state = `${running.size} running and ${due.size} due in group ${number}`;
       if (running.size > limitOf(number)) this.#fail("groups above their limit", state);
-      if (behind.size > 0 && running.size + due.size < limitOf(number))
+      // With a rate, the next item gets a place only once the others have started, or the window has ended.
+      const mayWaitForRate = hasRate(number) && due.size + parked.size > 0;
+      if (behind.size > 0 && !mayWaitForRate && running.size + due.size < limitOf(number))
         this.#fail("groups with a free place while an item waits for one", state);
     }
+  }
+
+  /** Only a crash fails an attempt of an item that is postponed. */
+  #checkReturn(key: string, json: string): void {
+    const { id, attempts } = JSON.parse(json) as { id: string; attempts: number };
+    const attempt = this.#attempts.get(id);
+    if (attempt?.isOrphan !== false || fateOf(this.#rowOf(id)) !== "postpone") return;
+    if (attempts >= attempt.number) this.#fail("postponed attempts that counted", JSON.stringify(this.#rowOf(id)));
+    if (isDelayed(key)) this.#count(id, "postponement");
   }
 
   #take(key: string, json: string): void {
     const { id, attempt, from } = JSON.parse(json) as { id: string; attempt: number; from: string };
     this.#ids.set(key, id);
-    this.#runningIds.add(id);
+    this.#attempts.set(id, { slot: key.slice("running/".length), number: attempt, isOrphan: false });
     this.#takenIds.add(id);
+    const row = this.#rowOf(id);
+    const [group, { isCancelled, ended }] = [groupOf(row), this.#batchAt(row.batch)];
+    // A dead item stays, and may be retried.
+    if (isCancelled && !ended.has(row.index))
+      this.#fail("items that were added or started after cancelBatch", JSON.stringify(row));
+    if (group !== undefined && hasRate(group)) this.#windows.addStart(group);
     const running = this.#groupOf(id)?.running.add(key).size ?? 0;
-    if (running > 1 && running === limitOf(groupOf(this.#rowOf(id)) ?? 0))
-      this.#count(id, "take that reaches a limit above 1");
+    if (running > 1 && running === limitOf(group ?? 0)) this.#count(id, "take that reaches a limit above 1");
     if (attempt > 1) this.#count(id, isSuspect(from) ? "attempt after a crash" : "repeated attempt");
   }
 
@@ -182,6 +270,9 @@ export class History {
     if (key.startsWith(`index/waiting/${behindPrefix}`)) {
       this.#groupOf(id)?.behind.add(key);
       this.#count(id, "wait for a place");
+    } else if (isParked(key)) {
+      this.#groupOf(id)?.parked.add(key);
+      this.#count(id, "wait for a rate");
     } else if (!isDelayed(key)) this.#groupOf(id)?.due.add(key);
   }
 
@@ -191,7 +282,7 @@ export class History {
       const batch = Number(json);
       this.#lastSteps.set(id, batch);
       this.#batchAt(batch).lastSteps++;
-      if (!finished.delete(batch) && this.#batchAt(batch).total > 0) this.#fail(kind, batchIdOf(batch));
+      if (!finished.delete(batch) && !this.#endsWithoutItem(batch)) this.#fail(kind, batchIdOf(batch));
     }
     for (const batch of finished) this.#fail(kind, batchIdOf(batch));
     // A worker of 0.13 sees no `job.batch`, so the stored counts are checked too.
@@ -208,9 +299,15 @@ export class History {
     }
   }
 
+  /** Whether the batch is empty, or may end by the count of the items that its cancellation has kept from being added. */
+  #endsWithoutItem(batch: number): boolean {
+    const { total, added, ended, mayBeCancelled } = this.#batchAt(batch);
+    return total === 0 || (mayBeCancelled && added.size < total && ended.size === added.size);
+  }
+
   #checkCounts(batch: number, counts: Counts | undefined): void {
     const found = counts === undefined ? "no counts" : describeCounts(counts);
-    const wanted = describeCounts(countsOf(batch, this.#batchAt(batch).total));
+    const wanted = describeCounts(this.countsOf(batch));
     if (found !== wanted) this.#fail("last steps with wrong counts", `${found} in ${batchIdOf(batch)}, for ${wanted}`);
   }
 
@@ -229,8 +326,8 @@ export class History {
   #groupOf(id: string): Group | undefined {
     const number = groupOf(this.#rowOf(id));
     if (number === undefined) return undefined;
-    if (!this.#groups.has(number)) this.#groups.set(number, { running: new Set(), due: new Set(), behind: new Set() });
-    return this.#groups.get(number);
+    const empty = (): Group => ({ running: new Set(), due: new Set(), behind: new Set(), parked: new Set() });
+    return this.#groups.getOrInsertComputed(number, empty);
   }
 
   #count(id: string, event: string): void {

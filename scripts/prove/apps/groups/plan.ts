@@ -1,7 +1,7 @@
 /**
  * @module
  * The batches of the experiment `groups`. An item's index decides its group and how it ends, so each batch's counts are
- * known in advance, whatever is killed.
+ * known in advance, whatever is killed, unless the batch is cancelled.
  */
 
 export const rowsName = "rows";
@@ -11,7 +11,13 @@ export const importsName = "imports";
 export const releasedKey = "ledger/released";
 /** A last step stores its `job.batch` here, in the commit that acknowledges it. */
 export const receiptPrefix = "ledger/receipt/";
+/** Gets a key for each batch whose `cancelBatch` has resolved. */
+export const cancelledPrefix = "ledger/cancelled/";
+/** Gets the machine's time, again and again. */
+export const timeKey = "ledger/time";
 export const groupCount = 50;
+/** The rate of each group that has one. */
+export const rate = { max: 4, perMs: 1_000 } as const;
 /** A batch of this size takes three transactions or more, so its adder can die between them. */
 export const largeSize = 750;
 
@@ -22,7 +28,8 @@ export const batchSizes: readonly number[] = [
   0,
   1,
   150,
-  large,
+  // Its adders must die before its end, so that it is cancelled with items missing.
+  3 * large,
   30,
   100,
   200,
@@ -39,6 +46,14 @@ export const batchSizes: readonly number[] = [
   150,
 ];
 
+/** When a batch is cancelled: once it is added, after its adders have died halfway, or while they add the rest. */
+export const cancellations: ReadonlyMap<number, "added" | "abandoned" | "adding"> = new Map([
+  [4, "added"],
+  [5, "abandoned"],
+  [12, "added"],
+  [17, "adding"],
+]);
+
 /**
  * | fate | the item |
  * |---|---|
@@ -46,8 +61,9 @@ export const batchSizes: readonly number[] = [
  * | `die` | fails each attempt. It is then retried or removed, which must change no count |
  * | `remove` | is delayed until it is removed |
  * | `cancel` | runs until it is cancelled |
+ * | `postpone` | postpones half of its attempts, if its worker can |
  */
-const fates = ["return", "done", "delay", "fail once", "die", "remove", "cancel"] as const;
+const fates = ["return", "done", "delay", "fail once", "die", "remove", "cancel", "postpone"] as const;
 export type Fate = (typeof fates)[number];
 
 export interface Row {
@@ -76,9 +92,14 @@ export function limitOf(group: number): number {
   return 1 + (group % 4);
 }
 
+export function hasRate(group: number): boolean {
+  return group % 5 === 0;
+}
+
 /** The period shares no factor with that of the groups, so each fate occurs in many groups. */
 export function fateOf({ batch, index }: Row): Fate {
   const at = (batch + index) % 47;
+  if (at % 8 === 7) return "postpone";
   return fates[at < fates.length ? at : at % 4] ?? "return";
 }
 
