@@ -35,7 +35,12 @@ function bundlesFor(args: readonly string[], overrides: object = {}): readonly s
   runInNewContext(read("../../src/cli/main.js"), {
     require,
     exports: {},
-    process: { env: {}, argv: ["", "", ...args], versions: process.versions, ...overrides },
+    process: {
+      env: { NODE_DISABLE_COMPILE_CACHE: "1" },
+      argv: ["", "", ...args],
+      versions: process.versions,
+      ...overrides,
+    },
   });
   return loaded;
 }

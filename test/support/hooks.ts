@@ -22,6 +22,9 @@ let recordedSeconds = 0;
 
 recordWarnings(() => currentTest);
 
+// The command line would keep its cache in the real home.
+process.env["NODE_DISABLE_COMPILE_CACHE"] = "1";
+
 fc.configureGlobal({ seed: testSeed });
 
 export const mochaHooks: RootHookObject = {

@@ -10,7 +10,7 @@ import { isError } from "../../base/errors/caught.ts";
 import { withoutSecrets } from "../../base/errors/secret.ts";
 import { endIfHungUp } from "../../cluster/launch/stop-signal.ts";
 import { packageVersion } from "../../cluster/package-files.ts";
-import { addCertCommands } from "./admin/cert-program.ts";
+import { certCommands } from "./admin/cert-program.ts";
 import type { MemberCommandName } from "./admin/member-command.ts";
 import { addTokenCommands } from "./admin/token-program.ts";
 import { arrange, warnOfHiddenValues } from "./args/arrange.ts";
@@ -26,17 +26,17 @@ import {
   serveSettings,
 } from "./args/settings.ts";
 import { misspeltVariables } from "./args/variables.ts";
-import { addBackupCommands } from "./backup/backup-program.ts";
+import { backupCommands } from "./backup/backup-program.ts";
 import { addDestinationCommands } from "./backup/destination-program.ts";
 import type { Shell } from "./completion/completion.ts";
 import { addCacheCommands } from "./data/cache-program.ts";
-import { addDataCommands } from "./data/data-program.ts";
-import { addRunCommands, type Run } from "./data/run-program.ts";
-import { addFolderCommands } from "./folder/folder-program.ts";
+import { dataCommands } from "./data/data-program.ts";
+import { type CommandTable, type Run, runCommands } from "./data/run-program.ts";
+import { folderCommands } from "./folder/folder-program.ts";
 import { exitIfOutputStalls } from "./io/full-pipes.ts";
 import { reportOutputErrors, writeOut } from "./io/stdout.ts";
 import { addQueueCommands } from "./queue/queue-program.ts";
-import { addSettingsCommands } from "./settings/settings-program.ts";
+import { settingsCommands } from "./settings/settings-program.ts";
 
 const shells = ["bash", "zsh", "fish"] as const;
 
@@ -78,7 +78,7 @@ export async function run(argv: readonly string[], ownVariables: readonly string
   keepSecretsOffStderr();
   try {
     const run: Run = { code: 0, ownVariables };
-    const program = makeProgram(run);
+    const program = makeProgram(run, argv[0]);
     const { args, command } = arrange(program, argv);
     run.command = command;
     // The nodes of `balsa cluster` inherit its variables, and it has already warned about them.
@@ -122,27 +122,67 @@ function reportFailure(cause: unknown): number {
   return 1;
 }
 
-export function makeProgram(run: Run): Command {
+const nodeCommands: CommandTable = {
+  serve: addServe,
+  cluster: addCluster,
+  doctor: addDoctor,
+  recover: addRecover,
+  backups: addDestinationCommands,
+  ...certCommands,
+};
+
+const clientCommands: CommandTable = {
+  ...dataCommands,
+  ...folderCommands,
+  cache: addCacheCommands,
+  queue: addQueueCommands,
+  ...runCommands,
+  ...settingsCommands,
+  ...backupCommands,
+  member: addMemberCommands,
+  token: addTokenCommands,
+};
+
+/** If `firstWord` names a command, the program has only that one: building all would slow each start. */
+export function makeProgram(run: Run, firstWord = ""): Command {
   const program = new Command("balsa")
     .description("A replicated key-value store. See docs/reference/http.md for the HTTP API.")
     .version(packageVersion(), "-V, --version", "print the version; also -v and version")
     // Subcommands inherit this.
     .exitOverride()
     .configureOutput({ writeOut, outputError: (text, write) => write(text.replace(/^error: /, "balsa: ")) });
+  const addOwn = new Map(Object.entries({ ...nodeCommands, ...clientCommands })).get(firstWord);
+  (addOwn ?? addAllCommands)(program, run);
+  adviseAfterErrors(program);
+  return program;
+}
 
+function addAllCommands(program: Command, run: Run): void {
   program.commandsGroup("Nodes:");
+  for (const add of Object.values(nodeCommands)) add(program, run);
+  program.commandsGroup("Data and members of a running cluster:");
+  for (const add of Object.values(clientCommands)) add(program, run);
+  program.commandsGroup("This program:").helpCommand("help [command]", "explain a command");
+  addCompletion(program);
+}
+
+function addServe(program: Command, run: Run): void {
   const serve = program.command("serve").description("run one node in the foreground");
   addSettings(serve, serveSettings).action(async (flags: Flags) => {
     const { serve } = await import("./serve/serve.ts");
     run.code = await serve(flags);
   });
+}
 
+function addCluster(program: Command, run: Run): void {
   const cluster = program.command("cluster").description("run several nodes as processes on this machine");
   addSettings(cluster, clusterSettings).action(async (flags: Flags) => {
     const { cluster } = await import("./serve/cluster.ts");
     run.code = await cluster(flags);
   });
+}
 
+function addDoctor(program: Command, run: Run): void {
   const doctor = program.command("doctor").description("report what is wrong with a node's directory, and what to do");
   addSettings(doctor.addOption(outputOption()), doctorSettings)
     .addHelpText("after", doctorHelp)
@@ -150,7 +190,9 @@ export function makeProgram(run: Run): Command {
       const { runDoctor } = await import("./admin/doctor-command.ts");
       run.code = await runDoctor(flags);
     });
+}
 
+function addRecover(program: Command, run: Run): void {
   const recover = program.command("recover").description("continue with one node after a majority is permanently lost");
   addSettings(recover.addOption(yesOption("do not ask before a new cluster begins")).addOption(outputOption()), [
     ...restoreSettings,
@@ -163,24 +205,6 @@ export function makeProgram(run: Run): Command {
       const { runRecover } = await import("./admin/recover-command.ts");
       run.code = await runRecover(flags);
     });
-
-  addDestinationCommands(program, run);
-  addCertCommands(program, run);
-
-  program.commandsGroup("Data and members of a running cluster:");
-  addDataCommands(program, run);
-  addFolderCommands(program, run);
-  addCacheCommands(program, run);
-  addQueueCommands(program, run);
-  addRunCommands(program, run);
-  addSettingsCommands(program, run);
-  addBackupCommands(program, run);
-  addMemberCommands(program, run);
-  addTokenCommands(program, run);
-  program.commandsGroup("This program:").helpCommand("help [command]", "explain a command");
-  addCompletion(program);
-  adviseAfterErrors(program);
-  return program;
 }
 
 function addCompletion(program: Command): void {

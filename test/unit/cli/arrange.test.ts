@@ -4,6 +4,7 @@
  */
 
 import { expect } from "chai";
+import type { Command } from "commander";
 import { describe, it } from "mocha";
 import { arrange } from "../../../src/cli/command/args/arrange.ts";
 import { UsageError } from "../../../src/cli/command/args/resolve.ts";
@@ -11,6 +12,10 @@ import { makeProgram } from "../../../src/cli/command/program.ts";
 
 function words(line: string): readonly string[] {
   return line === "" ? [] : line.split(" ");
+}
+
+function programFor(line: string): Command {
+  return makeProgram({ code: 0 }, words(line)[0]);
 }
 
 /** What is typed, what commander gets, and the command that follows `--`. */
@@ -52,23 +57,39 @@ const rejected: readonly (readonly [typed: string, says: RegExp])[] = [
   ["serve --trusted-ca-file ca.crt", /here that is --etcd-client-ca <file>$/],
   ["serve --client-cert-auth", /here that is --etcd-client-ca <file>$/],
   ["--nope get a", /^unknown option '--nope'; balsa --help lists the options$/],
+  ["lease --ttl 5s grant", /^unknown option '--ttl'; balsa lease grant --help lists the options/],
+  ["member --json list", /here that is -o json$/],
   ["put k -x", /a value that begins with a dash goes after --, as in balsa put … -- -x$/],
   ["put a b c", /too many arguments for balsa put: "c" is one more; a value with spaces goes into quotes/],
   ["cluster 3", /"3" is one more; it takes options alone/],
   ["lock a make deploy", /the command to run goes after --: balsa lock a -- make deploy$/],
 ];
 
+describe("the program for one command", () => {
+  const helpOf = (command: Command): readonly string[] => [
+    command.helpInformation(),
+    ...command.commands.flatMap(helpOf),
+  ];
+
+  it("has only that command, with the same options and subcommands as the whole program", () => {
+    const all = programFor("").commands;
+    for (const command of all.filter((each) => each.name() !== "completion"))
+      expect(programFor(command.name()).commands.map(helpOf)).to.deep.equal([helpOf(command)]);
+    for (const line of ["completion", "help", "--output"]) expect(programFor(line).commands).to.have.length(all.length);
+  });
+});
+
 describe("the order of arguments", () => {
   for (const [typed, args, command = ""] of arranged) {
     it(`reads balsa ${typed}`, () => {
-      const program = makeProgram({ code: 0 });
+      const program = programFor(typed);
       expect(arrange(program, words(typed))).to.deep.equal({ args: words(args), command: words(command) });
     });
   }
 
   for (const [typed, message] of rejected) {
     it(`rejects balsa ${typed} with a hint`, () => {
-      expect(() => arrange(makeProgram({ code: 0 }), words(typed))).to.throw(UsageError, message);
+      expect(() => arrange(programFor(typed), words(typed))).to.throw(UsageError, message);
     });
   }
 });

@@ -7,6 +7,7 @@ import { type Command, Option } from "commander";
 import { addSettings, listOption, outputOption, yesOption } from "../args/option.ts";
 import type { Flags } from "../args/resolve.ts";
 import { secretSetting } from "../args/settings.ts";
+import type { CommandTable } from "../data/run-program.ts";
 import { writeOut } from "../io/stdout.ts";
 import type { CertCommandName } from "./cert-command.ts";
 
@@ -61,8 +62,9 @@ secrets, it prints one certificate for each.
 Example:
   balsa cert ca --secret-file balsa.secret > ca.crt`;
 
-/** `exit.code` receives the command's exit code. */
-export function addCertCommands(program: Command, exit: { code: number }): void {
+export const certCommands: CommandTable = { secret: addSecret, cert: addCert };
+
+function addSecret(program: Command): void {
   program
     .command("secret")
     .description("print a new secret for a cluster")
@@ -71,6 +73,9 @@ export function addCertCommands(program: Command, exit: { code: number }): void 
       const { newSecret } = await import("../../../base/tls/secret-credentials.ts");
       writeOut(`${newSecret()}\n`);
     });
+}
+
+function addCert(program: Command, exit: { code: number }): void {
   const cert = program.command("cert").description("make and show certificates for TLS");
   const days = new Option("--days <n>", "how long it is valid (default 3650 for a CA, else 365)");
   const add = (usage: string, description: string, help: string, options: readonly Option[]): void => {

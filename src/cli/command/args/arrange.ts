@@ -95,7 +95,10 @@ function findCommand(program: Command, argv: readonly string[]): FoundCommand {
     at += 1;
     if (word.startsWith("-")) {
       const options = leavesOf(program).flatMap((command) => optionOf(command, word) ?? []);
-      if (options.length === 0) throw unknownOption(program, word);
+      if (options.length === 0) {
+        const meant = leaf === program ? undefined : leaf.commands.find((command) => argv.includes(command.name(), at));
+        throw unknownOption(meant ?? program, word);
+      }
       early.push(word);
       if (!word.includes("=") && consumesNextWord(options[0], word) && at < argv.length) early.push(argv[at++] ?? "");
       continue;

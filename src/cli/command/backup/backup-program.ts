@@ -7,6 +7,7 @@ import { type Command, Option } from "commander";
 import { addSettings, levelOption, listOption, outputOption, yesOption } from "../args/option.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { accessSettings, clientSettings, restoreSettings } from "../args/settings.ts";
+import type { CommandTable } from "../data/run-program.ts";
 import type { SnapshotCommandName } from "./snapshot-command.ts";
 
 const saveHelp = `
@@ -112,8 +113,9 @@ export function replaceOptions(condition = ""): Option[] {
   ];
 }
 
-/** `exit.code` receives the command's exit code. */
-export function addBackupCommands(program: Command, exit: { code: number }): void {
+export const backupCommands: CommandTable = { snapshot: addSnapshot, export: addExport, import: addImport };
+
+function addSnapshot(program: Command, exit: { code: number }): void {
   const snapshot = program.command("snapshot").description("back up a cluster, and restore it");
   const actionOf = (name: SnapshotCommandName, command: Command) => async (): Promise<void> => {
     const { runSnapshotCommand } = await import("./snapshot-command.ts");
@@ -143,8 +145,9 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
   addSettings(restore, [...restoreSettings, ...accessSettings])
     .addHelpText("after", restoreHelp)
     .action(actionOf("restore", restore));
+}
 
-  addExport(program, exit);
+function addImport(program: Command, exit: { code: number }): void {
   const importing = program
     .command("import [file] [folder]")
     .description("store keys from JSON, etcd, Consul or .env; by default from stdin");

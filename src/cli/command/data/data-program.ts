@@ -18,6 +18,7 @@ import {
 import { clientSettings } from "../args/settings.ts";
 import type { DataCommandName } from "./data-command.ts";
 import type { LeaseCommandName } from "./lease-command.ts";
+import type { CommandTable, Run } from "./run-program.ts";
 
 export interface CommandSpec {
   readonly usage: string;
@@ -168,21 +169,28 @@ const leaseCommandSpecs: Readonly<Record<LeaseCommandName, CommandSpec>> = {
   },
 };
 
-/** `exit.code` receives the command's exit code. */
-export function addDataCommands(program: Command, exit: { code: number }): void {
-  for (const [name, spec] of Object.entries(commandSpecs)) {
-    const command = addCommand(program, spec);
+export const dataCommands: CommandTable = {
+  ...Object.fromEntries(Object.keys(commandSpecs).map((name) => [name, dataCommand(name as DataCommandName)])),
+  lease: addLease,
+};
+
+function dataCommand(name: DataCommandName): CommandTable[string] {
+  return (program, run) => {
+    const command = addCommand(program, commandSpecs[name]);
     command.action(async () => {
       const { runDataCommand } = await import("./data-command.ts");
-      exit.code = await runDataCommand(name as DataCommandName, command.args, command.opts());
+      run.code = await runDataCommand(name, command.args, command.opts());
     });
-  }
+  };
+}
+
+function addLease(program: Command, run: Run): void {
   const lease = program.command("lease").description("leases, which delete their keys unless they are renewed");
   for (const [name, spec] of Object.entries(leaseCommandSpecs)) {
     const command = addCommand(lease, spec);
     command.action(async () => {
       const { runLeaseCommand } = await import("./lease-command.ts");
-      exit.code = await runLeaseCommand(name as LeaseCommandName, command.args[0] ?? "", command.opts());
+      run.code = await runLeaseCommand(name as LeaseCommandName, command.args[0] ?? "", command.opts());
     });
   }
 }

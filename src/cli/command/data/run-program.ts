@@ -19,6 +19,9 @@ export interface Run {
   readonly ownVariables?: readonly string[];
 }
 
+/** The functions that add a command with its options and subcommands, by that command's name. */
+export type CommandTable = Readonly<Record<string, (program: Command, run: Run) => void>>;
+
 const lockHelp = `
 The command gets BALSA_LOCK_NAME, BALSA_LOCK_KEY and BALSA_LOCK_FENCE (a number that rises with every holder) in its
 environment. It is started without a shell. Without a command, balsa lock prints the lock's key and holds it until Ctrl-C.
@@ -44,7 +47,9 @@ Examples:
   balsa watch config/port --since 42 -o json     (one line per change)
   balsa watch config/ --prefix -- ./log-change.sh`;
 
-export function addRunCommands(program: Command, run: Run): void {
+export const runCommands: CommandTable = { lock: addLock, watch: addWatch };
+
+function addLock(program: Command, run: Run): void {
   const lock = program.command("lock <name>").description("run a command under a lock");
   lock.usage("[options] <name> [-- command…]");
   lock
@@ -63,7 +68,9 @@ export function addRunCommands(program: Command, run: Run): void {
       const { runLockCommand } = await import("./lock-command.ts");
       run.code = await runLockCommand(name, run.command ?? [], lock.opts());
     });
+}
 
+function addWatch(program: Command, run: Run): void {
   const watch = program.command("watch [key]").description("print changes until Ctrl-C, or run a command for each");
   watch.usage("[options] [key] [-- command…]");
   watch

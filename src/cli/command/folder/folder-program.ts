@@ -6,6 +6,7 @@
 import { type Command, Option } from "commander";
 import { addSettings, levelOption, limitOf, outputOption, revisionOf, yesOption } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
+import type { CommandTable, Run } from "../data/run-program.ts";
 
 const planHelp = `It prints a plan, and asks. Up to 128 changes that fit one request are written in one revision, and only if none of
 their keys has changed (else exit 1). It skips balsa/, the ticks under cron/, and names with a lease or an expiry. It
@@ -83,54 +84,75 @@ function planOptions(): Option[] {
   ];
 }
 
-/** `exit.code` receives the command's exit code. */
-export function addFolderCommands(program: Command, exit: { code: number }): void {
-  const add = (usage: string, description: string, options: readonly Option[], help: string): Command => {
-    const command = program.command(usage).description(description).addHelpText("after", help);
-    for (const option of [...options, outputOption()]) command.addOption(option);
-    return addSettings(command, clientSettings);
-  };
+export const folderCommands: CommandTable = {
+  history: addHistory,
+  revert: addRevert,
+  diff: copyCommand("diff", "print what would make the second folder equal to the first", [valuesOption()], diffHelp),
+  copy: copyCommand(
+    "copy",
+    "give a folder the keys of another",
+    [deleteOption(), ...checkJsonOptions(), ...planOptions()],
+    copyHelp,
+  ),
+  move: copyCommand("move", "give a folder the keys of another, and delete the originals", planOptions(), moveHelp),
+  apply: addApply,
+};
 
-  const limit = new Option("--limit <n>", "print at most this many").argParser(limitOf);
-  const history = add("history <key>", "print a key's changes, newest first", [limit, levelOption()], historyHelp);
+function add(program: Command, usage: string, description: string, options: readonly Option[], help: string): Command {
+  const command = program.command(usage).description(description).addHelpText("after", help);
+  for (const option of [...options, outputOption()]) command.addOption(option);
+  return addSettings(command, clientSettings);
+}
+
+function addHistory(program: Command, run: Run): void {
+  const options = [new Option("--limit <n>", "print at most this many").argParser(limitOf), levelOption()];
+  const history = add(program, "history <key>", "print a key's changes, newest first", options, historyHelp);
   history.action(async (key: string) => {
     const { runHistory } = await import("./history-command.ts");
-    exit.code = await runHistory(key, history.opts());
+    run.code = await runHistory(key, history.opts());
   });
+}
 
-  const revertOptions = [
+function addRevert(program: Command, run: Run): void {
+  const options = [
     new Option("--to <revision>", "return to the value as of this revision").argParser(revisionOf),
     new Option("--prefix", "with --to: revert all keys of this folder"),
     ...planOptions(),
   ];
-  const revert = add("revert <key>", "undo a key's newest change, or go back to a revision", revertOptions, revertHelp);
+  const description = "undo a key's newest change, or go back to a revision";
+  const revert = add(program, "revert <key>", description, options, revertHelp);
   revert.action(async (key: string) => {
     const { runRevert } = await import("./revert-command.ts");
-    exit.code = await runRevert(key, revert.opts());
+    run.code = await runRevert(key, revert.opts());
   });
+}
 
-  const copies = [
-    ["diff", "print what would make the second folder equal to the first", [valuesOption()], diffHelp],
-    ["copy", "give a folder the keys of another", [deleteOption(), ...checkJsonOptions(), ...planOptions()], copyHelp],
-    ["move", "give a folder the keys of another, and delete the originals", planOptions(), moveHelp],
-  ] as const;
-  for (const [name, description, options, help] of copies) {
-    const command = add(`${name} <from> <to>`, description, options, help);
+function copyCommand(
+  name: "diff" | "copy" | "move",
+  description: string,
+  options: readonly Option[],
+  help: string,
+): CommandTable[string] {
+  return (program, run) => {
+    const command = add(program, `${name} <from> <to>`, description, options, help);
     command.action(async (from: string, to: string) => {
       const { runCopy } = await import("./folder-command.ts");
-      exit.code = await runCopy(name, from, to, command.opts());
+      run.code = await runCopy(name, from, to, command.opts());
     });
-  }
+  };
+}
 
-  const applyOptions = [
+function addApply(program: Command, run: Run): void {
+  const options = [
     deleteOption(),
     ...checkJsonOptions(),
     new Option("--raw", "store each file's bytes unchanged, also its final line feed"),
     ...planOptions(),
   ];
-  const apply = add("apply <directory> <prefix>", "store each file of a directory as a key", applyOptions, applyHelp);
+  const description = "store each file of a directory as a key";
+  const apply = add(program, "apply <directory> <prefix>", description, options, applyHelp);
   apply.action(async (directory: string, prefix: string) => {
     const { runApply } = await import("./folder-command.ts");
-    exit.code = await runApply(directory, prefix, apply.opts());
+    run.code = await runApply(directory, prefix, apply.opts());
   });
 }

@@ -23,7 +23,6 @@ import { secretVariable, tokenVariable } from "../args/variables.ts";
 import { adviceOn } from "./advice.ts";
 import { findAloneNode } from "./alone-node.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
-import { findLocalPeers } from "./local-peers.ts";
 import { OwnerTransport } from "./owner-transport.ts";
 import type { OutputFormat } from "./print.ts";
 import { type Progress, withProgressText } from "./progress.ts";
@@ -116,6 +115,7 @@ export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: Lo
 }
 
 async function searchPeers(defaults: readonly string[]): Promise<readonly string[] | undefined> {
+  const { findLocalPeers } = await import("./local-peers.ts");
   const peers = await withProgressText("looking for this machine in BALSA_PEER", () =>
     findLocalPeers(process.env, defaults),
   );

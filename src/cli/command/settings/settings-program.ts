@@ -6,7 +6,7 @@
 import { type Command, Option } from "commander";
 import { addSettings, listOption } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
-import type { Run } from "../data/run-program.ts";
+import type { CommandTable, Run } from "../data/run-program.ts";
 
 const execHelp = `
 It reads the folders at one revision, and runs the command once, without a shell. Each key becomes a variable: shop/db/host
@@ -37,7 +37,9 @@ Examples:
   balsa follow shop/ --dir /etc/shop
   balsa follow shop/ -- timeout 30 systemctl try-reload-or-restart shop`;
 
-export function addSettingsCommands(program: Command, run: Run): void {
+export const settingsCommands: CommandTable = { exec: addExec, follow: addFollow };
+
+function addExec(program: Command, run: Run): void {
   const exec = program.command("exec <folder...>").description("run a command with the keys of folders as variables");
   exec.usage("[options] <folder...> -- command…");
   exec.addOption(listOption("--allow <name>", "set or inherit this protected variable; may be repeated"));
@@ -48,7 +50,9 @@ export function addSettingsCommands(program: Command, run: Run): void {
       const { runExec } = await import("./exec-command.ts");
       run.code = await runExec(folders, run, exec.opts());
     });
+}
 
+function addFollow(program: Command, run: Run): void {
   const follow = program.command("follow <folder>").description("keep a folder's files current, and reload a program");
   follow.usage("[options] <folder> [-- command…]");
   follow
