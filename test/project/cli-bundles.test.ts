@@ -9,6 +9,7 @@ import { basename } from "node:path";
 import { runInNewContext } from "node:vm";
 import { expect } from "chai";
 import type { Command } from "commander";
+import { transformSync } from "esbuild";
 import { describe, it } from "mocha";
 import * as encoder from "../../src/base/tls/x509/encoder.ts";
 import type * as program from "../../src/cli/command/program.ts";
@@ -25,16 +26,21 @@ function read(path: string): string {
   return readFileSync(new URL(path, import.meta.url), "utf8");
 }
 
+/** The binary as a script, which can run with another `process`. */
+const binary = transformSync(read("../../src/cli/main.js"), {
+  format: "cjs",
+  define: { "import.meta.url": '""' },
+}).code;
+
 /** The bundles that the binary loads for these arguments. No command runs. */
 function bundlesFor(args: readonly string[], overrides: object = {}): readonly string[] {
   const loaded: string[] = [];
-  const require = (path: string): object => {
+  const load = (path: string): object => {
     loaded.push(basename(path));
     return { run: () => undefined };
   };
-  runInNewContext(read("../../src/cli/main.js"), {
-    require,
-    exports: {},
+  runInNewContext(binary, {
+    require: () => ({ createRequire: () => load }),
     process: {
       env: { NODE_DISABLE_COMPILE_CACHE: "1" },
       argv: ["", "", ...args],

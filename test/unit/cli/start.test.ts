@@ -35,6 +35,13 @@ describe("the start of the binary", () => {
   const cacheOf = (env: NodeJS.ProcessEnv, args?: string[]): Promise<unknown> =>
     valueAtExit('process.getBuiltinModule("node:module").getCompileCacheDir()', env, args);
 
+  it("gives Node.js's pool 16 threads, unless the variable has another size", async function () {
+    if (process.platform !== "linux") skip(this, "only Linux lists the threads in /proc");
+    const threads = '(await process.getBuiltinModule("node:fs").promises.readdir("/proc/self/task")).length';
+    const withFour = Number(await valueAtExit(threads, { UV_THREADPOOL_SIZE: "4" }));
+    expect(await valueAtExit(threads, {})).to.equal(withFour + 12);
+  });
+
   it("keeps compiled code in a private folder of the home, and ignores a damaged file there", async () => {
     const folder = String(await cacheOf({ HOME: home }));
     expect(folder).to.include(join(home, ".cache/balsa"));
