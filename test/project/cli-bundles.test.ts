@@ -12,7 +12,7 @@ import type { Command } from "commander";
 import { transformSync } from "esbuild";
 import { describe, it } from "mocha";
 import * as encoder from "../../src/base/tls/x509/encoder.ts";
-import type * as program from "../../src/cli/command/program.ts";
+import type * as program from "../../src/cli/program.ts";
 import { RecipeClient } from "../../src/client/recipe-client.ts";
 
 const smallBundle = "client-commands.cjs";
@@ -121,7 +121,7 @@ describe("the bundles of the command line", () => {
 
   it("keep the code of nodes and the certificate encoder out of the small bundle", () => {
     const modules = read(smallPath).match(/(?<=^\/\/ )(?:src|node_modules)\/.*/gm) ?? [];
-    expect(modules).to.include("src/cli/command/data/data-command.ts");
+    expect(modules).to.include("src/cli/data/data-command.ts");
     const unneeded = /^src\/(?:raft|server|actors\/(?:raft|store|runtime))\/|asn1/;
     expect(modules.filter((path) => unneeded.test(path))).to.deep.equal([]);
   });

@@ -13,7 +13,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { InstanceDirectory } from "../../../src/auto/directory.ts";
 import { directoryHeaderOf } from "../../../src/base/http/private-node.ts";
-import { OwnerTransport } from "../../../src/cli/command/io/owner-transport.ts";
+import { OwnerTransport } from "../../../src/cli/io/owner-transport.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
 import { type AutoInstance, type AutoOptions, auto } from "../../../src/index.ts";

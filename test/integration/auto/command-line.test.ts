@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
-import { adviceOnMissingNode } from "../../../src/cli/command/io/advice.ts";
-import { findAloneNode } from "../../../src/cli/command/io/alone-node.ts";
+import { adviceOnMissingNode } from "../../../src/cli/io/advice.ts";
+import { findAloneNode } from "../../../src/cli/io/alone-node.ts";
 import { type AutoInstance, type AutoOptions, auto } from "../../../src/index.ts";
 
 describe("the command line in an app's folder", function () {

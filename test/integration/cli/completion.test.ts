@@ -6,8 +6,8 @@
 import { spawnSync } from "node:child_process";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { completionScript, type Shell } from "../../../src/cli/command/completion/completion.ts";
-import { makeProgram } from "../../../src/cli/command/program.ts";
+import { completionScript, type Shell } from "../../../src/cli/completion/completion.ts";
+import { makeProgram } from "../../../src/cli/program.ts";
 import { skip } from "../../support/host/platform.ts";
 
 /** The expected completions at the end of each line. */

@@ -6,8 +6,8 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePorts } from "../../../scripts/stage/ports.ts";
 import { fingerprintOf, fingerprintPath } from "../../../src/base/tls/fingerprint.ts";
-import { prefixWarning } from "../../../src/cli/command/admin/token-command.ts";
-import { openClient } from "../../../src/cli/command/io/open-client.ts";
+import { prefixWarning } from "../../../src/cli/admin/token-command.ts";
+import { openClient } from "../../../src/cli/io/open-client.ts";
 import { type FakeNode, problem, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 

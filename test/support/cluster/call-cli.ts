@@ -8,7 +8,7 @@ import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import { Writable } from "node:stream";
 import { callbackify } from "node:util";
-import { run } from "../../../src/cli/command/program.ts";
+import { run } from "../../../src/cli/program.ts";
 import type { CliOptions, CliResult } from "./run-cli.ts";
 
 interface CallOptions extends Pick<CliOptions, "env"> {

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { checkAutoOptions, type SetupWithPeers } from "../../../src/auto/check-options.ts";
-import { resolveSettings, type Settings } from "../../../src/cli/command/args/resolve.ts";
-import { serveSettings } from "../../../src/cli/command/args/settings.ts";
-import { autoOptionsOf, nodeOptionsOf } from "../../../src/cli/command/serve/serve-options.ts";
+import { resolveSettings, type Settings } from "../../../src/cli/args/resolve.ts";
+import { serveSettings } from "../../../src/cli/args/settings.ts";
+import { autoOptionsOf, nodeOptionsOf } from "../../../src/cli/serve/serve-options.ts";
 import { StartError } from "../../../src/index.ts";
 
 const peers = ["127.0.0.1:8091", "127.0.0.1:8093", "127.0.0.1:8095"];

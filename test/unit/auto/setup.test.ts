@@ -7,7 +7,7 @@ import { directoryStore } from "../../../src/auto/backups/destination.ts";
 import { completeSetup } from "../../../src/auto/setup/complete.ts";
 import { StartError } from "../../../src/base/errors/balsa-error.ts";
 import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
-import { knownVariables } from "../../../src/cli/command/args/variables.ts";
+import { knownVariables } from "../../../src/cli/args/variables.ts";
 import type { Variables } from "../../../src/cluster/options/variables.ts";
 
 describe("auto without peers", () => {

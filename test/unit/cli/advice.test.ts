@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
-import { adviceOn, adviceOnPattern } from "../../../src/cli/command/io/advice.ts";
+import { adviceOn, adviceOnPattern } from "../../../src/cli/io/advice.ts";
 
 const flags = { endpoints: ["given"] };
 const rejected = new BalsaError("UNREACHABLE", "connect ECONNREFUSED");

@@ -6,9 +6,9 @@
 import { expect } from "chai";
 import type { Command } from "commander";
 import { describe, it } from "mocha";
-import { arrange } from "../../../src/cli/command/args/arrange.ts";
-import { UsageError } from "../../../src/cli/command/args/resolve.ts";
-import { makeProgram } from "../../../src/cli/command/program.ts";
+import { arrange } from "../../../src/cli/args/arrange.ts";
+import { UsageError } from "../../../src/cli/args/resolve.ts";
+import { makeProgram } from "../../../src/cli/program.ts";
 
 function words(line: string): readonly string[] {
   return line === "" ? [] : line.split(" ");

@@ -12,7 +12,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { seriesOf } from "../../../src/auto/decide/backup-name.ts";
 import { formatMarker } from "../../../src/auto/history/markers.ts";
-import type { HistoryReport } from "../../../src/cli/command/backup/destination-report.ts";
+import type { HistoryReport } from "../../../src/cli/backup/destination-report.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/certificate-authority.ts";
-import { describeCertificate, showCertificates } from "../../../src/cli/command/admin/cert-show.ts";
+import { describeCertificate, showCertificates } from "../../../src/cli/admin/cert-show.ts";
 import { captureOutput } from "../../support/captured-output.ts";
 
 describe("balsa cert show", () => {

@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { ChildCommand } from "../../../src/cli/command/data/foreground.ts";
+import { ChildCommand } from "../../../src/cli/data/foreground.ts";
 import { captureOutput } from "../../support/captured-output.ts";
 import { skipOnWindows } from "../../support/host/platform.ts";
 import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
-import { readSettings } from "../../../src/cli/command/args/config-file.ts";
-import { UsageError } from "../../../src/cli/command/args/resolve.ts";
-import { clientSettings } from "../../../src/cli/command/args/settings.ts";
-import { transactionText } from "../../../src/cli/command/data/data-command.ts";
+import { readSettings } from "../../../src/cli/args/config-file.ts";
+import { UsageError } from "../../../src/cli/args/resolve.ts";
+import { clientSettings } from "../../../src/cli/args/settings.ts";
+import { transactionText } from "../../../src/cli/data/data-command.ts";
 
 const json = '{\n  "endpoints": ["http://127.0.0.1:1"],\n  "data": "é"\n}\n';
 

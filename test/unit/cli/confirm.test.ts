@@ -6,7 +6,7 @@
 import { PassThrough } from "node:stream";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { confirm, deletesEverything, wasTypedAtPrompt } from "../../../src/cli/command/io/confirm.ts";
+import { confirm, deletesEverything, wasTypedAtPrompt } from "../../../src/cli/io/confirm.ts";
 
 describe("the confirmation before a mass deletion", () => {
   for (const [typed, confirmed] of [

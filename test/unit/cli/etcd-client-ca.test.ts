@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { resolveSettings, UsageError } from "../../../src/cli/command/args/resolve.ts";
-import { serveSettings } from "../../../src/cli/command/args/settings.ts";
-import { nodeOptionsOf } from "../../../src/cli/command/serve/serve-options.ts";
+import { resolveSettings, UsageError } from "../../../src/cli/args/resolve.ts";
+import { serveSettings } from "../../../src/cli/args/settings.ts";
+import { nodeOptionsOf } from "../../../src/cli/serve/serve-options.ts";
 import type { NodeOptions } from "../../../src/cluster/options/options.ts";
 
 const tls = { "tls-cert": "n1.crt", "tls-key": "n1.key" };

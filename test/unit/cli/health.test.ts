@@ -5,10 +5,10 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { runMemberCommand } from "../../../src/cli/command/admin/member-command.ts";
-import { runTokenCommand } from "../../../src/cli/command/admin/token-command.ts";
-import { runDataCommand } from "../../../src/cli/command/data/data-command.ts";
-import { leaderUrlOf } from "../../../src/cli/command/status/survey.ts";
+import { runMemberCommand } from "../../../src/cli/admin/member-command.ts";
+import { runTokenCommand } from "../../../src/cli/admin/token-command.ts";
+import { runDataCommand } from "../../../src/cli/data/data-command.ts";
+import { leaderUrlOf } from "../../../src/cli/status/survey.ts";
 import { captureOutput } from "../../support/captured-output.ts";
 import { type FakeNode, problem, respondJson, startFakeNode, unusedEndpoint } from "../../support/client/fake-node.ts";
 

@@ -2,8 +2,8 @@ import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { readImport } from "../../../src/cli/command/import/import-input.ts";
-import { ImportError, importBytesMax } from "../../../src/cli/command/import/import-line.ts";
+import { readImport } from "../../../src/cli/import/import-input.ts";
+import { ImportError, importBytesMax } from "../../../src/cli/import/import-line.ts";
 
 interface Outcome {
   readonly keys: Record<string, string>;

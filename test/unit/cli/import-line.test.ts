@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { linesIn } from "../../../src/cli/command/import/import-line.ts";
+import { linesIn } from "../../../src/cli/import/import-line.ts";
 
 async function linesOf(...chunks: readonly Uint8Array[]): Promise<readonly string[]> {
   const source = (async function* () {

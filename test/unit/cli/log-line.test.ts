@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { LogPrinter, logLevelOf } from "../../../src/cli/command/io/log-line.ts";
+import { LogPrinter, logLevelOf } from "../../../src/cli/io/log-line.ts";
 
 describe("a log line in JSON", () => {
   const lines: string[] = [];

@@ -5,9 +5,9 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { readSettings } from "../../../src/cli/command/args/config-file.ts";
-import { serveSettings } from "../../../src/cli/command/args/settings.ts";
-import { nodeOptionsOf } from "../../../src/cli/command/serve/serve-options.ts";
+import { readSettings } from "../../../src/cli/args/config-file.ts";
+import { serveSettings } from "../../../src/cli/args/settings.ts";
+import { nodeOptionsOf } from "../../../src/cli/serve/serve-options.ts";
 import { checkNodeOptions } from "../../../src/cluster/options/check-options.ts";
 import type { NodeOptions } from "../../../src/cluster/options/options.ts";
 

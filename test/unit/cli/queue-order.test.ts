@@ -1,10 +1,10 @@
 import { rejects } from "node:assert/strict";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { firstDataKey } from "../../../src/cli/command/backup/existing-keys.ts";
-import { KeyLoader } from "../../../src/cli/command/import/key-loader.ts";
-import { QueueOrder } from "../../../src/cli/command/import/queue-order.ts";
-import { ValueCheck } from "../../../src/cli/command/import/queue-values.ts";
+import { firstDataKey } from "../../../src/cli/backup/existing-keys.ts";
+import { KeyLoader } from "../../../src/cli/import/key-loader.ts";
+import { QueueOrder } from "../../../src/cli/import/queue-order.ts";
+import { ValueCheck } from "../../../src/cli/import/queue-values.ts";
 import { type Item, textOf } from "../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { collect } from "../../support/streams.ts";

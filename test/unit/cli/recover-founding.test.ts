@@ -9,7 +9,7 @@ import {
   forgettingNotice,
   foundingMsMax,
   originNotice,
-} from "../../../src/cli/command/admin/recover-founding.ts";
+} from "../../../src/cli/admin/recover-founding.ts";
 import { problem, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";

@@ -5,14 +5,9 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { flagAttribute, resolveSettings, type Sources, UsageError } from "../../../src/cli/command/args/resolve.ts";
-import { defaultTextOf, flagOf, type Setting, variableOf } from "../../../src/cli/command/args/setting.ts";
-import {
-  clientSettings,
-  clusterSettings,
-  everySetting,
-  serveSettings,
-} from "../../../src/cli/command/args/settings.ts";
+import { flagAttribute, resolveSettings, type Sources, UsageError } from "../../../src/cli/args/resolve.ts";
+import { defaultTextOf, flagOf, type Setting, variableOf } from "../../../src/cli/args/setting.ts";
+import { clientSettings, clusterSettings, everySetting, serveSettings } from "../../../src/cli/args/settings.ts";
 
 // Real setting names, because a config file is checked against those. The types and defaults are the test's own.
 const port: Setting = { name: "http-port", type: "count", default: 1, help: "" };

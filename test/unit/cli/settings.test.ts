@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { resolveSettings, type Sources } from "../../../src/cli/command/args/resolve.ts";
-import { serveSettings } from "../../../src/cli/command/args/settings.ts";
-import { misspeltVariables } from "../../../src/cli/command/args/variables.ts";
-import { nodeOptionsOf } from "../../../src/cli/command/serve/serve-options.ts";
+import { resolveSettings, type Sources } from "../../../src/cli/args/resolve.ts";
+import { serveSettings } from "../../../src/cli/args/settings.ts";
+import { misspeltVariables } from "../../../src/cli/args/variables.ts";
+import { nodeOptionsOf } from "../../../src/cli/serve/serve-options.ts";
 
 describe("--audit-prefix", () => {
   function prefixesOf({ flags, env = {}, file }: Partial<Sources>): readonly string[] | undefined {

@@ -2,12 +2,12 @@ import { stripVTControlCharacters } from "node:util";
 import { expect } from "chai";
 import { Command } from "commander";
 import { describe, it } from "mocha";
-import { outputOption } from "../../../src/cli/command/args/option.ts";
-import { listingOutputOf } from "../../../src/cli/command/io/open-client.ts";
-import { printBytes, printJson } from "../../../src/cli/command/io/print.ts";
-import { ChangePrinter, ItemPrinter } from "../../../src/cli/command/io/print-items.ts";
-import { printTable } from "../../../src/cli/command/io/table.ts";
-import { hasColor, widthOf } from "../../../src/cli/command/io/terminal.ts";
+import { outputOption } from "../../../src/cli/args/option.ts";
+import { listingOutputOf } from "../../../src/cli/io/open-client.ts";
+import { printBytes, printJson } from "../../../src/cli/io/print.ts";
+import { ChangePrinter, ItemPrinter } from "../../../src/cli/io/print-items.ts";
+import { printTable } from "../../../src/cli/io/table.ts";
+import { hasColor, widthOf } from "../../../src/cli/io/terminal.ts";
 import type { Item } from "../../../src/client/index.ts";
 import { captureOutput } from "../../support/captured-output.ts";
 

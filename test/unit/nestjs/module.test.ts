@@ -14,7 +14,7 @@ import { CronJob, CronTime } from "cron";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { runningJobsOf, setDrainOf } from "../../../src/auto/hand-over/drain.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
-import { firstDataKey } from "../../../src/cli/command/backup/existing-keys.ts";
+import { firstDataKey } from "../../../src/cli/backup/existing-keys.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { BalsaModule, type BalsaModuleOptions } from "../../../src/nestjs/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";

@@ -4,7 +4,7 @@ import { rankBackups } from "../../../../src/auto/decide/backup-name.ts";
 import { type Assessment, assess } from "../../../../src/auto/history/assess.ts";
 import { readHistory } from "../../../../src/auto/history/history.ts";
 import type { Listing } from "../../../../src/auto/history/listing.ts";
-import { reportOf } from "../../../../src/cli/command/backup/destination-report.ts";
+import { reportOf } from "../../../../src/cli/backup/destination-report.ts";
 import { alive, backup, by, clusterOf, from, ran, series, voters } from "./files.ts";
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];

@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { withTtlsAsExpiries } from "../../../../src/cli/command/import/export-ttls.ts";
+import { withTtlsAsExpiries } from "../../../../src/cli/import/export-ttls.ts";
 import { type Item, textOf } from "../../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
 import { collect } from "../../../support/streams.ts";

@@ -5,8 +5,8 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { KeyLoader, type LoadedKey } from "../../../../src/cli/command/import/key-loader.ts";
-import { QueueOrder } from "../../../../src/cli/command/import/queue-order.ts";
+import { KeyLoader, type LoadedKey } from "../../../../src/cli/import/key-loader.ts";
+import { QueueOrder } from "../../../../src/cli/import/queue-order.ts";
 import { textOf } from "../../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
 import { collect } from "../../../support/streams.ts";

@@ -5,9 +5,9 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { firstPutOf, resolveConflicts } from "../../../../src/cli/command/backup/existing-keys.ts";
-import { KeyLoader, type LoadedKey } from "../../../../src/cli/command/import/key-loader.ts";
-import { QueueOrder } from "../../../../src/cli/command/import/queue-order.ts";
+import { firstPutOf, resolveConflicts } from "../../../../src/cli/backup/existing-keys.ts";
+import { KeyLoader, type LoadedKey } from "../../../../src/cli/import/key-loader.ts";
+import { QueueOrder } from "../../../../src/cli/import/queue-order.ts";
 import { textOf } from "../../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
 import { collect } from "../../../support/streams.ts";

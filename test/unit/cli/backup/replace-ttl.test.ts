@@ -6,9 +6,9 @@
 import { Readable } from "node:stream";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Comparison } from "../../../../src/cli/command/backup/comparison.ts";
-import { planOf, planText } from "../../../../src/cli/command/backup/replace-plan.ts";
-import { ReplaceWriter } from "../../../../src/cli/command/backup/replace-writer.ts";
+import { Comparison } from "../../../../src/cli/backup/comparison.ts";
+import { planOf, planText } from "../../../../src/cli/backup/replace-plan.ts";
+import { ReplaceWriter } from "../../../../src/cli/backup/replace-writer.ts";
 import type { BackupKey, BackupLease } from "../../../../src/storage/backup/format.ts";
 import { memoryCluster } from "../../../../src/testing/index.ts";
 import { type BackupExtras, backupBytes, backupKey, backupTime } from "../../../support/backup-bytes.ts";

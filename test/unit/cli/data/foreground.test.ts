@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { mergeVariables } from "../../../../src/cli/command/data/foreground.ts";
+import { mergeVariables } from "../../../../src/cli/data/foreground.ts";
 
 describe("the variables of a child command", () => {
   const inherited = { HTTP_PROXY: "inherited", KEPT: "1" };

@@ -5,8 +5,8 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { runDataCommand } from "../../../../src/cli/command/data/data-command.ts";
-import { reportOutages } from "../../../../src/cli/command/io/reachability.ts";
+import { runDataCommand } from "../../../../src/cli/data/data-command.ts";
+import { reportOutages } from "../../../../src/cli/io/reachability.ts";
 import { BalsaClient } from "../../../../src/client/balsa-client.ts";
 import { captureOutput } from "../../../support/captured-output.ts";
 import { respondJson, startFakeNode } from "../../../support/client/fake-node.ts";

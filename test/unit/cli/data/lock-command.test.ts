@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
-import { acquireError } from "../../../../src/cli/command/data/lock-command.ts";
+import { acquireError } from "../../../../src/cli/data/lock-command.ts";
 import { Failures } from "../../../../src/client/call/failures.ts";
 
 describe("the timeout of balsa lock", () => {

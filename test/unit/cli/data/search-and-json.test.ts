@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { adviceOnJson, requireJson } from "../../../../src/cli/command/data/json-value.ts";
+import { adviceOnJson, requireJson } from "../../../../src/cli/data/json-value.ts";
 import { callCli } from "../../../support/cluster/call-cli.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 

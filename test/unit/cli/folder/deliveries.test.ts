@@ -5,8 +5,8 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { Deliveries } from "../../../../src/cli/command/settings/deliveries.ts";
-import { FollowedFolder } from "../../../../src/cli/command/settings/followed-folder.ts";
+import { Deliveries } from "../../../../src/cli/settings/deliveries.ts";
+import { FollowedFolder } from "../../../../src/cli/settings/followed-folder.ts";
 import { memoryCluster } from "../../../../src/testing/index.ts";
 import { ManualClock } from "../../../../src/testing/manual-clock.ts";
 

@@ -10,11 +10,11 @@ import { join } from "node:path";
 import { expect } from "chai";
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { type FileContent, filesOf, valueOfText } from "../../../../src/cli/command/folder/file-format.ts";
-import { FolderError } from "../../../../src/cli/command/folder/folder-error.ts";
-import { readDirectory } from "../../../../src/cli/command/folder/read-directory.ts";
-import { dotSkipOf, type Entry } from "../../../../src/cli/command/folder/skip.ts";
-import { writeDirectory } from "../../../../src/cli/command/folder/write-directory.ts";
+import { type FileContent, filesOf, valueOfText } from "../../../../src/cli/folder/file-format.ts";
+import { FolderError } from "../../../../src/cli/folder/folder-error.ts";
+import { readDirectory } from "../../../../src/cli/folder/read-directory.ts";
+import { dotSkipOf, type Entry } from "../../../../src/cli/folder/skip.ts";
+import { writeDirectory } from "../../../../src/cli/folder/write-directory.ts";
 import { skip, skipOnWindows } from "../../../support/host/platform.ts";
 
 const folder = Buffer.from(".app/");

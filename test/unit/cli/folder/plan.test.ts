@@ -5,14 +5,9 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type Pair, type Plan, Planner, type Rules } from "../../../../src/cli/command/folder/plan.ts";
-import type { Entry } from "../../../../src/cli/command/folder/skip.ts";
-import {
-  batchesOf,
-  bodyBytesMin,
-  bodyBytesOf,
-  transactionOf,
-} from "../../../../src/cli/command/folder/transactions.ts";
+import { type Pair, type Plan, Planner, type Rules } from "../../../../src/cli/folder/plan.ts";
+import type { Entry } from "../../../../src/cli/folder/skip.ts";
+import { batchesOf, bodyBytesMin, bodyBytesOf, transactionOf } from "../../../../src/cli/folder/transactions.ts";
 
 const mebibyte = Buffer.alloc(1024 * 1024, "v");
 const value = Buffer.from("v");

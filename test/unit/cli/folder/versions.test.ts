@@ -2,7 +2,7 @@ import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, syml
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Versions } from "../../../../src/cli/command/settings/versions.ts";
+import { Versions } from "../../../../src/cli/settings/versions.ts";
 import { durableWriteOf, fileCallsOf } from "../../../support/host/file-calls.ts";
 import { skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
 import { cleansUp, cleanUp, temporaryDirectory } from "../../storage/state/support.ts";

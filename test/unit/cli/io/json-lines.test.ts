@@ -1,7 +1,7 @@
 import { rejects } from "node:assert/strict";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { printJsonLines } from "../../../../src/cli/command/io/print-items.ts";
+import { printJsonLines } from "../../../../src/cli/io/print-items.ts";
 import type { Item } from "../../../../src/client/index.ts";
 import { captureOutput } from "../../../support/captured-output.ts";
 

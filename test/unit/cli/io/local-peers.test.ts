@@ -3,8 +3,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { listeningAmong } from "../../../../src/cli/command/io/listening.ts";
-import { findLocalPeers } from "../../../../src/cli/command/io/local-peers.ts";
+import { listeningAmong } from "../../../../src/cli/io/listening.ts";
+import { findLocalPeers } from "../../../../src/cli/io/local-peers.ts";
 import { callCli } from "../../../support/cluster/call-cli.ts";
 import { skip } from "../../../support/host/platform.ts";
 

@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from "node:util";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { changeText } from "../../../../src/cli/command/io/print-change.ts";
+import { changeText } from "../../../../src/cli/io/print-change.ts";
 import { bytesOf } from "../../../../src/client/support/bytes.ts";
 
 describe("the text of a planned change", () => {

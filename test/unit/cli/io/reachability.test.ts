@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { reportUnservedWatch } from "../../../../src/cli/command/io/reachability.ts";
+import { reportUnservedWatch } from "../../../../src/cli/io/reachability.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
 describe("the report of a watch that no node serves", () => {

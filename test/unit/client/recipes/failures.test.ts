@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
-import { firstDataKey, resolveConflicts } from "../../../../src/cli/command/backup/existing-keys.ts";
+import { firstDataKey, resolveConflicts } from "../../../../src/cli/backup/existing-keys.ts";
 import { PermanentError } from "../../../../src/client/index.ts";
 import { decodeFailedRun } from "../../../../src/client/recipes/schedule/record.ts";
 import { describeFailure, describeStack, hasCode } from "../../../../src/client/support/thrown.ts";

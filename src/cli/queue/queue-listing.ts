@@ -1,0 +1,186 @@
+/**
+ * @module
+ * `balsa queue ls`, `batches` and `repeats`: reads their rows page by page, up to `--limit`.
+ */
+
+import { assert } from "../../base/errors/assert.ts";
+import { type BatchRow, loadBatches } from "../../client/inspect/batches.ts";
+import {
+  addBatchIds,
+  addDoneFields,
+  countMax,
+  doneFieldsBytes,
+  type ItemRow,
+  loadDead,
+  loadDone,
+  loadQueue,
+  type Queue,
+  rowOfWaiting,
+  type WaitingRow,
+} from "../../client/inspect/queues.ts";
+import { loadRepeats } from "../../client/inspect/repeats.ts";
+import { loadNamed, type Named, type PageRequest, type Reader, type RowPage } from "../../client/inspect/scan.ts";
+import { ValueStarts } from "../../client/inspect/value-starts.ts";
+import { contextOfQueue } from "../../client/recipes/queue/adding/add-operation.ts";
+import { waitingKeyPages } from "../../client/recipes/queue/listing/waiting-keys.ts";
+import type { Flags } from "../args/resolve.ts";
+import { listingOutputOf, numberFlag, textFlag } from "../io/open-client.ts";
+import {
+  batchFormat,
+  itemFormat,
+  type ListedItem,
+  printPages,
+  queueFormat,
+  repeatFormat,
+  shownBytesMax,
+} from "./queue-print.ts";
+
+const pageSize = 100;
+const states = ["dead", "running", "waiting", "done"] as const;
+
+type Pages<Row> = AsyncIterable<readonly Row[]>;
+type Selection = Pick<ItemRow, "orderingKey" | "group">;
+
+export async function listQueues(reader: Reader, flags: Flags): Promise<number> {
+  const notices: string[] = [];
+  const pages = pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadNamed(reader, "queue", request, loadQueue));
+  await printPages(flags, queueFormat, upToLimit(pages, flags, "queues", notices), notices);
+  return 0;
+}
+
+export async function listItems(reader: Reader, named: Named, flags: Flags): Promise<number> {
+  const notices: string[] = [];
+  const queue = await loadQueue(reader, named);
+  const orderingKey = textFlag(flags, "orderingKey");
+  const group = textFlag(flags, "group");
+  const batch = textFlag(flags, "batch");
+  const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
+  async function* selected(pages: Pages<ListedItem>, state: ListedItem["state"]): Pages<ListedItem> {
+    for await (const page of pages) {
+      const records = new ValueStarts(named, doneFieldsBytes, "doneRecord");
+      const rows =
+        state === "done" ? await addDoneFields(reader, records, page) : await addBatchIds(reader, named, page);
+      yield rows
+        .filter((row) => orderingKey === undefined || row.orderingKey === orderingKey)
+        .filter((row) => group === undefined || row.group === group)
+        .filter((row) => batch === undefined || row.batchId === batch);
+    }
+  }
+  async function* pagesOfStates(): Pages<ListedItem> {
+    for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
+      if (state === "done" && batch !== undefined) continue;
+      if (state === "running" && queue.running.isCut)
+        notices.push(`only the first ${countMax} running items were read`);
+      const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "", { orderingKey, group });
+      for await (const rows of upToLimit(selected(pages, state), flags, `${state} items`, notices)) {
+        const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
+        yield await values.addTo(reader, rows);
+      }
+    }
+  }
+  await printPages(flags, itemFormat, pagesOfStates(), notices);
+  return 0;
+}
+
+export async function listBatches(reader: Reader, named: Named, flags: Flags): Promise<number> {
+  const notices: string[] = [];
+  async function* selected(): Pages<BatchRow> {
+    for await (const rows of pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadBatches(reader, named, request)))
+      yield rows.filter(({ finished }) => !finished || flags["unfinished"] !== true);
+  }
+  await printPages(flags, batchFormat, upToLimit(selected(), flags, "batches", notices), notices);
+  return 0;
+}
+
+export async function listRepeats(reader: Reader, named: Named, flags: Flags): Promise<number> {
+  const notices: string[] = [];
+  const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
+  const pages = pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadRepeats(reader, named, request, bytesMax));
+  await printPages(flags, repeatFormat, upToLimit(pages, flags, "repeats", notices), notices);
+  return 0;
+}
+
+async function* itemPages(
+  reader: Reader,
+  queue: Queue,
+  state: ListedItem["state"],
+  prefix: string,
+  selection: Selection,
+): Pages<ListedItem> {
+  /** `first` are the items that `loadQueue` has found without a key of their state. */
+  async function* itemsOf<Row extends ItemRow>(
+    first: readonly Row[],
+    further: Pages<Row> | readonly [],
+    detailsOf: (row: Row) => ListedItem["details"],
+  ): Pages<ListedItem> {
+    const listed = (rows: readonly Row[]): ListedItem[] =>
+      rows
+        .filter(({ id }) => id.startsWith(prefix))
+        .map((row) => ({
+          id: row.id,
+          orderingKey: row.orderingKey,
+          group: row.group,
+          isPending: row.isPending,
+          state,
+          details: detailsOf(row),
+        }));
+    for (let at = 0; at < first.length; at += pageSize) yield listed(first.slice(at, at + pageSize));
+    const seen = new Set(first.map(({ id }) => id));
+    for await (const rows of further) yield listed(rows.filter(({ id }) => !seen.has(id)));
+  }
+
+  switch (state) {
+    case "dead": {
+      const pages = pagesOf(prefix, (request) => loadDead(reader, queue, request));
+      return yield* itemsOf(queue.abandoned, pages, ({ error }) => ({ error }));
+    }
+    case "running":
+      return yield* itemsOf(queue.held, [], ({ attempt, holder }) => ({ attempts: attempt, ...holder }));
+    case "waiting": {
+      const pages = waitingPages(reader, queue, prefix, selection);
+      return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isPending, isBehind }) => {
+        const due = dueMs > Date.now() ? new Date(dueMs).toJSON() : undefined;
+        return { attempts, priority, due, error, change: isPending, behind: isBehind };
+      });
+    }
+    case "done": {
+      const pages = pagesOf(prefix, (request) => loadDone(reader, queue, request));
+      return yield* itemsOf([], pages, ({ expires }) => ({ expires: expires?.toJSON() }));
+    }
+  }
+}
+
+/** Pages as the client's `list` does, since a script may remove items while it reads the output. */
+async function* waitingPages(
+  { client }: Reader,
+  { name }: Named,
+  prefix: string,
+  { orderingKey, group }: Selection,
+): Pages<WaitingRow> {
+  const context = contextOfQueue.get(client.queue(name));
+  assert(context !== undefined, "every queue of a client has a context");
+  for await (const keys of waitingKeyPages(context, orderingKey, prefix, group))
+    yield keys.map((key) => rowOfWaiting(context.layout, key));
+}
+
+async function* pagesOf<Row>(filter: string, load: (request: PageRequest) => Promise<RowPage<Row>>): Pages<Row> {
+  let from: Uint8Array | undefined;
+  do {
+    const { rows, next } = await load({ filter, from, size: pageSize });
+    yield rows;
+    from = next;
+  } while (from !== undefined);
+}
+
+/** Adds a notice if it leaves rows out. */
+async function* upToLimit<Row>(pages: Pages<Row>, flags: Flags, noun: string, notices: string[]): Pages<Row> {
+  const limit = numberFlag(flags, "limit") ?? pageSize;
+  let left = limit;
+  for await (const rows of pages) {
+    yield rows.slice(0, left);
+    left -= rows.length;
+    if (left >= 0) continue;
+    notices.push(`there are more ${noun} than these ${limit}; a higher --limit lists them`);
+    return;
+  }
+}
