@@ -15,13 +15,14 @@ import { publishCounters } from "../actors/raft/report/publish.ts";
 import { createRaftActor, type RaftActorState, startedCore } from "../actors/raft/state.ts";
 import { stepRaftActor } from "../actors/raft/step/step.ts";
 import { createCounterMemory, SharedCounters } from "../actors/runtime/shared-counters.ts";
-import { executeEffects, type StoreDependencies } from "../actors/store/execute-effects.ts";
+import { executeEffects, reportedBytesMaxOf, type StoreDependencies } from "../actors/store/execute-effects.ts";
 import type { StoreInput, StoreTask } from "../actors/store/input.ts";
 import { type ReadTask, runRead } from "../actors/store/reads.ts";
 import { createStore, type StoreState } from "../actors/store/state.ts";
 import { stepStore } from "../actors/store/step.ts";
 import type { ClockTimer } from "../base/async/clock.ts";
 import { assert } from "../base/errors/assert.ts";
+import type { ChunkRow } from "../kv/rows/history.ts";
 import { emptyMeta } from "../kv/rows/meta.ts";
 import type { StateView } from "../kv/state-view.ts";
 import { clusterVersionOf } from "../raft/members/configuration.ts";
@@ -59,7 +60,7 @@ function isRead(task: StoreTask): task is Exclude<StoreTask, { kind: (typeof dis
 }
 
 export interface ActorListener {
-  onIngressStep(): void;
+  onIngressStep(changes: ChunkRow | undefined): void;
   /** An actor has thrown. No step follows. */
   onFailure(cause: unknown): void;
 }
@@ -93,10 +94,16 @@ export class MemoryActors {
       for (const message of messages) this.#toRaft.push({ kind: "fromLog", message });
     });
     const empty = { generation: 1, path: "memory", meta: emptyMeta, configuration: emptyConfiguration };
-    this.#store = createStore(config.store, { ...empty, reader: this.rows }, 0);
+    const { rows, counters } = this;
+    const storeOptions = {
+      ...config.store,
+      get reportedBytesMax() {
+        return reportedBytesMaxOf(counters);
+      },
+    };
+    this.#store = createStore(storeOptions, { ...empty, reader: this.rows }, 0);
     // Group commit would wait for time that does not pass.
     const groupCommit = { ...ingressDefaults.groupCommit, writersMin: Number.POSITIVE_INFINITY };
-    const { rows, counters } = this;
     this.view = new RowStateView(rows.get.bind(rows), counters, async () => undefined, rows.view.bind(rows));
     const local = { view: () => this.view, now: () => clock.now() };
     this.ingress = createIngress({ ...limitsOf(config.ingress), groupCommit }, local);
@@ -163,12 +170,12 @@ export class MemoryActors {
   #stepIngress(): void {
     const { appliedIndex, revision } = this.#store.meta;
     const observed = { nowMs: this.#clock.monotonic(), appliedIndex, revision };
-    const { toRaft, toStore, responses, openView } = this.ingress.step(this.#toIngress.splice(0), observed);
+    const { toRaft, toStore, responses, openView, changes } = this.ingress.step(this.#toIngress.splice(0), observed);
     for (const message of toRaft) this.#toRaft.push({ kind: "fromIngress", message });
     for (const message of toStore) this.#toStore.push({ kind: "ingress", message });
     for (const { ticket, outcome, milestones } of responses) ticket.onOutcome(outcome, milestones);
     if (openView !== null) this.#toIngress.push({ kind: "viewOpened", generation: openView.generation });
-    this.#listener.onIngressStep();
+    this.#listener.onIngressStep(changes);
   }
 
   #stepRaft(): void {

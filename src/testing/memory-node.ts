@@ -42,7 +42,10 @@ export class MemoryNode implements Backend {
     this.#clock = clock;
     this.#config = config.ingress;
     this.#actors = new MemoryActors(config, clock, {
-      onIngressStep: () => this.#service.wake(),
+      onIngressStep: (changes) => {
+        this.#service.wake(changes);
+        this.#actors.counters.set("stateWatched", this.#service.watches.isWatched ? 1 : 0);
+      },
       onFailure: (cause) => this.fail(cause),
     });
     this.#service = new Service(this, { ...serviceOptionsOf(config.ingress), clock });

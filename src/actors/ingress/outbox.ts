@@ -4,6 +4,7 @@
  */
 
 import type { ErrorCode } from "../../base/errors/codes.ts";
+import type { ChunkRow } from "../../kv/rows/history.ts";
 import type { IngressToRaft } from "../protocol/ingress-raft.ts";
 import type { IngressToStore } from "../protocol/store-ingress.ts";
 import { type Milestones, type Outcome, rejection, type Ticket } from "./request.ts";
@@ -28,6 +29,8 @@ export interface Effects {
   readonly toRaft: readonly IngressToRaft[];
   readonly toStore: readonly IngressToStore[];
   readonly openView: OpenView | null;
+  /** For the watches: the newest changes that the store has sent. */
+  readonly changes: ChunkRow | undefined;
 }
 
 const readable: Outcome = { kind: "readable" };
@@ -40,6 +43,7 @@ export class Outbox {
   toStore: IngressToStore[] = [];
   /** Only the newest is opened. */
   openView: OpenView | null = null;
+  changes: ChunkRow | undefined;
   #lastProposalId = 0;
 
   constructor(waits: Waits) {
@@ -70,11 +74,13 @@ export class Outbox {
       toRaft: this.toRaft,
       toStore: this.toStore,
       openView: this.openView,
+      changes: this.changes,
     };
     this.responses = [];
     this.toRaft = [];
     this.toStore = [];
     this.openView = null;
+    this.changes = undefined;
     return effects;
   }
 }

@@ -85,13 +85,21 @@ const forms: readonly ShortForm[] = [
   ),
   shortForm(
     "batchApplied",
-    ({ appliedIndex, appliedTerm, revision, results }, code) => [code, appliedIndex, appliedTerm, revision, results],
+    ({ appliedIndex, appliedTerm, revision, results, changes }, code) => [
+      code,
+      appliedIndex,
+      appliedTerm,
+      revision,
+      results,
+      changes,
+    ],
     (items) => ({
       kind: "batchApplied",
       appliedIndex: items[1],
       appliedTerm: items[2],
       revision: items[3],
       results: items[4],
+      changes: items[5],
     }),
   ),
   shortForm(

@@ -3,8 +3,10 @@
  * Messages between store and ingress: applied batches, and which generation of the state to read.
  *
  * Limit: results are sent only for commands that this node's ingress proposed, so at most `proposalsInFlightMax`.
+ * Changes are sent only within `reportedBytesMaxOf`.
  */
 
+import type { ChunkRow } from "../../kv/rows/history.ts";
 import type { MetadataSpace } from "../../kv/rows/keys.ts";
 import type { LogIndex, Term } from "../../raft/types.ts";
 
@@ -34,6 +36,8 @@ export interface BatchApplied {
   readonly appliedTerm: Term;
   readonly revision: number;
   readonly results: readonly WireResult[];
+  /** All changes of the batch, as one complete chunk. It spares watches a read, and may always be left out. */
+  readonly changes?: ChunkRow | undefined;
 }
 
 /** A token or cache group: its new document, or null if deleted. `index` is the log index of the change. */

@@ -49,7 +49,7 @@ export function startBatch(state: StoreState, stateAwaited: boolean): void {
 
 function createBatchRun(state: StoreState, stateAwaited: boolean): BatchRun {
   const { options, generation, readAhead, queueHeads, spans, trim } = state;
-  const { origin, batchEntriesMax, itemsPerStep, heldBytesMax } = options;
+  const { origin, batchEntriesMax, itemsPerStep, heldBytesMax, reportedBytesMax } = options;
   const writesAhead: StateWrite[] = [];
   const entries = state.waiting.slice(0, batchEntriesMax);
   const isOwn = (entry: MachineEntry): boolean => entry.kind === "command" && entry.command.origin === origin;
@@ -67,6 +67,7 @@ function createBatchRun(state: StoreState, stateAwaited: boolean): BatchRun {
     heldBytesMax,
     writesAhead,
     completeBytesMax: mayUseRedo ? options.redoBytesMax : 0,
+    reportedBytesMax,
     itemsPerStep,
     trim,
   });
@@ -76,7 +77,8 @@ function createBatchRun(state: StoreState, stateAwaited: boolean): BatchRun {
 /** Writes history of the executing batch, as a batch without entries. */
 function startWriteAhead(state: StoreState, write: StateWrite): void {
   const never = { earliestDue: Number.POSITIVE_INFINITY, earliestExpiry: Number.POSITIVE_INFINITY };
-  state.writing = { ...write, ...never, results: [], changes: 0, checkpoints: [], writeSessions: null, metadata: [] };
+  const nothing = { results: [], changes: 0, reported: null, checkpoints: [], writeSessions: null, metadata: [] };
+  state.writing = { ...write, ...never, ...nothing };
   state.outbox.write = state.writing;
   state.outbox.working = true;
 }
@@ -163,7 +165,8 @@ function publishApplied(state: StoreState, batch: AppliedBatch): void {
 function notifyIngress(state: StoreState, batch: AppliedBatch): void {
   const { appliedIndex, appliedTerm, revision } = batch.meta;
   const results = batch.results.map(wireResult);
-  const message = { kind: "batchApplied", appliedIndex, appliedTerm, revision, results } as const;
+  const applied = { kind: "batchApplied", appliedIndex, appliedTerm, revision, results } as const;
+  const message = batch.reported === null ? applied : { ...applied, changes: batch.reported };
   const mustSend = results.length > 0 || appliedTerm > state.reportedTerm;
   if (mustSend) state.outbox.toIngress.push(message);
   state.outbox.progress = mustSend ? null : message;

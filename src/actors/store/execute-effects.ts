@@ -27,6 +27,16 @@ export interface StoreDependencies {
   readonly startTask: (task: StoreTask) => void;
 }
 
+const changesBytesMax = 16 * 1024;
+const unreadFramesMax = 16;
+
+/** The size limit of `BatchApplied.changes`. It is 0 without a watch, and while messages pile up for a busy ingress. */
+export function reportedBytesMaxOf(counters: SharedCounters): number {
+  if (counters.get("stateWatched") === 0) return 0;
+  const unreadFrames = counters.get("store>ingress:sent") - counters.get("store>ingress:received");
+  return unreadFrames < unreadFramesMax ? changesBytesMax : 0;
+}
+
 export function executeEffects(effects: StoreEffects, dependencies: StoreDependencies): void {
   const { counters } = dependencies;
   if (effects.pendingWritten) counters.set("pendingBatch", 0);

@@ -38,6 +38,8 @@ export interface StoreOptions {
   readonly dueRowsMax: number;
   /** The size limit for a batch whose results are published before LevelDB has it. */
   readonly redoBytesMax: number;
+  /** Ingress gets a batch's changes up to this size. Read for each batch. Default: 0. */
+  readonly reportedBytesMax?: number;
   /** As in `BatchBounds`. */
   readonly heldBytesMax?: number | undefined;
 }

@@ -10,6 +10,7 @@
 import type { ServerClock } from "../../base/async/server-clock.ts";
 import { fingerprintOf } from "../../base/tls/fingerprint.ts";
 import type { Operation } from "../../kv/command.ts";
+import type { ChunkRow } from "../../kv/rows/history.ts";
 import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import { Access, type Call } from "./auth/access.ts";
 import type { Backend } from "./backend.ts";
@@ -132,10 +133,10 @@ export class Service {
     this.#dispatcher.fail(request, error);
   }
 
-  /** Notifies the watches that the state may have changed. Costs nothing if it has not. */
-  wake(): void {
+  /** Notifies the watches that the state may have changed. Costs nothing if it has not. See `WatchFeed.wake`. */
+  wake(changes?: ChunkRow): void {
     this.#access.closeRevokedStreams();
-    this.watches.wake();
+    this.watches.wake(changes);
     this.relay.wake();
   }
 

@@ -4,8 +4,10 @@
  * bytes on demand.
  */
 
+import { crc32 } from "node:zlib";
+import { type ChunkRow, encodeChunk } from "../../../src/kv/rows/history.ts";
 import { afterRevision } from "../../../src/kv/rows/keys.ts";
-import type { KeyRecord } from "../../../src/kv/rows/record.ts";
+import { encodeDeleted, encodeValue, type KeyRecord } from "../../../src/kv/rows/record.ts";
 import {
   type ChangesQuery,
   type ChangesRead,
@@ -56,6 +58,19 @@ export class HistoryDouble {
       else this.#records.set(name, record);
       this.changes.push({ revision, ordinal, key: Buffer.from(name), record, previous });
     }
+  }
+
+  /** What the store sends for a batch with the commands above this revision. */
+  reportAfter(after: number): ChunkRow {
+    const changes = this.changes
+      .filter(({ revision }) => revision > after)
+      .map(({ revision, key, record, previous }) => ({
+        key,
+        after: (record === null ? encodeDeleted(key, revision, crc32) : encodeValue(key, record, crc32)).row,
+        before: previous && encodeValue(key, previous, crc32).row,
+      }));
+    const { key, value } = encodeChunk({ revision: after + 1, ordinal: 0 }, changes, 0, crc32);
+    return [key, value];
   }
 
   /** Replaces the state. Reads in flight find theirs closed. */

@@ -1,17 +1,18 @@
 /**
  * @module
  * The shared reader of new changes for all live watches of the node. It reads only while there are watches, and
- * delivers in time slices, so that it does not delay requests.
+ * delivers in time slices, so that it does not delay requests. The store's notice of a small batch spares it the read.
  */
 
 import { type ServerClock, systemServerClock } from "../../../base/async/server-clock.ts";
 import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { assert } from "../../../base/errors/assert.ts";
+import type { ChunkRow } from "../../../kv/rows/history.ts";
 import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
 import type { ChangesRead } from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
 import { WatchIndex } from "./by-key.ts";
-import { readAfter, type WatchRead } from "./read-changes.ts";
+import { readAfter, readReported, type WatchRead } from "./read-changes.ts";
 import { ChangeEvent } from "./sink.ts";
 import { isAbove, isRevisionEnd, type Watcher } from "./watcher.ts";
 
@@ -31,6 +32,9 @@ export class WatchFeed {
   #running = false;
   /** The read in flight, which returns changes of the keys that are watched as it scans them. Never rejects. */
   #reading: Promise<unknown> | null = null;
+  /** The newest changes that the store has sent, until the next run. */
+  #reported: ChunkRow | undefined;
+  readonly #isWanted = (key: Uint8Array): boolean => this.#live.isWatched(key);
 
   /** `onOutpaced` receives a watcher that cannot keep up, and continues from the history at its own pace. */
   constructor(backend: Backend, onOutpaced: (watcher: Watcher) => void, clock: ServerClock = systemServerClock) {
@@ -79,8 +83,12 @@ export class WatchFeed {
     this.#touched.delete(watcher);
   }
 
-  /** Checks for new changes. Called at every ingress step; costs nothing if there are none. */
-  wake(): void {
+  /**
+   * Checks for new changes. Called at every ingress step; costs nothing if there are none. `reported` has all changes of
+   * a batch that is readable on this node.
+   */
+  wake(reported?: ChunkRow): void {
+    this.#reported = reported ?? this.#reported;
     if (this.#running || !this.#hasNewChanges()) return;
     this.#running = true;
     this.#run().then(
@@ -99,19 +107,31 @@ export class WatchFeed {
   }
 
   async #run(): Promise<void> {
-    const reading = this.#read();
-    this.#reading = reading.catch(() => undefined);
-    const read = await reading;
+    const read = await (this.#takeReported() ?? this.#startRead());
     if (read.kind === "compacted") return this.#onCompacted();
     if (read.kind === "replaced") return await new TimeSlice(this.#clock).next();
     await this.#deliver(read);
     this.#position = read.through;
   }
 
+  /** Null unless the reported changes are the next ones. Resolves like a read, so no sink is called inside `wake`. */
+  #takeReported(): Promise<WatchRead> | null {
+    const read = this.#reported && readReported(this.#reported, this.#position, this.#isWanted);
+    this.#reported = undefined;
+    if (read === undefined) return null;
+    this.#frontier = read.through;
+    return Promise.resolve(read);
+  }
+
+  #startRead(): Promise<WatchRead> {
+    const reading = this.#read();
+    this.#reading = reading.catch(() => undefined);
+    return reading;
+  }
+
   async #read(): Promise<WatchRead> {
-    const isWanted = (key: Uint8Array): boolean => this.#live.isWatched(key);
     try {
-      const query = { after: this.#position, ranges: null, isWanted, bytesMax: readBytesMax };
+      const query = { after: this.#position, ranges: null, isWanted: this.#isWanted, bytesMax: readBytesMax };
       const read = await readAfter(this.#backend, query, "stored");
       if (read.kind !== "changes") return read;
       // Set before any watcher can join: these changes were filtered without a new watcher's keys.

@@ -6,6 +6,7 @@
 import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { ChunkRow } from "../../../kv/rows/history.ts";
 import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
 import { isInRange } from "../../../kv/transaction.ts";
 import type { Call } from "../auth/access.ts";
@@ -114,8 +115,8 @@ export class WatchHub {
   }
 
   /** Notifies the feed that the state may have changed. */
-  wake(): void {
-    this.#feed.wake();
+  wake(changes?: ChunkRow): void {
+    this.#feed.wake(changes);
   }
 
   /** Ends all watches. Their clients reconnect to another node. */

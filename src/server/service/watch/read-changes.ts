@@ -1,15 +1,27 @@
 /**
  * @module
- * Reads one batch of changes through its own read view. Nothing stays open between two reads.
+ * Reads one batch of changes through its own read view, or from the store's notice. Nothing stays open between two reads.
  */
 
-import { type ChangesQuery, type ChangesRead, type ReadView, ReadViewClosedError } from "../../../kv/state-view.ts";
+import { assert } from "../../../base/errors/assert.ts";
+import { type ChunkRow, changesOfChunk, lastRevisionOfChunk } from "../../../kv/rows/history.ts";
+import { afterRevision, type ChangePosition, positionOfHistory } from "../../../kv/rows/keys.ts";
+import { recordOfRow } from "../../../kv/rows/record.ts";
+import {
+  type ChangesQuery,
+  type ChangesRead,
+  type KeyChange,
+  keyChangeOf,
+  type ReadView,
+  ReadViewClosedError,
+} from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
 import { isRevisionEnd, type WatchOptions } from "./watcher.ts";
 
+type FoundChanges = { readonly kind: "changes" } & ChangesRead;
+
 /** `compacted`: some of the requested changes are gone. `replaced`: a snapshot replaced the state, so read again. */
-export type WatchRead =
-  ({ readonly kind: "changes" } & ChangesRead) | { readonly kind: "compacted" } | { readonly kind: "replaced" };
+export type WatchRead = FoundChanges | { readonly kind: "compacted" } | { readonly kind: "replaced" };
 
 /**
  * Where the readable history begins. `stored`: with whatever this node still stores, even if it was just compacted; for
@@ -45,6 +57,24 @@ export async function readAfter(
   } finally {
     await readView?.close();
   }
+}
+
+/** The wanted changes of a whole batch that the store has sent. Undefined unless it begins right after the position. */
+export function readReported(
+  [rowKey, row]: ChunkRow,
+  after: ChangePosition,
+  isWanted: (key: Uint8Array) => boolean,
+): FoundChanges | undefined {
+  if (!isRevisionEnd(after) || positionOfHistory(rowKey).revision !== after.revision + 1) return undefined;
+  const changes: KeyChange[] = [];
+  for (const { revision, ordinal, key, after: record, before } of changesOfChunk(rowKey, row)) {
+    if (!isWanted(key)) continue;
+    assert(record !== null, "a complete chunk omits no record");
+    changes.push(
+      keyChangeOf({ revision, ordinal, key, after: recordOfRow(record), before: before && recordOfRow(before) }),
+    );
+  }
+  return { kind: "changes", changes, through: afterRevision(lastRevisionOfChunk(row)), more: false };
 }
 
 /**

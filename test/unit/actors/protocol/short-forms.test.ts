@@ -13,7 +13,14 @@ const frequent = [
   { kind: "append", writeId: 1, term: 2, lastIndex: 2 ** 40, hardState, firstIndex: 4, entries: bytes },
   { kind: "persisted", writeId: 1, term: 2, lastIndex: 3 },
   { kind: "apply", firstIndex: 4, entries: bytes, configurations: [emptyConfiguration], awaited: true },
-  { kind: "batchApplied", appliedIndex: 9, appliedTerm: 2, revision: 6, results: [[1, 6, [0]]] },
+  {
+    kind: "batchApplied",
+    appliedIndex: 9,
+    appliedTerm: 2,
+    revision: 6,
+    results: [[1, 6, [0]]],
+    changes: [bytes, Uint8Array.of(5)],
+  },
   { kind: "readIndex", readId: 8 },
   { kind: "readGranted", readId: 8, readIndex: 9 },
 ];

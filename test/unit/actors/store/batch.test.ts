@@ -1,14 +1,58 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
+import { reportedBytesMaxOf } from "../../../../src/actors/store/execute-effects.ts";
 import { encode } from "../../../../src/base/cbor/codec.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { resultFromWire } from "../../../../src/kv/result.ts";
+import { changesOfChunk } from "../../../../src/kv/rows/history.ts";
 import { tokenToWire } from "../../../../src/kv/token.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
 import { encodeCommand } from "../../../../src/storage/format/command.ts";
 import { applyMessage, bytes, command, metadata, origin, put, putAll, SteppedStore } from "./support.ts";
 
 const all: Operation = { kind: "deleteRange", range: { from: new Uint8Array(0), to: null } };
+
+describe("the changes in a batch's message", () => {
+  /** For each batch, its changes as `<revision>.<ordinal> <key>`. */
+  async function reportsOf(bytesMax: number, ...entries: readonly Entry[]): Promise<(string[] | undefined)[]> {
+    const store = new SteppedStore();
+    store.reportedBytesMax = bytesMax;
+    store.raft(applyMessage(entries));
+    return (await store.settle())
+      .filter((message) => message.kind === "batchApplied")
+      .map(({ changes }) => changes && [...changesOfChunk(...changes)])
+      .map((changes) =>
+        changes?.map(({ revision, ordinal, key }) => `${revision}.${ordinal} ${Buffer.from(key).toString()}`),
+      );
+  }
+
+  it("are all of the batch's, in order", async () => {
+    const reports = await reportsOf(1000, put(1, "a", "1"), putAll(2, 2), put(3, "a", "2"));
+    expect(reports).to.deep.equal([["1.0 a", "2.0 key 0", "2.1 key 1", "3.0 a"]]);
+  });
+
+  it("are left out above the limit, which counts old values too", async () => {
+    expect(await reportsOf(0, put(1, "a", "1"))).to.deep.equal([undefined]);
+    expect(await reportsOf(1000, put(1, "a", "x".repeat(600)), put(2, "a", ""))).to.deep.equal([undefined]);
+  });
+
+  it("are left out if only the batch's last chunk is small", async () => {
+    expect(await reportsOf(1000, put(1, "a", "x".repeat(70_000)), put(2, "b", "1"))).to.deep.equal([undefined]);
+  });
+
+  it("are wanted only while a watch is open, and ingress reads its messages", () => {
+    const counters = new SharedCounters(createCounterMemory());
+    counters.set("stateAwaited", 1);
+    expect(reportedBytesMaxOf(counters)).to.equal(0);
+    counters.set("stateWatched", 1);
+    expect(reportedBytesMaxOf(counters)).to.equal(16 * 1024);
+    counters.set("store>ingress:sent", 16);
+    expect(reportedBytesMaxOf(counters)).to.equal(0);
+    counters.set("store>ingress:received", 1);
+    expect(reportedBytesMaxOf(counters)).to.equal(16 * 1024);
+  });
+});
 
 describe("commands that need rows in order", () => {
   it("wait for the rows, keep their order, and see the effects of earlier commands", async () => {

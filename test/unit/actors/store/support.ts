@@ -87,6 +87,8 @@ export class SteppedStore {
   effects: StoreEffects;
   /** Whether the next steps see a watch or a request that waits for the state. */
   stateAwaited = false;
+  /** The limit for the changes in the next batches' messages. */
+  reportedBytesMax = 0;
   /** What the store has proposed so far, in `settle`. */
   readonly proposed: Operation[] = [];
   /** The number of reads of leases or expiring keys so far. */
@@ -109,8 +111,19 @@ export class SteppedStore {
       configuration: emptyConfiguration,
     };
     const limits = { bytesMax: historyBytesMax, ageMax: 1e9, revisionsMin: 10 };
+    const reportedBytesMax = (): number => this.reportedBytesMax;
     this.state = createStore(
-      { origin, limits, batchEntriesMax: 4, itemsPerStep, dueRowsMax, redoBytesMax },
+      {
+        origin,
+        limits,
+        batchEntriesMax: 4,
+        itemsPerStep,
+        dueRowsMax,
+        redoBytesMax,
+        get reportedBytesMax() {
+          return reportedBytesMax();
+        },
+      },
       generation,
       0,
     );

@@ -1,5 +1,8 @@
+import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { Random } from "../../../../scripts/stage/random.ts";
+import type { ChunkRow } from "../../../../src/kv/rows/history.ts";
 import { afterRevision, successorOf } from "../../../../src/kv/rows/keys.ts";
 import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
 import { EventStream, encodeProgress } from "../../../../src/server/http/watch/event.ts";
@@ -138,7 +141,7 @@ describe("watches of a node", () => {
     });
     command("a");
     const sinks = Array.from({ length: 100 }, () => watch({ key: "a" }, 1));
-    for (let step = 0; step < 10; step++) await new Promise((resolve) => setImmediate(resolve));
+    for (let step = 0; step < 10; step++) await setImmediate();
     expect(history.reads).to.equal(1);
     history.gate = null;
     open();
@@ -385,6 +388,97 @@ describe("watches of a node", () => {
     slow.drain();
     await untilTrue("its end", () => slow.ended);
     expect(slow.events.slice(7)).to.deep.equal(["8 put a", "8 lagged 8"]);
+  });
+
+  describe("with the changes that the store reports", () => {
+    /** Applies one batch, with a command for each list of keys. */
+    function batch(...commands: readonly (readonly string[])[]): ChunkRow {
+      const before = history.revision;
+      for (const keys of commands) history.command(...keys.map((key) => [key, "v"] as const));
+      return history.reportAfter(before);
+    }
+
+    it("read nothing if they continue at the feed's position", async () => {
+      const [all, some] = [watch({ prefix: "" }, 0), watch({ key: "b" }, 0)];
+      feed.wake(batch(["a", "b", "c"], ["b"]));
+      feed.wake(batch(["a"]));
+      await expectEvents(all, "1.1 put a", "1.2 put b", "1 put c", "2 put b", "3 put a");
+      await expectEvents(some, "1 put b", "2 put b");
+      expect(history.reads).to.equal(0);
+    });
+
+    it("read the history after a gap, and ignore a report that comes late", async () => {
+      const sink = watch({ prefix: "" }, 0);
+      const late = batch(["a"]);
+      feed.wake(batch(["b"]));
+      await expectEvents(sink, "1 put a", "2 put b");
+      batch(["c"]);
+      feed.wake(late);
+      await expectEvents(sink, "1 put a", "2 put b", "3 put c");
+      expect(history.reads).to.equal(2);
+    });
+
+    it("end if a snapshot has skipped changes before them", async () => {
+      const sink = watch({ prefix: "" }, 0);
+      batch(["a"], ["b"]);
+      history.compactedRevision = 2;
+      history.replace();
+      feed.wake(batch(["c"]));
+      await untilTrue("the end", () => sink.ended);
+      expect(sink.text).to.include("event: lagged").and.not.to.include("event: put");
+    });
+
+    it("end a watch that does not read them", async () => {
+      const sink = watch({ prefix: "" }, 0);
+      sink.stalled = true;
+      while (!sink.ended && history.revision < 100) {
+        feed.wake(batch(["a"]));
+        await setImmediate();
+      }
+      expect(tally.lagged).to.equal(1);
+      expect(history.reads).to.equal(0);
+    });
+
+    for (const seed of [1, 2, 3])
+      it(`deliver each change once and in order, however reports, reads and starts interleave (seed ${seed})`, async () => {
+        const random = new Random(seed);
+        const names = Array.from({ length: 12 }, (_, at) => `${"abc"[at % 3]}${at}`);
+        const started: { readonly sink: SinkDouble; readonly prefix: string; readonly since: number }[] = [];
+        const reports: ChunkRow[] = [];
+        let gate = Promise.withResolvers<void>();
+        const actions = [
+          () => reports.push(batch(names.slice(random.below(12)))),
+          () => reports.push(batch([random.pick(names)], [random.pick(names)])),
+          () => feed.wake(reports.shift()),
+          () => feed.wake(reports.splice(0).at(-1)),
+          () => history.replace(),
+          () => (history.gate = gate.promise),
+          () => {
+            gate.resolve();
+            [gate, history.gate] = [Promise.withResolvers(), null];
+          },
+          () => {
+            const [prefix, since] = [random.pick(["", "a", "b", "c"]), Math.max(0, history.revision - random.below(3))];
+            if (started.length < 12) started.push({ sink: watch({ prefix }, since), prefix, since });
+          },
+        ];
+        backlogs = new Backlogs({ bytesMax: 1e9, totalBytesMax: 1e9 });
+        for (let step = 0; step < 400; step++) {
+          random.pick(actions)();
+          await (random.below(2) === 0 ? setImmediate() : undefined);
+        }
+        gate.resolve();
+        feed.wake();
+        for (const { sink, prefix, since } of started) {
+          const wanted = history.changes
+            .filter(({ revision, key }) => revision > since && String(key).startsWith(prefix))
+            .map(({ revision, ordinal, key }, at, all) => {
+              const id = all[at + 1]?.revision === revision ? `${revision}.${ordinal + 1}` : revision;
+              return `${id} put ${String(key)}`;
+            });
+          await expectEvents(sink, ...wanted);
+        }
+      });
   });
 
   it("report their position in progress events", async () => {

@@ -50,6 +50,23 @@ describeEachMode("GET /watch", () => {
     expect(node.counters.get("stateAwaited")).to.equal(1);
   });
 
+  it("takes changes from the store's notice, and asks for them only while a watch is open", async () => {
+    expect(node.counters.get("stateWatched")).to.equal(0);
+    const connection = watch("key=a");
+    await connection.until("\r\n\r\n");
+    expect(node.counters.get("stateWatched")).to.equal(1);
+    history.command(["a", "1"]);
+    const applied = { kind: "batchApplied", appliedIndex: 0, appliedTerm: 1, revision: 1, results: [] } as const;
+    node.toIngressFromStore({ ...applied, changes: history.reportAfter(0) });
+    await connection.until('id: 1\nevent: put\ndata: {"key":"a","value":"1"');
+    expect(history.reads).to.equal(0);
+    connection.socket.destroy();
+    await untilTrue("the store is told", () => {
+      node.toIngressFromStore(applied);
+      return node.counters.get("stateWatched") === 0;
+    });
+  });
+
   it("streams changes as events, with what an EventSource needs", async () => {
     command(["a", "1"]);
     const connection = watch("key=a");
