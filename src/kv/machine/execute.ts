@@ -331,16 +331,10 @@ function* stageDraft(execution: Execution, draft: DraftedChanges, result: Result
       batch.deleteEvenIfAbsent(change.key, { revision, ordinal: ordinal++ }, time);
       continue;
     }
-    const { key, record, ttlMs, isRecreated } = change;
-    if (ttlMs > 0)
-      batch.leases.grant(record.leaseId, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
-    batch.put(
-      key,
-      record.value,
-      isRecreated ? { ...record, isRecreated } : record,
-      { revision, ordinal: ordinal++ },
-      time,
-    );
+    const { key, name, record, ttlMs, isRecreated = false } = change;
+    const { value, leaseId, expiresAt } = record;
+    if (ttlMs > 0) batch.leases.grant(leaseId, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
+    batch.put(key, value, { leaseId, expiresAt, isRecreated }, { revision, ordinal: ordinal++ }, time, name);
   }
   return { result, changed: draft.changes.length > 0 };
 }

@@ -30,13 +30,13 @@ export interface Keyed<Value> {
   readonly value: Value;
 }
 
-/** The state before the transaction. */
+/** The state before the transaction. A caller that has a key's `keyName` passes it as `name`. */
 export interface RecordSource {
   /** The size of the deleted rows that a draft holds. Default: 0. */
   readonly draftBytesMax?: number;
-  present(key: Uint8Array): ValueRecord | undefined;
+  present(key: Uint8Array, name?: string): ValueRecord | undefined;
   /** Like `present`, but reads no large value. */
-  headOf(key: Uint8Array): RecordHead | undefined;
+  headOf(key: Uint8Array, name?: string): RecordHead | undefined;
   /** With `allowsGaps`, a large value may be left empty. May throw `RowsMissingError`. */
   records(range: KeyRange, order: Order, allowsGaps?: boolean): Iterable<Keyed<ValueRecord>>;
 }
@@ -45,6 +45,8 @@ export type DraftedChange =
   | {
       readonly kind: "put";
       readonly key: Uint8Array;
+      /** Its `keyName`. */
+      readonly name?: string;
       readonly record: KeyRecord;
       /** Above 0: the lease is to be granted. */
       readonly ttlMs: number;
@@ -56,11 +58,11 @@ export type DraftedChange =
   /** The keys with their current rows, or null for a row that must be read again. They can be iterated only once. */
   | { readonly kind: "delete"; readonly rows: Iterable<RowChange> };
 
-/** The state after a draft's changes. */
+/** The state after a draft's changes. `name` is the key's `keyName`. */
 export interface DraftedState {
-  present(key: Uint8Array): KeyRecord | undefined;
+  present(key: Uint8Array, name: string): KeyRecord | undefined;
   /** Also true for an absent key in a deleted range. */
-  hasChanged(key: Uint8Array): boolean;
+  hasChanged(key: Uint8Array, name: string): boolean;
 }
 
 export interface Draft {
@@ -183,7 +185,8 @@ class DraftBuilder implements DraftedState {
   #put({ key, value, leaseId, ttlMs, expiresAt }: Extract<TransactionOperation, { kind: "put" }>): TransactionResult {
     const { revision } = this.#options;
     // No other operation changes the key.
-    const old = this.#source.headOf(key);
+    const name = keyName(key);
+    const old = this.#source.headOf(key, name);
     this.replacedBytes += old?.valueBytes ?? 0;
     const granted = ttlMs > 0 ? this.#options.newLeaseId(this.#grantedLeases++) : 0;
     const record: KeyRecord = {
@@ -194,14 +197,14 @@ class DraftBuilder implements DraftedState {
       leaseId: granted === 0 ? leaseId : granted,
       expiresAt,
     };
-    this.#draft({ key, value: record });
-    this.changes.push({ kind: "put", key, record, ttlMs });
+    this.#draft(name, { key, value: record });
+    this.changes.push({ kind: "put", key, name, record, ttlMs });
     this.changedKeys++;
     return { kind: "put", modRevision: revision, leaseId: granted };
   }
 
-  #draft(change: Keyed<KeyRecord | null>): void {
-    this.#drafted.set(keyName(change.key), change);
+  #draft(name: string, change: Keyed<KeyRecord | null>): void {
+    this.#drafted.set(name, change);
     this.#unsorted.push(change);
   }
 
@@ -285,9 +288,10 @@ class DraftBuilder implements DraftedState {
   }
 
   #delete(key: Uint8Array): number {
-    const record = this.#source.present(key);
+    const name = keyName(key);
+    const record = this.#source.present(key, name);
     if (record === undefined) return 0;
-    this.#draft({ key, value: null });
+    this.#draft(name, { key, value: null });
     this.changes.push({ kind: "delete", rows: [{ key, value: this.#countDeleted(key, record) }] });
     return 1;
   }
@@ -302,18 +306,19 @@ class DraftBuilder implements DraftedState {
     return this.#deletedBytes > (this.#source.draftBytesMax ?? 0) ? null : record.row;
   }
 
-  present(key: Uint8Array): KeyRecord | undefined {
-    const drafted = this.#drafted.get(keyName(key));
+  present(key: Uint8Array, name = keyName(key)): KeyRecord | undefined {
+    const drafted = this.#drafted.get(name);
     if (drafted !== undefined) return drafted.value ?? undefined;
-    return this.#isDeleted(key) ? undefined : this.#source.present(key);
+    return this.#isDeleted(key) ? undefined : this.#source.present(key, name);
   }
 
   #headOf(key: Uint8Array): Omit<KeyRecord, "value"> | undefined {
-    return this.hasChanged(key) ? this.present(key) : this.#source.headOf(key);
+    const name = keyName(key);
+    return this.hasChanged(key, name) ? this.present(key, name) : this.#source.headOf(key, name);
   }
 
-  hasChanged(key: Uint8Array): boolean {
-    return this.#drafted.has(keyName(key)) || this.#isDeleted(key);
+  hasChanged(key: Uint8Array, name: string): boolean {
+    return this.#drafted.has(name) || this.#isDeleted(key);
   }
 
   #isDeleted(key: Uint8Array): boolean {

@@ -10,7 +10,7 @@ import { countsKeyOf, finallyKeyOf, itemFolder, queuesPrefix } from "../../base/
 import { expiresAtMax } from "../limits.ts";
 import { bytesOfName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
-import { flatRecordOf, isCount } from "./keys.ts";
+import { flatRecordBytesMax, flatRecordOf, isCount } from "./keys.ts";
 import type { QueueDrafts } from "./queue-drafts.ts";
 import type { Ticket } from "./tickets.ts";
 
@@ -43,6 +43,8 @@ export function countsOf(record: Pick<KeyRecord, "value"> | undefined): Counts |
 export class Batches {
   readonly #queues: QueueDrafts;
   readonly #prefix: string;
+  /** The records that the command has written, by batch. */
+  readonly #written = new Map<string, Counts | undefined>();
 
   constructor(queues: QueueDrafts, prefix: string) {
     this.#queues = queues;
@@ -83,11 +85,14 @@ export class Batches {
   }
 
   #read(batch: string): Counts | undefined {
-    return countsOf(this.#queues.of(this.#prefix).keys.get(countsKeyOf(batch)));
+    return this.#written.get(batch) ?? countsOf(this.#queues.of(this.#prefix).keys.get(countsKeyOf(batch)));
   }
 
   #write(batch: string, counts: Counts, expiresAt?: number): void {
-    this.#queues.of(this.#prefix).keys.update(countsKeyOf(batch), bytesOfName(JSON.stringify(counts)), expiresAt);
+    const value = bytesOfName(JSON.stringify(counts));
+    this.#queues.of(this.#prefix).keys.update(countsKeyOf(batch), value, expiresAt);
+    // `countsOf` rejects a larger record.
+    this.#written.set(batch, value.length <= flatRecordBytesMax ? counts : undefined);
   }
 }
 

@@ -230,7 +230,9 @@ export class Groups {
   }
 
   #place(group: Group, id: string, ticket: Ticket, number: number): void {
-    Object.assign(group, { id, places: group.places + 1, first: number + 1 });
+    group.id = id;
+    group.places++;
+    group.first = number + 1;
     writeTicket(this.#keys, id, { ...ticket, place: number, marks: undefined });
   }
 
@@ -291,7 +293,9 @@ export class Groups {
 }
 
 function groupOf(name: string, counters: Counters, rate: GroupRate | undefined, isParked: boolean): Group {
-  return { ...counters, name, storedLast: counters.last, demoted: [], rate, isParked };
+  // A spread takes several times as long.
+  const { id, concurrency, places, running, since, first, last } = counters;
+  return { id, concurrency, places, running, since, first, last, name, storedLast: last, demoted: [], rate, isParked };
 }
 
 /** Each item that waits with a place will use one of the window's starts. */

@@ -8,7 +8,7 @@
 
 import { bytesOfName, type KeyRange, keyName } from "../rows/keys.ts";
 import { countBefore } from "../rows/sorted.ts";
-import { queuePrefixOfKey } from "./take.ts";
+import { queuePrefixLengthOf } from "./take.ts";
 
 const queuesMax = 4096;
 /** The size of all cached names. The queue in use stays, even if it is larger. */
@@ -97,12 +97,12 @@ export class QueueHeads {
     return head;
   }
 
-  /** Must be called for every key that is put or deleted. */
-  onChange(key: Uint8Array, exists: boolean): void {
+  /** Must be called for every key that is put or deleted. `known` is its `keyName`. */
+  onChange(key: Uint8Array, exists: boolean, known?: string): void {
     if (this.#queues.size === 0) return;
-    const end = queuePrefixOfKey(key)?.length;
+    const end = queuePrefixLengthOf(key);
     if (end === undefined) return;
-    const name = keyName(key);
+    const name = known ?? keyName(key);
     const queue = this.#queues.get(name.slice(0, end));
     if (queue === undefined) return;
     const rest = name.slice(end);

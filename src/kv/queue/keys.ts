@@ -20,6 +20,20 @@ const loadedKeys = 500;
 /** Sets the leases of `updateFor` apart from those that clients get. */
 const leaseIdOffset = 2 ** 52;
 
+export interface NamedKey {
+  readonly key: Uint8Array;
+  /** Its `keyName`. */
+  readonly name: string;
+}
+
+/** A key that the command has read or changed. */
+interface UsedKey extends NamedKey {
+  /** Its last change, so that the command changes no key twice. Null deletes it. */
+  drafted: (KeyRecord & { readonly ttlMs?: number }) | null | undefined;
+  /** The result of `parsed` since that change. */
+  fields: object | undefined;
+}
+
 export class QueueKeys {
   readonly prefix: string;
   /** The revision that the command's changes get. */
@@ -29,9 +43,9 @@ export class QueueKeys {
   readonly time: number;
   readonly #execution: Execution;
   readonly #state: Pick<DraftedState, "present">;
-  readonly #keys = new Map<string, Uint8Array>();
-  /** The last change of each key, so that the command changes none twice. Null deletes it. */
-  readonly #drafted = new Map<string, (KeyRecord & { readonly ttlMs?: number }) | null>();
+  readonly #used = new Map<string, UsedKey>();
+  /** In the order of their first changes. */
+  readonly #changed: UsedKey[] = [];
 
   /** `state` includes the changes that the command has drafted elsewhere. */
   constructor(execution: Execution, prefix: string, state: Pick<DraftedState, "present">) {
@@ -44,8 +58,14 @@ export class QueueKeys {
   }
 
   get(name: string): KeyRecord | undefined {
-    const drafted = this.#drafted.get(name);
-    return drafted === undefined ? this.#state.present(this.#keyOf(name)) : (drafted ?? undefined);
+    return this.#recordOf(this.#use(name));
+  }
+
+  /** Parses a value once, however often the command reads it. All calls for a name must pass the same `parse`. */
+  parsed<Fields extends object>(name: string, parse: (record?: KeyRecord) => Fields | undefined): Fields | undefined {
+    const used = this.#use(name);
+    used.fields ??= parse(this.#recordOf(used));
+    return used.fields as Fields | undefined;
   }
 
   has(name: string): boolean {
@@ -55,28 +75,30 @@ export class QueueKeys {
   /** Creates the key again if it exists, so that its `createRevision` is the command's. */
   put(name: string, value: Uint8Array, leaseId: LeaseId = 0): void {
     const { revision } = this;
-    this.#drafted.set(name, { value, createRevision: revision, modRevision: revision, version: 1, leaseId });
+    this.#draft(this.#use(name), { value, createRevision: revision, modRevision: revision, version: 1, leaseId });
   }
 
   /** Keeps the `createRevision` that the key had before the command. */
   update(name: string, value: Uint8Array, expiresAt?: number): void {
     const { revision } = this;
-    const { createRevision = revision, version = 0 } = this.#state.present(this.#keyOf(name)) ?? {};
+    const used = this.#use(name);
+    const { createRevision = revision, version = 0 } = this.#state.present(used.key, used.name) ?? {};
     const record = { value, createRevision, modRevision: revision, version: version + 1, leaseId: 0, expiresAt };
-    this.#drafted.set(name, record);
+    this.#draft(used, record);
   }
 
   /** Like `update`, for a key that is deleted after `ttlMs` of cluster time, so that no wall clock ends it early. */
   updateFor(name: string, value: Uint8Array, ttlMs: number): void {
     this.update(name, value);
     const record = this.get(name);
-    if (record !== undefined) this.#drafted.set(name, { ...record, ttlMs });
+    if (record !== undefined) this.#draft(this.#use(name), { ...record, ttlMs });
   }
 
   /** Returns whether the key existed. */
   delete(name: string): boolean {
-    if (!this.has(name)) return false;
-    this.#drafted.set(name, null);
+    const used = this.#use(name);
+    if (this.#recordOf(used) === undefined) return false;
+    this.#draft(used, null);
     return true;
   }
 
@@ -99,7 +121,7 @@ export class QueueKeys {
   /** The first result that `select` gives for a name of the range. The names are without the drafted changes. */
   *find<Found>([from, to]: NameRange, select: (name: string) => Found | undefined): Steps<Found | undefined> {
     let found: Found | undefined;
-    yield* this.#scan({ from: this.#keyOf(from), to: this.#keyOf(to) }, (key) => {
+    yield* this.#scan({ from: this.#use(from).key, to: this.#use(to).key }, (key) => {
       found = select(keyName(key.subarray(this.prefix.length)));
       return found === undefined;
     });
@@ -112,19 +134,18 @@ export class QueueKeys {
     return forEachRecord({ itemsPerStep, range, order: "asc", source }, ({ key }) => visit(key));
   }
 
-  changedKeys(): Uint8Array[] {
-    return Array.from(this.#drafted.keys(), (name) => this.#keyOf(name));
+  changedKeys(): readonly NamedKey[] {
+    return this.#changed;
   }
 
   /** Appends to the changes of the command's other queues. */
   addChangesTo(changes: DraftedChange[]): void {
-    for (const [name, record] of this.#drafted) {
-      const key = this.#keyOf(name);
-      const row = this.#execution.batch.present(key)?.row;
-      if (record !== null) {
+    for (const { key, name, drafted: record } of this.#changed) {
+      const row = this.#execution.batch.present(key, name)?.row;
+      if (record) {
         const { ttlMs = 0, version } = record;
         const leased = ttlMs === 0 ? record : { ...record, leaseId: this.#newLeaseId(changes.length) };
-        changes.push({ kind: "put", key, record: leased, ttlMs, isRecreated: version === 1 });
+        changes.push({ kind: "put", key, name, record: leased, ttlMs, isRecreated: version === 1 });
       } else if (row !== undefined) changes.push({ kind: "delete", rows: [{ key, value: row }] });
     }
   }
@@ -134,13 +155,24 @@ export class QueueKeys {
     return batch.leases.unusedId(leaseIdOffset + index * operationsMax + position);
   }
 
-  #keyOf(name: string): Uint8Array {
-    let key = this.#keys.get(name);
-    if (key === undefined) {
-      key = bytesOfName(this.prefix + name);
-      this.#keys.set(name, key);
+  #use(name: string): UsedKey {
+    let used = this.#used.get(name);
+    if (used === undefined) {
+      const whole = this.prefix + name;
+      used = { key: bytesOfName(whole), name: whole, drafted: undefined, fields: undefined };
+      this.#used.set(name, used);
     }
-    return key;
+    return used;
+  }
+
+  #recordOf({ key, name, drafted }: UsedKey): KeyRecord | undefined {
+    return drafted === undefined ? this.#state.present(key, name) : (drafted ?? undefined);
+  }
+
+  #draft(used: UsedKey, record: Exclude<UsedKey["drafted"], undefined>): void {
+    if (used.drafted === undefined) this.#changed.push(used);
+    used.drafted = record;
+    used.fields = undefined;
   }
 }
 
@@ -165,7 +197,7 @@ export function itemRecordOf(record: Pick<KeyRecord, "value"> | undefined): Item
   }
 }
 
-const flatRecordBytesMax = 4096;
+export const flatRecordBytesMax = 4096;
 /** An object in ASCII, without escapes, arrays or other objects. */
 const flatRecordPattern = /^\{[ -Z^-z|~]*\}$/;
 

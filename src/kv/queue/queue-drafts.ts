@@ -5,7 +5,7 @@
 
 import type { Execution } from "../machine/execution.ts";
 import type { DraftedChange, DraftedState } from "../machine/transaction-run.ts";
-import { QueueKeys } from "./keys.ts";
+import { type NamedKey, QueueKeys } from "./keys.ts";
 import { WaitingKeys } from "./waiting.ts";
 
 export interface QueueDraft {
@@ -38,7 +38,7 @@ export class QueueDrafts {
     return queue;
   }
 
-  changedKeys(): Uint8Array[] {
+  changedKeys(): NamedKey[] {
     return [...this.#queues.values()].flatMap(({ keys }) => keys.changedKeys());
   }
 

@@ -90,7 +90,12 @@ const slash = 0x2f;
 
 /** The prefix of the key's queue. Undefined for a key outside every queue. */
 export function queuePrefixOfKey(key: Uint8Array): Uint8Array | undefined {
+  const length = queuePrefixLengthOf(key);
+  return length === undefined ? undefined : key.subarray(0, length);
+}
+
+export function queuePrefixLengthOf(key: Uint8Array): number | undefined {
   for (let at = 0; at < queuesPrefixBytes.length; at++) if (key[at] !== queuesPrefixBytes[at]) return undefined;
   const end = key.indexOf(slash, queuesPrefixBytes.length);
-  return end < 0 ? undefined : key.subarray(0, end + 1);
+  return end < 0 ? undefined : end + 1;
 }

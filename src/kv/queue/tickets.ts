@@ -44,7 +44,7 @@ export function ticketOf(record: Pick<KeyRecord, "value"> | undefined): Ticket |
 }
 
 export function readTicket(keys: QueueKeys, id: string): Ticket | undefined {
-  return ticketOf(keys.get(ticketFolder + id));
+  return keys.parsed(ticketFolder + id, ticketOf);
 }
 
 export function writeTicket(keys: QueueKeys, id: string, ticket: Ticket): void {

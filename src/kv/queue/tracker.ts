@@ -14,7 +14,7 @@ import { Groups, type PositionedItem } from "./groups.ts";
 import type { NameRange } from "./heads.ts";
 import type { QueueKeys } from "./keys.ts";
 import type { QueueDrafts } from "./queue-drafts.ts";
-import { queuePrefixOfKey } from "./take.ts";
+import { queuePrefixLengthOf } from "./take.ts";
 import { namePattern, readTicket, ticketOf, writeTicket } from "./tickets.ts";
 
 const ticketRange: NameRange = [ticketFolder, endOfFolder(ticketFolder)];
@@ -23,7 +23,7 @@ const prefixBytesMax = queuesPrefix.length + queueNameBytesMax + 1;
 
 /** Whether a put of this key and value may have `track`: it is a new ticket, or a batch's record. */
 export function isTrackable(key: Uint8Array, value: Uint8Array): boolean {
-  const prefixBytes = queuePrefixOfKey(key)?.length;
+  const prefixBytes = queuePrefixLengthOf(key);
   if (prefixBytes === undefined || prefixBytes > prefixBytesMax) return false;
   const name = keyName(key).slice(prefixBytes);
   if (!name.startsWith(ticketFolder)) return batchOfKey(name) !== undefined && countsOf({ value }) !== undefined;
@@ -55,8 +55,9 @@ export class Tracker {
   *track(name: string): Steps<void> {
     const batch = batchOfKey(name);
     if (batch !== undefined) return this.#batches.open(batch);
-    const ticket = name.startsWith(ticketFolder) ? ticketOf(this.#keys.get(name)) : undefined;
-    if (ticket !== undefined) yield* this.#groups.add(name.slice(ticketFolder.length), ticket);
+    const id = name.slice(ticketFolder.length);
+    const ticket = name.startsWith(ticketFolder) ? readTicket(this.#keys, id) : undefined;
+    if (ticket !== undefined) yield* this.#groups.add(id, ticket);
   }
 
   /** Returns whether a take may start this due item. Otherwise the item now waits for a place. */
@@ -91,6 +92,7 @@ export class Tracker {
 
 /** Undefined unless `name` is the key of a batch's record. */
 function batchOfKey(name: string): string | undefined {
+  if (!name.startsWith(batchFolder)) return undefined;
   const batch = name.slice(batchFolder.length, name.lastIndexOf("/"));
   return namePattern.test(batch) && name === countsKeyOf(batch) ? batch : undefined;
 }

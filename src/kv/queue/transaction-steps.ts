@@ -12,13 +12,14 @@ import type { Execution } from "../machine/execution.ts";
 import type { Draft } from "../machine/transaction-run.ts";
 import type { TransactionResult } from "../result.ts";
 import { keyName } from "../rows/keys.ts";
+import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Transaction, TransactionOperation } from "../transaction.ts";
 import { groupRepairClusterVersion } from "./groups.ts";
 import { itemRecordOf } from "./keys.ts";
 import { type LineItem, Lines, lineItemOf } from "./lines.ts";
 import { QueueDrafts } from "./queue-drafts.ts";
-import { queuePrefixOfKey } from "./take.ts";
+import { queuePrefixLengthOf } from "./take.ts";
 import { hasTickets, Tracker } from "./tracker.ts";
 
 /** A put or a deletion of one of a queue's keys. */
@@ -62,13 +63,13 @@ export function* withQueueChanges(
   const writes = executedWrites(transaction, draft);
   if (writes.length === 0) return draft;
   const queues = new QueueDrafts(execution, now, draft.state);
-  for (const [prefix, steps] of byQueue(writes.flatMap((write) => lineStepOfWrite(write) ?? []))) {
+  for (const [prefix, steps] of byQueue(writes.map(lineStepOfWrite).filter((step) => step !== undefined))) {
     const lines = new Lines(queues.of(prefix));
     // Items leave first, since the scan for a line's next item sees none that this command has added.
     for (const step of steps) if (step.kind === "leave") yield* lines.leave(step.id);
     for (const step of steps) if (step.kind === "join") yield* lines.join(step.item, step.position);
   }
-  if (queues.changedKeys().some((key) => draft.state.hasChanged(key))) return null;
+  if (queues.changedKeys().some(({ key, name }) => draft.state.hasChanged(key, name))) return null;
   // The first write of each queue decides the order of the changes, so an earlier version must not see a ticket's deletion.
   const seen = writes.filter((write) => execution.clusterVersion >= groupRepairClusterVersion || !dropsTicket(write));
   if (execution.clusterVersion >= groupsClusterVersion)
@@ -90,11 +91,11 @@ function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, write
       yield* tracker.vacate(id, ran.has(id));
     }
     // `cancel` also deletes an item's value and running key, but it deletes the dead key too.
-    const names = new Set(writes.map(({ name }) => name));
+    const deadNames = new Set(writes.map(({ name }) => name).filter((name) => name.startsWith(deadFolder)));
     for (const write of writes) {
       const id = endedIdOf(write);
       if (id === undefined) continue;
-      const isDone = ran.has(id) && !names.has(deadFolder + id);
+      const isDone = ran.has(id) && !deadNames.has(deadFolder + id);
       yield* tracker.end(id, write.operation.kind === "put" ? "dead" : isDone ? "done" : "removed");
     }
   }
@@ -103,22 +104,24 @@ function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, write
 
 /** The node's change of a key replaces a put without a lease, as when a new item goes behind in its group. */
 function merged(draft: Draft, queues: QueueDrafts): Changes | null {
-  const shared = new Set(queues.changedKeys().flatMap((key) => (draft.state.hasChanged(key) ? [keyName(key)] : [])));
-  const kept = draft.changes.filter(
-    (change) =>
-      shared.size === 0 || change.kind !== "put" || change.record.leaseId !== 0 || !shared.has(keyName(change.key)),
-  );
-  if (draft.changes.length - kept.length < shared.size) return null;
+  const replaced = new Set<KeyRecord>();
+  for (const { key, name } of queues.changedKeys()) {
+    if (!draft.state.hasChanged(key, name)) continue;
+    const record = draft.state.present(key, name);
+    if (record?.leaseId !== 0) return null;
+    replaced.add(record);
+  }
+  const kept = draft.changes.filter((change) => change.kind !== "put" || !replaced.has(change.record));
   const moves = queues.changes();
-  return { changes: [...kept, ...moves], changedKeys: draft.changedKeys - shared.size + moves.length };
+  return { changes: [...kept, ...moves], changedKeys: draft.changedKeys - replaced.size + moves.length };
 }
 
 function queueWriteOf(operation: TransactionOperation): QueueWrite | undefined {
   if (operation.kind !== "put" && operation.kind !== "delete") return undefined;
-  const queue = queuePrefixOfKey(operation.key);
-  if (queue === undefined) return undefined;
+  const length = queuePrefixLengthOf(operation.key);
+  if (length === undefined) return undefined;
   const key = keyName(operation.key);
-  return { prefix: key.slice(0, queue.length), name: key.slice(queue.length), operation };
+  return { prefix: key.slice(0, length), name: key.slice(length), operation };
 }
 
 function lineStepOfWrite(write: QueueWrite): LineStep | undefined {
