@@ -120,10 +120,11 @@ describe("emptying a queue", () => {
       expect([await stage.queue.remove("later"), await keys()]).to.deep.equal([true, []]);
     });
 
-    it("deletes no pointer or timer that an item cannot have", async () => {
+    it("names no pointer, timer or pending value that an item cannot have", async () => {
       await stage.queue.add(1);
       expect([await stage.queue.clear("waiting"), await keys()]).to.deep.equal([1, []]);
       expect(stage.requests.join().match(/"delete"/g)).to.have.length(2);
+      expect(stage.requests.join().match(/"target"/g)).to.have.length(1);
     });
 
     it("counts exactly beside a worker @slow", async () => {
