@@ -40,6 +40,32 @@ import { settingsCommands } from "./settings/settings-program.ts";
 
 const shells = ["bash", "zsh", "fish"] as const;
 
+const generalHelp = `
+A command asks for confirmation if it counts as typed: if it has a terminal and leads its process group, as it also does
+under exec, docker exec -it and ssh -t. On Windows, a terminal is enough, except in package.json's scripts. txn asks
+only if it may delete the whole store.
+
+A command that finds its node elsewhere than at the default ports prints the address to stderr. Without credentials, it
+learns the directory of a single app's node from a first 401, also with --endpoints, and sends that directory's token
+only while its node runs at that port. recover does not search: it needs --endpoints or a data directory.
+
+If no node responds, most commands fail after two tries of each endpoint. After a first success, each request is retried
+until its timeout, so an import outlasts the rate limit of a proxy. A node that was found through its data directory
+always gets two tries.
+
+With -o json, listings and watches print one line per item. After a stop signal, a command gives the reader of its
+output 2 s. export, keys, and snapshot save from a cluster to a pipe end at once. serve ends as usual, drops unread log
+lines, and exits 0. cluster ends within 12 s. lock and watch first wait for a running command. These limits do not hold
+for a paused terminal, or on Windows, where writes to a pipe block Node.js.`;
+
+const serveHelp = `
+With --bootstrap and a --peer for every other node, the node starts a cluster if no peer responds. But reads and writes
+fail with NO_LEADER until a majority of all these nodes are members.
+
+SIGTERM, SIGINT and SIGHUP make a node transfer leadership, finish its requests, and exit 0 within 10 s. If its disk
+hangs, the node kills its own process. Another signal, more than a second later, stops the node at once, and the exit
+code is 1. With --auto, a repeated SIGTERM has this effect only in a terminal.`;
+
 const doctorHelp = `
 The node must not run. Nothing in the directory is changed: a temporary copy of it is examined.
 Exits 1 when something is damaged.
@@ -164,10 +190,12 @@ function addAllCommands(program: Command, run: Run): void {
   for (const add of Object.values(clientCommands)) add(program, run);
   program.commandsGroup("This program:").helpCommand("help [command]", "explain a command");
   addCompletion(program);
+  program.addHelpText("after", generalHelp);
 }
 
 function addServe(program: Command, run: Run): void {
   const serve = program.command("serve").description("run one node in the foreground");
+  serve.addHelpText("after", serveHelp);
   addSettings(serve, serveSettings).action(async (flags: Flags) => {
     const { serve } = await import("./serve/serve.ts");
     run.code = await serve(flags);

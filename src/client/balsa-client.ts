@@ -20,6 +20,27 @@ export type { ClientOptions } from "./check/client-options.ts";
 /**
  * A client of a Balsa cluster.
  *
+ * It sends 128 calls at a time. More are queued, which counts towards `timeoutMs`, except for locks. `watch`, `list`,
+ * `keys` and keep-alives are never queued. Calls that may wait long, such as reads with `minRevision`, have a separate
+ * limit, so they block no write. A read that got `OVERLOADED` does not count while it pauses before a retry.
+ *
+ * Concurrent gets, puts, deletes and increments of one event-loop iteration travel in one batch, if the endpoint serves
+ * batches. Each keeps its own result, timeout and retries. An aborted call is not cancelled at the node while other
+ * calls of its batch still wait.
+ *
+ * Beyond 8 concurrent keep-alives to an endpoint, further ones share batches too, and wait up to 250 ms for them. That
+ * shortens the longest safe synchronous step.
+ *
+ * An unknown option, an unknown field of a range or a transaction, an extra argument and a Node-style callback fail
+ * with `BAD_REQUEST`. But a call accepts an unknown option whose value is `undefined`, a number as text, a result that
+ * is spread beside `condition`, a page beside `since` or `cursor`, and an item in a transaction. It also accepts what a
+ * method gets as a callback, as from `map` and `forEach`. A number after the last parameter counts as an index only if
+ * the method has got all lower ones.
+ *
+ * The client cannot tell which cluster a revision or lease id from your program belongs to. A restored cluster rejects
+ * old values, but a cluster that was bootstrapped again may reuse them. Over `fetch`, the first request to each
+ * endpoint names no cluster unless `followMembers` is on, so a new cluster may execute it.
+ *
  * @example
  * const client = new BalsaClient({ endpoints: ["http://127.0.0.1:8091"] });
  * await client.put("greeting", "hello");

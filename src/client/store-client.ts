@@ -90,6 +90,17 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
    * Calls `run`, commits its writes in one transaction, and returns its result. If a key that it has read has changed,
    * `run` is called again, until `timeoutMs`. If it throws, nothing is written.
    *
+   * A read of a key that has expired meanwhile, a compaction and a replaced cluster are conflicts too, even if `run`
+   * catches the error.
+   *
+   * After a conflict, a client's calls of `transact` and `update` take turns on the keys and ranges that had changed. A
+   * new call joins if it reads one of them first. Once one that only joined ends without writing there, all that only
+   * joined go on, and none joins until the next conflict. A slow `run` on a busy key may time out, and the error names
+   * the key.
+   *
+   * A nested `transact` or `update` commits by itself. It gets `BAD_REQUEST` if it writes a key that a repeated `run`
+   * has read; in browsers, the calls time out. So may an `update` whose callback awaits either call on its own key.
+   *
    * @example
    * await client.transact(async (tx) => {
    *   if (await tx.get("emails/ada@example.com")) throw new Error("the address is taken");

@@ -2,6 +2,16 @@
  * @module
  * Selects the window of a key in which a request counts. A `timeWindow` function may return a few fixed lengths, which
  * count separately. It may also add jitter or count down to a fixed time, and those lengths must share one window.
+ *
+ * Jitter. A request joins a window whose length is within a tenth of its own. That window then takes all lengths from
+ * half to twice its own.
+ *
+ * A countdown. Otherwise a request joins a longer window that ends within a second of its own end.
+ *
+ * A fifth length merges the key's windows into one.
+ *
+ * Several closures may have the same source text, and each return another fixed length. So until such a closure has
+ * returned different lengths for one key, only a fifth length merges its windows, with or without parameters.
  */
 
 /** A window, as it is stored. */

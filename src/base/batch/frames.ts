@@ -1,6 +1,6 @@
 /**
  * @module
- * The format of `POST /batch` (docs/reference/http.md, "Batches"): its frames, its limits, and the requests that it may
+ * The format of `POST /batch` (src/server/http/openapi/details.ts): its frames, its limits, and the requests that it may
  * carry.
  */
 

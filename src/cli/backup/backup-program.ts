@@ -49,6 +49,21 @@ prints the commands to repeat and to undo the restore. It skips keys with a leas
 ticks under cron/, tokens or members. It is not atomic: a key that changes after the plan was made is left (exit 1), so stop
 the writers of a busy key. On a full disk, it deletes first, and then waits for space.
 
+The present state is saved and verified as before-restore-<time>-<random>.balsa, with mode 0600. If that fails, nothing
+changes. Once writing has started, the file stays until you remove it. The keys are written up to 100 per transaction,
+and watchers see ordinary changes. After Ctrl-C or a failure, repeat or undo the restore. The undo is a restore too, so
+it also reverts the app's writes since then. Memory grows only with the keys that are left and the ttls of
+--with-expiring.
+
+Keys with a lease or an expiry, in the cluster or the backup, are skipped so that a session that has logged out does not
+return. A key's own ttl counts as a lease. The plan shows how many of them differ (skippedDiffering in JSON), which does
+not change the exit code. Even --with-expiring skips a key that may be a lock: one whose lease was granted separately,
+or has been renewed. Queues and their repeats stay as they are, so finished items do not write their results again.
+
+A key whose ttl has grown by over a second since the plan is left too. Keys outside the plan are not checked again. On a
+full disk, a write waits up to 2 minutes for space. If the nodes set --history-bytes, compact meanwhile. If the disks
+stay full, free space and repeat the restore. It never deletes a key that the backup has.
+
 The options of --replace in detail:
   --yes            is required without a terminal, or with the backup on stdin. There, the command otherwise only prints
                    the plan, and exits 1 if a key would change.

@@ -18,6 +18,20 @@ current cluster lacks, and the conflicts between clusters. It changes nothing.
 The current cluster is the newest or last chosen one. The command reads only the names of files, so it does not notice a
 damaged file.
 
+--json prints these fields:
+  clusters              each with clusterId, generation, hasRun, hasRecord, parent and backups; hasRun is false if no
+                        remaining file shows that the cluster has started
+  clusters[].changes    only if change files continue the cluster's last periodic backup: that backup as base, the
+                        number of files, and the time, term, index and revision that they reach
+  current               the id of the cluster whose history a founding continues, or null
+  restores              the backup that a founding would restore; null if there is none, or if a conflict is open
+  folds                 only if a founding would restore change files in place of restores: the same fields as changes
+  needsExplicitRestore  only if the cluster of restores ran without restore, so that a founding needs restore: true
+  lacked                the backups that may hold writes which the current cluster lacks, each with file and dismissed
+  conflicts             for each open conflict, the ids of the two clusters to choose from
+
+An unknown name, cluster or file, or a missing directory, exits 1, as in every subcommand.
+
 Example:
   balsa backups list --name shop --backup-dir s3://acme-backups/shop`;
 
@@ -44,6 +58,9 @@ working directory, prints what would change, and asks. With the URL of another c
 It prints the time of the backup. It ignores backups that may hold writes which the current cluster lacks, and all
 change files. balsa snapshot restore --help explains the options that both commands have.
 
+A time of day in UTC, as text logs print it (12:00:00.123Z), means its latest occurrence, up to 5 minutes from now.
+While a conflict is open, restore exits 1, and so does verify without --all.
+
 Examples:
   balsa backups restore --at 10m --into http://127.0.0.1:8091 --name shop --backup-dir s3://acme-backups/shop
   balsa backups restore --at 2030-01-31T12:00 --into http://127.0.0.1:8091 --only orders/ --dry-run
@@ -52,6 +69,8 @@ Examples:
 const chooseHelp = `
 Makes this cluster the current one, and settles all conflicts so far. It adds one empty file, deletes nothing, and stops no
 instance. To change the choice, choose again.
+
+Like dismiss, it does not ask, and --json prints the name of the file as added.
 
 Example:
   balsa backups choose 5f0c1e9a7b3d4c68a2e4f6081b3d5f79 --name shop --backup-dir s3://acme-backups/shop`;

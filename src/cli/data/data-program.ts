@@ -134,11 +134,26 @@ A compare names a key, as in the example, or a range. This one requires exactly 
   status: {
     usage: "status",
     description: "print the status of each endpoint, and the alarms",
+    details: `
+It prints a notice, without changing the exit code, if a member's certificate expires soon, or if members differ in
+--tokens, --tick-ms, --election-timeout-ticks, --lease-reads, --value-bytes-max or --history-bytes. With -o json, these
+facts are under tls and settings instead.`,
     example: "balsa status\nbalsa status -o json",
   },
   health: {
     usage: "health",
     description: "check the cluster (exit 0 if healthy, 3 if degraded, 1 if unavailable)",
+    details: `
+Healthy: a leader has confirmed a read with its quorum, every member is healthy, and there is no problem.
+
+Degraded: there is a quorum, but a voter or learner is down, an alarm is raised, a certificate has expired, or the
+endpoints belong to different clusters. With --tls both, an expired certificate for clients is only a notice.
+
+Unavailable: no endpoint responds, or no leader has confirmed a read within --timeout-ms. The exit code is also 1 if the
+check itself fails, as with a rejected token; stderr then says why.
+
+It prints the notices of balsa status too, and notes an even number of voters. -o json prints health, leader, members
+and problems.`,
     example: "balsa health || echo 'a member is down, an alarm is raised, or there is no quorum'",
   },
 };

@@ -22,6 +22,13 @@ export interface Run {
 /** The functions that add a command with its options and subcommands, by that command's name. */
 export type CommandTable = Readonly<Record<string, (program: Command, run: Run) => void>>;
 
+const signalsHelp = `The command gets SIGTERM, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2. It gets SIGINT too, but on a terminal only from Ctrl-C.
+Outside a terminal, it has its own process group, and all of that group gets the signal. If the command ends with the
+exit code of SIGQUIT, SIGUSR1 or SIGUSR2, the rest of its group gets SIGTERM, and SIGKILL after --grace, or after 5 s
+under watch. Only then does lock release its lock, or watch apply --on-failure.
+
+A TLS file that a command under lock or watch reads again cannot be a pipe.`;
+
 const lockHelp = `
 The command gets BALSA_LOCK_NAME, BALSA_LOCK_KEY and BALSA_LOCK_FENCE (a number that rises with every holder) in its
 environment. It is started without a shell. Without a command, balsa lock prints the lock's key and holds it until Ctrl-C.
@@ -29,6 +36,8 @@ environment. It is started without a shell. Without a command, balsa lock prints
 Exit code: that of the command. If SIGINT, SIGTERM or SIGHUP ended it, lock ends by that signal; any other signal n gives
 128+n. 125: the lock was lost, and the command was ended. 126 and 127: the command cannot be run. 1: the lock was not free
 within --wait.
+
+${signalsHelp}
 
 Examples:
   balsa lock nightly -- ./backup.sh --full
@@ -41,6 +50,12 @@ stdin: nothing for a delete, and with -o json the whole change as a line of JSON
 or delete), BALSA_WATCH_KEY, BALSA_WATCH_KEY_BASE64 (for keys that are not text), BALSA_WATCH_REVISION and BALSA_WATCH_ID.
 --since with that id continues after this change. To reload a program, use balsa follow, which runs its command once for many
 changes, and misses none while it is down.
+
+If the command fails, balsa watch exits with its code and prints the --since that resumes there. --on-failure continue
+skips the change, and retry repeats it after 1 s, doubling up to 60 s. If watch is stopped during its command, it ends
+as lock does.
+
+${signalsHelp}
 
 Examples:
   balsa watch config/ --prefix

@@ -11,6 +11,10 @@ import { addCommand, type CommandSpec } from "../data/data-program.ts";
 import type { Run } from "../data/run-program.ts";
 import type { QueueCommandName } from "./queue-command.ts";
 
+const queueHelp = `
+A queue exists while it has items, batches, repeats or workers, or is paused. It also stays during a uniqueFor, for a
+day after unrepeat, and permanently once a worker has used rate. For any other name, all commands but add exit 1.`;
+
 const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
   ls: {
     usage: "ls [queue]",
@@ -161,6 +165,7 @@ Exits 1 if any of the repeats did not exist. A program that calls repeat when it
 /** `run.code` receives the command's exit code. */
 export function addQueueCommands(program: Command, run: Run): void {
   const queue = program.command("queue").description("work queues and their items");
+  queue.addHelpText("after", queueHelp);
   for (const [name, spec] of Object.entries(commandSpecs)) {
     const command = addCommand(queue, { ...spec, options: [...(spec.options ?? []), jsonOption()] });
     command.action(async () => {

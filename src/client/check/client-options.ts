@@ -10,7 +10,11 @@ import { checkOptions, namesOf } from "./options.ts";
 
 const example = '["http://127.0.0.1:8091"]';
 
-/** Each option is the path of a PEM file, or its content. */
+/**
+ * Each option is the path of a PEM file, or its content.
+ *
+ * Files are read again when a connection fails.
+ */
 export interface TlsOptions {
   /** The CAs that may have signed the nodes' certificates. Default: those that Node.js trusts. */
   readonly ca?: string | Uint8Array | undefined;
@@ -30,6 +34,17 @@ export interface ClientOptions {
   /**
    * Keeps the endpoints equal to the members' addresses, so that the client outlives every node that it started with.
    * `endpoints` are then tried again only when no known member responds. Default false.
+   *
+   * It refreshes `client.endpoints` every 2 s and when an endpoint fails.
+   *
+   * If no member responds, the client tries its original `endpoints` again, so use a name that stays valid if all
+   * members are replaced at once. Another cluster at that name counts as a replacement. The client of `auto` moves only
+   * to a recovery of its own cluster.
+   *
+   * The endpoint that sent the list of members stays in use, so a load balancer works.
+   *
+   * The token goes to the members too, whose certificates must cover their advertised addresses. A token for `http://`
+   * on loopback never leaves loopback.
    */
   readonly followMembers?: boolean | undefined;
   /** The trusted CAs and the client certificate for `https://`. Node.js only: elsewhere the platform decides. */
@@ -39,9 +54,30 @@ export interface ClientOptions {
    * client an admin unless it has a `token`. It is never sent. Node.js only.
    */
   readonly secret?: ClusterSecret | undefined;
-  /** Authenticates this client (`balsa token create`). Sent only to the endpoints. */
+  /**
+   * Authenticates this client (`balsa token create`). Sent only to the endpoints.
+   *
+   * It appears in no URL, error or log. Outside loopback, it or a password makes `https://` the default.
+   * `UNAUTHENTICATED` also ends watches, locks and held leases.
+   */
   readonly token?: string | undefined;
-  /** The time limit for a whole call, retries included: 1 to 60 000. Default 5 000. */
+  /**
+   * The time limit for a whole call, retries included: 1 to 60 000. Default 5 000.
+   *
+   * An invalid one, like any invalid value of these options, is a `RangeError` with the `code` `BAD_REQUEST`.
+   *
+   * A silent connection, as to a host that has lost power, looks like a slow node. With several endpoints, an attempt
+   * that can be retried gets half of the remaining time, but at least 1 s. Any other attempt gets all of it, so its
+   * call fails with `TIMEOUT`. The client waits 0.5 s more for the node's own error, and then closes its idle
+   * connections to that endpoint.
+   *
+   * Keep-alives do not wait that long. A held lease is renewed every quarter of its `ttl`, and at least once a minute.
+   * While a keep-alive has no response, the client sends copies on other connections, to each endpoint in turn, every
+   * 50 ms to 1 s. So on Node.js, a silent connection costs no lock, even with one endpoint.
+   *
+   * A blocked thread causes no `TIMEOUT` for a response that has arrived: a timeout that fires late is extended by its
+   * delay, up to its own length.
+   */
   readonly timeoutMs?: number;
   /**
    * Makes reads monotonic: on any node and at any level, none is older than what this client has seen. Starts over when
@@ -51,6 +87,8 @@ export interface ClientOptions {
   /**
    * Gives every write a request id, so that it can be retried when its outcome is unknown. Default true. The id is an
    * idempotency key at first, and a number in a write session once the cluster has opened one for this client.
+   *
+   * A write's own `idempotencyKey` also works after a restore.
    */
   readonly repeatWrites?: boolean;
   /** The maximum number of passes over all endpoints for one call. No limit by default. */

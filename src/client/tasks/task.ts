@@ -19,9 +19,16 @@ import type { Pacer } from "./pacer.ts";
 import { retryPauseMs } from "./requests.ts";
 import type { LeaseShare } from "./shared-lease.ts";
 
+/**
+ * Work that runs in the background until it is stopped. Its callbacks run in the `AsyncLocalStorage` context of the
+ * call that registered them. A client's tasks send at most eight requests at a time. Like locks and elections, they
+ * share one watch for every 500 names.
+ */
 export interface Task {
   /**
    * Fires the turn's signal, awaits `run`, and makes way for other processes. Inside `run`, it does not wait.
+   *
+   * It waits at most 3 s for the removal of the task's keys. In browsers, do not await it inside `run`.
    *
    * @example
    * await task.stop();
@@ -32,7 +39,11 @@ export interface Task {
 
 /** The right to work. A process that was paused may not notice its loss in time: guard writes with `held` or `fence`. */
 export interface Turn {
-  /** Fires when the turn is lost, or the task is stopped. */
+  /**
+   * Fires when the turn is lost, or the task is stopped.
+   *
+   * A turn counts as lost one `ttl` after the last acknowledged keep-alive was sent.
+   */
   readonly signal: AbortSignal;
   /** The fencing revision, which increases with each turn. */
   readonly fence: number;
@@ -43,7 +54,12 @@ export interface Turn {
 export interface TaskOptions {
   /** How long a silent process keeps its turn, from `"1s"`. Default `"10s"`. */
   readonly ttl?: Duration | undefined;
-  /** Receives what `run` throws, and the errors that the task outlasts. Default: a process warning. */
+  /**
+   * Receives what `run` throws, and the errors that the task outlasts. Default: a process warning.
+   *
+   * If your code threw the error, the warning's `detail` has the stack, and names the tick, or the item and attempt. A
+   * task prints at most 20 errors a minute, and counts the rest.
+   */
   onError?(this: void, error: unknown): unknown;
 }
 

@@ -2,6 +2,12 @@
  * @module
  * Serves the subscribers that have no connection, as in an outage or at a node's limit of watches: it lets them poll,
  * and reports the cause. One poll is in flight at a time, so that a node at its limit does not get a flood of reads.
+ *
+ * They poll about once a second, and less often if there are many.
+ *
+ * Each of them reports `there is no watch` with the cause: after 5 s if the nodes respond `OVERLOADED`, otherwise after
+ * 12 s, and then once a minute. Maps, locks and elections have no `onError`, and warn. A subscriber that lacks only the
+ * connection for messages that are not durable reports `there is no stream`.
  */
 
 import type { ClockTimer } from "../../base/async/clock.ts";

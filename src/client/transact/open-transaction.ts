@@ -68,6 +68,8 @@ export interface OpenTransaction {
   /**
    * Writes a key. `keepExpiry` counts as a read of it.
    *
+   * Keeping a key's lease needs permission for that lease.
+   *
    * @example
    * await client.transact((tx) => tx.put("greeting", "hello", { expires: "30s" }));
    */

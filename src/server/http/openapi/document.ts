@@ -6,6 +6,7 @@
 import { STATUS_CODES } from "node:http";
 import type { Scope } from "../../service/auth/access.ts";
 import { problemType } from "../exchange/problem.ts";
+import { details, generalDetails } from "./details.ts";
 import { type Content, operations } from "./operations.ts";
 import { common, parameters, responseHeaders } from "./parameters.ts";
 import { ref, schemas, text } from "./schemas.ts";
@@ -33,7 +34,7 @@ export function openApiDocument(endpoints: readonly ListedEndpoint[]): object {
   }
   return {
     openapi: "3.1.0",
-    info: { title: "Balsa", version: "1", description: "A replicated key-value store. Any node handles any request." },
+    info: { title: "Balsa", version: "1", description: generalDetails.trim() },
     servers: [{ url: "/" }],
     security: [{ token: [] }, {}],
     paths,
@@ -74,7 +75,7 @@ function operationOf({ path, method, scope }: ListedEndpoint, template: string):
   return {
     operationId: idOf(summary),
     summary,
-    description: permissions[scope],
+    description: `${permissions[scope]}\n${details[`${method} ${path}`] ?? ""}`.trim(),
     ...(scope === "none" && { security: [] }),
     parameters: [
       ...inPath.map((name) => ({ name, in: "path", required: true, schema: text })),
