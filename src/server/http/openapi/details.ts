@@ -5,7 +5,8 @@
 
 /** What holds for all endpoints. */
 export const generalDetails: string = `
-A replicated key-value store. Any node handles any request.
+A replicated key-value store. Any node handles any request. The web console is at \`/ui\`, and \`GET /\`
+redirects there if \`Accept\` lists \`text/html\`.
 
 \`Idempotency-Key\` takes 1 to 128 visible characters. Once the write has been executed, every retry gets
 the first outcome, even a failed condition, at any node and for at least 10 minutes. The same key with
