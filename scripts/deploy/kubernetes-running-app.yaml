@@ -1,6 +1,18 @@
 # Adds Balsa to an API and its workers without downtime: see "The first deploy" in docs/operate/deploys.md.
 # Switch to this file only if the app has never run Balsa. Otherwise its Service would hide the running voters, and the
-# new pods would create a second cluster.
+# new pods would create a second cluster. An app that runs Balsa with kubernetes-app.yaml keeps that file.
+#
+# 1. Merge this file into your manifests. Keep the names and selectors of your Deployments, and the Service that takes
+#    your users' requests.
+# 2. Add the label balsa-cluster in the same change as the image with Balsa. A labelled pod without Balsa would block the
+#    founding.
+# 3. Leave capacity for three more pods in your machines and quotas: they start while all old pods serve. They may come
+#    from either Deployment.
+# 4. Create the secret as README.md shows, and apply the manifests. If an earlier attempt is stuck, first run
+#    `kubectl rollout undo` for it.
+# 5. Once the cluster runs, lower maxSurge to 1, so that later deploys start one node at a time.
+#
+# With BALSA_EXPECT=1, use maxSurge: 1 from the start, and apply one Deployment after the other has finished.
 
 # Lists only the pods with Balsa, ready or not. Its name and its selector stay for good.
 apiVersion: v1

@@ -83,7 +83,14 @@ fences of the old one are not valid there. Without a terminal, --yes is required
 
 With --endpoints, it recovers a running instance of auto, and the other instances follow by themselves. Every listed
 address must respond, or be named with --dead. It needs the secret, or --data with that instance's directory.
-If no instance holds data, all give up their cluster and create a new one: from their backups, or else empty.
+It is rejected if a responding instance has a later log, or if they include a leader or a majority of the voters. If the
+chosen instance is lost meanwhile, choose another. It continues from a backup that is ahead of its log. If no backup can be
+read, it continues from the log, and says so. Without --endpoints, the command never looks at backups, and continues from the
+applied state if the log is damaged.
+
+If no instance holds data, all give up their cluster and create a new one: from their backups, or else empty. A plain client
+needs the secret for that, and found: false forbids it. The new cluster needs expect instances, and a response from every
+listed address, dead ones included. The command gives up after 90 s, but the instances keep waiting: run it again.
 
 Examples:
   balsa recover --data ./data/n1

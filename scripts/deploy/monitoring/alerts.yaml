@@ -115,7 +115,15 @@ groups:
         annotations:
           summary: "A token expires within 7 days. `balsa token list` shows which."
   # Only the leader exports these series. The rules drop `instance` and look back 3 minutes, so that a change of the
-  # leader neither resolves an alert nor restarts its `for`.
+  # leader neither resolves an alert nor restarts its `for`. An alert may resolve that much later.
+  #
+  # - A paused queue raises only the alert for new dead items.
+  # - Raise the threshold of BalsaQueueBatchUnfinished if your batches take over 6 hours with their delays, that of
+  #   BalsaQueueLineBlocked if some line is always being retried, and that of BalsaQueueWaitGrows for longer backlogs.
+  # - A new dead item goes unnoticed if another is removed at the same time, as by `keepDead`. So do the dead items of a
+  #   queue that appears after balsa_recipes_omitted was above 0.
+  # - A schedule stays overdue until a process starts its next run. If the app no longer has the schedule, delete the
+  #   key `balsa/schedule/NAME/state`.
   - name: balsa-jobs
     rules:
       # Fires when a queue has had due items and no worker for 5 minutes. Start a process that calls `work`.

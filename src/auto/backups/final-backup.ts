@@ -2,6 +2,11 @@
  * @module
  * The backup that a voter saves when it stops as a member. Every way of stopping leads to `saveFinalBackup`: on the main
  * thread while that has an event loop, and otherwise on a thread of its own.
+ *
+ * None is saved if a copy of the directory runs the same node, if `auto` rejects with a StartError, or if another
+ * process takes the directory over. The upload gets only one attempt if writes to the destination have failed for 10 s,
+ * and the instance knows that nothing is unsaved, which needs `tokens` and a listing. A leader with `continuous`
+ * uploads its last changes beside the backup, so that they survive a kill before its end.
  */
 
 import { randomBytes } from "node:crypto";

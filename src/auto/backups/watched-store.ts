@@ -2,6 +2,11 @@
  * @module
  * Wraps a store, so that its faults are noticed. A call which makes no progress is logged, and later fails. The store
  * may ignore its signal. A listing that hides a file is reported.
+ *
+ * A call without a response can delay all voters' backups, and change files too, until it fails. A request to a bucket
+ * fails after 60 s, or after 10 minutes if it writes (11 if it was repeated). The upload of an empty marker fails after
+ * 2 minutes, and that of a backup to the program's own store after 15 minutes without progress. A write to a directory
+ * has no limit.
  */
 
 import { extname } from "node:path";

@@ -2,6 +2,9 @@
  * @module
  * The wait of a new cluster's instances for its first backup (src/auto/DESIGN.md, "The first backup"). Nothing is shipped
  * before that backup, so a kill would lose every write.
+ *
+ * The wait ends after 10 s, or after 2 s if the founding has already waited for a quiet destination. A backup that
+ * fails is retried after 5 s, and the pause doubles up to a minute.
  */
 
 import { assessmentOf } from "../backups/files.ts";

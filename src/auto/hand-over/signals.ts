@@ -1,6 +1,10 @@
 /**
  * @module
  * What a stop signal does to a process with instances, as a pure step function.
+ *
+ * A second signal cancels the hand-over and the backup only once `close()` has been called, or while the process is
+ * ending. A second SIGINT counts after 0.2 s. If the app still has a listener for it, `close()` continues, but an exit
+ * no longer waits. A second Ctrl-C also ends the wait for jobs. An instance without peers listens for SIGUSR2 too.
  */
 
 export const stopSignals = ["SIGTERM", "SIGINT"] as const;

@@ -8,6 +8,11 @@
  * signal are suspended in the last quarter of their period, and so do not take the lock. The exception is a process on
  * which the lock's last owner relies to start the node. A suspension can also start after the period, as when the event
  * loop was blocked until then.
+ *
+ * After slow backups, the suspension starts earlier, but not before half of the period has passed. A later `close()` or
+ * exit saves another backup only if this one has failed, or the node has started again. Without `grace`, the node runs
+ * until `close()` or the exit, an open request delays the backup by up to 3 s, and the warning about a slow app comes
+ * after 10 s.
  */
 
 import { leaveMsMax } from "../../cluster/options/defaults.ts";

@@ -2,6 +2,10 @@
  * @module
  * Node.js starts no thread in a process whose working directory has been deleted, as by a deploy that replaces the app's
  * directory before its stop signal.
+ *
+ * A stopping instance then warns, and changes to the new directory at the same path, or else to `/`. The app's relative
+ * paths start there too. The threads also need Balsa's files, of the same version, at the path from which the app
+ * loaded them.
  */
 
 import { realpathSync } from "node:fs";

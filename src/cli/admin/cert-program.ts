@@ -24,7 +24,16 @@ const nodeHelp = `
 The certificate is for the node's port for clients and for its links to other nodes. It is always valid for localhost,
 127.0.0.1 and ::1 too. Without --host, a certificate that is replaced keeps its hosts.
 
-Writes files such as node-n1.crt and node-n1.key. The certificate never outlasts its CA.
+Writes files such as node-n1.crt and node-n1.key. The certificate never outlasts its CA. Only the node's user should be able
+to read the key.
+
+A node also takes certificates of your own, for TLS 1.2 or 1.3:
+  - Files are PEM (UTF-8, or UTF-16 with a byte order mark) or DER, without a passphrase, and may hold intermediate
+    certificates in any order. Keys are RSA, P-256, P-384, P-521 or Ed25519.
+  - An intermediate CA works as ca.crt without its root, and only what it has issued is trusted. Some clients need the root.
+  - Between nodes, the subject alternative names need the URI balsa://node/<id>, or else the host of --advertise-raft as a DNS
+    name without a wildcard. No other member may then have this host, and a new host needs balsa member update.
+  - A node does not start with another node's certificate. Instances of auto need the URI, but it may name any id.
 
 Examples:
   balsa cert node n1 --host n1.example --host 10.0.0.1
@@ -57,7 +66,10 @@ Example:
 
 const caHelp = `
 For curl and other clients that have a token instead of the secret. The certificate is not confidential. For a list of
-secrets, it prints one certificate for each.
+secrets, it prints one certificate for each. Its outputs differ, but are equivalent.
+
+A node's own certificate is renewed daily. It names the hosts of --http, --advertise-http and --allowed-host, the machine's
+name, and loopback. On 0.0.0.0, it also names the machine's addresses at the node's start.
 
 Example:
   balsa cert ca --secret-file balsa.secret > ca.crt`;

@@ -12,7 +12,10 @@ const createHelp = `
 Prints the token, and nothing else, on stdout. It is shown only once: the cluster keeps only a hash of it.
 
 With --data, a node that runs on this machine is asked by its directory. Whoever can read that needs no token. So the first
-admin's token is made, and a lost one replaced.
+admin's token is made, and a lost one replaced. The command reads a local token there, which only this node accepts.
+
+A name has up to 128 characters and 256 bytes. The shortest --ttl is 1s. An expired token stays listed for at least a day,
+unless you reuse its name. A new token is valid on all nodes at once. Without a leader, an unknown token gets NO_LEADER.
 
 Examples:
   balsa token create ops --admin --data ./data/n1 > ops.token
@@ -26,6 +29,10 @@ Example:
 
 const whoamiHelp = `
 Needs no permission. Exits 1 if the token is invalid, or if the cluster requires one and none is given.
+
+The kind is token, node (a certificate), secret, owner (--data, or a single app's token) or anonymous. Only token and node have
+a name. An anonymous caller has all permissions, or none if tokens are required. The field tokens is the node's mode. Without a
+leader, a node may describe a token that was revoked meanwhile.
 
 Example:
   balsa token whoami --token-file ci.token`;

@@ -16,7 +16,15 @@ its owner can read it. With - as the file, the backup goes to stdout and its sum
 
 With --data, it is made from the directory of a stopped node, which is not changed. It then holds all of that node's log: it
 may lack the cluster's last writes, and include writes with an unknown outcome. A temporary copy of the directory is made
-beside the file.
+beside the file, or in TMPDIR for a pipe. If the command is killed, remove that copy, *.copy-…. If the log is damaged, only
+the applied state is saved, and the loss is reported.
+
+A pipe is verified while it streams, so a failure leaves a partial backup: check the exit code, with set -o pipefail. An empty
+file to which you redirect the backup gets mode 0600. Any other keeps its mode, with a warning if other users have access.
+
+The backup is linearizable, unless --level stale asks for the node's own state. A node serves four backups at a time, and
+rejects more with OVERLOADED. It cuts a download off if the client reads nothing for 30 s, after two hours, or if it must
+install a snapshot. A backup from etcdctl snapshot save never has tokens.
 
 Examples:
   balsa snapshot save backup.balsa
@@ -39,9 +47,17 @@ The file is verified before anything is written. Without --into, --data becomes 
 cluster. Other nodes join it on empty directories. It takes its first revision from this machine's clock, which must be right.
 Older revisions cannot be read. Conditions, watches, leases and fences of earlier clusters are not valid there.
 
+The earlier cluster must have stopped, and a compressed file must be unpacked. The restore fails if the clock is outside 2026
+to 2065, or too early for the backup's revision, and warns if it is over a minute before the backup's time. A clock that is far
+ahead gets no warning. Until that date, the new cluster's backups cannot be restored: load them with --into, and restart all
+clients.
+
 With --into, the keys are put into a running cluster. No keys may exist there under --prefix, except what a running
 app creates by itself: keys with a lease, the state of schedules, repeats, and a rate's window. --overwrite loads into any
 cluster, and deletes no key. Neither replaces a key that has a lease or a repeat's definition, or moves a last tick back.
+A leased key gets its lease's time to live as its own ttl, so that the locks of dead processes end; above 365 days, it gets an
+expiry. A key's own ttl continues with the time that remained, and at least a second. A rate's window starts again. A key that
+keeps changing is skipped after 50 attempts (exit 1).
 
 With --into and --replace, the cluster's keys become equal to the backup's: it writes those that differ, and deletes those
 that the backup lacks. It first saves the present state in the working directory, prints what would change, and asks. Then it
@@ -109,7 +125,19 @@ The format is detected from the content:
 Lines of JSON may have any total size, and the other formats 64 MiB. The input is validated before anything is stored,
 except lines of JSON from a pipe.
 Existing keys get the new value. Records with a lease, such as locks, are left out, because nothing would renew it.
-A folder, which ends in /, is put before each key. The file - is stdin.
+A folder, which ends in /, is put before each key. The file - is stdin. Text is UTF-8, or UTF-16 with a byte order mark.
+
+The formats in detail:
+  one object  It cannot have nested values, null, repeated names, or the name key.
+  Consul      Import one namespace at a time. Flags are dropped.
+  .env        export, comments after a space, and values of several lines work. Of a repeated name, the later value counts.
+              Nothing is expanded: a value that programs would read differently, such as $NAME, needs single quotes. Double
+              quotes allow only the escapes \\n, \\r and \\".
+
+Split a larger input by prefix, or convert it to lines: jq -c '.kvs[]' for etcd, and jq -c '.[]' for Consul. Keep every field,
+because create_revision, mod_revision or flags shows that a record has base64. Do not mix the records of different stores.
+
+If a queue's item lacks its value, as in a cut export, the command exits 1 and queues no item of that queue.
 
 Examples:
   balsa import config.jsonl

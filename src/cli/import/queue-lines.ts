@@ -2,6 +2,11 @@
  * @module
  * Compares the lines of a loaded queue with those in the cluster. An ordering key has one line, so loading a line over
  * another would leave items outside both.
+ *
+ * - Other items in the same line stop the load, before any item of that queue is queued.
+ * - The same line from an earlier load is completed, or left with a notice if workers have advanced it.
+ * - The dead items of a loaded line that has since ended are queued again.
+ * - An item that is in a line in the cluster, but dead in the file, stays in its line, with the same notice.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";

@@ -2,6 +2,10 @@
  * @module
  * Joins a new node to a cluster: fetches the cluster id from a seed node, then sends join requests until one
  * succeeds.
+ *
+ * Of several URLs, the last is tried first. A value that is no URL is skipped, unless it is the last. Behind a proxy,
+ * the statuses that a client retries are retried once a node has responded at that URL. Before that, a 404 counts as a
+ * wrong URL.
  */
 
 import { realClock } from "../../base/async/clock.ts";

@@ -2,6 +2,8 @@
  * @module
  * Stops a node whose member has been replaced by another data directory. The old process no longer takes part in Raft,
  * but could still serve stale data to clients.
+ *
+ * It counts in no quorum, and exits after 10 to 20 election timeouts.
  */
 
 import { sleep } from "../../base/async/timer.ts";

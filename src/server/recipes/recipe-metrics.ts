@@ -1,6 +1,13 @@
 /**
  * @module
  * The metrics of queues and schedules. A scrape starts a reading, and gets the previous one if it would wait for long.
+ *
+ * The leader reads the figures only when it is scraped, at most every 10 s, or up to 45 s apart if reading is slow. A
+ * scrape gets the previous figures if a reading takes over 250 ms. Times follow the leader's clock.
+ *
+ * An attempt that has lost its worker counts as failed, and so blocks its line. A schedule stays failing during its
+ * next run, and until its stored error expires after 90 days. A run that cannot store its outcome changes nothing. A
+ * schedule whose `state` key holds something else is omitted.
  */
 
 import { type ServerClock, systemServerClock } from "../../base/async/server-clock.ts";

@@ -2,6 +2,18 @@
  * @module
  * The free space of a file system, the errors that mean it is full, and the reserve that lets a cluster with full disks
  * still delete, compact and elect.
+ *
+ * A follower with less than 32 MiB (an eighth of a smaller disk) accepts no entries, but still votes. If at least half
+ * of the voters have that little, followers accept the writes that add no data until half of that space is left, and
+ * deletions of ranges fail if a quorum needs such a follower.
+ *
+ * The manual's rule for the size of a disk is the sum of these peaks, with D for data and history, and snapshots that
+ * do not compress:
+ * - the state, and a second one while a snapshot is installed: 2 D;
+ * - three snapshots: 3 D;
+ * - the log: 0.5 D + 592 MiB;
+ * - the reserve: 2 D + 256 MiB;
+ * - rows and values that are not reclaimed yet: 0.5 D + 176 MiB.
  */
 
 import { statfs } from "node:fs/promises";

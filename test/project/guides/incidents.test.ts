@@ -82,9 +82,14 @@ describe("the page on the backups of auto", () => {
     const markers = (await readdir(directory)).filter((name) => /\.(?:origin|started)$/.test(name));
     for (const name of [before.name, after.name, ...markers]) await copyFile(join(directory, name), join(copy, name));
 
-    const blocks = shellBlocksOf("docs/operate/auto-backups.md");
-    expect(blocks).to.have.length(4);
-    for (const [at, shown] of blocks.entries()) {
+    const blocks = shellBlocksOf("docs/operate/backup.md");
+    expect(blocks).to.have.length(3);
+    // The undo is the command that the restore prints.
+    const [, undo = ""] = /^To undo: +(.+)$/m.exec(blocks[2]?.output ?? "") ?? [];
+    for (const [at, shown] of [
+      ...blocks,
+      { commands: undo, output: "written=1 deleted=300 skipped=0 left=0\n" },
+    ].entries()) {
       const safetyBackup = (await readdir(cwd)).find((name) => name.startsWith("before-restore-"));
       const block = localized(shown, {
         "npx balsa": "balsa",

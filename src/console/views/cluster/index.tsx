@@ -1,6 +1,10 @@
 /**
  * @module
  * The Cluster view.
+ *
+ * A node is Behind or Catching up if it has not applied what was committed a third of a second ago. It has No link if
+ * it is down, does not follow the leader, or has not responded to it for 6 s. The charts leave out probes and watches.
+ * An event has a time only if the page was watching.
  */
 
 import type { VNode } from "preact";

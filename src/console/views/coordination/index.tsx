@@ -1,6 +1,11 @@
 /**
  * @module
  * The Coordination view: an overview, a tab for each recipe, and pages as in `#/coordination/queues?name=mails`.
+ *
+ * For browsers and etcd's clients, a holder is shown only by its lease. Of a lock's several holders, all but the first
+ * are listed as waiters. Delayed items are sorted among the waiting items of priority 0, and followed by those that
+ * wait in a line or for a place in a group. "Running for" comes from the history, and omits outages. A batch's dead
+ * count stays after a retry.
  */
 
 import { Fragment, type VNode } from "preact";

@@ -1,6 +1,9 @@
 /**
  * @module
  * The Keys view: the keys of a prefix on one side, and the open key and live changes on the other.
+ *
+ * Above about 1000 changes or 4 MiB a second, it polls instead of following them. A comparison of versions shows up to
+ * 400 changed lines, and no binary values. A deleted key is restored without a lease or expiry.
  */
 
 import type { VNode } from "preact";

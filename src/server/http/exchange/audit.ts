@@ -1,6 +1,10 @@
 /**
  * @module
  * The audit log: one line for each administrative request, and for denied requests up to a rate limit.
+ *
+ * For each port and status, at most ten denials are logged in 10 s, and the others are counted. They show a key only up
+ * to its last `/`, since the rest may be a session's id. A change whose line says `lost its connection` may still take
+ * effect.
  */
 
 import type { Clock } from "../../../base/async/clock.ts";

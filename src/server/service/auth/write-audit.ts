@@ -2,6 +2,13 @@
  * @module
  * The audit log's lines for writes to audited prefixes: one for each request, once it has ended. They have no values,
  * and no error details, which could quote one.
+ *
+ * Batches, transactions, the etcd port and the app's own client count. `by` is empty without credentials, and `from` is
+ * `local` for the node's own app. If a write changed nothing, its `revision` is an earlier write's.
+ *
+ * A transaction names the audited keys of the branch that ran. If only the other branch has any, the line names those,
+ * with `not-applied`. A denied write gets this line in place of the usual one for a denial, and without its rate limit.
+ * A malformed or unauthenticated request gets none.
  */
 
 import type { Outcome } from "../../../actors/ingress/request.ts";
