@@ -1,6 +1,6 @@
 /**
  * @module
- * An example of docs/operate/auto-backups.md, word for word: a test compares them, and the build checks its types.
+ * An example of docs/operate/backup.md, word for word: a test compares them, and the build checks its types.
  */
 
 import { S3Client } from "@aws-sdk/client-s3";
