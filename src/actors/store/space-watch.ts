@@ -34,6 +34,8 @@ export interface SpaceWatchHandlers {
   sizeOf(): Promise<StateSize>;
   /** Called at the start of each check. */
   onCheck?(): void;
+  /** Called at the end of each check, with `spareBytesOf`. */
+  onChecked?(spareBytes: number): void;
   /** Called on each change. The initial value is `ample`. */
   onFreeSpace(freeSpace: FreeSpace): void;
   /** Called on each check that finds too little space. */
@@ -146,7 +148,7 @@ export class SpaceWatch {
     this.#size ??= await this.#handlers.sizeOf();
     const size = this.#size;
     const tightest = await this.measure();
-    if (tightest === undefined) return;
+    if (tightest === undefined) return this.#handlers?.onChecked?.(Number.POSITIVE_INFINITY);
     const { counters } = this.#context;
     const stored = {
       stateBytes: size.stateBytes,
@@ -168,6 +170,7 @@ export class SpaceWatch {
     const spareBytes = spareBytesOf(tightest.availableBytes, reserve.reserveBytes);
     if (spareBytes !== this.#spareBytes) this.#handlers?.onSpare(spareBytes);
     this.#spareBytes = spareBytes;
+    this.#handlers?.onChecked?.(spareBytes);
   }
 
   #setFreeSpace(freeSpace: FreeSpace, { availableBytes }: DiskSpace, reserve: Reserve): void {

@@ -9,8 +9,10 @@ import { compareBytes, metaKey } from "../../kv/rows/keys.ts";
 import type { Order, Row, Scan } from "../../kv/rows/row.ts";
 import { ReadViewClosedError } from "../../kv/state-view.ts";
 import { errorCode } from "../disk/files.ts";
-import type { RowIterator, StateDatabase } from "./level-state-storage.ts";
-import { beforeWaiting, type LevelSnapshot, outlived } from "./pinned-iterator.ts";
+import type { StateDatabase } from "./level-state-storage.ts";
+import type { IteratorRange, RowIterator } from "./mirrors/checked-iterator.ts";
+import { CheckedSnapshot, getLatest } from "./mirrors/checked-reads.ts";
+import { beforeWaiting } from "./pinned-iterator.ts";
 import { SharedIterator } from "./shared-iterator.ts";
 import { cursorBytes, type RowCursor, type RowView, ScanRequiredError } from "./state-storage.ts";
 
@@ -25,7 +27,7 @@ const noRow = new Uint8Array(0);
 
 export class LevelRowView implements RowView {
   readonly #database: StateDatabase;
-  readonly #snapshot: LevelSnapshot;
+  readonly #snapshot: CheckedSnapshot;
   /** The meta row, which every batch changes; empty before the first. Null once it is known to have changed. */
   #meta: Uint8Array | null = null;
   /** Serve all new scans once the snapshot is released. */
@@ -35,14 +37,13 @@ export class LevelRowView implements RowView {
 
   constructor(database: StateDatabase) {
     this.#database = database;
-    this.#snapshot = orReadError(database, () => database.snapshot());
+    this.#snapshot = orReadError(database, () => new CheckedSnapshot(database));
     beforeWaiting(() => this.#releaseSnapshot());
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
     if (this.#isClosed) throw new ReadViewClosedError();
-    if (this.#pinned === null)
-      return orReadError(this.#database, () => this.#database.getSync(key, { snapshot: this.#snapshot }));
+    if (this.#pinned === null) return orReadError(this.#database, () => this.#snapshot.get(key));
     if (this.#meta !== null) {
       const row = this.getLatest(key);
       const meta = this.getLatest(metaKey) ?? noRow;
@@ -53,7 +54,7 @@ export class LevelRowView implements RowView {
   }
 
   getLatest(key: Uint8Array): Uint8Array | undefined {
-    return orReadError(this.#database, () => this.#database.getSync(key));
+    return orReadError(this.#database, () => getLatest(this.#database, key));
   }
 
   scan(scan: Scan): RowCursor {
@@ -89,10 +90,9 @@ export class LevelRowView implements RowView {
     });
   }
 
-  #iterator(range: { readonly gte?: Uint8Array; readonly lt?: Uint8Array; readonly reverse?: boolean }) {
+  #iterator(range: Pick<IteratorRange, "gte" | "lt" | "reverse">): RowIterator {
     if (this.#isClosed) throw new ReadViewClosedError();
-    const options = { ...range, highWaterMarkBytes: cursorBytes, snapshot: outlived(this.#snapshot) };
-    return orReadError(this.#database, () => this.#database.iterator(options));
+    return orReadError(this.#database, () => this.#snapshot.iterator({ ...range, highWaterMarkBytes: cursorBytes }));
   }
 
   async #next(iterator: RowIterator, rowsMax: number): Promise<readonly Row[]> {
@@ -115,6 +115,7 @@ function orReadError<Result>(database: StateDatabase, read: () => Result): Resul
 }
 
 function readError(database: StateDatabase, cause: unknown): Error {
+  if (cause instanceof StorageError) return cause;
   if (closedCodes.has(errorCode(cause))) return new ReadViewClosedError();
   return new StorageError(`cannot read the state in ${database.location}`, { cause });
 }

@@ -20,20 +20,6 @@ export function outlived(snapshot: LevelSnapshot): LevelSnapshot {
   return Object.create(snapshot, { ref: ignored, unref: ignored });
 }
 
-/** Calls `create` with a snapshot that is released at once. `create` must create its iterator synchronously. */
-export function pinnedIterator<Iterator>(
-  database: Pick<Level, "snapshot">,
-  create: (snapshot: LevelSnapshot) => Iterator,
-): Iterator {
-  const snapshot = database.snapshot();
-  try {
-    return create(outlived(snapshot));
-  } finally {
-    // Nothing refers to it, so this releases it before it returns, and cannot fail.
-    void snapshot.close();
-  }
-}
-
 /** Calls `release` once the current callback and its microtasks have run, so before this thread waits for anything. */
 export function beforeWaiting(release: () => void): void {
   queueMicrotask(() => process.nextTick(release));

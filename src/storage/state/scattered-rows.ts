@@ -6,12 +6,9 @@
 
 import { compareBytes } from "../../kv/rows/keys.ts";
 import type { Row, Scan } from "../../kv/rows/row.ts";
+import type { RowIterator } from "./mirrors/checked-iterator.ts";
 
-/** The part of LevelDB's iterator that is used here. */
-export interface SeekingIterator {
-  seek(key: Uint8Array): void;
-  nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
-}
+export type SeekingIterator = Pick<RowIterator, "seek" | "nextv">;
 
 /** How many rows are read at the start and after each seek. Each further sequential read takes four times as many. */
 const rowsPerReadMin = 16;

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { cp, rm } from "node:fs/promises";
+import { cp, glob, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect } from "chai";
@@ -8,7 +8,15 @@ import { findRecord, flipInPlace } from "../../../scripts/torture/running-damage
 import { type BalsaNode, type Cluster, startCluster } from "../../../src/index.ts";
 import { configurationKey } from "../../../src/kv/rows/keys.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
-import { flipped, harmSnapshot, harmState, hidden, snapshotsIn } from "../../support/kv/state-damage.ts";
+import {
+  flipped,
+  harmSnapshot,
+  harmState,
+  hidden,
+  hideRows,
+  snapshotsIn,
+  untilMirrored,
+} from "../../support/kv/state-damage.ts";
 import { failureOf, until } from "../../support/until.ts";
 import { cleansUp, cleanUp, temporaryDirectory } from "../../unit/storage/state/support.ts";
 
@@ -33,6 +41,7 @@ async function start(nodes = 1): Promise<Logged> {
   for (const key of ["a", "key", "z"]) await cluster.client.put(key, key === "key" ? value : key);
   // The next batch waits until LevelDB has the last one.
   await cluster.client.put("z", "z");
+  for (const { data } of cluster.nodes) await untilMirrored(data);
   return { cluster, lines };
 }
 
@@ -107,6 +116,50 @@ describe("damage to the state of a running node", function () {
       expect(logged.lines.filter((line) => tolerated.test(line))).to.deep.equal([]);
     });
   }
+
+  it("fails the read of a key that a flipped bit hides, and the next start rebuilds the state", async () => {
+    const logged = await start();
+    await logged.cluster.node("n1").close();
+    const node = await restart(logged);
+    const record = findRecord(node.data, "key", value) ?? expect.fail("no table has the record");
+    // The row becomes LevelDB's deletion of the key.
+    flipInPlace({ ...record, offset: record.offset - 8 }, 0);
+    expect((await fetch(`${node.httpUrl}/key/key`).catch(() => undefined))?.status).not.to.be.oneOf([200, 404]);
+    expect(String(await failureOf(node.closed))).to.match(stopped);
+    expect(await (await restart(logged)).client.getText("key")).to.equal(value);
+  });
+
+  it("is remembered if it hides a lease, which a start does not read, and the backup of the stopped node has it", async () => {
+    const logged = await start();
+    const node = logged.cluster.node("n1");
+    const granted = await fetch(`${node.httpUrl}/lease`, { method: "POST", body: '{"ttl":"1h"}' });
+    const { id } = (await granted.json()) as { id: number };
+    await node.client.put("z", "z");
+    await node.client.put("z", "z");
+    await hideRows(node.data, "l");
+    expect((await fetch(`${node.httpUrl}/lease/${id}`).catch(() => undefined))?.status).not.to.be.oneOf([200, 404]);
+    expect(String(await failureOf(node.closed))).to.match(stopped);
+    const saved = await callCli(["snapshot", "save", join(await temporaryDirectory(), "a"), "--data", node.data]);
+    expect(String(saved.stdout)).to.contain("leases=1");
+    expect((await fetch(`${(await restart(logged)).httpUrl}/lease/${id}`)).status).to.equal(200);
+    expect(logged.lines.join("\n")).to.contain("is rebuilt from snapshot and log: a row differs from its mirror");
+  });
+
+  it("still lets a sole voter without a snapshot save its other keys after a mismatch", async () => {
+    const logged = await start();
+    const node = logged.cluster.node("n1");
+    await compactLog(logged);
+    await node.close();
+    await hideRows(node.data, "kkey");
+    for (const path of await snapshotsIn(node.data)) await rm(path);
+    for (let starts = 0; starts < 2; starts++)
+      expect(String(await failureOf(restart(logged)))).to.match(
+        /differs from its mirror.*delete DIR\/state\/\*\/DAMAGED/,
+      );
+    for await (const path of glob(join(node.data, "state/*/DAMAGED"))) await rm(path);
+    const saved = await callCli(["snapshot", "save", join(await temporaryDirectory(), "a"), "--data", node.data]);
+    expect(saved.code, saved.stderr).to.equal(0);
+  });
 
   it("fails a snapshot if a table does not verify, although the records add up", async () => {
     const logged = await start();

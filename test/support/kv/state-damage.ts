@@ -10,9 +10,10 @@ import { inlineJobs } from "../../../src/storage/snapshot/jobs.ts";
 import { restoreSnapshot } from "../../../src/storage/snapshot/restore-snapshot.ts";
 import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";
 import { generationPath, readCurrentGeneration } from "../../../src/storage/state/generation.ts";
-import { LevelStateStorage } from "../../../src/storage/state/level-state-storage.ts";
+import { LevelStateStorage, openStateDatabase } from "../../../src/storage/state/level-state-storage.ts";
 import type { StateStorage } from "../../../src/storage/state/state-storage.ts";
 import { MemoryStateStorage } from "../memory-state-storage.ts";
+import { until } from "../until.ts";
 
 /** Returns the damaged row, or null to hide it. */
 export type Harm = (row: Uint8Array) => Uint8Array | null;
@@ -27,16 +28,31 @@ export async function harmRow(storage: StateStorage, key: string, harm: Harm): P
   await storage.write([{ key: rowKey, value: harm(row) }]);
 }
 
-/** The node may be stopped, or run in this process. `lostRows` are hidden too. */
+async function statePathOf(data: string): Promise<string> {
+  const directory = join(data, "state");
+  return await realpath(generationPath(directory, (await readCurrentGeneration(directory)) ?? 0));
+}
+
+/** The node runs in this process. */
+export async function untilMirrored(data: string): Promise<void> {
+  const storage = await LevelStateStorage.open(await statePathOf(data));
+  await until("the state has all mirrors", () => storage.hasAllMirrors || undefined).finally(() => storage.close());
+}
+
+/** Hides the rows whose keys start with `prefix`, and leaves their mirrors. */
+export async function hideRows(data: string, prefix: string): Promise<void> {
+  await using database = await openStateDatabase(await statePathOf(data));
+  await database.clear({ gte: Buffer.from(prefix), lt: Buffer.from(`${prefix}\uffff`) });
+}
+
+/** Harms the mirrors alike. The node may be stopped, or run in this process. `lostRows` are hidden too. */
 export async function harmState(
   data: string,
   key: string,
   harm: Harm,
   lostRows: readonly Uint8Array[] = [],
 ): Promise<void> {
-  const directory = join(data, "state");
-  const generation = (await readCurrentGeneration(directory)) ?? 0;
-  const storage = await LevelStateStorage.open(await realpath(generationPath(directory, generation)));
+  const storage = await LevelStateStorage.open(await statePathOf(data));
   try {
     await harmRow(storage, key, harm);
     for (const row of lostRows) await storage.write([{ key: row, value: null }]);

@@ -13,6 +13,7 @@ import { keyOfCurrent, rangeOf, rowPrefixes, successorOf } from "../../../kv/row
 import { exchangeHash, type StateMeta } from "../../../kv/rows/meta.ts";
 import { hashOfRow, isDeletedRow, RecordFormatError, verifyRecord } from "../../../kv/rows/record.ts";
 import type { Gap, RowChange } from "../../../kv/rows/row.ts";
+import { MismatchError, mismatch } from "../mirrors/mismatch.ts";
 import type { StateStorage } from "../state-storage.ts";
 
 type Hashed = Pick<StateMeta, "stateHash">;
@@ -52,6 +53,15 @@ export class RecordSum {
 
 /** Describes the damage of the state's records; null if there is none. Nothing may write meanwhile. */
 export async function inspectRecords(storage: Pick<StateStorage, "read">, meta: Hashed): Promise<string | null> {
+  try {
+    return await sumRecords(storage, meta);
+  } catch (error) {
+    if (error instanceof MismatchError) return mismatch;
+    throw error;
+  }
+}
+
+async function sumRecords(storage: Pick<StateStorage, "read">, meta: Hashed): Promise<string | null> {
   const sum = new RecordSum();
   const range = rangeOf(rowPrefixes.current);
   for (let { from } = range; ;) {
@@ -65,8 +75,8 @@ export async function inspectRecords(storage: Pick<StateStorage, "read">, meta: 
 
 /** The way out for a sole voter whose damaged records nothing can rebuild. A backup of its directory has the other keys. */
 export const salvageAdvice: string =
-  "No snapshot can rebuild it. To keep its other keys, run balsa snapshot save FILE --data DIR, and restore that " +
-  `backup. ${seeSymptom.damagedSnapshot}`;
+  "No snapshot can rebuild it. To keep its other keys, delete DIR/state/*/DAMAGED if it exists, run " +
+  `balsa snapshot save FILE --data DIR, and restore that backup. ${seeSymptom.damagedSnapshot}`;
 
 /** The error with which a running node stops. */
 export function damagedStateError(damage: string): DamageError {
