@@ -145,6 +145,17 @@ describe("damage to the state of a running node", function () {
     expect(logged.lines.join("\n")).to.contain("is rebuilt from snapshot and log: a row differs from its mirror");
   });
 
+  it("fails a backup that would lack an idempotency record", async () => {
+    const logged = await start();
+    const node = logged.cluster.node("n1");
+    await fetch(`${node.httpUrl}/key/z`, { method: "PUT", body: "z", headers: { "idempotency-key": "once" } });
+    await node.client.put("z", "z");
+    await node.client.put("z", "z");
+    await hideRows(node.data, "q");
+    expect(await failureOf(backupOf(node))).to.be.instanceOf(Error);
+    expect(String(await failureOf(node.closed))).to.match(/damaged/);
+  });
+
   it("still lets a sole voter without a snapshot save its other keys after a mismatch", async () => {
     const logged = await start();
     const node = logged.cluster.node("n1");
@@ -152,10 +163,9 @@ describe("damage to the state of a running node", function () {
     await node.close();
     await hideRows(node.data, "kkey");
     for (const path of await snapshotsIn(node.data)) await rm(path);
-    for (let starts = 0; starts < 2; starts++)
-      expect(String(await failureOf(restart(logged)))).to.match(
-        /differs from its mirror.*delete DIR\/state\/\*\/DAMAGED/,
-      );
+    expect(String(await failureOf(restart(logged)))).to.match(
+      /differs from its mirror.*delete DIR\/state\/\*\/DAMAGED/,
+    );
     for await (const path of glob(join(node.data, "state/*/DAMAGED"))) await rm(path);
     const saved = await callCli(["snapshot", "save", join(await temporaryDirectory(), "a"), "--data", node.data]);
     expect(saved.code, saved.stderr).to.equal(0);

@@ -28,7 +28,6 @@ const sumCharacters = 4;
 const unmirroredPrefixes: ReadonlySet<number | undefined> = new Set([
   rowPrefixes.historyIndex,
   rowPrefixes.batch,
-  rowPrefixes.idempotencyQueue,
   rowPrefixes.writeOutcome,
   rowPrefixes.writeSessionQueue,
   progressKey[0],
