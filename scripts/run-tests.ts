@@ -8,7 +8,7 @@
  * `--reverse` runs the tests of each file from last to first, which exposes tests that depend on earlier ones.
  */
 
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { availableParallelism, tmpdir } from "node:os";
@@ -22,7 +22,7 @@ import { isSplit, isTestPath, listTests, type Split, seededTests, suiteOf, tests
  * longest: they share fixed ports, so they run one after the other.
  */
 const startOrder = ["project/install/released", "model/sim", "features", "integration", "model", "project", "unit"].map(
-  (folder) => join("dist/test", folder),
+  (folder) => join("test", folder),
 );
 
 const args = process.argv.slice(2);
@@ -34,17 +34,20 @@ const named = paths.flatMap(testsAt).map((file) => normalize(file));
 const others = suite === "quick" && paths.length > 0 ? [] : listTests("test").filter((file) => !named.includes(file));
 const splitSources = others.filter(isSplit);
 const sources = [...named, ...others.filter((file) => suiteOf(file) === suite || splitSources.includes(file))];
-const files = [...new Set(sources.map(compiledPath))].sort((a, b) => rankOf(a) - rankOf(b));
+const files = [...new Set(sources)].sort((a, b) => rankOf(a) - rankOf(b));
 const mocha = createRequire(import.meta.url).resolve("mocha/bin/mocha.js");
 // Tests with real nodes mostly wait for timers, so one extra process keeps the cores busy.
 const jobs = Math.min(availableParallelism() + 1, 8);
 const parallel = files.length > 1 && !args.includes("--no-parallel") ? ["--parallel", "--jobs", `${jobs}`] : [];
 
 const env = withoutExtraCas(process.env);
-const split: Split = { suite, files: splitSources.map((file) => resolve(compiledPath(file))) };
+const split: Split = { suite, files: splitSources.map((file) => resolve(file)) };
 env["TEST_SPLIT"] = JSON.stringify(split);
 if (args.includes("--reverse")) env["TEST_ORDER"] = "reverse";
-if (files.filter((file) => file.startsWith(join("dist/test/project/install/"))).length > 1)
+// These pack the package or compile against its declarations, and a build must not replace files under running tests.
+if (files.some((file) => file.startsWith(join("test/project/")) && suiteOf(file) === "slow"))
+  execFileSync(process.execPath, ["scripts/build.mjs", "product"], { stdio: "inherit" });
+if (files.filter((file) => file.startsWith(join("test/project/install/"))).length > 1)
   env["TEST_TARBALL"] = await packForRun();
 
 const { status } = spawnSync(process.execPath, [mocha, ...parallel, ...forMocha, ...files], { stdio: "inherit", env });
@@ -61,8 +64,4 @@ async function packForRun(): Promise<string> {
   const tarball = join(directory, "balsa.tgz");
   await packBuild(tarball);
   return tarball;
-}
-
-function compiledPath(source: string): string {
-  return join("dist", source.replace(/\.ts$/, ".js"));
 }

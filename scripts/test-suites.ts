@@ -61,7 +61,7 @@ export const slowTag = "@slow";
 /** Files with tests of both suites, and the suite whose tests run. The root hooks get it as `TEST_SPLIT`. */
 export interface Split {
   readonly suite: Suite;
-  /** The absolute paths of the compiled files. */
+  /** The absolute paths of the files. */
   readonly files: readonly string[];
 }
 
@@ -75,7 +75,7 @@ export function isSelected({ suite, files }: Split, file: string, fullTitle: str
   return !files.includes(file) || fullTitle.includes(slowTag) === (suite === "slow");
 }
 
-/** The test files below a folder. These are the sources, because `dist` keeps the output of deleted files. */
+/** The test files below a folder. */
 export function listTests(folder: string): string[] {
   return readdirSync(folder, { encoding: "utf8", recursive: true })
     .filter((name) => name.endsWith(".test.ts"))

@@ -5,8 +5,9 @@
 
 import { existsSync, readFileSync, symlinkSync } from "node:fs";
 import { createRequire } from "node:module";
-import { join, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { basename, dirname, join, resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { buildSync } from "esbuild";
 import { runInGroup } from "./child.ts";
 
 export interface Build {
@@ -42,6 +43,18 @@ export async function importFrom<Module>(directory: string, entry: string): Prom
 
 export function entryUrl(directory: string, entry: string): string {
   return pathToFileURL(createRequire(join(directory, "package.json")).resolve(entry)).href;
+}
+
+/**
+ * Bundles an app whose memory is measured, and returns the bundle's path. Node.js would need 20 MiB more to strip its
+ * types. The folder has the depth that `src/cluster/package-files.ts` expects.
+ */
+export function bundleApp(source: URL): string {
+  const path = fileURLToPath(source);
+  const name = `${basename(dirname(path))}-${basename(path, ".ts")}.js`;
+  const outfile = join(import.meta.dirname, "../../dist/scripts/apps", name);
+  buildSync({ entryPoints: [path], outfile, bundle: true, packages: "external", platform: "node", format: "esm" });
+  return outfile;
 }
 
 /** The full commit hash; undefined if the revision does not exist. */

@@ -16,9 +16,9 @@ import type * as program from "../../src/cli/program.ts";
 import { RecipeClient } from "../../src/client/recipe-client.ts";
 
 const smallBundle = "client-commands.cjs";
-const smallPath = `../../threads/${smallBundle}`;
+const smallPath = `../../dist/threads/${smallBundle}`;
 const basicBundle = "basic-commands.cjs";
-const basicPath = `../../threads/${basicBundle}`;
+const basicPath = `../../dist/threads/${basicBundle}`;
 /** How esbuild loads `workers/bundle/omitted-command.ts`. */
 const omission = /\b(?:init|require)_omitted_command\(\)/g;
 
@@ -27,7 +27,8 @@ function read(path: string): string {
 }
 
 /** The binary as a script, which can run with another `process`. */
-const binary = transformSync(read("../../src/cli/main.js"), {
+const binary = transformSync(read("../../src/cli/main.ts"), {
+  loader: "ts",
   format: "cjs",
   define: { "import.meta.url": '""' },
 }).code;
@@ -128,7 +129,7 @@ describe("the bundles of the command line", () => {
 
   it("load the certificate encoder from a file beside the small bundle", () => {
     const [, name] = /require\("\.\/([^"]+)"\)/.exec(read(smallPath)) ?? [];
-    expect(createRequire(import.meta.url)(`../../threads/${name}`)).to.have.keys(Object.keys(encoder));
+    expect(createRequire(import.meta.url)(`../../dist/threads/${name}`)).to.have.keys(Object.keys(encoder));
   });
 
   it("have only ASCII in the smaller bundles, because one other character slows the decoding of the whole file", () => {

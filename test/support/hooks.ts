@@ -52,7 +52,7 @@ export const mochaHooks: RootHookObject = {
 function recordCpuTime(file = ""): void {
   if (cpuTimesPath === undefined || process.env["MOCHA_WORKER_ID"] === undefined) return;
   const seconds = cpuSeconds();
-  appendFileSync(cpuTimesPath, `${(seconds - recordedSeconds).toFixed(1)}\t${relative("dist", file)}\n`);
+  appendFileSync(cpuTimesPath, `${(seconds - recordedSeconds).toFixed(1)}\t${relative(".", file)}\n`);
   recordedSeconds = seconds;
 }
 

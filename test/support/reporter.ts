@@ -9,7 +9,6 @@
 
 import { appendFileSync } from "node:fs";
 import { type MochaOptions, type Runnable, type Runner, reporters, type Test } from "mocha";
-import { withSourceLines } from "./host/source-lines.ts";
 
 /** Mocha loads a reporter by its default export; nothing else in the project has one. */
 class CountingReporter extends reporters.Dot {
@@ -23,9 +22,8 @@ class CountingReporter extends reporters.Dot {
       this.#passed += 1;
     });
     // A failed hook fails as itself; a test may fail more than once.
-    runner.on("fail", (test: Test, error: Error) => {
+    runner.on("fail", (test: Test) => {
       this.#failed.add(test.fullTitle());
-      if (typeof error.stack === "string") Reflect.set(error, "stack", withSourceLines(error.stack));
     });
     runner.on("pending", () => {
       this.#skipped += 1;

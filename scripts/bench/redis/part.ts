@@ -26,7 +26,7 @@ const cpuNote = "Node CPU is that of the instances and the Redis servers. Client
 export async function benchRedis(stage: Stage, options: StoresOptions): Promise<string> {
   const redis = await findRedis();
   if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
-  const { setups, measured } = await measure(stage, "app.js", [true], options.appWorkloads, options);
+  const { setups, measured } = await measure(stage, "app.ts", [true], options.appWorkloads, options);
   return [
     renderWorkloads(names, measured),
     renderFootprint(setups),
@@ -40,7 +40,7 @@ export async function benchSocketIo(stage: Stage, options: StoresOptions): Promi
   const redis = await findRedis();
   if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
   const settings = [false, true];
-  const { measured } = await measure(stage, "socket-server.js", settings, broadcastWorkloads, options);
+  const { measured } = await measure(stage, "socket-server.ts", settings, broadcastWorkloads, options);
   const rows = settings.flatMap((durable, at) =>
     measured.map(({ workload, slices }) => ({
       workload: { ...workload, title: `${workload.title}; durable: ${durable}` },
@@ -55,7 +55,7 @@ export async function benchSocketIo(stage: Stage, options: StoresOptions): Promi
 export async function benchQueues(stage: Stage, timing: Timing): Promise<string> {
   const redis = await findRedis();
   if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
-  const setups = await startSetups(stage, "queue-server.js", [true]);
+  const setups = await startSetups(stage, "queue-server.ts", [true]);
   const measured: Measured[] = [];
   for (const workload of queueWorkloads) {
     stage.log(workload.name);
@@ -72,7 +72,7 @@ export async function benchQueues(stage: Stage, timing: Timing): Promise<string>
 export async function benchImports(stage: Stage, { rounds }: Timing): Promise<string> {
   const redis = await findRedis();
   if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
-  const table = await compareImports(await startSetups(stage, "queue-server.js", [true]), rounds, stage.log);
+  const table = await compareImports(await startSetups(stage, "queue-server.ts", [true]), rounds, stage.log);
   return `${table}Redis ${redis.version} syncs every write, and has two replicas for which it does not wait.\n`;
 }
 

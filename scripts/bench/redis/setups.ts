@@ -5,10 +5,10 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
+import { bundleApp } from "../../stage/build.ts";
 import { Child, run } from "../../stage/child.ts";
 import { freePortRange, freePorts } from "../../stage/ports.ts";
 import { type Stage, until } from "../../stage/stage.ts";
@@ -27,7 +27,7 @@ const startMsMax = 120_000;
 const pollMs = 200;
 
 /** The program of an instance. */
-export type Program = "app.js" | "socket-server.js" | "queue-server.js";
+export type Program = "app.ts" | "socket-server.ts" | "queue-server.ts";
 
 export async function findRedis(): Promise<{ readonly version: string } | { readonly problem: string }> {
   try {
@@ -87,7 +87,7 @@ async function startInstances(
   settings: readonly AppSettings[],
   servers: readonly Child[],
 ): Promise<Setup> {
-  const appPath = fileURLToPath(new URL(program, import.meta.url));
+  const appPath = bundleApp(new URL(program, import.meta.url));
   const instances = settings.map((each) =>
     start(stage, process.execPath, [appPath], { NODE_ENV: "production", APP_SETTINGS: JSON.stringify(each) }),
   );

@@ -1,6 +1,6 @@
 /**
  * @module
- * `node dist/scripts/prove/auto/idle-requests.js [SECONDS] [writes]`: counts the requests that three idle voters with
+ * `node scripts/prove/auto/idle-requests.ts [SECONDS] [writes]`: counts the requests that three idle voters with
  * continuous backups send to a bucket. With `writes`, a client writes ten times a second.
  * A proxy on loopback counts them, and passes them on to a real S3 server.
  */

@@ -11,7 +11,7 @@ import { situations } from "./situations.ts";
 
 const [name, directory] = process.argv.slice(2);
 const situation = situations.find((each) => each.name === name);
-if (situation === undefined || directory === undefined) throw new Error("usage: in-namespaces.js SITUATION DIRECTORY");
+if (situation === undefined || directory === undefined) throw new Error("usage: in-namespaces.ts SITUATION DIRECTORY");
 // The input ends if the parent is killed.
 process.stdin.resume().on("end", () => process.exit(1));
 

@@ -19,7 +19,7 @@ export interface Folder {
 const startLine = /^start (\d+)/m;
 
 function startApp({ node }: Folder, ending: Ending, env: NodeJS.ProcessEnv = {}, ...rest: readonly string[]): Program {
-  return node(["../app.mjs", ending, ...rest], env);
+  return node(["../app.mts", ending, ...rest], env);
 }
 
 function balsa({ node }: Folder, ...args: readonly string[]): Program {

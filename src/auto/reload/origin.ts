@@ -27,7 +27,7 @@ const framesMax = 64;
 
 export function captureOrigin(): Origin {
   const sites = callSites();
-  const ownFolder = scriptOf(sites[0]).replace(/(?<=dist[/\\]src[/\\])(?:bundle|auto)[/\\].*$/, "");
+  const ownFolder = scriptOf(sites[0]).replace(/(?<=dist[/\\]src[/\\])bundle[/\\].*$|auto\/reload\/origin\.[jt]s$/, "");
   const frames = sites
     .filter((site) => !scriptOf(site).startsWith(ownFolder))
     .map(frameOf)

@@ -35,8 +35,8 @@ describe("the final backup of an app whose process ends", () => {
     const file = join(instances.root, "app.mjs");
     writeFileSync(
       file,
-      `import { auto } from ${urlOf("index.js")};
-      import { directoryStore } from ${urlOf("auto/backups/destination.js")};
+      `import { auto } from ${urlOf("index.ts")};
+      import { directoryStore } from ${urlOf("auto/backups/destination.ts")};
       const backups = { ${destination}: ${destination === "store" ? `directoryStore(${path})` : path}, restore: true };
       const balsa = await auto({ ...${JSON.stringify(options)}, backups });
       setInterval(() => {}, 1000);
@@ -80,8 +80,8 @@ describe("the final backup of an app whose process ends", () => {
     writeFileSync(
       file,
       `import { rmSync, writeFileSync } from "node:fs";
-      import { auto } from ${urlOf("index.js")};
-      import { directoryStore } from ${urlOf("auto/backups/destination.js")};
+      import { auto } from ${urlOf("index.ts")};
+      import { directoryStore } from ${urlOf("auto/backups/destination.ts")};
       process.env.TMPDIR = ${JSON.stringify(instances.root)};
       const directory = ${JSON.stringify(directory)};
       const store = directoryStore(directory);

@@ -17,7 +17,7 @@ const hanging = {
       process.on("SIGTERM", () => worker.stop().then(() => close()));
     });`,
   hook: `const { NestFactory } = await import(${packageUrlOf("@nestjs/core")});
-    const { BalsaModule } = await import(${urlOf("nestjs/index.js")});
+    const { BalsaModule } = await import(${urlOf("nestjs/index.ts")});
     const providers = [{ provide: "slow", useValue: { onModuleDestroy: () => never } }];
     const root = { module: class {}, imports: [BalsaModule.forRoot(options)], providers };
     const app = await NestFactory.createApplicationContext(root, { logger: false });
@@ -35,7 +35,7 @@ const writer = `
   for (let n = 1; ; n++) await client.put(options.http, String(n)).then(() => console.log(n), () => {});`;
 
 /** Skips the five minutes after the first grace period. */
-const skippedWait = `const { realClock } = await import(${urlOf("base/async/clock.js")});
+const skippedWait = `const { realClock } = await import(${urlOf("base/async/clock.ts")});
   const now = realClock.monotonic;
   onLine = (message) => { if (message.includes("stays stopped")) realClock.monotonic = () => now() + 300_000; };`;
 
@@ -72,7 +72,7 @@ describe("an app that does not close within its grace period", () => {
     const file = join(instances.root, `app-${slot}.mjs`);
     writeFileSync(
       file,
-      `import { auto, BalsaClient } from ${urlOf("index.js")};
+      `import { auto, BalsaClient } from ${urlOf("index.ts")};
       let onLine = () => {};
       const log = ({ message }) => { console.error(message); onLine(message); };
       const options = { ...${JSON.stringify({ ...own, ...optionsOf(count) })}, log };
@@ -160,7 +160,7 @@ describe("an app that does not close within its grace period", () => {
     const app = startApp(
       0,
       1,
-      `const { directoryStore } = await import(${urlOf("auto/backups/destination.js")});
+      `const { directoryStore } = await import(${urlOf("auto/backups/destination.ts")});
       const working = directoryStore(options.backups.directory);
       let isDown = false;
       const store = { ...working, write: (...all) => (isDown ? Promise.reject(new Error("down")) : working.write(...all)) };
@@ -182,7 +182,7 @@ describe("an app that does not close within its grace period", () => {
 
   it("waits for no request, and leaves its directory to a new process after the period, even if its log throws", async () => {
     const brokenLog = `onLine = (message) => { if (/had not closed|stays stopped/.test(message)) throw new Error("log"); };`;
-    const spy = `const { prototype } = (await import(${urlOf("actors/runtime/threads.js")})).Threads;
+    const spy = `const { prototype } = (await import(${urlOf("actors/runtime/threads.ts")})).Threads;
       const { stop } = prototype;
       prototype.stop = function (...all) { console.error("requests get", all[2], "ms"); return stop.apply(this, all); };`;
     const app = startApp(0, 1, spy + brokenLog + hanging.job + writer);

@@ -39,8 +39,8 @@ describe("a process that exits while it takes over a directory", function () {
     writeFileSync(
       file,
       `import { subscribe } from "node:diagnostics_channel";
-      import { auto } from ${urlOf("index.js")};
-      import { directoryStore } from ${urlOf("auto/backups/destination.js")};
+      import { auto } from ${urlOf("index.ts")};
+      import { directoryStore } from ${urlOf("auto/backups/destination.ts")};
       const exit = () => process.exit(7);
       let onLine = () => {};
       const log = (line) => { console.log(line.level, line.message); if (process.exitCode === undefined) onLine(line); };

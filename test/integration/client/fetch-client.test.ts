@@ -3,10 +3,12 @@
  * The client over fetch against a node: in Node, and in a browser where there is one.
  */
 
+import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect } from "chai";
+import { transformSync } from "esbuild";
 import { after, before, describe, it } from "mocha";
 import type * as fetchClient from "../../../src/client/fetch-client.ts";
 import { BalsaClient } from "../../../src/client/fetch-client.ts";
@@ -16,15 +18,16 @@ import { findChromium, launchChromium } from "../../support/browser.ts";
 import { expectedOf, runScenario } from "../../support/cluster/fetch-scenario.ts";
 import { skip } from "../../support/host/platform.ts";
 
-const built = new URL("../../../", import.meta.url);
+const bundles = import.meta.resolve("balsa");
+const scenario = readFileSync(new URL("../../support/cluster/fetch-scenario.ts", import.meta.url));
 
 /** The page that a browser opens. It runs the scenario, and posts the result back to its server. */
 function pageFor(endpoint: string): string {
   return `<!doctype html><meta charset="utf-8"><script type="module">
     const post = (findings) => fetch("/findings", { method: "POST", body: JSON.stringify(findings) });
     try {
-      const { BalsaClient } = await import("/src/client/fetch-client.js");
-      const { runScenario } = await import("/test/support/cluster/fetch-scenario.js");
+      const { BalsaClient } = await import("/fetch-client.js");
+      const { runScenario } = await import("/scenario.js");
       await post(await runScenario(new BalsaClient({ endpoints: [${JSON.stringify(endpoint)}] }), "browser"));
     } catch (error) {
       await post({ error: String(error) });
@@ -55,9 +58,10 @@ describe("the client over fetch", () => {
       } else if (url === "/empty") {
         response.writeHead(200, { "content-type": "text/html" }).end("<!doctype html>");
       } else {
-        const found = (code: Buffer): void =>
+        const found = (code: Buffer | string): void =>
           void response.writeHead(200, { "content-type": "text/javascript" }).end(code);
-        readFile(new URL(`.${url}`, built)).then(found, () => response.writeHead(404).end());
+        if (url === "/scenario.js") found(transformSync(scenario, { loader: "ts" }).code);
+        else readFile(new URL(`.${url}`, bundles)).then(found, () => response.writeHead(404).end());
       }
     });
     await new Promise<void>((resolve) => site.listen(0, "127.0.0.1", resolve));
@@ -89,7 +93,7 @@ describe("the client over fetch", () => {
     await using browser = await launchChromium(path);
     const page = await browser.newPage();
     await page.goto(`${origin}/empty`);
-    const bundle = await page.evaluateHandle<typeof fetchClient>('import("/src/bundle/fetch-client.js")');
+    const bundle = await page.evaluateHandle<typeof fetchClient>('import("/fetch-client.js")');
     const keys = Array.from({ length: 500 }, (_, at) => `${at}/followed`);
     const findings = await page.evaluate(
       async ({ balsa, endpoint, followed }) => {

@@ -32,7 +32,7 @@ describe("the console's link of a single app", function () {
 
   /** `options` is code. */
   async function linkOf(options = ""): Promise<URL> {
-    const program = `import { auto } from "${new URL("../../../src/bundle/balsa.js", import.meta.url).href}";
+    const program = `import { auto } from "${import.meta.resolve("balsa")}";
       await auto({ name: "shop", ${options} });`;
     const child = new Child(process.execPath, ["--input-type=module", "-e", program], { cwd, env: {} });
     children.push(child);

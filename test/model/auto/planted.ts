@@ -95,8 +95,8 @@ export const autoBugs: readonly AutoBug[] = [
     name: "a stale status counts as having left",
     file: "founding",
     seed: 260,
-    text: "peer.round < round)\n            return false",
-    replacement: "peer.round < round)\n            return round !== undefined",
+    text: "peer.round < round) return false",
+    replacement: "peer.round < round) return round !== undefined",
   },
   {
     name: "leaving a founding keeps the round",

@@ -15,8 +15,8 @@ import { warningsDuring } from "../../support/warnings.ts";
 
 describe("the guide to queues", () => {
   const examples = {
-    "follows Retry-After": "retry-after.js",
-    "runs a batch and its finally once": "batches.js",
+    "follows Retry-After": "retry-after.ts",
+    "runs a batch and its finally once": "batches.ts",
   };
   for (const [title, name] of Object.entries(examples)) {
     it(title, async () => {

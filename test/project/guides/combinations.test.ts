@@ -10,7 +10,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { failureOf } from "../../support/until.ts";
 
-const guide = readFileSync(new URL("../../../../docs/guides/queues.md", import.meta.url), "utf8");
+const guide = readFileSync(new URL("../../../docs/guides/queues.md", import.meta.url), "utf8");
 const table = /^## What combines\n.*?^(\|.*?)\n\n/ms.exec(guide)?.[1] ?? "";
 const [header = [], , ...rows] = table.split("\n").map((line) => line.split("|").slice(1, -1));
 const namesIn = (cell = ""): string[] => [...cell.matchAll(/`(.+?)`/g)].map(([, name = ""]) => name);

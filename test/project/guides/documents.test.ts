@@ -11,8 +11,8 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { Child } from "../../../scripts/stage/child.ts";
 
-const example = new URL("../../../../docs/examples/documents.mjs", import.meta.url).href;
-const library = new URL("../../../src/bundle/balsa.js", import.meta.url).href;
+const example = new URL("../../../docs/examples/documents.mjs", import.meta.url).href;
+const library = import.meta.resolve("balsa");
 
 interface Documents {
   start(id: string, tenant: string, file: readonly string[]): Promise<void>;

@@ -44,7 +44,7 @@ describe("the runner of .ci/explore", () => {
 
 describe("the command line of .ci/explore", () => {
   const explore = (...args: readonly string[]) =>
-    new Child(process.execPath, ["dist/scripts/explore/main.js", "--plan", ...args], {
+    new Child(process.execPath, ["scripts/explore/main.ts", "--plan", ...args], {
       env: { ...process.env, TEST_SEED: "7", MINUTES: "2" },
     }).finish();
 
@@ -70,7 +70,7 @@ describe("the command line of .ci/explore", () => {
 
 describe("sim:auto --minutes", () => {
   const simulate = (...args: readonly string[]) =>
-    new Child(process.execPath, ["dist/test/model/auto/main.js", "--founding-only", "--seeds", "1", ...args]);
+    new Child(process.execPath, ["test/model/auto/main.ts", "--founding-only", "--seeds", "1", ...args]);
 
   it("runs further batches while it has time", async () => {
     const child = simulate("--minutes", "10");

@@ -86,7 +86,8 @@ describe("the search before a release", () => {
       return {};
     });
     expect(programs).not.to.have.length(0);
-    for (const program of programs) expect(program).to.match(/^(env \S+ )?node (--\S+ )?dist\/[^&]+$/);
+    for (const program of programs)
+      expect(program).to.match(/^(env \S+ )?node (--\S+ )?(scripts|test)\/\S+\.ts\b[^&]*$/);
   });
 
   it("prefers the experiments with the most changed lines", async () => {

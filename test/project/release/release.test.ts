@@ -86,18 +86,18 @@ describe("the public names", () => {
   });
 
   it("include types, and distinguish them from values", () => {
-    write("other.d.ts", "export declare class A {", "}");
+    write("other.ts", "export class A {", "}");
     const file = write(
-      "index.d.ts",
+      "index.ts",
       'export type * from "./other.ts";',
       'export { b, type C, hidden as d, } from "./more.ts";',
       "export type { E };",
       "export interface F {}",
-      "export declare function g(): void;",
+      "export async function g(): Promise<void> {}",
     );
     const found = exportsOf(file).map(({ name, isValue }) => (isValue ? name : `type ${name}`));
     expect(found).to.deep.equal(["type A", "b", "type C", "d", "type E", "type F", "g"]);
-    expect(() => exportsOf(write("default.d.ts", "export default a;"))).to.throw("unknown form");
+    expect(() => exportsOf(write("default.ts", "export default a;"))).to.throw("unknown form");
   });
 });
 

@@ -3,26 +3,28 @@ import { basename, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { consoleDirectory, type ThreadName, threadEntry, tracedFiles } from "../../../src/cluster/package-files.ts";
-import { consoleFiles, threads, threadUrls } from "../../../src/cluster/traced-files.ts";
+import type * as packageFiles from "../../../src/cluster/package-files.ts";
+import { consoleDirectory, type ThreadName, threadEntry } from "../../../src/cluster/package-files.ts";
+import type * as traced from "../../../src/cluster/traced-files.ts";
 import { failureOf } from "../../support/until.ts";
 import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
 
-const built = fileURLToPath(new URL("../../../src", import.meta.url));
+const bundles = new URL(".", import.meta.resolve("balsa"));
+const tracedUrl = import.meta.resolve("#traced-files");
+const { consoleFiles, threads, threadUrls } = (await import(tracedUrl)) as typeof traced;
+const { tracedFiles } = (await import(`${bundles}package-files.js`)) as typeof packageFiles;
 
 /** `threadEntry` for a package with these files in `dist`. */
 async function entryWith(...names: readonly string[]): Promise<string> {
   const dist = join(await temporaryDirectory(), "dist");
-  for (const folder of ["base/errors", "base/async"])
-    await cp(join(built, folder), join(dist, "src", folder), { recursive: true });
-  await cp(join(built, "cluster/package-files.js"), join(dist, "src/cluster/package-files.js"));
+  await cp(bundles, join(dist, "src/bundle"), { recursive: true, filter: (path) => basename(path) !== "balsa.js" });
   await writeFile(join(dist, "package.json"), '{ "type": "module" }');
   for (const name of names) {
     const path = join(dist, name);
     await mkdir(join(path, ".."), { recursive: true });
     await writeFile(path, "");
   }
-  const copy = pathToFileURL(join(dist, "src/cluster/package-files.js")).href;
+  const copy = pathToFileURL(join(dist, "src/bundle/package-files.js")).href;
   const loaded = (await import(copy)) as { readonly threadEntry: typeof threadEntry };
   return loaded.threadEntry("raft").href.slice(pathToFileURL(dist).href.length + 1);
 }
@@ -47,7 +49,7 @@ describe("what a thread starts from", () => {
 
 describe("what file tracers are shown", () => {
   it("is reached from the module that locates the package's files", () => {
-    const path = join(built, "cluster/traced-files.js");
+    const path = fileURLToPath(tracedUrl);
     expect(tracedFiles()).to.deep.equal([path, path]);
   });
 

@@ -1,7 +1,6 @@
 /**
  * @module
- * Encodes and signs X.509 certificates (RFC 5280). The only module that imports the ASN.1 packages. `npm run bundle`
- * replaces the compiled file with one that contains them, because their many small modules are slow to load.
+ * Encodes and signs X.509 certificates (RFC 5280). The only module that imports the ASN.1 packages.
  */
 
 import { createHash, createPublicKey, type KeyObject, randomBytes, sign, X509Certificate } from "node:crypto";

@@ -3,9 +3,9 @@
  * The ticks of a cron expression in a time zone, in milliseconds since 1970. croner computes them, and starts no timer.
  */
 
+import type { Cron } from "croner";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
-import type { Cron } from "./croner.ts";
 import { checkExpression, checkTimezone, parseExpression } from "./expression.ts";
 
 /** A parsed expression holds a table of 10 000 years, so schedules share a few instead of keeping one each. */

@@ -6,7 +6,7 @@ import { Instances } from "../../../support/cluster/instances.ts";
 import { skipOnWindows } from "../../../support/host/platform.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 
-const library = new URL("../../../../src/bundle/balsa.js", import.meta.url).href;
+const library = import.meta.resolve("balsa");
 
 describe("an app that is stopped during a job with `drain`", () => {
   let instances: Instances;

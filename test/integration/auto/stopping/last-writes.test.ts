@@ -16,7 +16,6 @@ import { fetchJson } from "../../../support/cluster/poll.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 import { Bucket } from "./bucket.ts";
 
-const urlOf = (path: string): string => JSON.stringify(new URL(`../../../../src/${path}`, import.meta.url).href);
 const waitMs = 60_000;
 const isFinal = (name: string): boolean => Boolean(parseBackupName(name)?.final);
 
@@ -42,7 +41,7 @@ async function startApps(voters: number, ending: string, backups = `{ directory:
     const file = join(instances.root, `app-${slot}.mjs`);
     writeFileSync(
       file,
-      `import { auto } from ${urlOf("bundle/balsa.js")};
+      `import { auto } from "${import.meta.resolve("balsa")}";
       const peers = ${JSON.stringify(peers)};
       const balsa = await auto({ ...${JSON.stringify(options)}, peers: () => peers, backups: ${backups} });
       process.stdin.once("data", async () => { ${ending} });
@@ -123,7 +122,7 @@ describe("apps that stop", function () {
       const sdk = JSON.stringify(import.meta.resolve("@aws-sdk/client-s3"));
       const credentials = `async () => ({ accessKeyId: "program-id", secretAccessKey: "program-secret" })`;
       const s3 = `new (await import(${sdk})).S3Client({ endpoint: "${bucket.endpoint}", credentials: ${credentials} })`;
-      const store = `(await import(${urlOf("auto/s3/index.js")})).s3Backups(${s3}, { bucket: "bucket" })`;
+      const store = `(await import("${import.meta.resolve("balsa/s3")}")).s3Backups(${s3}, { bucket: "bucket" })`;
       await startApps(voters, ending, `{ store: ${store} }`);
       await client.put("last", "kept");
       stopApps();

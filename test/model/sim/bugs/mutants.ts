@@ -1,6 +1,6 @@
 /**
  * @module
- * Mutation testing of the compiled core and storage. Their tests or the simulator must kill each mutant. A survivor is
+ * Mutation testing of the core and storage. Their tests or the simulator must kill each mutant. A survivor is
  * either harmless or a gap in the tests.
  */
 
@@ -31,7 +31,7 @@ export interface Mutant {
   readonly after: string;
 }
 
-/** Folders below `dist/src`, each with the tests that should kill its mutants, fastest first. */
+/** Folders below `src`, each with the tests that should kill its mutants, fastest first. */
 const targets = [
   { folder: "raft", specs: ["unit/raft", "model/paper", "model/scenarios", "model/properties/raft"] },
   { folder: "storage/log", specs: ["unit/storage/log", "unit/actors/log", "model/properties/storage"] },
@@ -58,9 +58,11 @@ const mutations: readonly (readonly [pattern: RegExp, replacement: string])[] = 
   [/\bfalse\b/g, "true"],
 ];
 
-/** A call, an assignment or a return without a value, on a line of its own. */
-const statement = /^\s+(?!const |let |return |throw |assert\()[\w.#?]+(\(.*\)| [-+]?= .*);$/;
-const untouched = /^\s*(\/\/|\*|\/\*|import |export \{|case |assert\()/;
+/** A call, an assignment or a return without a value, on a line of its own or after a condition. */
+const statement = /^\s+(?:if \(.*\) )?(?!const |let |return |throw |assert\()[\w.#?]+(\(.*\)| [-+]?= .*);$/;
+/** Comments, imports, types and assertions. */
+const untouched = /^\s*(\/\/|\*|\/\*|import |export \{|(export )?type |\| |case |assert\()|\breadonly \w+\??: /;
+const wrappedAssertion = /^( *)assert\($.*?^\1\);$/gms;
 /** Milliseconds that the tests, and after them the simulator, may take for one mutant. */
 const oneWallMsMax = 90_000;
 
@@ -108,14 +110,15 @@ function report(results: readonly MutantResult[], unexplained: number, out: Muta
 }
 
 function mutantsOf(copy: ProjectCopy, folder: string): Mutant[] {
-  const directory = join("dist/src", folder);
+  const directory = join("src", folder);
   const files = readdirSync(join(copy.directory, directory), { encoding: "utf8", recursive: true }).filter((name) =>
-    name.endsWith(".js"),
+    name.endsWith(".ts"),
   );
   return files.sort().flatMap((name) => {
     const file = join(directory, name);
     return copy
       .read(file)
+      .replace(wrappedAssertion, (lines) => lines.replace(/.+/g, ""))
       .split("\n")
       .flatMap((text, at) => mutationsOf(text).map((after) => ({ file, line: at + 1, before: text, after })));
   });
@@ -144,20 +147,20 @@ async function checkBaseline(copy: ProjectCopy, options: MutantOptions): Promise
 }
 
 function runTests(copy: ProjectCopy, specs: readonly string[]): Promise<ScriptResult> {
-  const patterns = specs.flatMap((spec) => ["--spec", `dist/test/${spec}/**/*.test.js`]);
+  const patterns = specs.flatMap((spec) => ["--spec", `test/${spec}/**/*.test.ts`]);
   const mocha = ["--no-config", "--timeout", "10000", "--bail", ...patterns];
   return copy.run("node_modules/mocha/bin/mocha.js", mocha, oneWallMsMax);
 }
 
 function simulate(copy: ProjectCopy, { seeds, sampleSeed }: MutantOptions): Promise<ScriptResult> {
   const simulation = ["--seeds", `${seeds}`, "--first", `${sampleSeed}`, "--once", "--brief"];
-  return copy.run("dist/test/model/sim/main.js", simulation, oneWallMsMax);
+  return copy.run("test/model/sim/main.ts", simulation, oneWallMsMax);
 }
 
 async function testMutant(copy: ProjectCopy, mutant: Mutant, options: MutantOptions): Promise<MutantResult> {
   const lines = copy.read(mutant.file).split("\n");
   lines[mutant.line - 1] = mutant.after;
-  const target = targets.find(({ folder }) => mutant.file.startsWith(join("dist/src", folder)));
+  const target = targets.find(({ folder }) => mutant.file.startsWith(join("src", folder)));
   return copy.with(mutant.file, lines.join("\n"), async () => {
     const tested = await runTests(copy, target?.specs ?? []);
     if (hasFailed(tested)) return tested.code === null ? "too long" : "tests";
@@ -173,13 +176,13 @@ function hasFailed({ code }: ScriptResult): boolean {
 
 /** Why a survivor is harmless, if that is known. */
 function reasonFor({ file, before, after }: Mutant): string | undefined {
-  const path = file.replace(/^dist\/src\//, "").replace(/\.js$/, "");
+  const path = file.replace(/^src\//, "").replace(/\.ts$/, "");
   return knownSurvivors.find(
     (known) => known.file === path && known.before === before.trim() && known.after === after.trim(),
   )?.why;
 }
 
 function describeMutant({ file, line, before, after }: Mutant): string {
-  const location = `${file.replace(/^dist\/src\//, "")}:${line}`;
+  const location = `${file.replace(/^src\//, "")}:${line}`;
   return after === "" ? `${location}  without  ${before.trim()}` : `${location}  ${after.trim()}`;
 }

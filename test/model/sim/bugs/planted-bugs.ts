@@ -1,14 +1,14 @@
 /**
  * @module
- * Bugs that other systems had, each a change to one line of production code. They are planted in a copy of the compiled
- * code, so the real build has no switch for them. The simulator must find every one.
+ * Bugs that other systems had, each a change to one line of production code. They are planted in a copy of the sources,
+ * so the product has no switch for them. The simulator must find every one.
  */
 
 export interface PlantedBug {
   readonly name: string;
-  /** Below `dist/src`, without `.js`. */
+  /** Below `src`, without `.ts`. */
   readonly file: string;
-  /** Must occur exactly once in the compiled file. */
+  /** Must occur exactly once in the file. */
   readonly text: string;
   readonly replacement: string;
 }
@@ -211,7 +211,7 @@ const members: readonly PlantedBug[] = [
   {
     name: "a leader's entries are accepted while a snapshot is installed",
     file: "raft/replication/append-entries",
-    text: "if (state.installing !== null)\n        return null;",
+    text: "if (state.installing !== null) return null;",
     replacement: "",
   },
 ];
@@ -336,8 +336,8 @@ const model: readonly PlantedBug[] = [
   {
     name: "a write that is sent again is executed again",
     file: "kv/machine/machine",
-    text: "if (saved !== undefined)\n        return saved;",
-    replacement: "if (saved !== undefined && saved.revision === execution.revision - 1)\n        return saved;",
+    text: "if (saved !== undefined) return saved;",
+    replacement: "if (saved !== undefined && saved.revision === execution.revision - 1) return saved;",
   },
   {
     name: "a write that comes too late for its session is executed",

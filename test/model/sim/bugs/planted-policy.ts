@@ -71,7 +71,7 @@ export const plantedPolicy: readonly PlantedBug[] = [
   {
     name: "managed drops take a silent voter early without a leaving one",
     file,
-    text: "if (leaving === undefined)\n        return null;",
+    text: "if (leaving === undefined) return null;",
     replacement:
       'if (leaving === undefined) { const one = voters.find(({ contact }) => contact === "silent"); return one ? removal(view, one, "") : null; }',
   },

@@ -42,7 +42,7 @@ const core: readonly PlantedBug[] = [
   {
     name: "a second snapshot arrives while one is installed: both are started",
     file: "raft/replication/snapshot",
-    text: "if (state.installing !== null)\n        return;\n    const { log } = state;",
+    text: "if (state.installing !== null) return;\n  const { log } = state;",
     replacement: "const { log } = state;",
   },
   {

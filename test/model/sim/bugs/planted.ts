@@ -33,7 +33,7 @@ const searchesMax = 2;
 /** Milliseconds that all other tests may take. */
 const othersWallMsMax = 10 * 60_000;
 /** Folders of tests that need no processes: they are quick, and whom they find need not be held against all others. */
-const quickTests = "dist/test/{unit,model/paper,model/scenarios,model/conformance}/**/*.test.js";
+const quickTests = "test/{unit,model/paper,model/scenarios,model/conformance}/**/*.test.ts";
 
 export const allPlanted: readonly PlantedBug[] = [
   ...plantedBugs,
@@ -161,7 +161,7 @@ async function find(
   for (let tried = 0; ;) {
     const options = ["--seeds", `${seedsMax - tried}`, "--first", `${firstSeed + tried}`, "--once", "--brief"];
     const wallMsMax = Math.max(1, endsAt - performance.now());
-    const { output } = await withBug(copy, bug, () => copy.run("dist/test/model/sim/main.js", options, wallMsMax));
+    const { output } = await withBug(copy, bug, () => copy.run("test/model/sim/main.ts", options, wallMsMax));
     const match = /^seed (\d+) fails: ([^:\n]*)/m.exec(output);
     if (match === null) return { seeds: null, invariant: "" };
     const seed = Number(match[1]);
@@ -174,7 +174,7 @@ async function find(
 function createBaselineCheck(out: PlantedOptions["out"]): BaselineCheck {
   const known = new Map<number, Promise<boolean>>();
   const check = async (copy: ProjectCopy, seed: number): Promise<boolean> => {
-    const { code } = await copy.run("dist/test/model/sim/main.js", ["--seed", `${seed}`, "--quiet"], findWallMsMax);
+    const { code } = await copy.run("test/model/sim/main.ts", ["--seed", `${seed}`, "--quiet"], findWallMsMax);
     if (code !== 0) out(`seed ${seed} fails without any of the bugs, and counts for none`);
     return code === 0;
   };
@@ -189,20 +189,12 @@ async function passOthers(copy: ProjectCopy): Promise<boolean> {
   const mocha = "node_modules/mocha/bin/mocha.js";
   const fast = ["--no-config", "--timeout", "20000", "--bail", "--spec", quickTests];
   if ((await copy.run(mocha, fast, othersWallMsMax)).code !== 0) return false;
-  const rest = [
-    "--bail",
-    "--spec",
-    "dist/test/**/*.test.js",
-    "--ignore",
-    "dist/test/model/sim/**",
-    "--ignore",
-    quickTests,
-  ];
+  const rest = ["--bail", "--spec", "test/**/*.test.ts", "--ignore", "test/model/sim/**", "--ignore", quickTests];
   return (await copy.run(mocha, rest, othersWallMsMax)).code === 0;
 }
 
 /** Runs `work` while the bug is in the copy. */
 function withBug<Result>(copy: ProjectCopy, bug: PlantedBug, work: () => Promise<Result>): Promise<Result> {
-  const file = `dist/src/${bug.file}.js`;
+  const file = `src/${bug.file}.ts`;
   return copy.with(file, plantIn(copy.read(file), bug), work);
 }

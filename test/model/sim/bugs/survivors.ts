@@ -4,9 +4,9 @@
  */
 
 export interface KnownSurvivor {
-  /** Below `dist/src`, without `.js`. */
+  /** Below `src`, without `.ts`. */
   readonly file: string;
-  /** The compiled line, and its replacement, which is empty if the line is deleted. */
+  /** The line, and its replacement, which is empty if the line is deleted. */
   readonly before: string;
   readonly after: string;
   readonly why: string;
@@ -15,14 +15,14 @@ export interface KnownSurvivor {
 export const knownSurvivors: readonly KnownSurvivor[] = [
   {
     file: "raft/replication/append-response",
-    before: "if (response.readRound <= progress.ackedRound)",
-    after: "if (response.readRound < progress.ackedRound)",
+    before: "if (response.readRound <= progress.ackedRound) return;",
+    after: "if (response.readRound < progress.ackedRound) return;",
     why: "a round that was counted is counted once more",
   },
   {
     file: "raft/apply",
-    before: "if (index <= log.appliedIndex)",
-    after: "if (index < log.appliedIndex)",
+    before: "if (index <= log.appliedIndex) return;",
+    after: "if (index < log.appliedIndex) return;",
     why: "the applied index is set to its current value",
   },
   {
@@ -45,20 +45,20 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "raft/replication/commit",
-    before: "if (commitIndex <= log.commitIndex)",
-    after: "if (commitIndex < log.commitIndex)",
+    before: "if (commitIndex <= log.commitIndex) return;",
+    after: "if (commitIndex < log.commitIndex) return;",
     why: "the commit index is set to its current value",
   },
   {
     file: "raft/replication/inflights",
-    before: "if (inflights.head < inflights.messagesMax)",
-    after: "if (inflights.head <= inflights.messagesMax)",
+    before: "if (inflights.head < inflights.messagesMax) return;",
+    after: "if (inflights.head <= inflights.messagesMax) return;",
     why: "one more number is kept before the array is compacted",
   },
   {
     file: "raft/log/log",
-    before: "if (log.droppedBytes < droppedBytesMax)",
-    after: "if (log.droppedBytes <= droppedBytesMax)",
+    before: "if (log.droppedBytes < droppedBytesMax) return;",
+    after: "if (log.droppedBytes <= droppedBytesMax) return;",
     why: "one entry more may be kept before the array is compacted",
   },
   {
@@ -69,8 +69,8 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "raft/members/removal",
-    before: 'if (state.role === "leader" || !assumesMember || notice.appliedIndex < state.log.appliedIndex)',
-    after: 'if (state.role === "leader" || !assumesMember || notice.appliedIndex <= state.log.appliedIndex)',
+    before: 'if (state.role === "leader" || !assumesMember || notice.appliedIndex < state.log.appliedIndex) return;',
+    after: 'if (state.role === "leader" || !assumesMember || notice.appliedIndex <= state.log.appliedIndex) return;',
     why: "two nodes that have applied the same index have the same members",
   },
   {
@@ -81,8 +81,8 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "raft/log/term-runs",
-    before: "if (itemAt(runs, high).firstIndex <= index)",
-    after: "if (itemAt(runs, high).firstIndex < index)",
+    before: "if (itemAt(runs, high).firstIndex <= index) return high;",
+    after: "if (itemAt(runs, high).firstIndex < index) return high;",
     why: "the search behind this short cut finds it too",
   },
   {
@@ -99,14 +99,14 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "storage/snapshot/format",
-    before: 'if (typeof value !== "object" || value === null)',
-    after: 'if (typeof value !== "object" && value === null)',
+    before: 'if (typeof value !== "object" || value === null) return false;',
+    after: 'if (typeof value !== "object" && value === null) return false;',
     why: "a non-object fails the list checks that follow",
   },
   {
     file: "storage/snapshot/incoming-snapshot",
-    before: "if (transfer === null || last || bytes.length === 0)",
-    after: "if (transfer === null || last && bytes.length === 0)",
+    before: "if (transfer === null || last || bytes.length === 0) return 0;",
+    after: "if (transfer === null || last && bytes.length === 0) return 0;",
     why: "no chunk is empty, and a single-chunk file is longer than any partial copy of it",
   },
   {
@@ -117,14 +117,14 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "storage/state/read/range-reader",
-    before: "if (record.modRevision <= this.#query.revision)",
-    after: "if (record.modRevision < this.#query.revision)",
+    before: "if (record.modRevision <= this.#query.revision) this.#addItem(items, key, record);",
+    after: "if (record.modRevision < this.#query.revision) this.#addItem(items, key, record);",
     why: "the history search ends at its first record",
   },
   {
     file: "storage/log/watermark/mark",
-    before: "if (bytes.length < bodyOffset || !bytes.subarray(0, magic.length).equals(magic))",
-    after: "if (bytes.length <= bodyOffset || !bytes.subarray(0, magic.length).equals(magic))",
+    before: "if (bytes.length < bodyOffset || !bytes.subarray(0, magic.length).equals(magic)) return null;",
+    after: "if (bytes.length <= bodyOffset || !bytes.subarray(0, magic.length).equals(magic)) return null;",
     why: "every slot has a body",
   },
 ];
