@@ -8,7 +8,28 @@ import type { BalsaClient } from "../client/balsa-client.ts";
 import type { StartOptions } from "../cluster/options/options.ts";
 import type { AutoBackups } from "./backups/options.ts";
 
-/** The options of `startNode` without `id` and `begin`, and those that describe the cluster. */
+/**
+ * The options of `startNode` without `id` and `begin`, and those that describe the cluster. Some of the former work
+ * differently here.
+ *
+ * `data`: with peers, it is a temporary directory. With `NODE_ENV=production`, that is a StartError unless the instance
+ * restores from backups.
+ *
+ * `log`: warnings, errors and audited writes go to stderr. After 5 s, so does what `auto` waits for.
+ *
+ * `tls`, `peerTls`: instances may share one node certificate, which a removal does not revoke.
+ *
+ * `http` is a free entry of `peers` that belongs to this machine, preferably that of the directory's last run, and
+ * `raft` is the next port. While DNS or the function does not list the instance, `http` is the local address of a
+ * connection that a listed peer has accepted.
+ *
+ * A new cluster needs a response at every entry, so an instance with an A and an AAAA record must listen at both:
+ * - If it is listed in both families when it starts, it listens on `[::]`. With IPv6 turned off, that serves IPv4 only.
+ * - If the second entry appears later, the HTTP port adds that address. A secret's certificate does not name it, so
+ *   clients without the secret use the DNS name.
+ * - With only `advertiseHttp`, it listens on `[::]` if that resolves only to IPv6, or to an IPv6 address of this
+ *   machine, and otherwise on `0.0.0.0`. If the name does not resolve, the peers' addresses decide.
+ */
 export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers" | "secret" | "backups"> {
   /** Instances with different names never mix. */
   readonly name: string;
@@ -16,11 +37,26 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
    * The `http` addresses of all instances, including this one and those that are not ready: a list of `host:port`,
    * `"dns:host:port"`, or a function that returns a list. It is read again while the instance runs. Default:
    * `BALSA_PEER`. Without either, the instance runs alone on loopback, which is rejected in production.
+   *
+   * Replicas that each ran alone would have separate data, so missing peers are a StartError wherever replicas are
+   * likely:
+   * - with `NODE_ENV=production`, with an `expect` above 1, or outside loopback
+   * - on Kubernetes, ECS, Cloud Run, Fly, Render and Heroku
+   * - if `BALSA_PEER` is empty beside a secret, or is misspelt in the plural
+   *
+   * Peers on loopback without a secret serve every local user. With `NODE_ENV=production`, they need a secret or
+   * `tokens: "off"`, and so does a list from DNS or a function.
+   *
+   * `dns:` names go to the system's resolver. If the app has called `dns.setServers`, they go to those servers instead,
+   * without search domains.
    */
   readonly peers?: readonly string[] | string | (() => Promise<readonly string[]> | readonly string[]) | undefined;
-  /** The fewest voters. Default: 3. */
+  /** The fewest voters. A value other than that of the founding is a StartError. Default: 3, or 1 without peers. */
   readonly expect?: 1 | 3 | 5 | undefined;
-  /** How long a voter may be silent before it is dropped, as `"30s"` (the default) or in milliseconds. */
+  /**
+   * How long a voter may be silent before it is dropped, as `"30s"` (the default) or in milliseconds. It is fixed at
+   * the founding.
+   */
   readonly dropAfter?: Duration | number | undefined;
   /** `false` forbids creating a cluster. Default: true. */
   readonly found?: boolean | undefined;
@@ -51,7 +87,10 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   /**
    * For tests: the instance runs alone and empty, on free ports, in a directory that is removed when it ends. It reads
    * no variables, and ignores `peers`, `data`, `backups`, `expect`, `found`, `reload` and its `http` and `raft`
-   * addresses. With `NODE_ENV=production`, it is a StartError. Default: false.
+   * addresses. With `NODE_ENV=production`, it is a StartError. Default: false. An `etcd` port stays as given.
+   *
+   * Without it, an instance that runs alone with `NODE_ENV=test` or under `node --test` keeps its data in
+   * `.balsa/.test/<name>`, unless `data` is given. Backups of that directory are saved under the name `<name>.test`.
    */
   readonly temporary?: boolean | undefined;
 }

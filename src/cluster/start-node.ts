@@ -14,6 +14,9 @@ import { singleNodeEnvironment, startNodeIn } from "./start-node-in.ts";
  *
  * Throws a StartError with one line of advice if it cannot start with these options.
  *
+ * A running node keeps the process alive, except under a test runner that defines a global `describe` or `suite`, such
+ * as Mocha or Jest.
+ *
  * @example
  * const node = await startNode({ data: "./data", begin: { kind: "bootstrap" } });
  * await node.ready();

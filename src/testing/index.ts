@@ -34,7 +34,8 @@ export interface MemoryCluster extends AsyncDisposable {
   /** The time of the cluster and its clients. Only `advance` moves it. */
   readonly now: Date;
   /**
-   * Returns another client, which stands for another process.
+   * Returns another client, which stands for another process. It takes `token`, `timeoutMs`, `session`, `repeatWrites`
+   * and `roundsMax`.
    *
    * @example
    * const other = cluster.connect();
@@ -84,6 +85,9 @@ const connectOptions = namesOf<ConnectOptions>({
 
 /**
  * Starts a cluster of one node on the caller's thread, without sockets or files. It runs the code of a real node.
+ *
+ * A key is gone exactly when its `ttl` or `expires` is reached. A change of members gets `BAD_REQUEST`, and there is no
+ * address for other programs. Cache groups can load only from the store, and their `ttl` runs in real time.
  *
  * @example
  * const cluster = await memoryCluster({ now: new Date("2030-01-01") });

@@ -8,23 +8,45 @@ import { addSettings, levelOption, limitOf, outputOption, revisionOf, yesOption 
 import { clientSettings } from "../args/settings.ts";
 import type { CommandTable, Run } from "../data/run-program.ts";
 
-const planHelp = `It prints a plan, and asks. Up to 128 changes that fit one request are written in one revision, and only if none of
-their keys has changed (else exit 1). It skips balsa/, the ticks under cron/, and names with a lease or an expiry. It
-rejects a plan that would give a key with a lease or an expiry another value (exit 1).`;
+const outputHelp = `The plan goes to stdout, sorted by key, with control characters escaped. Nothing is written
+unless all of it was printed. Equal values are left out, and so are the first and last lines
+that an update keeps. -o json prints a line for each change, with action (create, update or
+delete) and key, and the whole values as before and after. Each of these names ends in Base64 if
+its bytes are not UTF-8.`;
 
-const jsonHelp = `It rejects a value that gains the markers of a merge conflict, and one that is not JSON but replaces a JSON object or
-array, or is for a *.json (exit 1, also with --dry-run).`;
+const planHelp = `
+It prints a plan, and asks. Up to 128 changes that fit one request are written in one revision, and only if none of
+their keys has changed, in the cluster that was read. A key that is absent again counts as unchanged, and other keys
+that are created meanwhile stay. --no-atomic writes such transactions in turn, with the deletions last. A plan has at
+most 10 000 keys, and 64 MiB each of old and of new data. Folders may be larger if few of their keys differ.
+
+It skips balsa/, the ticks under cron/, and names with a lease or an expiry. It rejects a plan that would give a key
+with a lease or an expiry another value. It exits 1 after a conflict, a rejection, no confirmation or Ctrl-C.
+
+${outputHelp}`;
+
+const jsonHelp = `
+It rejects a changed value that gains the three markers of a merge conflict, and one that is not JSON but replaces a
+JSON object or array, or is for a *.json in any letter case (exit 1, also with --dry-run). A new key's value that
+begins with { or [ and is not JSON only gets a notice. Notices name the position, and never quote the value. --delete
+is rejected if the source is empty or has only skipped names, unless the command only prints.`;
 
 const historyHelp = `
 Prints each change that the cluster still has, also across deletions: usually those of the last hour, or of the last
-10 000 revisions. A restore starts a new history. An age is a lower bound.
+10 000 revisions. A restore starts a new history, and a notice names the revision after which it starts. An age is a
+lower bound, and is left out below a minute.
+
+If the oldest change replaced a value whose own write is gone, the table ends with that value as "earlier". With -o
+json, each line is a change as balsa watch --prev prints it, with ageMs if that is known.
 
 Examples:
   balsa history config/limit
   balsa history config/limit --limit 1 -o json`;
 
 const revertHelp = `
-Without --to, it undoes the key's newest change, even a revert. It exits 1 if the history lacks that change or revision.
+Without --to, it undoes the key's newest change, even a revert. It deletes a key only if the history shows that the
+key was absent. It exits 1 if the history lacks that change or revision, if the single key is skipped, or if it gets a
+folder without --prefix.
 ${planHelp}
 
 Examples:
@@ -33,7 +55,10 @@ Examples:
   balsa revert config/ --prefix --to 1042 --dry-run`;
 
 const diffHelp = `
-Like balsa copy --delete --dry-run, but rejects no value. Folders end in /. Exits 0 if they are equal, and 3 if they differ.
+Like balsa copy --delete --dry-run, but rejects no value: broken JSON and merge conflicts only get a notice. Folders
+end in /. Exits 0 if they are equal, and 3 if they differ.
+
+${outputHelp}
 
 Examples:
   balsa diff staging/ production/
@@ -49,7 +74,8 @@ Examples:
   balsa copy staging/ production/ --delete --yes`;
 
 const moveHelp = `
-Folders end in /, and must not overlap. Each key moves in one transaction, which holds 64 keys.
+Folders end in /, and must not overlap. Each key moves in one transaction, which holds 64 keys. It compares both
+names, even if the target is equal, so a concurrent write is never lost.
 ${planHelp}
 
 Examples:
@@ -57,9 +83,17 @@ Examples:
   balsa move users/ accounts/ --no-atomic --yes`;
 
 const applyHelp = `
-The file db/host becomes the key <prefix>db/host. Files are text: a byte order mark and one final line feed are dropped,
-UTF-16 is decoded, and CRLF becomes LF. Names that begin with a dot are skipped. balsa export --dir writes such files.
---delete is rejected for the keys below an empty directory, such as a missing submodule: remove it to delete them.
+The file db/host becomes the key <prefix>db/host, with its name in Unicode's form NFC. Files are text: a byte order
+mark and one final line feed are dropped, UTF-16 with such a mark is decoded, and CRLF becomes LF. Names that begin
+with a dot are skipped, and so are Consul's folder markers. balsa export --dir writes such files. It rejects:
+  - other bytes that are not UTF-8, without --raw
+  - symbolic links, special files, and two files for one key
+  - a name with a backslash, a control character, or bytes that are not UTF-8
+  - more than 10 000 files or 64 MiB
+
+--delete is rejected for the keys below a directory that is empty or has only .git, such as a missing submodule:
+remove it to delete them. It is also rejected for what a sparse checkout omits. If git ls-files fails, it is rejected
+in any checkout that is sparse, or whose git directory cannot be read. --dry-run only warns of these.
 ${planHelp}
 ${jsonHelp}
 

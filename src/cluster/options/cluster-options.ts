@@ -21,7 +21,10 @@ export const perNodeOptions = [
 
 type OfEachNode = (typeof perNodeOptions)[number] | "data" | "peerTls" | "log";
 
-/** Also accepts any node option that all nodes share, such as `tickMs`. */
+/**
+ * Also accepts any node option that all nodes share, such as `tickMs`. It rejects `data` and `peerTls`, and chooses
+ * `id`, `begin`, `nodeToken` and the addresses itself.
+ */
 export interface ClusterOptions extends Partial<Omit<NodeOptions, OfEachNode>> {
   /** The number of nodes, 1 to 9. They are named `n1`, `n2`, … Default: 3. */
   readonly nodes?: number;

@@ -29,7 +29,7 @@ export type Begin =
 export interface BackupPlan {
   /** Where the backups are written. Created if missing. */
   readonly directory: string;
-  /** Milliseconds from one backup to the next. */
+  /** Milliseconds from one backup to the next. At least 1 000. */
   readonly everyMs: number;
   /** How many of this node's backups to retain. */
   readonly keep: number;
@@ -85,6 +85,7 @@ export interface PeerTlsOptions extends TlsOptions {
  * port.
  */
 export interface NodeOptions {
+  /** 1 to 64 of `A-Z a-z 0-9 . _ -`. Default: `n1`. */
   readonly id: string;
   /** The listen address for clients. */
   readonly http: string;
@@ -100,7 +101,10 @@ export interface NodeOptions {
    * of one of them, which grants all its calls, and nothing on other ports. Needs `tls` or `secret`. Default: none.
    */
   readonly etcdClientCa?: string | Uint8Array | undefined;
-  /** The node's data directory. Created if missing. */
+  /**
+   * The node's data directory. Created if missing. `data: undefined` is rejected beside `begin` and with
+   * `NODE_ENV=production`, since an unset variable would lose the store.
+   */
   readonly data: string;
   readonly begin: Begin;
   /**
@@ -108,7 +112,7 @@ export interface NodeOptions {
    * if all members have moved.
    */
   readonly peers?: readonly string[];
-  /** Whether a node with a damaged or lost log resyncs from its cluster. If false, it fails to start. */
+  /** Whether a node with a damaged or lost log resyncs from its cluster. If false, it fails to start. Default: true. */
   readonly heal: boolean;
   /** The address that clients and other nodes use for HTTP, if it differs from `http`. */
   readonly advertiseHttp?: string;
@@ -116,7 +120,7 @@ export interface NodeOptions {
   readonly advertiseRaft?: string;
   /** The address that etcd's clients find in the member list, if it differs from `etcd`. */
   readonly advertiseEtcd?: string;
-  /** Allows addresses outside loopback, without encryption or authentication. */
+  /** Allows addresses outside loopback, without encryption or authentication. Default: false. */
   readonly insecure: boolean;
   /**
    * The cluster's secret, from `balsa secret`. Both ports then require TLS and authentication, without `tls`, `peerTls`
@@ -127,7 +131,9 @@ export interface NodeOptions {
   readonly tls?: TlsOptions;
   /** Mutual TLS between nodes. */
   readonly peerTls?: PeerTlsOptions;
+  /** Further names that the `Host` header may have. */
   readonly allowedHosts: readonly string[];
+  /** The web origins that may send requests. */
   readonly corsOrigins: readonly string[];
   /** Whether the node serves the web console at `/ui`. Default: true. */
   readonly ui?: boolean | undefined;
@@ -143,19 +149,22 @@ export interface NodeOptions {
    * without values. Set it on all nodes. Default: none.
    */
   readonly auditPrefixes?: readonly string[] | undefined;
-  /** The base URLs from which cache groups may load, such as `http://127.0.0.1:3000/images/`. */
+  /** The base URLs from which cache groups may load, such as `http://127.0.0.1:3000/images/`. Each ends in `/`. */
   readonly cacheOrigins?: readonly string[];
   /**
    * Cache groups whose values this program loads, by name. Each is a load function, or an object with `load` and
    * limits.
    */
   readonly caches?: ProgramCaches;
+  /** The largest value, up to 8 MiB. Default: 1 MiB, or 1.5 MiB with `etcd`. */
   readonly valueBytesMax: number;
+  /** Raft's unit of time, from 10 to 10 000. Default: 100. */
   readonly tickMs: number;
+  /** The shortest election timeout, from 3 to 1 000. Default: 10. */
   readonly electionTimeoutTicks: number;
   /**
    * Serves `level=lease` reads from the leader's lease. All nodes of a cluster need the same setting and election
-   * timeout.
+   * timeout. Default: false.
    */
   readonly leaseReads: boolean;
   /** The space for old versions of keys. Default: 256 MiB, less on a small disk. */
@@ -165,19 +174,22 @@ export interface NodeOptions {
    * larger state.
    */
   readonly snapshotLogBytes?: number;
-  /** Requests that take this long are logged with the duration of each stage. 0 disables this. */
+  /** Requests that take this long are logged with the duration of each stage. 0 disables this. Default: 1 000. */
   readonly slowRequestMs: number;
   /**
    * Whether the node's threads load the modules of the process's `--require` and `--import`. Default: the variable
-   * `BALSA_PRELOADS`, or true.
+   * `BALSA_PRELOADS`, or true. The threads skip tsx if it is the only preload on the command line and in the file of
+   * `--config-file`.
    */
   readonly preloads?: boolean | undefined;
   /** Scheduled backups of the cluster, written by this node. Default: none. */
   readonly backups?: BackupPlan;
+  /** Receives each `{ level, actor, message, fields }`. Default: nothing is logged. */
   readonly log: (line: LogLine) => void;
   /**
    * Aborting during startup makes `startNode` clean up and reject with the signal's reason. Aborting later closes the
-   * node. Without a signal, startup fails after a minute if no node responds at the join URL.
+   * node. Without a signal, startup fails after a minute if no node responds at the join URL. An aborted start removes
+   * only a temporary directory.
    */
   readonly signal?: AbortSignal;
 }
@@ -187,7 +199,10 @@ export interface NodeOptions {
  * are free ports of 127.0.0.1, and nothing is logged.
  *
  * Without `data`, the node bootstraps its own cluster in a temporary directory, which is removed when the node stops.
- * With `data`, an empty directory requires `begin`.
+ * With `data`, an empty directory requires `begin`. A temporary directory is also removed on exit, but stays if a
+ * signal kills the process.
+ *
+ * Paths work as on the command line. A number may be given as text, and an option that is `undefined` is absent.
  */
 export type StartOptions = Partial<NodeOptions>;
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Creates the first token as docs/guides/embedding.md, "Tokens" describes. A test runs it.
+ * Creates the first token as docs/guides/embedding.md, "One node" describes. A test runs it.
  */
 
 import assert from "node:assert/strict";

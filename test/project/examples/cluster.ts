@@ -1,6 +1,6 @@
 /**
  * @module
- * An example of docs/guides/embedding.md, word for word: a test compares them, and runs this one.
+ * An example of docs/guides/testing.md, word for word: a test compares them, and runs this one.
  */
 
 import assert from "node:assert/strict";
