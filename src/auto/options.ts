@@ -12,8 +12,8 @@ import type { AutoBackups } from "./backups/options.ts";
  * The options of `startNode` without `id` and `begin`, and those that describe the cluster. Some of the former work
  * differently here.
  *
- * `data`: with peers, it is a temporary directory. With `NODE_ENV=production`, that is a StartError unless the instance
- * restores from backups.
+ * `data`: with peers, the default is a temporary directory. With `NODE_ENV=production`, that is a StartError unless the
+ * instance restores from backups.
  *
  * `log`: warnings, errors and audited writes go to stderr. After 5 s, so does what `auto` waits for.
  *

@@ -36,8 +36,8 @@ Prints each change that the cluster still has, also across deletions: usually th
 10 000 revisions. A restore starts a new history, and a notice names the revision after which it starts. An age is a
 lower bound, and is left out below a minute.
 
-If the oldest change replaced a value whose own write is gone, the table ends with that value as "earlier". With -o
-json, each line is a change as balsa watch --prev prints it, with ageMs if that is known.
+If the oldest change replaced a value whose own write is gone, the table ends with that value as "earlier".
+With -o json, each line is a change as balsa watch --prev prints it, with ageMs if that is known.
 
 Examples:
   balsa history config/limit
