@@ -75,6 +75,8 @@ export class SpaceReclaimer {
   /** The bytes written when this process last began to merge the current rows. An earlier one may have written any. */
   #writtenAtMerge = Number.NEGATIVE_INFINITY;
   #writtenBytes: number;
+  /** As given to `onCounted`, until the first step has used it. */
+  #countedBytes: number | undefined;
 
   constructor(rows: ReclaimableRows, historyFrom: number, limits: ReclaimLimits = defaultReclaimLimits) {
     this.#rows = rows;
@@ -87,6 +89,11 @@ export class SpaceReclaimer {
   onDropped(historyFrom: number, deletedBytes: number): void {
     this.#historyFrom = historyFrom;
     this.#deletedBytes += deletedBytes;
+  }
+
+  /** Takes the size of the current rows when the storage was opened. It reveals what an earlier process has deleted. */
+  onCounted(bytes: number | undefined): void {
+    this.#countedBytes = bytes;
   }
 
   /** Merges one piece at most; one call at a time. Rejects with a StorageError. */
@@ -133,6 +140,11 @@ export class SpaceReclaimer {
 
   async #stepOfCurrent(): Promise<ReclaimResult> {
     const { from, to } = rangeOf(rowPrefixes.current);
+    if (this.#countedBytes !== undefined) {
+      const deadBytes = (await this.#rows.diskBytes(from, to)) - this.#countedBytes - this.#rows.writtenBytes;
+      this.#deletedBytes = Math.max(this.#deletedBytes, deadBytes);
+      this.#countedBytes = undefined;
+    }
     if (this.#mergedTo === null) {
       if (!(await this.#isWorthMerging({ from, to }))) return "done";
       this.#deletedBytes = 0;

@@ -23,6 +23,8 @@ const readLimits = { rowsMax: 4000, bytesMax: 256 * 1024 };
 export const wrongSum = "its keys do not add up to its state hash";
 
 export class RecordSum {
+  /** The size of the current rows, without their gaps. */
+  bytes = 0;
   #sum = 0;
   #damage: string | null = null;
 
@@ -31,6 +33,7 @@ export class RecordSum {
     try {
       for (const { key, value, gaps } of rows) {
         if (key[0] !== rowPrefixes.current || value === null) continue;
+        this.bytes += key.length + value.length;
         verifyRecord(keyOfCurrent(key), value, crc32, gaps);
         if (!isDeletedRow(value)) this.#sum = exchangeHash(this.#sum, 0, hashOfRow(value));
       }
@@ -51,25 +54,24 @@ export class RecordSum {
   }
 }
 
-/** Describes the damage of the state's records; null if there is none. Nothing may write meanwhile. */
-export async function inspectRecords(storage: Pick<StateStorage, "read">, meta: Hashed): Promise<string | null> {
+/** Adds the state's records to `sum`, and describes their damage; null if there is none. Nothing may write meanwhile. */
+export async function inspectRecords(
+  storage: Pick<StateStorage, "read">,
+  meta: Hashed,
+  sum: RecordSum = new RecordSum(),
+): Promise<string | null> {
+  const range = rangeOf(rowPrefixes.current);
   try {
-    return await sumRecords(storage, meta);
+    for (let { from } = range; ;) {
+      const rows = await storage.read({ from, to: range.to, ...readLimits, allowsGaps: true });
+      sum.add(rows);
+      const last = rows.at(-1);
+      if (last === undefined || sum.hasFailed) return sum.damageOf(meta);
+      from = successorOf(last.key);
+    }
   } catch (error) {
     if (error instanceof MismatchError) return mismatch;
     throw error;
-  }
-}
-
-async function sumRecords(storage: Pick<StateStorage, "read">, meta: Hashed): Promise<string | null> {
-  const sum = new RecordSum();
-  const range = rangeOf(rowPrefixes.current);
-  for (let { from } = range; ;) {
-    const rows = await storage.read({ from, to: range.to, ...readLimits, allowsGaps: true });
-    sum.add(rows);
-    const last = rows.at(-1);
-    if (last === undefined || sum.hasFailed) return sum.damageOf(meta);
-    from = successorOf(last.key);
   }
 }
 

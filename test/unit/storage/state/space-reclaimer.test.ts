@@ -108,6 +108,26 @@ describe("the space of dropped history", () => {
 describe("the space of deleted keys", () => {
   cleansUp();
 
+  it("is reclaimed after a restart, if the remaining rows are much smaller than their tables", async () => {
+    const path = await temporaryDirectory();
+    const storage = await LevelStateStorage.open(path);
+    await fill(storage, userKey);
+    await drop(storage, userKey);
+    await storage.close();
+    const reopened = await LevelStateStorage.open(path);
+    cleanUp(() => reopened.close());
+    const stepWith = (countedBytes: number): ReturnType<typeof stepAll> => {
+      const space = new SpaceReclaimer(reopened, 0, bounds);
+      space.onCounted(countedBytes);
+      return stepAll(space);
+    };
+    await stepWith(20_000_000);
+    expect(await bytesIn(path)).to.be.greaterThan(20_000_000);
+    await stepWith(1000);
+    expect(await bytesIn(path)).to.be.lessThan(2_000_000);
+    await expectWhatStays(reopened);
+  });
+
   it("is reclaimed with their rows once they were most of the data, and not before", async () => {
     const path = await temporaryDirectory();
     const storage = await LevelStateStorage.open(path);
