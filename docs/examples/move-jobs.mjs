@@ -1,5 +1,29 @@
 // Moves the unfinished jobs and the schedules of a queue from Bull 4, BullMQ 5 or BullMQ 6 to Balsa.
 // Copy this file into your app. docs/guides/from-redis.md has the steps.
+//
+// `itemValueOf` gets the name `__default__` for Bull's unnamed jobs. Repeat an interrupted call with the same copy of
+// this file, because another release's copy may add a job twice. `move` pauses Balsa's queue, and at the end resumes it
+// unless `old` is paused.
+//
+// What a job keeps:
+// - Jobs keep their `jobId`, time, priority up to 100, and remaining attempts, but get at least two attempts. An
+//   exponential backoff starts again at its first delay. The worker's options replace a custom backoff, Bull's
+//   `timeout`, and `removeOn…`. Progress, logs and the queue's global limits are dropped.
+// - An id that Redis generated changes, so that a listing in reverse has newer items first. For example, `42` turns
+//   into `001767225600000-0000000000000042`, with the job's `timestamp`. To keep such ids, let `ownIdOf` return `id`.
+// - A deduplication id becomes the item's id, unless another job or item has it, and holds until the item finishes,
+//   whatever its `ttl` was. `move` first writes the chosen id to the job's hash in Redis, as `balsaId`.
+// - A repeat's id is the schedule's `key`.
+//
+// What stays in Redis, and what to do about it:
+// - For the job of a killed worker: call `move` again when its lock has expired, by default after 30 s.
+// - For a schedule with `every`, `limit`, `endDate`, a future `startDate` or a custom backoff, or whose next job was
+//   removed: replace it by hand, and remove it from Redis.
+// - For an expression that Balsa rejects, or may read differently: replace it by hand too. It may read both a day of
+//   the month and a weekday differently, or a step of weekdays such as `1/2`, which includes Sunday in Bull.
+// - For a job that belongs to a flow, has a successor from `keepLastIfActive`, or has over 1 MiB of data: let an old
+//   worker run it.
+// - For a job or schedule whose id is taken in Balsa: remove one of the two, or let the item finish.
 
 import { isDeepStrictEqual } from "node:util";
 

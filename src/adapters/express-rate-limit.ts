@@ -27,6 +27,14 @@ export interface RateLimitOptions extends AdapterOptions {
   /**
    * Counts in the process, and exchanges counts at this interval: `"10ms"` or more. No request waits for the cluster,
    * and a limit can be exceeded by what other instances admit until their counts arrive. Default: exact counts.
+   *
+   * - A new instance learns a key's count with the next write of that key.
+   * - Writes are bounded, so with many active keys, some counts arrive several intervals late.
+   * - Memory is bounded. Beyond 32 768 keys in a window, the lowest counts become estimates, and some of their hits
+   *   count only in this instance. Among hundreds of thousands of keys, a key may be limited a few requests early.
+   * - In an outage, each instance limits alone, warns, and sends its hits afterwards. No hit counts twice. Unsent hits
+   *   are lost at exit. A write in flight delays the exit by up to `timeoutMs`, which is 3 s by default for these
+   *   writes.
    */
   readonly syncEvery?: Duration | undefined;
   /**
@@ -42,6 +50,9 @@ const syncMsMin = 10;
  * Returns a store for one limiter of express-rate-limit. It counts in fixed windows that are aligned to the clock, and
  * exactly unless `syncEvery` is given. Below the default prefix `rate-limits/`, limiters count separately if their
  * `limit` or `windowMs` differs. Limiters that are given the same prefix and `windowMs` share their counts.
+ *
+ * A key of any type is converted to text, even `undefined`. A function as `limit` is identified by its source text. A
+ * failed `decrement` only warns. A failed `resetKey` warns and rejects.
  *
  * @example
  * app.use("/login", rateLimit({ windowMs: 60_000, limit: 5, store: rateLimitStore(client, { prefix: "logins/" }) }));

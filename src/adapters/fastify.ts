@@ -31,6 +31,10 @@ export interface SessionStore {
  * Returns a store for `@fastify/session`. A session expires with its cookie, or after a day if that has no expiry. The
  * default prefix is `sessions/`.
  *
+ * `@fastify/session` saves the session in every request, unless `rolling` is false. A save that only moves the expiry
+ * by less than a second is skipped, so a session may end a second early. In all else, the store works like that of
+ * `balsa/express-session`.
+ *
  * @example
  * await app.register(session, { store: sessionStore(client), secret });
  */

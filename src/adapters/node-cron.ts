@@ -37,6 +37,9 @@ export interface RunCoordinator {
  * A run coordinator for node-cron. It stores each task's last tick below `prefix` (default `"cron/"`), and rejects a
  * tick that is not newer, or over a minute ahead of the cluster's clock.
  *
+ * If a process's clock is set back by over a minute, the coordinator warns: restart the process, because node-cron
+ * still waits for its planned tick.
+ *
  * @example
  * cron.setRunCoordinator(runCoordinator(client));
  * cron.schedule("0 6 * * *", sendReport, { name: "report", distributed: true });

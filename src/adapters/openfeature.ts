@@ -39,6 +39,9 @@ const unusedEvent = "PROVIDER_RECONCILING" as ProviderEvents;
  * Returns a provider for OpenFeature's server SDK. A flag is a JSON value below the prefix, by default `flags/`.
  * Evaluations read a local copy, and ignore their context: there are no targeting rules.
  *
+ * A missing or mistyped flag gives the default, with `FLAG_NOT_FOUND` or `TYPE_MISMATCH`. The provider emits
+ * configuration changes, and keeps the process alive only while the app has a handler for them.
+ *
  * @example
  * await OpenFeature.setProviderAndWait(flagProvider(client));
  * const isOn = await OpenFeature.getClient().getBooleanValue("new-checkout", false);

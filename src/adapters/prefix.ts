@@ -8,6 +8,9 @@ import { checkBytes } from "../client/check/value.ts";
 import { bytesOf } from "../client/support/bytes.ts";
 import { badRequest, formatValue, runCallSync } from "../client/support/call-error.ts";
 
+/**
+ * The options of every adapter. A store's `clear` and `resetAll` delete only its own keys, one by one.
+ */
 export interface AdapterOptions {
   /** The adapter keeps all its keys below this prefix: 1 to 1024 bytes. */
   readonly prefix?: string | undefined;

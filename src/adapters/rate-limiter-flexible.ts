@@ -46,6 +46,16 @@ const optionNames = {
  * A limiter of rate-limiter-flexible with exact counts. A window starts with a key's first call. Limiters with the same
  * `prefix` and `keyPrefix` share their counts. The default prefix is `rate-limiter/`.
  *
+ * - It ignores the options for Redis, and rejects unknown ones.
+ * - `consume` waits for a read and a write, which concurrent calls for a key share. Against floods, set
+ *   `inMemoryBlockOnConsumed`. Calls that you do not await may apply in any order.
+ * - In an outage, `insuranceLimiter` takes over once a call has failed. `timeoutMs` limits each call to the cluster, so
+ *   set it to what a request can wait. A call that timed out may still count, but never twice.
+ * - As with Redis, a duration is rounded down to whole seconds, but to at least one, and 0 means no end. If a key has
+ *   no end, even after `block(key, 0)`, the next call that counts with a duration sets its end.
+ * - Each instance ends windows by its own clock, so a clock that is ahead shortens the windows of other instances by
+ *   that much.
+ *
  * @example
  * const logins = new RateLimiterBalsa({ storeClient: client, keyPrefix: "logins", points: 5, duration: 60 });
  * const { remainingPoints } = await logins.consume("ann");

@@ -79,6 +79,25 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
    * For development servers that reload modules. Repeated calls return the same instance, and a task that a reloaded
    * module registers again replaces the earlier one. With peers, tasks are replaced only if `NODE_ENV` is
    * `development`. Default: false.
+   *
+   * The earlier task stops as by `stop()`:
+   *
+   * - A schedule or singleton replaces the earlier task of that name, and starts when that task's run has ended.
+   * - A worker, subscription or `register` replaces those of that name from the module's earlier evaluations. A running
+   *   item finishes, or returns to the queue without counting an attempt if `run` throws its signal's reason.
+   * - `follow`, `discover`, `onChange`, `watch`, `watchRanges`, `StoreCache` and a rate limit store replace the watch
+   *   or listener from the module's earlier evaluations. An earlier map shows the new map's content, and an earlier
+   *   `watch` never yields again.
+   *
+   * Balsa recognizes a reload by the call stack: a file in it has changed, or the same top-level statement runs again.
+   * That has limits:
+   *
+   * - A removed or renamed task runs until a restart, as does a worker or subscription that moves to another module.
+   *   Changed options of `auto` need a restart too.
+   * - Of two schedules or singletons with one name, only the later task keeps running, whichever module registers it.
+   * - A loop that registers one name repeatedly, and awaits other work in between, can look like a reload. So can a
+   *   function that starts a second worker for a queue later.
+   * - A subscription or watch that a request or timer starts is replaced only after an edit of the calling code.
    */
   readonly reload?: boolean | undefined;
   /** What `balsa secret` prints. Of a list, the first signs and all are trusted. */

@@ -24,6 +24,14 @@ export type BalsaModuleOptions = (AutoOptions | { readonly client: BalsaClient }
   /**
    * Which jobs of `@nestjs/schedule` run once per cluster. The others run in every process. A `@Cron` method without a
    * name is called `Class.method`. Default: true, for all jobs.
+   *
+   * - Start a job only after you have added it to `SchedulerRegistry`.
+   * - During a deploy that changes a name or prefix, a tick runs under both the old and the new name.
+   * - A one-off job's keys expire a day after its tick.
+   * - `stop` and `deleteCronJob` affect only their own instance.
+   * - `@Interval`, `@Timeout`, `runOnInit` and calls of `fireOnTick` always run locally.
+   * - The start fails if Balsa cannot take over the jobs, or if no job has a name in `except`. So add such a job to
+   *   `SchedulerRegistry` in `onApplicationBootstrap` at the latest. A job outside the registry runs in every instance.
    */
   readonly cron?: boolean | CronSettings | undefined;
 };

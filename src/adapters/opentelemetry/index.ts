@@ -17,6 +17,16 @@ import { spanContextOf } from "./trace-fields.ts";
  * Traces the client's queues and schedules with the global tracer provider, also those that run already. Returns a
  * function that ends the tracing. A later call for the same client replaces this one.
  *
+ * An item's context takes about 80 bytes, plus a `tracestate` of up to 512 bytes. A longer one is dropped.
+ *
+ * Shared and background work has no span, even if a request of the app has started it. Examples are watches,
+ * keep-alives, the requests by which tasks get and finish their work, and `auto`'s polls. Other `AsyncLocalStorage`
+ * stores, such as a tenant that a wrapper of `fetch` reads, come from these contexts:
+ *
+ * - `watch`, and the keep-alives of a lock, an election or a held lease, have that of the call.
+ * - Batches, and all other shared and background work, have that in which the client was created.
+ * - Your callbacks have that of the call that registered them.
+ *
  * @example
  * const endTracing = instrument(client);
  */

@@ -23,6 +23,13 @@ export interface AdapterOptions extends PrefixOptions, ChannelOptions {}
 /**
  * Returns the argument for `io.adapter()`. Servers with the same prefix (default `socket.io/`) form one group.
  *
+ * - Each server sends a heartbeat per namespace after 5 idle seconds, and counts as gone after 10 to 15 s without a
+ *   message.
+ * - Before `fetchSockets` and acknowledgements work, a new server finds the others, which takes up to a second, or
+ *   about 10 s after a crash.
+ * - The history keeps durable broadcasts, but no sockets, whose handshakes have cookies. `fetchSockets` always uses
+ *   messages that are not durable.
+ *
  * @example
  * io.adapter(createAdapter(client, { durable: false }));
  */

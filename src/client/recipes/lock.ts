@@ -39,6 +39,9 @@ export class Lock implements AsyncDisposable {
    * replaced. Its reason is a BalsaError `LEASE_NOT_FOUND`, or `UNAUTHENTICATED` if the token is no longer accepted. A
    * listener keeps the process alive until the lock is released or lost; the lock alone does not.
    *
+   * After `UNAUTHENTICATED`, the lock stays held until its `ttl` expires. Passing the signal to a request or to
+   * `AbortSignal.any` does not count as listening.
+   *
    * @example
    * await fetch("https://example.com/report", { signal: lock.lost });
    */

@@ -94,6 +94,24 @@ export interface NodeOptions {
   /**
    * The listen address for etcd's clients: gRPC and the JSON gateway, with the TLS and tokens of `http`. `true` selects
    * a free port of 127.0.0.1. Default: none.
+   *
+   * Besides the limits in docs/guides/etcd.md, the port has these:
+   *
+   * - Any message may have 512 KiB more than a request that writes, and twice that size as JSON.
+   * - A nested transaction has 128 compares, or operations in a branch, minus the longest list of each enclosing
+   *   transaction.
+   * - A lease's TTL is at most 9 · 10⁹ s.
+   * - Of what a transaction that writes returns, 16 MiB may come from past revisions. The values that its puts keep
+   *   with `ignore_value` may have 16 MiB.
+   * - A connection is closed if it cancels over 10 000 calls at once, or 1 000 a second.
+   *
+   * A message must arrive within 30 s. A stream pauses at 256 KiB of unsent responses, and a watch then continues from
+   * the history. A node resets:
+   *
+   * - the calls that have waited longest for their clients, once 256 MiB are unsent;
+   * - a large read that is unread for 10 s while others wait;
+   * - a stream that leaves a revision above 256 KiB unread for 30 s;
+   * - an ended call that is unread for 120 s.
    */
   readonly etcd?: string | boolean;
   /**

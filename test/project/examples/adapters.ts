@@ -1,6 +1,6 @@
 /**
  * @module
- * The examples of the adapters in docs/guides/recipes.md, channels.md and tracing.md, word for word: a test
+ * The examples of the adapters in docs/guides/frameworks.md, channels.md and tracing.md, word for word: a test
  * compares and runs them.
  */
 /* oxlint-disable no-console */

@@ -20,6 +20,9 @@ export interface ChannelOptions {
   /**
    * False keeps published messages off all disks, and is much faster. Such a message arrives at most once, and a
    * subscriber that may have missed some gets `onGap`. Subscribers receive both kinds. Default: true.
+   *
+   * All channels share the nodes' memory for such messages, hence their limit of 1 MiB. Permissions and errors are
+   * those of durable messages.
    */
   readonly durable?: boolean | undefined;
 }
@@ -30,6 +33,11 @@ export interface Channel<T> {
    * accepted it. The messages of one client keep the order of its calls. A message has up to 1 MiB, and a durable one up
    * to 3 MiB if the nodes' `valueBytesMax` allows it.
    *
+   * A client holds 32 MiB of unacknowledged messages, and as much again of those above 1 MiB. It rejects more.
+   *
+   * A message that is not uploaded within `timeoutMs` fails, and so may those behind it on its channel. So before it
+   * uploads more than 1 MiB, a client reads the nodes' limit, for which a token needs `observe`.
+   *
    * @example
    * await client.channel<string>("news").publish("hello");
    */
@@ -38,6 +46,13 @@ export interface Channel<T> {
    * Calls `listener` for every message that is published after this has resolved: once, and in the same order as for all
    * subscribers. If the listener returns a promise, its next call waits for that. Messages that are not durable may be
    * lost, and have an order only for each publisher.
+   *
+   * A listener that is over 4 MiB behind catches up from the history. If it is still behind when all the history that
+   * existed at its first gap has been compacted, it skips to the present, with another gap. A call of the listener that
+   * lasts 15 minutes is reported to `onError`.
+   *
+   * A client needs two connections for every 500 channels that it subscribes to. A channel is one key, which expires a
+   * minute after its last message.
    *
    * @example
    * const task = await client.channel<string>("news").subscribe((text) => console.log(text));
@@ -49,6 +64,11 @@ export interface SubscribeOptions {
   /**
    * Messages may be lost, by compaction, a replaced cluster, or since they are not durable. If older messages follow
    * from the history, it is called again after them. Default: a warning.
+   *
+   * After a compaction, delivery resumes at the oldest readable revision, so the next messages may be older than a
+   * reloaded state. The subscribers of a durable channel also get the gaps of messages that are not durable, once it
+   * has had any. Nodes track this only approximately, so with many such channels, an unaffected one may get the calls
+   * too.
    */
   onGap?(this: void): unknown;
   /** Receives what the listener throws, and the errors that the subscription outlasts. Default: a process warning. */

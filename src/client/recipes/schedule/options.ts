@@ -11,7 +11,14 @@ import { checkFunction, checkTaskOptions } from "../../tasks/options.ts";
 import type { TaskOptions } from "../../tasks/task.ts";
 
 export interface ScheduleOptions extends TaskOptions {
-  /** The time zone of the expression, as `"Europe/Berlin"` or `"+05:30"`. Default `"UTC"`. */
+  /**
+   * The time zone of the expression, as `"Europe/Berlin"` or `"+05:30"`. Default `"UTC"`.
+   *
+   * Give schedules and repeats the full name of a zone, such as `"Europe/London"`. Some abbreviations work, such as
+   * `PST` for Los Angeles, `CST` for Chicago and `IST` for India. Misleading ones are rejected, such as `BST`, which
+   * would be Bangladesh: also `ACT`, `ART`, `AST`, `ECT`, `EST`, `MIT`, `MST`, `NST` and `SST`. A repeat that is
+   * already stored with one keeps running in the runtime's zone.
+   */
   readonly timezone?: string | undefined;
   /** The age up to which the newest missed tick still runs. `"0s"` runs none. Default `"1m"`. */
   readonly catchUp?: Duration | undefined;

@@ -280,6 +280,42 @@ have at most 256 KiB in all. A single key counts one byte more than its length, 
 count as the longer of the two. A token needs read permission for every range. Such watches share 128 MiB
 on a node, about 200 000 ranges; more are 503 \`OVERLOADED\`.`,
 
+  "PUT /cache/:id": `
+Creates a group on all nodes, or updates and empties it. It takes \`If-None-Match: *\`, or \`If-Match\` with the
+\`ETag\` of \`GET\`, which covers only the settings. A group's counters are \`balsa_cache_…\` in \`/metrics\`.
+
+A group holds at most \`bytesMax\` / 128 values, but always allows 1024. A value above \`bytesMax\` is served,
+but not cached. A group's name has 1 to 64 characters and no slash. Its settings take at most 16 KiB.
+
+With an HTTP server as the source:
+- A key with a \`.\` or \`..\` segment is missing.
+- gzip is decoded, and other encodings fail. A private CA needs \`NODE_EXTRA_CA_CERTS\`.
+- With \`NODE_USE_ENV_PROXY=1\`, requests use \`HTTP_PROXY\` or \`HTTPS_PROXY\`, unless \`NO_PROXY\` names the host.
+- With \`passContentType\`, a value has the origin's \`Content-Type\`, if that is valid and at most 256
+  characters long.
+
+If a key's owner is silent for a second, other nodes load from the source themselves. A node opens at most
+512 connections for loads.
+
+With \`followCacheControl\`, the origin's response decides what the group does:
+- With \`no-store\`, \`private\`, \`no-cache\` or \`Vary: *\`, it does not cache it: each read, even a concurrent
+  one, loads its own.
+- With \`s-maxage\`, else \`max-age\`, else \`Expires\`, it caches it for that time minus its age, and at most for
+  \`ttl\`.
+- With none of these, it caches it for \`ttl\`; without \`ttl\`, for a tenth of the time since \`Last-Modified\`;
+  without both, not at all.
+- With \`must-revalidate\`, \`proxy-revalidate\` or \`s-maxage\`, it never serves it stale, whatever
+  \`staleWhileRevalidate\` is.
+- With \`stale-while-revalidate\`, it serves it stale for at most that time, if the group has
+  \`staleWhileRevalidate\`.
+
+The age comes from \`Age\` and \`Date\`, so an origin whose clock is behind gets more requests. A missing key is
+cached for one second at most. An expired value is loaded in full, without a conditional request.
+
+Responses to clients carry \`Age\`. In every group, their \`Cache-Control\` is \`no-store\` for a \`no-store\` or
+\`private\` value, and otherwise \`no-cache\`. A client's own \`Cache-Control\` is ignored: forget the key
+instead.`,
+
   "PUT /channel": `
 \`PUT /channel?key=…&publisher=…&number=…\` publishes a one-line JSON array of messages that are not
 durable, and needs write permission for the key. With \`after=<revision>\`, subscribers first deliver the

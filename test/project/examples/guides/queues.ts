@@ -18,23 +18,10 @@ async function stopWhenEmpty(name: string, worker: { stop(): Promise<unknown> })
   await worker.stop();
 }
 
-const outbox = client.queue<string>("outbox");
-await outbox.add("newsletter");
-await outbox.add("password reset", { priority: 10 });
-const postman = outbox.work((subject) => console.log(`sending the ${subject}`));
-await stopWhenEmpty("outbox", postman);
-
 const drafts = client.queue<string>("drafts");
 for (const text of ["H", "Hel", "Hello"]) await drafts.add(text, { id: "draft/7", delay: "1s", replace: true });
 const saver = drafts.work((text) => console.log(`saving ${text}`));
 await stopWhenEmpty("drafts", saver);
-
-const reports = client.queue<string>("reports");
-const acme = { id: "acme", concurrency: 1 };
-await reports.addMany(["May", "June"].map((value) => ({ value, group: acme })));
-await reports.add("July", { group: { id: "globex", concurrency: 3 } });
-const reporter = reports.work((month, job) => console.log(job.group, month));
-await stopWhenEmpty("reports", reporter);
 
 const invitations = client.queue<string>("invitations");
 await invitations.add("ada.example.com");
@@ -46,3 +33,10 @@ const inviter = invitations.work(
   { onError: (error, item) => console.log(String(error), `(attempt ${item?.attempt}, dead: ${item?.dead})`) },
 );
 await stopWhenEmpty("invitations", inviter);
+
+const reports = client.queue<string>("reports");
+const acme = { id: "acme", concurrency: 1 };
+await reports.addMany(["May", "June"].map((value) => ({ value, group: acme })));
+await reports.add("July", { group: { id: "globex", concurrency: 3 } });
+const reporter = reports.work((month, job) => console.log(job.group, month));
+await stopWhenEmpty("reports", reporter);

@@ -16,7 +16,7 @@ import { type Cluster, startCluster } from "../../../../src/index.ts";
 import { expectToPrint, shellBlocksOf } from "../../../support/docs/shell-blocks.ts";
 import { skip, skipOnWindows } from "../../../support/host/platform.ts";
 import { until, untilTrue } from "../../../support/until.ts";
-import { exampleOf, type Fault, needPython, PythonLock, page, ResponseProxy, root } from "./support.ts";
+import { exampleOf, type Fault, lockSource, needPython, PythonLock, page, ResponseProxy, root } from "./support.ts";
 
 const hasCurl = spawnSync("curl", ["--version"]).status === 0;
 /** In seconds. No lease of this length ends during a test. */
@@ -42,7 +42,7 @@ describe("the guide to other languages", function () {
 
   before(async () => {
     cwd = await mkdtemp(join(tmpdir(), "balsa-languages-"));
-    await writeFile(join(cwd, "balsa_lock.py"), exampleOf("python", "def lock("));
+    await writeFile(join(cwd, "balsa_lock.py"), lockSource);
     cluster = await startCluster();
     urls = cluster.nodes.map(({ httpUrl }) => httpUrl) as typeof urls;
   });

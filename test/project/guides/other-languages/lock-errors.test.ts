@@ -13,7 +13,7 @@ import { freePortRange } from "../../../../scripts/stage/ports.ts";
 import { type BalsaNode, startNode } from "../../../../src/index.ts";
 import { callCli } from "../../../support/cluster/call-cli.ts";
 import { leakIn } from "../../../support/secrets.ts";
-import { exampleOf, needPython } from "./support.ts";
+import { lockSource, needPython } from "./support.ts";
 
 /** Takes the lock once. Time passes only in pauses, of which five use up the ttl, and in a stall of the holder. */
 const program = `
@@ -46,7 +46,7 @@ describe("the errors of the guide's Python lock", function () {
     cwd = await mkdtemp(join(tmpdir(), "balsa-lock-errors-"));
     const secret = String((await callCli(["secret"])).stdout).trim();
     await writeFile(join(cwd, "ca.crt"), (await callCli(["cert", "ca"], { env: { BALSA_SECRET: secret } })).stdout);
-    await writeFile(join(cwd, "balsa_lock.py"), exampleOf("python", "def lock("));
+    await writeFile(join(cwd, "balsa_lock.py"), lockSource);
     node = await startNode({ secret });
     await node.ready();
     url = node.httpUrl;
