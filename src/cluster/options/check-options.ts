@@ -33,7 +33,7 @@ import {
   urls,
   withNumbers,
 } from "./expectation.ts";
-import { checkNames, requireOwn, suggestOption } from "./option-names.ts";
+import { requireKnown, requireOwn, suggestOption } from "./option-names.ts";
 import { type BackupPlan, type Begin, backupEveryMsMin, type StartOptions } from "./options.ts";
 import { checkCaches } from "./program-caches.ts";
 import { tokenModes } from "./token-mode.ts";
@@ -130,7 +130,7 @@ const tlsExpectations: Readonly<Record<string, Expectation>> = {
 /** Returns the options with each number that was given as text converted. Throws a StartError. */
 export function checkNodeOptions(options: StartOptions): StartOptions {
   requireObject("startNode", options, '{ data: "./data" }');
-  checkNames("startNode", options, nodeOptionNames);
+  requireKnown("startNode", options, nodeOptionNames);
   requireOwn("startNode", options, nodeOptionNames);
   const checked = checkNodeValues(options);
   checkData(options);
@@ -174,14 +174,14 @@ export function checkClusterOptions(options: ClusterOptions): ClusterOptions {
   if (perNode !== undefined)
     throw new StartError(`startCluster does not take ${perNode}: it chooses one for each node`);
   const rejected: readonly string[] = [...perNodeOptions, "data", "peerTls"];
-  checkNames("startCluster", options, ["nodes", ...nodeOptionNames.filter((name) => !rejected.includes(name))]);
+  requireKnown("startCluster", options, ["nodes", ...nodeOptionNames.filter((name) => !rejected.includes(name))]);
   requireOwn("startCluster", options, ["nodes", ...nodeOptionNames]);
   return checkNodeValues(withNumbers(options, ["nodes"]));
 }
 
 function checkBegin(begin: Begin): void {
   if (begin.kind === "join") checkFields("begin", begin, joinExpectations, ["url"]);
-  else checkNames(`begin with kind "${begin.kind}"`, begin, ["kind"]);
+  else requireKnown(`begin with kind "${begin.kind}"`, begin, ["kind"]);
 }
 
 function checkSecret(options: Pick<StartOptions, "secret" | "tls" | "peerTls" | "tokens" | "nodeToken">): void {
@@ -217,7 +217,7 @@ function checkFields(
   expectations: Readonly<Record<string, Expectation>>,
   required: readonly string[],
 ): void {
-  checkNames(option, fields, Object.keys(expectations));
+  requireKnown(option, fields, Object.keys(expectations));
   checkValues(`${option}.`, fields, expectations);
   const missing = required.find((name) => fieldsOf(fields)[name] === undefined);
   if (missing !== undefined) rejectOption(`${option}.${missing}`, undefined, expectations[missing]?.(undefined) ?? "");

@@ -95,6 +95,8 @@ function isUrl(value: unknown): boolean {
   return typeof value === "string" && /^https?:$/.test(URL.canParse(value) ? new URL(value).protocol : "");
 }
 
+export const startError = (message: string): StartError => new StartError(message);
+
 export function rejectOption(name: string, value: unknown, expected: string): never {
   throw new StartError(`${name} is ${describeValue(value)}, and has to be ${expected}`);
 }

@@ -5,6 +5,8 @@
 
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { lettersOf, nearest } from "../../base/errors/nearest.ts";
+import { checkNames } from "../../base/option-names.ts";
+import { startError } from "./expectation.ts";
 import type { NodeOptions } from "./options.ts";
 
 /** Option names in other stores and frameworks, in lower case, and their equivalents here. */
@@ -62,18 +64,15 @@ const authLikeNames: ReadonlySet<string> = new Set([
 ]);
 
 /** `owner` names what received `options`: a function, or an option with fields. `known` lists the names that it takes. */
-export function checkNames(owner: string, options: object, known: readonly string[]): void {
-  const [name] = Object.entries(options).find(([each, value]) => value !== undefined && !known.includes(each)) ?? [];
-  if (name === undefined) return;
-  if (authLikeNames.has(lettersOf(name)) && known.includes("secret")) {
-    throw new StartError(
-      `${owner} does not take ${name}, which would protect nothing. Tokens are made in the cluster (balsa token ` +
-        'create), and tokens: "required" asks clients for them',
-    );
-  }
+export function requireKnown(owner: string, options: object, known: readonly string[]): void {
+  checkNames(owner, options, { known, explain }, startError);
+}
+
+function explain(name: string, known: readonly string[]): string {
+  if (authLikeNames.has(lettersOf(name)) && known.includes("secret"))
+    return ', which would protect nothing. Tokens are made in the cluster (balsa token create), and tokens: "required" asks clients for them';
   const suggestion = suggestOption(name, known);
-  const hint = suggestion === undefined ? `It takes ${known.join(", ")}` : `Did you mean ${suggestion}?`;
-  throw new StartError(`${owner} does not take ${name}. ${hint}`);
+  return suggestion === undefined ? `. It takes ${known.join(", ")}` : `. Did you mean ${suggestion}?`;
 }
 
 /**

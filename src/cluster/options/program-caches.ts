@@ -20,7 +20,7 @@ import {
   rejectOption,
   withNumbers,
 } from "./expectation.ts";
-import { checkNames } from "./option-names.ts";
+import { requireKnown } from "./option-names.ts";
 import type { CacheOptions, LoadCached, NodeOptions, ProgramCaches } from "./options.ts";
 
 const cacheExpectations = {
@@ -39,7 +39,7 @@ export function checkCaches(caches: ProgramCaches): void {
     if (typeof cache === "function") continue;
     const option = `caches.${name}`;
     if (!isRecord(cache)) rejectOption(option, cache, "a function, or { load, ttlMs: 60_000 }");
-    checkNames(option, cache, Object.keys(cacheExpectations));
+    requireKnown(option, cache, Object.keys(cacheExpectations));
     if (typeof cache.load !== "function") rejectOption(`${option}.load`, cache.load, "a function");
     checkValues(`${option}.`, limitsOf(cache), cacheExpectations);
   }
