@@ -1,6 +1,9 @@
 /**
  * @module
  * `.ci/explore`, after its build. The exit code is 1 if a step has failed, and 2 for invalid arguments.
+ *
+ * Its last lines name what failed, was skipped or was left out. It does not install the tools that `deploy` needs. The
+ * experiments of `prove` do not use the seed.
  */
 
 import { createHash, randomInt } from "node:crypto";

@@ -1,6 +1,9 @@
 /**
  * @module
  * The saved progress of the search before a release, from which an interrupted one continues.
+ *
+ * It is saved after each command. After an interruption, the same call on the same code continues it with the same
+ * seed, and keeps its failures. A command that was cut off starts again, and its lost time does not count.
  */
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";

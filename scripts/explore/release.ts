@@ -1,6 +1,15 @@
 /**
  * @module
  * The search before a release: two stages that end within two hours.
+ *
+ * 1. Beside the soak, it runs `install-check`, the test files that draw cases, the simulators and `torture`. A failed
+ *    installation or test suite is repeated alone, and every other failure counts at once.
+ * 2. One at a time, it runs the experiments on consensus, the upgrade from the last release, and the fuzzer. Next come
+ *    the experiments whose folders have changed most since `COMMIT` (`scopes.ts`). The last 15 minutes go to the
+ *    others, in a rotation that reaches every experiment within ten versions.
+ *
+ * A command starts only if its usual duration still fits, and fails if it takes ten minutes longer. The search fails if
+ * it has no time for a command that every release runs.
  */
 
 import { Report } from "./report.ts";

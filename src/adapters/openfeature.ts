@@ -1,6 +1,8 @@
 /**
  * @module
  * The entry point of `balsa/openfeature`: a provider for OpenFeature's server SDK, on a followed map.
+ *
+ * Relies on an internal: OpenFeature's `_clientEvents`. Tested in `test/integration/client/tasks.test.ts`.
  */
 
 import {

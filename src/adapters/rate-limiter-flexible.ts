@@ -1,6 +1,9 @@
 /**
  * @module
  * The entry point of `balsa/rate-limiter-flexible`: a limiter that replaces that package's `RateLimiterRedis`.
+ *
+ * Relies on an internal: rate-limiter-flexible's abstract store, as the parent class of `RateLimiterRedis`. Tested in
+ * `test/unit/adapters/rate-limiter-redis.test.ts`.
  */
 
 import { RateLimiterRedis, RateLimiterRes, type RateLimiterStoreAbstract } from "rate-limiter-flexible";

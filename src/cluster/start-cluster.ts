@@ -1,6 +1,12 @@
 /**
  * @module
  * An in-process cluster, with network fault injection between its nodes.
+ *
+ * `startCluster` gives each node its own threads. A cut link drops messages at both ends and keeps connections, as a
+ * network that drops packets does.
+ *
+ * `crash()` terminates the threads, and loses what `kill -9` would lose. The process survives, because main holds its
+ * own handle on the state's LevelDB.
  */
 
 import { setMaxListeners } from "node:events";

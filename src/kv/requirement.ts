@@ -1,6 +1,9 @@
 /**
  * @module
  * The cluster version that a transaction needs, beyond the lowest one in which writes are proposed.
+ *
+ * A transaction waits for that version. It is rejected 2 s after a read barrier has shown that the node is not merely
+ * behind.
  */
 
 import { groupRateClusterVersion } from "../base/queue-format.ts";

@@ -5,6 +5,11 @@
  * A proposal is forwarded at most once, to the leader of the term that it names. That leader accepts it once, however
  * often it arrives, and no other node appends it. So an accepted proposal that is still missing when an entry of a
  * later term is applied is certainly lost.
+ *
+ * Proof: let the proposal's term be T. Suppose that an entry (j, T′) with T′ > T was applied here, and the command was
+ * not. That entry is committed, so up to j every later leader's log holds exactly what this node applied (§5.4.3).
+ * After j there is no entry of T, since terms never decrease along a log. So proposing the command again cannot apply
+ * it twice.
  */
 
 import { changeRejection } from "./members/membership.ts";

@@ -4,6 +4,8 @@
  *
  * Limit: results are sent only for commands that this node's ingress proposed, so at most `proposalsInFlightMax`.
  * Changes are sent only within `reportedBytesMaxOf`.
+ *
+ * The store publishes its progress in shared counters, and sends a message only if an actor waits.
  */
 
 import type { ChunkRow } from "../../kv/rows/history.ts";

@@ -4,8 +4,8 @@
  * was committed when the index was requested. Once that is applied here, the state is as fresh as the time of the
  * request.
  *
- * Linearizable reads provide these confirmations. Without any, the actor requests one periodically. Heartbeats from an
- * unconfirmed leader would not do, because a deposed leader sends them too.
+ * Linearizable reads provide these confirmations. Without any, the actor requests one every two ticks. Heartbeats from
+ * an unconfirmed leader would not do, because a deposed leader sends them too.
  */
 
 import type { LogIndex } from "../../raft/types.ts";

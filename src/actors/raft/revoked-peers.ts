@@ -5,6 +5,8 @@
  * This node's configuration may be out of date: the id may have been added again, and may be the leader by now. So a
  * node without leader contact queries the members that it knows, and admits the peer if one of them lists it at a later
  * index.
+ *
+ * The peer's own word is not enough, since its key might be stolen.
  */
 
 import { isRevoked, memberIds } from "../../raft/members/configuration.ts";

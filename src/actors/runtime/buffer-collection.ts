@@ -6,6 +6,12 @@
  * collection whenever the buffers have grown by about the heap's size, and glibc keeps each thread's peak. No option of
  * a thread changes that amount, and no function starts a collection without a long pause. So the thread allocates what
  * makes V8 start an ordinary one.
+ *
+ * Only the packed rows of a large command are freed by hand, because a later use of any other buffer would silently
+ * read no bytes.
+ *
+ * Relies on an internal: the 64 MiB of new buffers at which V8 starts a collection. Tested in
+ * `test/unit/actors/runtime/buffer-collection.test.ts`.
  */
 
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";

@@ -2,6 +2,9 @@
  * @module
  * Gives Comlink a port without the port's `addEventListener`. Newer versions of Node.js create a `MessageEvent` for such
  * a listener by loading undici, which costs each thread memory.
+ *
+ * Relies on an internal: Comlink draws a call's id synchronously from `Math.random`, which is replaced for that call.
+ * Tested in `test/unit/actors/runtime/endpoint.test.ts`.
  */
 
 import type { MessagePort } from "node:worker_threads";

@@ -1,6 +1,9 @@
 /**
  * @module
  * Parses the flags of Node.js, and finds those that a thread accepts.
+ *
+ * Relies on an internal: the message of a `Worker` that rejects flags. Tested in
+ * `test/unit/actors/runtime/exec-argv.test.ts`.
  */
 
 import { Worker } from "node:worker_threads";

@@ -2,6 +2,11 @@
  * @module
  * Mutual TLS between nodes: which connections are encrypted, and whether a peer's certificate belongs to the node that
  * it claims to be.
+ *
+ * Both ends verify the certificate themselves, because Node.js would close the connection without a reason.
+ *
+ * With `--peer-tls both`, a node uses plain TCP only if the other end lacks TLS. TLS sessions are never resumed or
+ * renegotiated. TLS handshakes share the thread of the heartbeats, so at most 32 are in flight.
  */
 
 import { constants } from "node:crypto";

@@ -1,6 +1,8 @@
 /**
  * @module
  * `balsa/socket.io`: lets the Socket.IO servers of an app reach each other's clients.
+ *
+ * Relies on an internal: Socket.IO's `_onServerSideEmit`. Tested in `test/unit/adapters/socket-io.test.ts`.
  */
 
 import { Adapter, type BroadcastOptions, type Room } from "socket.io-adapter";

@@ -2,6 +2,8 @@
  * @module
  * When one operation of a final backup is tried again, as a pure step function. A silent attempt is repeated but not
  * aborted, because it may only be slow. All attempts write the same bytes, and the first success counts.
+ *
+ * With `grace`, a silent attempt first gets twice the time of recent backups, up to half of the remaining period.
  */
 
 /** Without `grace`. */

@@ -1,8 +1,18 @@
 /**
  * @module
  * The last step of `balsa recover --endpoints` before the conversion: with `restore`, it looks for a backup of the
- * cluster that is ahead of the instance's log, and downloads it (src/auto/DESIGN.md, "Recovering"). Change files are
- * folded into such a backup first.
+ * cluster that is ahead of the instance's log, and downloads it (docs/architecture/auto.md, "Recovering"). Change files
+ * are folded into such a backup first.
+ *
+ * The instance lists only its own destination. Abandoned and dismissed backups do not count. The best few of the others
+ * are tried in turn. If a fold fails, the recovery continues with a note.
+ *
+ * The conditions of the recovery are checked again during the download, and a restart withdraws the attempt. The backup
+ * is copied to `recovery/` before the new identity is written, so an interrupted recovery can finish without the
+ * destination.
+ *
+ * The new cluster keeps the instance's policy, and the revoked ids of both the instance and the backup. It has the
+ * cluster version of the node's log, or a higher version if the backup's content needs it.
  */
 
 import { type Chain, endOf } from "../changes/chain.ts";

@@ -1,7 +1,18 @@
 /**
  * @module
  * What the destination must show before instances replace a cluster without an operator, and how they claim that
- * replacement there (src/auto/DESIGN.md, "Claiming a replacement").
+ * replacement there (docs/architecture/auto.md, "Claiming a replacement").
+ *
+ * Two kinds of node wait for their check of the destination however long it takes. One is a first voter of the
+ * replacement, until it has had a leader. The other is an old node whose listed peer shows the replacement, or an
+ * attempt at it.
+ *
+ * Another founding's origin marker blocks a replacement for two minutes. If that founding starts even later, its nodes
+ * find the replacement, and wait. If the recovering instance loses its disk after it has written `.started`, before a
+ * peer has seen the new cluster, nothing shows whether that cluster has run. The others then wait for an operator.
+ *
+ * A replacement after a late deploy never folds: a change file beyond its start shows writes that it would lose, so it
+ * is rejected.
  */
 
 import { describeFiles } from "../changes/fold-messages.ts";

@@ -1,7 +1,28 @@
 /**
  * @module
  * Finds the backups of a node's own cluster that the cluster lacks, because all its disks were replaced by older copies
- * (src/auto/DESIGN.md, "Rollbacks"). No marker shows that, and the cluster may use the same terms and indexes again.
+ * (docs/architecture/auto.md, "Rollbacks"). No marker shows that, and the cluster may use the same terms and indexes
+ * again.
+ *
+ * A backup precedes the node's start if the node listed it before starting. If the first listing arrives only after the
+ * start, a backup in it counts if the time in its name is before the start.
+ *
+ * After a rollback, a node may stop before the destination has responded. Its final backup may then have a lower
+ * position than an earlier backup. The next founding restores the earlier backup, and reports the final backup as late.
+ *
+ * A rollback of a few seconds may show only in change files:
+ *
+ * 1. Each file beyond a bound gets an `.abandoned` marker, 16 at a time, the least advanced first.
+ * 2. Until all markers are written, the node neither ships, saves nor prunes.
+ * 3. The node then saves a backup, since an abandoned file may also hold writes from before the rollback.
+ *
+ * A voter that stays behind a listed file for 5 s saves a backup too. That backup is a bound, and so shows whether the
+ * file is abandoned.
+ *
+ * A false alarm is possible if a leader commits nothing, and its successor ships older entries before the first of its
+ * own. The former leader may then mark that file, and `unrestored-backup` names its fold.
+ *
+ * If a second rollback comes before the first one's files are folded, the alarm may name only the later writes.
  */
 
 import { changesOf } from "../changes/chain.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
  * All that an instance does with the option `backups` while it runs, as a function from state and an input to effects
- * (src/auto/DESIGN.md, "Backups").
+ * (docs/architecture/auto.md, "Backups").
  */
 
 import { onFolded } from "../changes/folding.ts";

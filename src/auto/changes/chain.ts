@@ -1,6 +1,6 @@
 /**
  * @module
- * Which change files continue a periodic backup (src/auto/DESIGN.md, "The chain").
+ * Which change files continue a periodic backup (docs/architecture/auto.md, "The chain").
  */
 
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";

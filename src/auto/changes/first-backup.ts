@@ -1,7 +1,11 @@
 /**
  * @module
- * The wait of a new cluster's instances for its first backup (src/auto/DESIGN.md, "The first backup"). Nothing is shipped
- * before that backup, so a kill would lose every write.
+ * The wait of a new cluster's instances for its first backup. Nothing is shipped before that backup, so a kill would
+ * lose every write.
+ *
+ * An instance that starts without a node is not ready until that backup is stored, a backup or listing of its own has
+ * failed, or a time limit has passed. It also stops waiting once a peer of its cluster is ready. So all instances learn
+ * the outcome from their polls, and a newcomer to a cluster that serves never waits.
  *
  * The wait ends after 10 s, or after 2 s if the founding has already waited for a quiet destination. A backup that
  * fails is retried after 5 s, and the pause doubles up to a minute.

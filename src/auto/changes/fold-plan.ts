@@ -1,6 +1,6 @@
 /**
  * @module
- * Which change files to fold, and onto which backup (src/auto/DESIGN.md, "Folding"). A plan depends only on
+ * Which change files to fold, and onto which backup (docs/architecture/auto.md, "Folding"). A plan depends only on
  * names, so that instances which fold at once upload the same file.
  */
 

@@ -1,7 +1,22 @@
 /**
  * @module
  * When an instance folds change files into a backup: before a founding, and as the leader of a cluster that lacks them
- * (src/auto/DESIGN.md, "Folding"). A fold is an ordinary periodic backup, so the rules for those do the rest.
+ * (docs/architecture/auto.md, "Folding"). A fold is an ordinary periodic backup, so the rules for those do the rest.
+ *
+ * The fold keeps the base's revoked ids and idempotency records. A fold by 0.14 drops them, so the two have different
+ * names: founders that load one name must get the same content.
+ *
+ * A founding's fold does not restart its wait for a quiet destination, and during a conflict nothing is folded. After a
+ * wrong hash, the founding logs an error, and plans again without the chain's files. If the base is damaged, it waits
+ * if that is the best backup, and otherwise restores the best. After a failed download or upload, it lists, and tries
+ * again after 10 s.
+ *
+ * The leader folds abandoned files, and an earlier cluster's files beyond the included position. It waits until none
+ * has arrived for 30 s. Without a base, it logs an error.
+ *
+ * For abandoned files, the base is an abandoned periodic backup that they continue. Otherwise the base, and the
+ * unmarked files after it, must end by the start of the first abandoned file: later ones belong to the new history. The
+ * fold's `.abandoned` marker is written first, because the bounds may miss the fold.
  */
 
 import { applyChange, assessmentOf, ensureListedAfter, ensureMarkers } from "../backups/files.ts";

@@ -1,6 +1,9 @@
 /**
  * @module
  * Whether a stop can do without the retries of its final backup: the destination keeps failing, and lacks nothing.
+ *
+ * There is only one attempt if all writes to the destination have failed for 10 s, and the chain has the node's
+ * metadata and the final backup's revision. In doubt, as without a listing, the retries stay.
  */
 
 import { assessmentOf } from "../backups/files.ts";

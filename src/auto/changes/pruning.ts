@@ -1,6 +1,17 @@
 /**
  * @module
- * Which change files the leader may delete (src/auto/DESIGN.md, "Pruning change files").
+ * Which change files the leader may delete.
+ *
+ * The leader deletes them with or without `backups.continuous`, once its cluster has a periodic backup. A file goes if
+ * a periodic backup of its cluster reaches its position and is not abandoned, or if the leader's cluster descends from
+ * that position.
+ *
+ * - Abandoned files stay, like abandoned backups. Positions recur after each rollback, so no name proves that a backup
+ *   holds their writes.
+ * - No voter deletes the base or a file of the next fold.
+ * - While a conflict is open, or a later cluster exists, the leader deletes only its own cluster's files.
+ * - No change file is deleted while a listed file is ahead of the leader. If a file or the latest backup was in the
+ *   leader's first listing, the file stays until all voters have compared their logs with the destination.
  */
 
 import type { BackupsStep } from "../backups/state.ts";

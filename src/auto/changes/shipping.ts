@@ -1,7 +1,20 @@
 /**
  * @module
- * When a voter uploads a change file (src/auto/DESIGN.md, "Shipping"). It keeps no position of its own: each file
- * starts at the end of the chain in its picture of the destination.
+ * When a voter uploads a change file (docs/architecture/auto.md, "Shipping"). It keeps no position of its own: each
+ * file starts at the end of the chain in its picture of the destination.
+ *
+ * A voter lists the destination when it begins to ship, and needs a periodic backup there.
+ *
+ * - It uploads a file, at most once a second, if the revision or the metadata has changed since the chain's end. If an
+ *   upload fails or stalls, it starts another.
+ * - It waits while the cluster has no periodic backup, or its own state is behind the chain's end.
+ * - It saves a backup instead, a *bridge*, if the history does not reach back, the changes are too large, or the base's
+ *   header cannot be read. The leader also saves a backup if the chain is long or large. These backups keep a distance
+ *   that grows with their duration, and nothing is shipped while a bridge waits.
+ * - If too many files of the cluster are listed, it logs an error, and stops until some are deleted.
+ *
+ * A node that stops ships until it has ended its open requests. It then reads its last changes, whatever the pace and
+ * the uploads in flight, and stops. That file is uploaded beside the final backup, and is given up when that has ended.
  */
 
 import { silenceMsOf } from "../backups/attempts.ts";

@@ -1,7 +1,8 @@
 /**
  * @module
- * Whether a closing member keeps waiting for its removal (src/auto/DESIGN.md, "Leaving"). The leader decides on the
- * removal. These rules only tell whether waiting can succeed, so that an app whose instances all stop is not delayed.
+ * Whether a closing member keeps waiting for its removal (docs/architecture/auto.md, "Leaving"). The leader decides on
+ * the removal. These rules only tell whether waiting can succeed, so that an app whose instances all stop is not
+ * delayed.
  */
 
 import { type ObservedMember } from "../../cluster/join/observation.ts";

@@ -1,6 +1,18 @@
 /**
  * @module
- * How an instance gives up its cluster, and becomes empty again (src/auto/DESIGN.md, "When no instance holds data").
+ * How an instance gives up its cluster, and becomes empty again (docs/architecture/auto.md, "When no instance holds
+ * data").
+ *
+ * 1. Check. Every listed address responds or is named dead, and no responder has a leader or may have a log entry.
+ * 2. Forget. The instance writes an empty record with a new id, and the old cluster's id in `forgot`. The files of its
+ *    node are set aside.
+ * 3. Spread. An instance that sees its cluster in a peer's `forgot` does the same, unless it or a responder of that
+ *    cluster has a log entry. An empty instance follows a forgotten cluster only if a voter shows a leader.
+ * 4. Create. The ordinary founding follows, with its restore. `forgot` stays in the record, for instances that return.
+ *
+ * No write is lost, since the instance had no entry; entries that arrived after the check stay in the files that are
+ * set aside. An instance with data never forgets. While it is listed, it blocks the founding, and the others return to
+ * the old cluster once that cluster has a leader. If it returns after the founding, it raises the alarm `two-clusters`.
  */
 
 import { processesOf } from "./survey.ts";

@@ -2,6 +2,15 @@
  * @module
  * Whether the listed instances may replace their stopped cluster without an operator, as far as the polls show that
  * (docs/architecture/auto.md). `backups/replacing.ts` has the conditions on the destination.
+ *
+ * Instances that were never ready would have restored, had they started a moment later. A voter that first became ready
+ * within ten minutes before the outage belongs to the same deploy.
+ *
+ * A newcomer marks itself as ready in its record just before it becomes ready. If the cluster stops in between, the
+ * process removes the mark. If the process crashes before it can, the instance counts as one that has been ready.
+ *
+ * Each voter measures the ten minutes of condition 2 by its own clock, and shows the result as `isNewVoter` in its
+ * status. After a restart, it counts the outage from that restart. A wrong clock cannot affect conditions 3 to 5.
  */
 
 import { holdsNoData } from "./forgetting.ts";

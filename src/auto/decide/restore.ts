@@ -1,7 +1,7 @@
 /**
  * @module
- * Which backup a founding starts from, and who loads it (src/auto/DESIGN.md, "Restoring"). Each instance shows what its
- * destination holds, and all derive the same plan from that.
+ * Which backup a founding starts from, and who loads it (docs/architecture/auto.md, "Restoring"). Each instance shows
+ * what its destination holds, and all derive the same plan from that.
  */
 
 import { votersMax } from "../../raft/members/policy.ts";

@@ -2,6 +2,8 @@
  * @module
  * The rules for a process that stops, as pure functions: how long it waits, whether it saves a final backup, and whether
  * it keeps its directory.
+ *
+ * With `grace`, each wait before the final backup leaves time for that backup.
  */
 
 /** When a process was asked to stop, and how much time the platform gives it. Plain data. */

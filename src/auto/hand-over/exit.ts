@@ -2,6 +2,8 @@
  * @module
  * What an instance does while the process exits: it tries to leave, and otherwise saves a final backup if one is due.
  * Threads do both, while the main thread polls them, and keeps shipping.
+ *
+ * The main thread first sets the instance's status to `closing`, so that newcomers count the slot as free.
  */
 
 import { existsSync, writeSync } from "node:fs";

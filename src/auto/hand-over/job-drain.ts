@@ -1,6 +1,13 @@
 /**
  * @module
  * Obeys the option `drain` of a client's workers while its instance stops, or else logs the jobs that are cut.
+ *
+ * If all instances stop together, no voter can leave. So a draining instance shows `isDraining`, and a closing voter
+ * without which the majority would end keeps running, within the limits of its wait for a successor.
+ *
+ * The wait for jobs ends after half of the grace period. So does the voter's wait for a successor, if a final backup
+ * follows. Later steps, such as returning the items of jobs that were cut, each get a twentieth of the period, and at
+ * most a second.
  */
 
 import { sleep } from "../../base/async/timer.ts";

@@ -2,6 +2,9 @@
  * @module
  * The destination as plain data, for the threads that work while the process exits. The store of `s3Backups` can be
  * copied only while the event loop runs, so that is done ahead of time.
+ *
+ * The copy is renewed every 10 s, because credentials expire. No copy is made if it would bypass code of the program,
+ * which may encrypt the backups.
  */
 
 import { sleep } from "../../base/async/timer.ts";

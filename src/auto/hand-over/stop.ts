@@ -9,6 +9,10 @@
  * which the lock's last owner relies to start the node. A suspension can also start after the period, as when the event
  * loop was blocked until then.
  *
+ * A suspended instance ends as in `close()`, but does not try to leave. The node stays stopped well beyond the grace
+ * period, because a node that started before a late kill would outdate its final backup. A new instance then starts on
+ * the directory, with the checks and markers of any restart, and tries to leave.
+ *
  * After slow backups, the suspension starts earlier, but not before half of the period has passed. A later `close()` or
  * exit saves another backup only if this one has failed, or the node has started again. Without `grace`, the node runs
  * until `close()` or the exit, an open request delays the backup by up to 3 s, and the warning about a slow app comes

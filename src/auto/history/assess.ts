@@ -1,7 +1,8 @@
 /**
  * @module
  * The one function that turns a listing into every decision about a destination: what a founding restores, why a
- * founding or an old disk has to wait, what to write and to prune, and what to report (src/auto/DESIGN.md, "Backups").
+ * founding or an old disk has to wait, what to write and to prune, and what to report (docs/architecture/auto.md,
+ * "Backups").
  */
 
 import { changesSuffix, foldNamesOf } from "../changes/names.ts";

@@ -1,6 +1,7 @@
 /**
  * @module
- * Which backups a cluster includes, and which clusters contradict each other (src/auto/DESIGN.md, "Order and descent").
+ * Which backups a cluster includes, and which clusters contradict each other (docs/architecture/auto.md, "Order and
+ * descent").
  */
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";

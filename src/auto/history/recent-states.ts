@@ -1,6 +1,20 @@
 /**
  * @module
- * The extra backups that let an operator go back to a state of the last day (src/auto/DESIGN.md, "Recent states").
+ * The extra backups that let an operator go back to a state of the last day.
+ *
+ * All backups of the last 10 minutes stay, and the last one before each checkpoint. Final backups and those of included
+ * clusters count too.
+ *
+ * Checkpoints are round times, such as full hours. They are a minute apart for the last 10 minutes, 10 minutes apart
+ * for the last 2 hours, and an hour apart for the last day. These spans end at the cluster's latest periodic backup. So
+ * voters agree whatever their clocks show, and an idle cluster keeps its last states until its next backup, a day
+ * later.
+ *
+ * If space is short, the backups that serve no checkpoint are deleted first, then those of every second checkpoint in
+ * all spans, and so on. Space for three backups always holds a state for each span.
+ *
+ * A listing has no sizes, so `recentBytes` applies to an estimate: every backup counts with the size of the smallest
+ * one of the last hour. So a bad deploy that inflates the data does not push out the states from before it.
  */
 
 import type { NamedBackup } from "../decide/backup-name.ts";

@@ -1,7 +1,10 @@
 /**
  * @module
- * Which files a cluster may delete (src/auto/DESIGN.md, "Pruning"). `keep` counts intervals, not files, so neither
- * restarts nor the backups of each minute push older backups out.
+ * Which files a cluster may delete (docs/architecture/auto.md, "Pruning"). `keep` counts intervals, not files, so
+ * neither restarts nor the backups of each minute push older backups out.
+ *
+ * A name does not show whether a backup was due for a minute or for an interval, so the first periodic backup of each
+ * interval is kept. An origin marker stays as long as it links the cluster to a remaining backup.
  */
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";

@@ -2,6 +2,13 @@
  * @module
  * The recovery that instances start by themselves after a late deploy (docs/architecture/auto.md). One function checks
  * its conditions: before the nodes stop, and in each step from then on.
+ *
+ * - If an instance has data, the instance with the latest log requests its own recovery. The responders get two minutes
+ *   to stop. After a failed attempt, the pause before the next doubles, from 5 s to 10 minutes. An operator's request
+ *   takes over an attempt. Unlike `balsa recover`, an automatic attempt goes on if a majority of the voters is listed
+ *   but elects no leader.
+ * - If none has data, the instances forget the cluster, and note in `replacing` that no operator has agreed. Their
+ *   founding needs conditions 3 to 5 too, and names the cluster that it replaces.
  */
 
 import { assessmentOf, ensureListedAfter } from "../backups/files.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * When an instance rests, and how long it pauses (src/auto/DESIGN.md, "The loop").
+ * When an instance rests, and how long it pauses (docs/architecture/auto.md, "The loop").
  *
  * A *quiet* instance has nothing that a peer must learn soon, and says so in its polls. Any other poll wakes the
  * instance that it reaches, and so does a change at its node. A quiet instance that nothing has woken lately is *resting*.

@@ -1,7 +1,12 @@
 /**
  * @module
- * The loop of an instance, as a function from its state and an input to effects (src/auto/DESIGN.md, "The loop").
- * `Instance` and the simulation of deploys both run it.
+ * The loop of an instance, as a function from its state and an input to effects (docs/architecture/auto.md, "The
+ * loop"). `Instance` and the simulation of deploys both run it.
+ *
+ * One *task*, such as starting the node, runs at a time; polls and backups run in the background. Other step functions
+ * decide about backups (`stepBackups`), a node's requests to join and leave (`stepMember`), the wait for its removal
+ * (`stepLeaving`), the attempts at a final backup (`stepAttempts`), stop signals (`stepSignal`), and the order of a
+ * stop (`stepStop`).
  */
 
 import { unobserved } from "../../cluster/join/observation.ts";

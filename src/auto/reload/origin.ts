@@ -2,6 +2,8 @@
  * @module
  * The code that made a call, read from V8's stack, and what two such origins reveal about a reload. No loader announces
  * that it evaluates a module again, and only those of Node.js tell evaluations apart: by URL or by `require.cache`.
+ *
+ * Relies on an internal: the call sites of modules that Vite evaluates. Tested in `test/project/install/vite.test.ts`.
  */
 
 import { findSourceMap, type SourceMap, type SourceMapping } from "node:module";

@@ -6,6 +6,8 @@
  *
  * Plain clients and `leases.hold` list no leases. A process that ends because of a signal notes that in
  * its file.
+ *
+ * Each line is `{"id","ttlMs","clusterId"}` or `{"isInterrupted":true}`. These files may be deleted.
  */
 
 import { randomBytes } from "node:crypto";

@@ -1,7 +1,6 @@
 /**
  * @module
- * When the leases of another process may be revoked, as pure functions. See src/auto/DESIGN.md, "Releasing an ended
- * process".
+ * When the leases of another process may be revoked, as pure functions. `release.ts` has the rules.
  */
 
 /** Names a process. */

@@ -1,6 +1,16 @@
 /**
  * @module
  * Under an instance that runs alone, frees what ended processes held, so that a restart does not wait for their leases.
+ *
+ * Each process lists the leases of its recipes in a file, and other processes on the directory revoke them once it has
+ * ended. Three rules ensure that they never revoke the lease of a process that still works:
+ *
+ * - Only the kernel proves an end (`proof.ts`).
+ * - A file counts only in its scope, so other containers and copies of the directory ignore it (`system.ts`).
+ * - Only listed leases are revoked, in the cluster that granted them.
+ *
+ * If a signal has ended the process, its running queue items are given back before the revocation, so their attempts do
+ * not count.
  */
 
 import { onAbort } from "../../base/async/abort.ts";

@@ -2,6 +2,9 @@
  * @module
  * Describes the program's S3 client as plain data. The client needs the main thread's event loop, so while the process
  * exits, other threads make their own from this description.
+ *
+ * Relies on an internal: the `configProvider` of the AWS SDK's request handler. Tested in
+ * `test/unit/auto/s3/copy.test.ts`.
  */
 
 import { Agent as PlainAgent } from "node:http";

@@ -4,6 +4,8 @@
  *
  * cbor-x encodes into a buffer that it shares between calls. A view of it would expose other messages to the receiver,
  * and a transfer would detach them. So `encode` always returns a copy in its own buffer, which may be transferred.
+ *
+ * Relies on an internal: cbor-x's mode 1024. Tested in `test/unit/storage/format/codec.test.ts`.
  */
 
 // This entry loads no native code, which `balsa/testing` promises. A node's threads are bundled with the faster main entry.

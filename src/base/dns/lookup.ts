@@ -7,6 +7,9 @@
  * credentials or for an app's own client. Nor do the queries of `peers: "dns:…"` that bypass `dns.lookup`: those for
  * SRV records, and those to servers that the app has set with `dns.setServers`. Threads that the app starts before
  * Balsa's first lookup or node take turns separately.
+ *
+ * Each thread calls `dns.lookup` itself, so `/etc/hosts` and search domains apply. If DNS fails, Raft's links and
+ * keep-alives use a name's last address sooner than other connections.
  */
 
 // The default export has an app's replacement of `lookup`, which a named import would miss.

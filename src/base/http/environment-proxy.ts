@@ -2,6 +2,8 @@
  * @module
  * The proxy that `NODE_USE_ENV_PROXY` turns on. Node.js applies it only to its global agents. Buckets and cache origins
  * use it too, and calls to nodes never do.
+ *
+ * Relies on an internal: the global agent's `options.proxyEnv`. Tested in `test/unit/base/environment-proxy.test.ts`.
  */
 
 import type { AgentOptions } from "node:http";

@@ -2,6 +2,11 @@
  * @module
  * Decides whether an error response is a node's, or a proxy's own page. Such a page says nothing about the data, or
  * about what a node supports.
+ *
+ * A status alone proves nothing, because a proxy may send any status, even after it has forwarded the request. So the
+ * body decides. The client treats a proxy's temporary error page, such as a 404 or 502, like a broken connection, and
+ * matches errors by their code (`hasCode`). It retries a blocked route too, because that may have the same page as a
+ * node that is down.
  */
 
 import { type ErrorCode, isErrorCode } from "../errors/codes.ts";

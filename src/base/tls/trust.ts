@@ -4,6 +4,8 @@
  *
  * Clients do so with the option `allowPartialTrustChain`. `tls.Server` does not pass that option on, so it is set here on
  * the server's context. The public alternative, a `TRUSTED CERTIFICATE` block, would accept an expired intermediate.
+ *
+ * Relies on an internal: a TLS server's `_sharedCreds`. Tested in `test/unit/base/tls/trust.test.ts`.
  */
 
 import { createServer, type Server, type TlsOptions } from "node:tls";

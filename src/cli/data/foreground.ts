@@ -2,6 +2,9 @@
  * @module
  * Child processes of commands, and their signals. A signal is forwarded to the running child. A stop signal also
  * interrupts any wait between children.
+ *
+ * Relies on an internal: `_handle.setBlocking` of the standard streams. Tested in
+ * `test/integration/cli/folder/exec.test.ts`.
  */
 
 import { type ChildProcess, spawnSync } from "node:child_process";

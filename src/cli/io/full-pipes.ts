@@ -2,6 +2,9 @@
  * @module
  * Lets a command end after a stop signal, although nothing reads its output. The command stops waiting for its writes,
  * and cleans up as usual. The reader then has `drainMsMax` to take the rest.
+ *
+ * Relies on an internal: the `_write` and `_writev` of `process.stderr`, which are replaced. Tested in
+ * `test/integration/faults/full-pipes.test.ts`.
  */
 
 import { write } from "node:fs";

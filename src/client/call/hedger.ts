@@ -5,6 +5,9 @@
  *
  * A slow node must not pay for the copies with handshakes. So before a copy, the client closes only the idle
  * connections that have had no response since the silent request (`Transport.closeIdle`).
+ *
+ * Only keep-alives are hedged. A copy needs no request id, because it can only extend the lease, and the client counts
+ * the ttl from the start of the call.
  */
 
 import { onAbort } from "../../base/async/abort.ts";

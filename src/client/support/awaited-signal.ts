@@ -1,6 +1,9 @@
 /**
  * @module
  * Abort signals that keep the process alive while they have listeners.
+ *
+ * Relies on an internal: "undici" in the stack trace of `fetch`. Tested in
+ * `test/integration/client/interruptions.test.ts`.
  */
 
 import { isSharedListener, onAbort } from "../../base/async/abort.ts";

@@ -6,6 +6,9 @@
  * The node has forgotten its acknowledgements and its vote, so it must not count as the old member. The steps are those
  * of `balsa member replace`: the cluster commits the removal of the old incarnation, then this directory joins as a new
  * one, first as a learner. Every step can be resumed after a crash.
+ *
+ * A damaged directory whose member was already replaced is not resynced. A node with an empty directory replaces a
+ * member only if it has that member's addresses, so that a mistyped `--id` evicts no member.
  */
 
 import { join } from "node:path";

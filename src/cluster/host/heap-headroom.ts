@@ -4,6 +4,13 @@
  *
  * V8 counts new buffers towards a heap's limit, and a thread's heap has only about 10 MB. So large values cause about
  * ten full collections a second. The flag applies to the whole process, and so is never set in an app.
+ *
+ * The flag is `--heap-growing-percent`, and is set only while large values are written, so the first second of a load
+ * gains nothing. glibc keeps most of the additional memory after the load. No flag is set at the start:
+ * `--initial-old-space-size` gains no more, and V8 then rejects Node.js's compiled code, so the threads start later.
+ *
+ * Relies on an internal: V8 reads `--heap-growing-percent` after each collection; only the benchmark shows its effect.
+ * Tested in `test/unit/cluster/heap-headroom.test.ts`.
  */
 
 import { freemem } from "node:os";

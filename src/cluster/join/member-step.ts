@@ -5,6 +5,9 @@
  *
  * Only a member's response counts as proof of a drop, because a member responds after a read barrier. This node's own
  * configuration proves nothing: it may predate the node's admission, or never receive its removal.
+ *
+ * On a small host, requests take processor time from the newcomer's copy, so the leaving member and the newcomer send
+ * few.
  */
 
 import type { MemberIntent } from "../../actors/ingress/request.ts";

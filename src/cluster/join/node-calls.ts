@@ -3,6 +3,9 @@
  * The main thread's HTTP requests to nodes, including its own: to join, update addresses, find the cluster and resync.
  *
  * This node authenticates to others with its certificate or a configured token. The token is sent only to nodes.
+ *
+ * No header can identify the caller as a node: that takes a certificate from a CA in `--peer-tls-ca`. A rejected plain
+ * request is retried over HTTPS, so an `http://` URL from before the cluster required TLS still works.
  */
 
 import { Agent } from "node:https";

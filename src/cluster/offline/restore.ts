@@ -2,6 +2,9 @@
  * @module
  * Restores a backup as the data directory of a new cluster's first node. The node starts on it like on any other
  * directory.
+ *
+ * The revisions in an idempotency record's result are raised like those of the keys. A record's key derives from the
+ * log index at which its token was created, so the tokens of a backup with records keep their old indexes.
  */
 
 import { randomBytes } from "node:crypto";

@@ -1,6 +1,12 @@
 /**
  * @module
  * The limits of the port for etcd's clients.
+ *
+ * - No message is decoded before its call is authenticated, except those of `Authenticate`, `AuthStatus` and the health
+ *   check.
+ * - A read that has to wait for a budget drops its result and its read view, and starts again later. So reads cannot
+ *   deadlock.
+ * - A call that is reset for memory gets no status, because its write may have been applied.
  */
 
 const kib = 1024;

@@ -5,6 +5,9 @@
  *
  * All nodes must reach the same decision. Changing a decision here or in `permission.ts` needs a new cluster version
  * (docs/reference/formats.md).
+ *
+ * A command carries the log position at which its token was created, so a later token of the same name cannot authorize
+ * it.
  */
 
 import type { Command, Operation, Principal } from "../command.ts";

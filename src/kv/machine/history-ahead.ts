@@ -11,6 +11,10 @@
  *
  * A chunk that is written ahead needs its own copy of each large value. If the copies could take more than half of the
  * free space, the batch holds its history in memory instead.
+ *
+ * Once a batch has removed 4 MiB of records, a command with many changes writes the further chunks in pieces of 1 MiB.
+ * The tombstones, the revision and the applied index follow in one atomic write. After a crash, the log replays the
+ * command.
  */
 
 import type { Change, EncodedChunk } from "../rows/history.ts";

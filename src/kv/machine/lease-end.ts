@@ -1,6 +1,10 @@
 /**
  * @module
  * Revokes or expires leases, and deletes their keys.
+ *
+ * `leasesExpire` names each lease with the last renewal that the leader's store had seen. One command expires few
+ * enough leases that writers wait only briefly. The store's time is one tick behind the timestamps, so no lease expires
+ * early.
  */
 
 import type { DueLease, Operation } from "../command.ts";

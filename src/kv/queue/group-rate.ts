@@ -3,6 +3,13 @@
  * A group's rate, and the window in which its starts count. Every rule here is part of cluster version 18.
  *
  * As for a queue's rate, the window is in cluster time, and counts only in the revision of the key that stored it.
+ *
+ * The time in a parked item's key is an estimate, so a take goes by the window's end in the key's name, and returns the
+ * wait as `nextTime` on the worker's own clock.
+ *
+ * A take parks the item again if its estimate has passed too early, as after an outage. So does a transaction that
+ * moves its key, as `retry` does. A restore or an import ends the window, but a parked item may still wait for its
+ * estimate. The key of an idle group has a lease, because an expiry would follow a worker's clock.
  */
 
 import { groupRateClusterVersion } from "../../base/queue-format.ts";

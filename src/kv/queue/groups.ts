@@ -7,6 +7,14 @@
  *
  * A group with a rate gives only as many places as its window has starts left. When none is left, its next item is
  * parked: it gets a place, and a position that is due when the window ends.
+ *
+ * Each add, start or end gives up to two items a free place, which bounds the work of a command.
+ *
+ * The state machine finds an item's group in its ticket, because a take may drop the field `own`, and `retry` keeps it.
+ *
+ * A node runs the `DELETE` of an item's key as a transaction, which frees the item's place. A deletion of a range, or
+ * through etcd's API, frees none. So an add resets the count of a full group if the item that got the last place has
+ * lost its value or ticket, or its waiting key while no item of the group runs.
  */
 
 import {

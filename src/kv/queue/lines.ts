@@ -5,6 +5,12 @@
  *
  * A line's front has an ordinary position. The items behind it have positions that are never due, so a client of any
  * release can count, find and remove them, and none takes them.
+ *
+ * If a front has vanished without a write that ends it, as by a range deletion, the next add advances its line. A
+ * stored counter numbers the items, because an import loses revisions.
+ *
+ * The new front needs a due time, and the state machine has no wall clock. So a take carries its worker's time, and a
+ * transaction that of the proposing node.
  */
 
 import {

@@ -4,6 +4,8 @@
  *
  * It is measured in cluster time, which never decreases within a cluster. A restored key has the time of another
  * cluster. So the value holds the revision that wrote it, and a key with any other `modRevision` is no window.
+ *
+ * A new window starts if this one has ended, if the take has another `perMs`, or after a restore.
  */
 
 import { rateKey } from "../../base/queue-format.ts";

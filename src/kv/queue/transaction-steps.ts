@@ -4,6 +4,9 @@
  *
  * A put with `joinsLine` or `track` announces a new item. All other events are read from the writes by which every
  * release moves and ends items, so the clients of all releases keep lines, groups and batches going.
+ *
+ * Every transaction therefore looks for a queue's keys among its puts and deletions, and a write below `balsa/queue/`
+ * can change further keys. In return, a line advances in the revision that ends an item.
  */
 
 import { deadFolder, itemFolder, runningFolder, ticketFolder, waitingFolder } from "../../base/queue-format.ts";

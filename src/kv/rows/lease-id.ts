@@ -1,6 +1,9 @@
 /**
  * @module
  * Lease ids: signed 64-bit integers. The store generates small ones, and clients may choose any.
+ *
+ * A generated lease id is the index of its command times 128, plus its position in the command. A grant may choose any
+ * unused id other than 0, and generated ids skip those in use.
  */
 
 import { isBytes } from "./bytes.ts";

@@ -1,6 +1,10 @@
 /**
  * @module
  * Cooperative scheduling: a large command runs in steps, and its thread does other work between them.
+ *
+ * LevelDB has no synchronous iterator. So a command that needs rows in order names those that it lacks
+ * (`RowsMissingError`), and resumes once the store has read them. A shared counter counts the slices, so a leader can
+ * distinguish a busy store from a hung one.
  */
 
 import type { WantedRows } from "./read-ahead.ts";

@@ -4,6 +4,18 @@
  *
  * It only delays the follower's campaign and the leader's quorum check. It belongs to no heartbeat round, so it never
  * confirms a read, extends a lease, or holds a vote.
+ *
+ * Two nodes have two connections, and each carries messages one way. The way back carries only *receipts*, which
+ * therefore wait behind nothing. While a frame grows, its receiver writes a receipt at least every 100 ms, and pings
+ * the sender for one.
+ *
+ * - Contact needs both connections. So it does not keep a leader that is cut off in either direction.
+ * - A receipt names the term in which its writer leads or follows the other node. A leader that has stepped down or is
+ *   stalled names none, so its bytes delay no election.
+ * - A connection that makes progress stays open, also after the ten seconds. Receipts stand in for the responses to
+ *   pings.
+ *
+ * With TLS, progress is visible only in whole records of up to 16 KiB.
  */
 
 import type { PeerContact } from "../input.ts";

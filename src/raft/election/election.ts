@@ -1,6 +1,23 @@
 /**
  * @module
  * When a server campaigns, and when it has won (§5.2; pre-votes: dissertation §9.6).
+ *
+ * Divergence: the rules below affect only the time at which a node campaigns or steps down. They never change which
+ * votes it grants. E is the election timeout, ten ticks by default.
+ *
+ * - Randomized timeouts exclude their minimum of E ticks (§5.2). Other nodes ignore candidates for E of their own ticks
+ *   (§6), so a node that campaigns at tick E could be ignored by all.
+ * - A pre-candidate yields to another with a more up-to-date log, or with an equal log and a lower id (`hasPriority`).
+ *   Otherwise, both could get the pre-votes and split the vote. Cost: if the preferred node is not elected, the node
+ *   that yielded waits for its next timeout.
+ * - A candidate that is denied a vote after winning the pre-vote expects a split vote, and campaigns again early.
+ * - A follower campaigns early if its connection to the leader is reset, after one to three ticks. PreVote keeps it
+ *   from disturbing a leader that still reaches the others. With lease reads, there is no early campaign, because the
+ *   other followers would ignore it.
+ * - A node that cannot campaign forgets a silent leader after its election timeout too. In etcd, a learner names its
+ *   last leader forever.
+ * - CheckQuorum runs each tick, not once per timeout. A leader that can send but not receive blocks an election until
+ *   it steps down, which could otherwise take two timeouts.
  */
 
 import { assert } from "../assert.ts";

@@ -7,6 +7,9 @@
  * As with servers outside the configuration (dissertation §4.1), requests of leaders and candidates are accepted from
  * any incarnation. Every other message counts for the member or causes a response to it, so it is accepted only from
  * the member's own incarnation.
+ *
+ * A node that missed a replacement must follow the new member. So after an election timeout without a leader, a node
+ * admits another incarnation of an id whose known incarnation is not connected.
  */
 
 import type { Message } from "../message.ts";

@@ -9,6 +9,9 @@
  * A request can replace a heartbeat response. A voter that sends one in the leader's term has not voted in a later term
  * by then, which is after the read started. If it and the leader form a quorum, no other leader had been elected. So
  * the read only has to see what is committed when the request arrives.
+ *
+ * A read that stays unconfirmed returns to ingress after two election timeouts. Otherwise requests that are lost in one
+ * direction would accumulate.
  */
 
 import { assert } from "../assert.ts";

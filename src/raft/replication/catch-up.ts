@@ -1,12 +1,15 @@
 /**
  * @module
  * Chooses how a member that joins or returns catches up: from the log, from the newest snapshot, or from a new one
- * (docs/architecture/storage.md, "Snapshot or log"). A leader may send a snapshot at any time, so only speed depends
- * on the estimates. Their unit is the work of writing or installing one byte of a snapshot.
+ * (docs/architecture/storage.md, "Snapshots"). A leader may send a snapshot at any time, so only speed depends on the
+ * estimates. Their unit is the work of writing or installing one byte of a snapshot.
  *
  * The cost of replay depends on how many keys the entries change. A node counts those keys as it applies entries. For
  * the entries from before its start, it takes the average of a few revisions of the history
  * (`src/server/changes-per-entry.ts`).
+ *
+ * The leader decides once, so a lagging member does not get one snapshot after the other. It replaces a damaged
+ * snapshot file.
  */
 
 import type { Input } from "../input.ts";

@@ -4,6 +4,8 @@
  *
  * An empty append costs the leader a socket write, and wakes the follower. While proposals follow each other closely,
  * the next entries carry the commit index shortly afterwards at no cost. If none come, the next heartbeat does.
+ *
+ * No append or notice is deferred for a follower at which a watch or a request waits.
  */
 
 import type { RaftState } from "../state.ts";

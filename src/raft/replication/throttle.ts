@@ -8,6 +8,8 @@
  *
  * A limit applies to a voter that lags by more than `inflightBytesMax` (8 MiB), until it is within `appendBytesMax`
  * (2 MiB). A voter whose rate is at least 5/3 of the writers' needs no help, and causes no limit.
+ *
+ * Learners cause no limit, and membership changes do not wait.
  */
 
 import { bytesBetween, bytesUpTo } from "../log/log-weight.ts";

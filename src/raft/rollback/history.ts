@@ -7,6 +7,10 @@
  * term that commits is recorded with the process that led it. The records also outlast compaction.
  *
  * Every record is a fact about committed entries. While Raft's guarantees hold, no two can conflict, however old they are.
+ *
+ * Two histories conflict if they name different processes for one term, or two committed entries that no log can hold
+ * together. Delays and lag can cause neither. A starting node does not count responses with a conflicting history. So a
+ * minority cannot get elected by its longer log and make the majority stop.
  */
 
 import { committedEntryId, type RaftLog } from "../log/log.ts";

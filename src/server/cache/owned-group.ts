@@ -1,6 +1,9 @@
 /**
  * @module
  * A group over a slow source. Each key has one owner among the live members, which loads it for all of them.
+ *
+ * The owner sends `102 Processing` while it loads, so that a slow source is not taken for a dead owner. A copy expires
+ * with the owner's original. A key that is invalidated during its load is not cached.
  */
 
 import { Loads, withTimeout } from "../../base/cache/loads.ts";

@@ -5,6 +5,8 @@
  * A cached value is exact at the revision at which it was read. If the store has advanced since, the key's record shows
  * whether the value is still current. So a stale value is never returned, neither after a write was acknowledged here
  * nor after a snapshot was installed, and no invalidation is needed.
+ *
+ * The first read of a key after each change of the store costs as much as `level=stale`.
  */
 
 import { LruValues } from "../../base/cache/cached-values.ts";

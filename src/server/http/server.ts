@@ -2,6 +2,9 @@
  * @module
  * The HTTP listener: node:http with a limit on everything, a fast path in front of it, and a response to every parse
  * error.
+ *
+ * Relies on an internal: an HTTP server's `httpAllowHalfOpen`. Tested in
+ * `test/integration/server/http/connection.test.ts`.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";

@@ -5,6 +5,8 @@
  *
  * An operation may throw: the protocol passes the error to `fail`. After it returns, either its callback runs, or the
  * request gets `sendError` or `redirect`.
+ *
+ * Results arrive in callbacks, so a read or write of one key needs no promise.
  */
 
 import type { ServerClock } from "../../base/async/server-clock.ts";

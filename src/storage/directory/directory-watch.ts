@@ -4,6 +4,9 @@
  * files by their paths, so it would write into the other directory's data.
  *
  * A false alarm would be worse than that fault. So only two different inodes count, and any error means no change.
+ *
+ * A node checks each second, before the log uses a segment's path, and before an orderly stop. Each process of `auto`
+ * checks too.
  */
 
 import { type BigIntStats, closeSync, constants, fstatSync, openSync, statSync } from "node:fs";

@@ -2,6 +2,9 @@
  * @module
  * Keeps child processes from inheriting LevelDB's descriptors, which it opens without `O_CLOEXEC`. Node.js has no
  * `fcntl`, so this calls that of the C library. On macOS, Node.js passes a child only the descriptors in `stdio`.
+ *
+ * Relies on an internal: the experimental `node:ffi`, whose warning goes through `process.emitWarning`, which is
+ * replaced while it loads. Tested in `test/unit/storage/file-modes.test.ts`.
  */
 
 import { readlinkSync } from "node:fs";

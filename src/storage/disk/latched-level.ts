@@ -8,6 +8,8 @@
  *
  * The public API has no single place where iterators are created, so this overrides `_iterator`. package.json therefore pins
  * `level` and `classic-level`, which implements it. level-handles.test.ts fails if the override has no effect.
+ *
+ * Relies on an internal: abstract-level's `_iterator`. Tested in `test/integration/embedding/level-handles.test.ts`.
  */
 
 import { Level } from "level";

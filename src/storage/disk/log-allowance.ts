@@ -2,6 +2,8 @@
  * @module
  * How long a snapshot may be deferred, and how much disk space that needs (docs/architecture/storage.md, "When one is
  * made").
+ *
+ * Deferring it costs a longer log, which each start verifies and a rebuilt state replays.
  */
 
 const mebibyte = 1024 * 1024;

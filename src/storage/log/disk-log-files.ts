@@ -4,6 +4,8 @@
  *
  * Writes and syncs are synchronous: the log has its own thread with nothing else to do, and for a small batch the round
  * trip to libuv's pool costs more than the write.
+ *
+ * Writes are buffered and then synced, because `O_DIRECT` and `O_DSYNC` are no faster.
  */
 
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Estimates the work of writing or installing a snapshot (docs/architecture/storage.md, "Snapshot or log").
+ * Estimates the work of writing or installing a snapshot (docs/architecture/storage.md, "Snapshots").
  */
 
 /** Stands for the work that any snapshot takes, such as syncs and a new generation, and for rows not yet in tables. */

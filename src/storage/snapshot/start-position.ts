@@ -4,7 +4,7 @@
  *
  * Both must be above those of every earlier cluster. A backup cannot tell: it knows nothing of later writes, or of
  * clusters that were restored from it before. So both come from the wall clock, and grow faster than a cluster writes
- * on average (src/auto/DESIGN.md, "Revisions after a restore").
+ * on average (docs/architecture/auto.md, "Revisions after a restore").
  */
 
 import { StartError } from "../../base/errors/balsa-error.ts";

@@ -5,6 +5,8 @@
  *
  * A leader of the previous release raises the version only once every member has responded, which may never happen. A
  * voter whose requests wait under such a leader takes over, and raises the version itself.
+ *
+ * A request that times out here gets `NO_LEADER`, and is not applied.
  */
 
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";

@@ -1,6 +1,8 @@
 /**
  * @module
  * The members as `GET /cluster/members` and `GET /status` show them.
+ *
+ * A request for the list of members waits at most a second for the node to catch up, so its response may be stale.
  */
 
 import { isStandby } from "../../../raft/members/policy.ts";

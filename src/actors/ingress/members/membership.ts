@@ -10,6 +10,9 @@
  *
  * Adding a learner twice would demote it if it has been promoted meanwhile. So a change is proposed again only after
  * this node has caught up again, when its configuration shows the result of the first attempt.
+ *
+ * Ingress waits for raft's configuration before it validates a change, because the store may be ahead of raft. If two
+ * nodes handle a join of the same id at once, that member may be demoted once.
  */
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";

@@ -1,7 +1,11 @@
 /**
  * @module
  * Requests snapshot files, and frees their disk space: replaces those of a state that has shrunk, and removes those
- * that the log no longer continues (docs/architecture/storage.md, "After a large deletion").
+ * that the log no longer continues (docs/architecture/storage.md, "When one is made").
+ *
+ * The previous snapshot stays while the log continues it, because a rebuild can use it if the newest is damaged. It is
+ * removed once the log durably starts after it, and no snapshot is being sent. The same write of the log records a
+ * newer snapshot, so a crash always leaves one.
  */
 
 import type { RaftState } from "../../../raft/state.ts";

@@ -3,6 +3,9 @@
  * Finds the member with the least spare disk space. All members keep the same history, so the leader's store limits it
  * to what fits there. Followers repeat their reports, and silence means plenty of space. Each node limits its own
  * log (docs/architecture/storage.md, "Small disks").
+ *
+ * On a small disk, the bound for the log falls, a log that is large for the disk retains no entries for followers, and
+ * LevelDB merges dropped and overwritten rows sooner.
  */
 
 import { statusOf } from "../../../raft/status.ts";

@@ -2,6 +2,9 @@
  * @module
  * Pending values, which `replace` has left for running items. A take acknowledges an item without looking for one, so
  * workers apply them beside their takes.
+ *
+ * If an item has a pending value, an unsuccessful attempt deletes the old value instead of recording the failure.
+ * However the attempt ends, any worker then turns the pending value into a waiting item, in a further transaction.
  */
 
 import type { KeyHead } from "../../api/item.ts";

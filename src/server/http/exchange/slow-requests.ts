@@ -1,6 +1,9 @@
 /**
  * @module
  * The slow-request log: one line for each request, with the time of each stage, up to a rate limit.
+ *
+ * The details come from what batches and shared counters record anyway. So a fast request costs one comparison more,
+ * and the times are accurate to one step.
  */
 
 import type { ServiceRequest } from "../../service/request.ts";

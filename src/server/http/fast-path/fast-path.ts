@@ -2,6 +2,11 @@
  * @module
  * The fast path, which serves plain key requests more cheaply than node:http. Every connection starts here, and moves
  * to node:http permanently at the first input of any other kind.
+ *
+ * Bun has no fast path, because its own parser would run each request again.
+ *
+ * To stay on the fast path, the Node.js client keeps separate connections for small key requests. It still uses
+ * node:http, because a bare socket would bypass a program's HTTP mocks and tracing.
  */
 
 import type { Socket } from "node:net";

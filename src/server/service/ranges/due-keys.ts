@@ -4,6 +4,8 @@
  *
  * The index of expiring keys starts with the deleted rows of all earlier expiries, which LevelDB has to skip. So the keys
  * that are due within the next second are cached, and the history keeps them current.
+ *
+ * While more than 2048 keys are overdue, each count reads its range instead.
  */
 
 import { keyName } from "../../../kv/rows/keys.ts";

@@ -4,6 +4,8 @@
  * wall clock, so it cannot leave them out: ingress has them deleted first, like the keys that a write names.
  *
  * The gate reads this node's state, so it misses keys that the node has not applied yet.
+ *
+ * Later writes wait for the search, so the ranges of recipes are exempt.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";

@@ -2,6 +2,11 @@
  * @module
  * The shared reader of new changes for all live watches of the node. It reads only while there are watches, and
  * delivers in time slices, so that it does not delay requests. The store's notice of a small batch spares it the read.
+ *
+ * It encodes a change once for all watches. If the history of an installed snapshot begins after a watch's position,
+ * the watch ends, and resuming gets 410.
+ *
+ * In etcd's API, a stream that exceeds the memory budget for large revisions ends with `UNAVAILABLE`.
  */
 
 import { type ServerClock, systemServerClock } from "../../../base/async/server-clock.ts";

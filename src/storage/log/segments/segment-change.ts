@@ -4,6 +4,8 @@
  *
  * Each append becomes one or more records of its own. If an append replaces part of a record, the entries that stay are
  * written again as a new record, with their contents unchanged.
+ *
+ * The entries of a record share one header and one hash.
  */
 
 import { assert, unreachable } from "../../../base/errors/assert.ts";

@@ -6,6 +6,9 @@
  * gets its number once its head and first write are synced, so a numbered segment is always valid.
  *
  * While writes are large, segments are sparse instead: writing the zeros would cost more than it saves.
+ *
+ * The space of a sparse segment is not reserved. Segments are also sparse on a nearly full disk, where the zeros could
+ * keep a follower from accepting entries.
  */
 
 import type { HardState } from "../../../raft/types.ts";

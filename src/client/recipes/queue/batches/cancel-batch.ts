@@ -2,6 +2,10 @@
  * @module
  * Cancels a batch: stops its adders, removes its items, and counts those that were never added. No step depends on what
  * an earlier call has read, so a repeat completes a call that has failed.
+ *
+ * `cancelBatch` first deletes the number of added items, which stops every adder. It then searches the tickets, and
+ * removes the items that hold back no other, then those with a place and the fronts, and then the running ones. So no
+ * removal lets an item of the batch start. Last, it counts the rest of `total` as removed.
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";

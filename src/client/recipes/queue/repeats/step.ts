@@ -1,6 +1,9 @@
 /**
  * @module
  * Decides what a worker does with a repeat whose index entry is due. It sends no request.
+ *
+ * One transaction adds a tick's item and advances the repeat's progress, if that is unchanged. So only one worker adds
+ * the item.
  */
 
 import type { Item } from "../../../api/item.ts";
