@@ -14,7 +14,7 @@
 
 import { groupRateClusterVersion } from "../../base/queue-format.ts";
 import { leaseTtlMsMax } from "../limits.ts";
-import { isCount, type ItemRecord, type QueueKeys } from "./keys.ts";
+import { type ItemRecord, isCount, type QueueKeys } from "./keys.ts";
 
 /** A rate, as tickets and the records of groups store it. */
 export interface RateFields {
