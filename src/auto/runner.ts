@@ -96,9 +96,10 @@ export interface RunnerHost extends Pick<StopContext, "openTasks"> {
 }
 
 export class InstanceRunner {
+  readonly #ready = Promise.withResolvers<Owner>();
   readonly siblings: Siblings;
   /** Resolves when `auto` may. */
-  readonly ready: Promise<Owner>;
+  readonly ready: Promise<Owner> = this.#ready.promise;
   /** Aborts with a StartError once another directory has taken the path. This process then only waits for `stop`. */
   readonly replaced: AbortSignal;
   /** Also in a process without the lock, which would otherwise take the other directory over. */
@@ -132,7 +133,6 @@ export class InstanceRunner {
   #hasGivenUp = false;
   /** Whether a node that this process starts requires the directory's token. */
   #isPrivate: boolean;
-  #onReady: (owner: Owner) => void = () => undefined;
 
   constructor(config: RunnerConfig, host?: RunnerHost) {
     this.#config = config;
@@ -144,9 +144,6 @@ export class InstanceRunner {
     onAbort(this.replaced, () => this.#interruption.abort());
     this.#stopState = newStop({ graceMs: config.graceMs, stopAtMs: null, restore: config.backups?.restore === true });
     this.siblings = new Siblings(config.directory.root);
-    this.ready = new Promise((resolve) => {
-      this.#onReady = resolve;
-    });
   }
 
   /** Null while this process does not run it. */
@@ -465,7 +462,7 @@ export class InstanceRunner {
     await this.#stayOpenAfter(owner);
     this.#log.info(`another process runs the instance in ${directory.root}: this one is a client`);
     if (this.#nodeObstacle === null) this.siblings.offer();
-    this.#onReady(owner);
+    this.#ready.resolve(owner);
   }
 
   /** During a reload, further processes of the owner's release may still run when this one takes over. */
@@ -522,7 +519,7 @@ export class InstanceRunner {
       nodeObstacle: this.#nodeObstacle,
       startedAtMs,
       readyAtMs: this.#readyAtMs,
-      onReady: this.#onReady,
+      onReady: this.#ready.resolve,
       leaveLimits: () => leaveLimitsAt(this.#stopState, this.#stopContext),
       requestsMsMax: () => requestsMsMaxAt(this.#stopState, this.#stopContext),
       isSuspended: () => isSuspended(this.#stopState),

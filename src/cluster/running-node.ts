@@ -62,9 +62,10 @@ const startPollMs = 10;
 const joinResponseMsMax = 1_000;
 
 export class RunningNode implements BalsaNode {
+  readonly #closed = Promise.withResolvers<void>();
   readonly id: string;
   readonly data: string;
-  readonly closed: Promise<void>;
+  readonly closed: Promise<void> = this.#closed.promise;
   readonly counters: SharedCounters;
   readonly messagePort: LocalPort = new LocalPort(() => this.#connect());
   /** Set once a node of a managed cluster has started. */
@@ -92,7 +93,6 @@ export class RunningNode implements BalsaNode {
   #joining: Promise<void> = Promise.resolve();
   #readiness: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
-  #settleClosed: { resolve: () => void; reject: (cause: unknown) => void } = { resolve() {}, reject() {} };
 
   constructor(
     config: Omit<NodeConfig, "origin" | "seed" | "localTokenHash">,
@@ -112,9 +112,6 @@ export class RunningNode implements BalsaNode {
     this.#identity = identity;
     this.#credentials = config.credentials;
     this.#calls = config.calls;
-    this.closed = new Promise((resolve, reject) => {
-      this.#settleClosed = { resolve, reject };
-    });
     // Prevents an unhandled rejection. Callers that await `closed` still receive the error.
     this.closed.catch(() => undefined);
     const hasHeadroom = !config.hasProgram && mayGiveHeadroom(config.containerBytes);
@@ -354,9 +351,9 @@ export class RunningNode implements BalsaNode {
       await this.#threads.stop(stopOrder, stopGraceMs, requestsMsMax, onDrained);
       await this.#release();
       await this.#joining;
-      this.#settleClosed.resolve();
+      this.#closed.resolve();
     } catch (cause) {
-      this.#settleClosed.reject(cause);
+      this.#closed.reject(cause);
     }
   }
 
@@ -386,7 +383,7 @@ export class RunningNode implements BalsaNode {
         await removeSetAside(this.#directory); // The old log held no data.
       }
     } finally {
-      this.#settleClosed.reject(cause);
+      this.#closed.reject(cause);
     }
   }
 

@@ -104,12 +104,8 @@ export function observeRuns(job: CronJob, fire: () => unknown, onRun: (ended: Pr
         job._callbacks = callbacks;
         const result = callback.apply(this, args);
         if (!types.isPromise(result)) return result;
-        let end = (): void => undefined;
-        onRun(
-          new Promise((resolve) => {
-            end = resolve;
-          }),
-        );
+        const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+        onRun(ended);
         // A rejection stays the job's to handle.
         return result.finally(end);
       },

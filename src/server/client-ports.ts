@@ -39,7 +39,7 @@ export class ClientPorts {
   readonly #config: IngressConfig;
   /** Created once the ports are known. */
   #publisher: ClientUrlPublisher | undefined;
-  #onOpened: () => void = () => undefined;
+  readonly #opened = Promise.withResolvers<void>();
 
   constructor(backend: Backend, service: Service, config: IngressConfig, createEtcd: CreateListener | undefined) {
     const options = httpOptionsOf(config);
@@ -47,9 +47,7 @@ export class ClientPorts {
       ...options.allowedHosts,
       hostOf(config.addresses.etcdAdvertise ?? config.addresses.httpAdvertise),
     ];
-    const opened = new Promise<void>((resolve) => {
-      this.#onOpened = resolve;
-    });
+    const opened = this.#opened.promise;
     this.#backend = backend;
     this.#config = config;
     this.http = new HttpServer(service, options);
@@ -84,7 +82,7 @@ export class ClientPorts {
       throw cause;
     }
     this.#publisher = new ClientUrlPublisher(this.#backend, identity.nodeId, url);
-    void this.#publisher.settled.then(this.#onOpened);
+    void this.#publisher.settled.then(this.#opened.resolve);
   }
 
   readiness(): readonly ReadinessCheck[] {

@@ -19,14 +19,14 @@ const unsettledMsMax = 10_000;
 type Node = Pick<Backend, "counter" | "metadata" | "members" | "node" | "submit" | "warn">;
 
 export class ClientUrlPublisher {
+  readonly #settled = Promise.withResolvers<void>();
   /** Resolves once the store is beyond revision 0, or is not expected to get there soon. */
-  readonly settled: Promise<void>;
+  readonly settled: Promise<void> = this.#settled.promise;
   readonly #node: Node;
   readonly #nodeId: string;
   readonly #url: string | null;
   readonly #startedAtMs = performance.now();
   readonly #unsubscribe: () => void;
-  #onSettled: () => void = () => undefined;
   /** Whether a write is in flight, or waits for its retry. */
   #isBusy = false;
   #isStopped = false;
@@ -38,9 +38,6 @@ export class ClientUrlPublisher {
     this.#node = node;
     this.#nodeId = nodeId;
     this.#url = url;
-    this.settled = new Promise((resolve) => {
-      this.#onSettled = resolve;
-    });
     this.#unsubscribe = node.metadata.onChange("clientUrls", () => this.#publish());
     if (node.metadata.isLoaded) this.#publish();
   }
@@ -66,7 +63,7 @@ export class ClientUrlPublisher {
 
   #publish(): void {
     const isCurrent = this.#isCurrent();
-    if (isCurrent || this.#node.counter("revisionApplied") > 0) this.#onSettled();
+    if (isCurrent || this.#node.counter("revisionApplied") > 0) this.#settled.resolve();
     if (isCurrent || this.#isBusy || this.#isStopped) return;
     this.#isBusy = true;
     const value = this.#url === null ? null : Buffer.from(this.#url);
@@ -79,7 +76,7 @@ export class ClientUrlPublisher {
     if (outcome.kind === "applied") this.#dropFormerMembers();
     const rejection = rejectionOf(outcome);
     const isDecided = outcome.kind === "applied" || rejection !== null;
-    if (isDecided || performance.now() - this.#startedAtMs >= unsettledMsMax) this.#onSettled();
+    if (isDecided || performance.now() - this.#startedAtMs >= unsettledMsMax) this.#settled.resolve();
     if (rejection !== null && !this.#isRejected)
       this.#node.warn(`the member list for etcd's clients is not updated yet: ${rejection}`, {});
     this.#isRejected ||= rejection !== null;

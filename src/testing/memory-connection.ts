@@ -15,18 +15,17 @@ import { memoryAddress } from "./config.ts";
 
 /** Emits `close` once, when the response is complete or the connection breaks. */
 export class MemoryConnection extends EventEmitter implements StreamableResponse {
+  readonly #response = Promise.withResolvers<TransportResponse>();
   readonly socket: Socket;
   readonly request: BufferedRequest;
   /** Resolves one event-loop iteration after the head is written, so watches get a change before its writer continues. */
-  readonly response: Promise<TransportResponse>;
+  readonly response: Promise<TransportResponse> = this.#response.promise;
   readonly shouldKeepAlive = true;
   readonly writableLength = 0;
   statusCode = 0;
   destroyed = false;
   readonly #clock: ServerClock;
   readonly #unread: Uint8Array[] = [];
-  #resolve: (response: TransportResponse) => void = () => undefined;
-  #reject: (error: TransportError) => void = () => undefined;
   #onReadable: (() => void) | undefined;
   #failure: TransportError | undefined;
 
@@ -47,17 +46,15 @@ export class MemoryConnection extends EventEmitter implements StreamableResponse
       complete: true,
       body: Buffer.from(body ?? []),
     };
-    this.response = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
   }
 
   writeHead(status: number, fields: string[]): void {
     this.statusCode = status;
     const headers = new Map([["date", new Date(this.#clock.now()).toUTCString()], ...parseHeaderLines(fields)]);
     const chunks = { [Symbol.asyncIterator]: () => this.#chunks() };
-    this.#clock.defer(() => this.#resolve({ status, headers, chunks, whole: (bytesMax) => this.#whole(bytesMax) }));
+    this.#clock.defer(() =>
+      this.#response.resolve({ status, headers, chunks, whole: (bytesMax) => this.#whole(bytesMax) }),
+    );
   }
 
   write(bytes: string | Uint8Array, onFlushed?: (error?: Error | null) => void): boolean {
@@ -77,7 +74,7 @@ export class MemoryConnection extends EventEmitter implements StreamableResponse
   destroy(reason = "the connection was reset"): void {
     if (this.destroyed) return;
     this.#failure = new TransportError(reason, true);
-    this.#reject(this.#failure);
+    this.#response.reject(this.#failure);
     this.#close();
   }
 

@@ -96,22 +96,19 @@ interface Actor {
 
 /** The threads of one node. */
 export class Threads {
+  readonly #firstEnd = Promise.withResolvers<ActorEndedError>();
   readonly counterMemory: SharedArrayBuffer = createCounterMemory();
   /** Resolves with the first actor that ends unexpectedly. Never resolves after an orderly stop. */
-  readonly firstEnd: Promise<ActorEndedError>;
+  readonly firstEnd: Promise<ActorEndedError> = this.#firstEnd.promise;
   readonly #actors = new Map<ActorName, Actor>();
   #stopping = false;
   #keepsProcess = true;
   /** The number of calls to threads in flight. */
   #calls = 0;
-  #onEnd: (end: ActorEndedError) => void = () => undefined;
   /** The main thread's end of its channel to ingress. */
   readonly #ingressPort: MessagePort;
 
   constructor(options: ThreadsOptions) {
-    this.firstEnd = new Promise((resolve) => {
-      this.#onEnd = resolve;
-    });
     shareLookups();
     const channels = openChannels();
     const { port1, port2 } = new MessageChannel();
@@ -354,7 +351,7 @@ export class Threads {
       worker.on("exit", (exitCode) => {
         resolve();
         const unknown = { name: "Error", message: `its thread exited with code ${exitCode}`, stack: "" };
-        if (!this.#stopping) this.#onEnd(new ActorEndedError(name, failure ?? unexplained(unknown)));
+        if (!this.#stopping) this.#firstEnd.resolve(new ActorEndedError(name, failure ?? unexplained(unknown)));
       });
     });
     const remote = remoteOf<ThreadControl>(control.port1);

@@ -29,8 +29,7 @@ export class Registry {
 
   register(uid: string, onError: (cause: unknown) => void): Registration {
     const key = `${this.#prefix}${uid}`;
-    let markWritten = (): void => undefined;
-    const written = new Promise<void>((resolve) => (markWritten = resolve));
+    const { promise: written, resolve: markWritten } = Promise.withResolvers<void>();
     const task = this.#runtime.start(label, { onError }, async (context) => {
       const { signal } = context;
       const share = await this.#runtime.lease(ttlMs, signal);

@@ -22,12 +22,12 @@ export class Replacements {
   #openCalls = 0;
 
   claim(kind: ClaimKind, label: string): Claim {
-    let markEnded = (): void => undefined;
+    const ended = Promise.withResolvers<void>();
     const own: Registration = {
       origin: kind === "named" ? [] : captureOrigin(),
       batch: this.#batch,
       replaced: new AbortController(),
-      ended: new Promise((resolve) => (markEnded = resolve)),
+      ended: ended.promise,
     };
     const all = this.#byLabel.get(label) ?? new Set();
     const earlier = [...all].filter((other) => replaces(kind, other, own));
@@ -38,12 +38,12 @@ export class Replacements {
       takeOver: async (successor) => {
         endCall();
         for (const { replaced } of earlier) replaced.abort(successor);
-        await Promise.all(earlier.splice(0).map(({ ended }) => ended));
+        await Promise.all(earlier.splice(0).map((other) => other.ended));
       },
       markStopping: () => undefined,
       release: () => {
         endCall();
-        markEnded();
+        ended.resolve();
         if (all.delete(own) && all.size === 0) this.#byLabel.delete(label);
       },
     };

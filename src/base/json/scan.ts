@@ -1,6 +1,6 @@
 /**
  * @module
- * What `JSON.parse` cannot do: read several documents from one text, keep the digits of numbers, and limit the depth.
+ * What `JSON.parse` cannot do: read several documents from one text, find inexact integers, and limit the depth.
  */
 
 /** Every bracket, brace and number outside of strings, with its offset. */
@@ -30,18 +30,6 @@ export function* documentsIn(text: string): Generator<{ readonly text: string; r
     [start, depth] = [at + 1, 0];
   }
   if (text.slice(start).trim() !== "") yield { text: text.slice(start), at: start };
-}
-
-/** Turns the numbers of valid JSON into strings, so that `1.10` and 64-bit integers are parsed as they were written. */
-export function quoteNumbers(json: string): string {
-  const parts: string[] = [];
-  let copied = 0;
-  for (const { mark, at } of tokensIn(json)) {
-    if ("{}[]".includes(mark)) continue;
-    parts.push(json.slice(copied, at), `"${mark}"`);
-    copied = at + mark.length;
-  }
-  return parts.join("") + json.slice(copied);
 }
 
 /**

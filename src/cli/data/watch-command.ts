@@ -7,7 +7,6 @@ import { isUtf8 } from "node:buffer";
 import { joinSignals } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { Change } from "../../client/api/change.ts";
-import { base64Of } from "../../client/support/base64.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnKey, adviceOnPattern } from "../io/advice.ts";
@@ -127,7 +126,7 @@ class ChangeRunner {
         BALSA_WATCH_KIND: kind,
         // A variable can hold only text without NUL. The base64 form is always set.
         BALSA_WATCH_KEY: isUtf8(key) && !key.includes(0) ? textOf(key) : "",
-        BALSA_WATCH_KEY_BASE64: base64Of(key),
+        BALSA_WATCH_KEY_BASE64: key.toBase64(),
         BALSA_WATCH_REVISION: String(revision),
         BALSA_WATCH_ID: id,
       },

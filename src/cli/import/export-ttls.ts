@@ -49,8 +49,7 @@ class TtlReader {
   }
 
   async #endOf(id: string): Promise<LeaseEnd> {
-    const reading = this.#ends.get(id) ?? this.#readEnd(id);
-    this.#ends.set(id, reading);
+    const reading = this.#ends.getOrInsertComputed(id, () => this.#readEnd(id));
     const end = await reading;
     if (end !== "held") this.#ends.delete(id);
     return end;

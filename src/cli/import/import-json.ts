@@ -6,7 +6,7 @@
 
 import { parseJsonText } from "../../base/json/parse.ts";
 import { inspectNames } from "../../base/json/repeated-name.ts";
-import { documentsIn, quoteNumbers } from "../../base/json/scan.ts";
+import { documentsIn } from "../../base/json/scan.ts";
 import { formatPosition } from "../../base/text/position.ts";
 import { isObject } from "../../client/call/response.ts";
 import { bytesOf } from "../../client/support/bytes.ts";
@@ -19,6 +19,7 @@ import {
   itemFields,
   itemOf,
   knownFields,
+  parseNumbersAsText,
   requireKey,
   scalarBytes,
 } from "./import-line.ts";
@@ -51,7 +52,7 @@ function parse(fullText: string, { text, at }: { readonly text: string; readonly
     throw new ImportError(
       `${formatPosition(fullText, at + names.at)}: ${JSON.stringify(names.name)} is set twice in one object`,
     );
-  return JSON.parse(quoteNumbers(text));
+  return parseNumbersAsText(text);
 }
 
 function isEtcdResponse(fields: Fields): boolean {

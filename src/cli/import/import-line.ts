@@ -4,7 +4,6 @@
  */
 
 import { parseJsonText } from "../../base/json/parse.ts";
-import { quoteNumbers } from "../../base/json/scan.ts";
 import { timeHint } from "../../base/json/time.ts";
 import { type Decoder, decoderFor, decodeText, invalidUtf16 } from "../../base/text/decode.ts";
 import { isObject } from "../../client/call/response.ts";
@@ -99,7 +98,19 @@ export function entryOfLine(line: Buffer): unknown {
   const { value } = parsed;
   const hasNumber =
     isObject(value) && ["key", "value", "lease", "flags"].some((name) => typeof value[name] === "number");
-  return hasNumber ? JSON.parse(quoteNumbers(text)) : value;
+  return hasNumber ? parseNumbersAsText(text) : value;
+}
+
+/** Parses valid JSON, and keeps `1.10` and 64-bit integers as they were written. Throws an ImportError. */
+export function parseNumbersAsText(json: string): unknown {
+  try {
+    return JSON.parse(json, (_, value: unknown, context?: { source?: string }) =>
+      typeof value === "number" ? context?.source : value,
+    );
+  } catch {
+    // With a reviver, `JSON.parse` is recursive.
+    throw new ImportError("objects and arrays are nested too deeply");
+  }
 }
 
 /** Reads an object as `balsa export` prints it. Throws an ImportError. */
@@ -135,7 +146,7 @@ function bytesIn(fields: Fields, name: "key" | "value"): Uint8Array {
   return scalarBytes(text, `the ${name}`);
 }
 
-/** Numbers arrive as strings, from `quoteNumbers`. */
+/** Numbers arrive as strings, from `parseNumbersAsText`. */
 export function scalarBytes(value: unknown, name: string): Uint8Array {
   if (typeof value === "string" && /\p{Surrogate}/u.test(value))
     throw new ImportError(`${name} has half of a surrogate pair, which UTF-8 cannot store`);

@@ -97,8 +97,12 @@ function addToLines(lines: Map<string, Line>, queue: string, item: Pick<LoadedKe
   if (name === undefined) return;
   const record = itemRecordOf(item);
   if (record === undefined) return;
-  const line = lines.get(name) ?? { since: Number(since ?? record.since), ids: new Map(), first: 0, last: 0 };
-  lines.set(name, line);
+  const line = lines.getOrInsertComputed(name, () => ({
+    since: Number(since ?? record.since),
+    ids: new Map(),
+    first: 0,
+    last: 0,
+  }));
   if (number === undefined) [line.first, line.last] = [Number(record.first), Number(record.last)];
   line.ids.set(Number(number ?? line.first), record.id);
 }

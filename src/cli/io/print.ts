@@ -8,7 +8,6 @@ import type { ListedMember, Member } from "../../client/api/members.ts";
 import type { KeyValue } from "../../client/balsa-client.ts";
 import type { JsonObject } from "../../client/call/response.ts";
 import { isObject } from "../../client/call/response.ts";
-import { base64Of } from "../../client/support/base64.ts";
 import { jsonField, textOf } from "../../client/support/bytes.ts";
 import { baseOf } from "../../client/transport/endpoints.ts";
 import { writeOut } from "./stdout.ts";
@@ -103,7 +102,7 @@ function cellOf(column: (typeof statusColumns)[number], value: unknown): string 
 
 /** Formats any bytes as a single line. */
 export function cellOfBytes(bytes: Uint8Array): string {
-  return escapeControls(isUtf8(bytes) ? textOf(bytes) : `base64:${base64Of(bytes)}`);
+  return escapeControls(isUtf8(bytes) ? textOf(bytes) : `base64:${bytes.toBase64()}`);
 }
 
 export function printJson(value: unknown): void {

@@ -4,7 +4,6 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { base64Of } from "../../client/support/base64.ts";
 
 const toneCodes = { heading: 1, faint: 2, bad: 31, good: 32, warning: 33 } as const;
 
@@ -43,7 +42,7 @@ export function safeText(stream: { readonly isTTY?: boolean }, text: string): st
 /** Like `safeText` for a key or a value on stdout. A terminal gets bytes that are not UTF-8 in base64. */
 export function safeBytes(bytes: Uint8Array): Uint8Array {
   if (process.stdout.isTTY !== true) return bytes;
-  const text = isUtf8(bytes) ? Buffer.from(bytes).toString() : `base64:${base64Of(bytes)}`;
+  const text = isUtf8(bytes) ? Buffer.from(bytes).toString() : `base64:${bytes.toBase64()}`;
   return Buffer.from(safeText(process.stdout, text));
 }
 

@@ -10,7 +10,6 @@ import type { Count, ItemRow, Queue } from "../../client/inspect/queues.ts";
 import type { RepeatRow } from "../../client/inspect/repeats.ts";
 import { textOfStart, type ValueStart } from "../../client/inspect/value-starts.ts";
 import type { QueueItem } from "../../client/recipes/queue/work-queue.ts";
-import { base64Of } from "../../client/support/base64.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, printNotice } from "../io/open-client.ts";
@@ -179,11 +178,11 @@ function detailsOf({ orderingKey, group, batchId, details }: ListedItem): string
 
 function cellOfValue(value: ValueStart | undefined): string {
   if (value === undefined) return "-";
-  return textOfStart(value) ?? `base64:${base64Of(value.bytes)}${value.size > value.bytes.length ? "…" : ""}`;
+  return textOfStart(value) ?? `base64:${value.bytes.toBase64()}${value.size > value.bytes.length ? "…" : ""}`;
 }
 
 /** Only a program that writes the queue's keys itself can store a value that is not JSON. */
 function jsonOfValue(bytes: Uint8Array): object {
   const parsed = isUtf8(bytes) ? parseJsonText(textOf(bytes)) : undefined;
-  return parsed?.kind === "value" ? { value: parsed.value } : { valueBase64: base64Of(bytes) };
+  return parsed?.kind === "value" ? { value: parsed.value } : { valueBase64: bytes.toBase64() };
 }

@@ -232,10 +232,7 @@ type Exit = (code: number, threadsMsMax?: number) => Promise<never>;
 
 /** The first signal starts a graceful shutdown with a deadline. A second one exits at once. */
 function onStopRequest(log: Logger, exit: Exit, withinMs: number, cancels = (_signal: string) => true): StopRequest {
-  let request: (reason: string) => void = () => undefined;
-  const requested = new Promise<string>((resolve) => {
-    request = resolve;
-  });
+  const { promise: requested, resolve: request } = Promise.withResolvers<string>();
   const cancellation = new AbortController();
   let isExiting = false;
   let timer: NodeJS.Timeout | undefined;

@@ -55,10 +55,11 @@ export function maxAgeMsOf({ maxAgeMs, patienceMs }: Pick<WatchOptions, "maxAgeM
 
 /** Does not keep the process alive; a consumer that needs this calls `holdProcess`. */
 export class ChangeFeed {
+  readonly #started = Promise.withResolvers<number>();
   /**
    * Resolves with the revision after which changes are delivered, once a node accepts the watch. Need not be handled.
    */
-  readonly started: Promise<number>;
+  readonly started: Promise<number> = this.#started.promise;
   readonly #link: ClusterLink;
   readonly #options: FeedOptions;
   readonly #position: WatchPosition;
@@ -76,8 +77,6 @@ export class ChangeFeed {
   readonly #consumers: Consumer[] = [];
   /** Set when the feed ends. `cause` is thrown to the first consumer only. */
   #end: { cause?: unknown } | undefined;
-  #onStarted: (revision: number) => void = () => undefined;
-  #onNeverStarted: (cause: unknown) => void = () => undefined;
 
   /** Calls `target` immediately. If it throws, the feed fails with that error. */
   constructor(link: ClusterLink, target: () => FeedTarget, options: FeedOptions) {
@@ -85,10 +84,6 @@ export class ChangeFeed {
     this.#options = options;
     this.#renewedAtMs = link.clock.monotonic();
     this.#position = new WatchPosition(options.since);
-    this.started = new Promise((resolve, reject) => {
-      this.#onStarted = resolve;
-      this.#onNeverStarted = reject;
-    });
     this.started.catch(() => undefined);
     try {
       this.#start(target());
@@ -201,7 +196,7 @@ export class ChangeFeed {
     this.#position.startAt(storeRevisionOf(response));
     if (this.#cluster === undefined) this.#bindTo(this.#link.clusterOf(response));
     this.#cancellation.signal.throwIfAborted();
-    this.#onStarted(this.#position.revision);
+    this.#started.resolve(this.#position.revision);
   }
 
   #onEvent(event: StreamEvent): void {
@@ -241,7 +236,7 @@ export class ChangeFeed {
   #finish(end: { cause?: unknown }): void {
     if (this.#end !== undefined) return;
     this.#end = end;
-    this.#onNeverStarted(
+    this.#started.reject(
       "cause" in end ? end.cause : new BalsaError("UNREACHABLE", "the watch was closed before it started"),
     );
     this.#unsubscribe();

@@ -5,13 +5,13 @@
 
 import { type Duration, isDuration, toDurationMs } from "../../base/json/duration.ts";
 import { timeMsMax, toInstantMs } from "../../base/json/time.ts";
-import { isWellFormed, type KeyLike } from "../support/bytes.ts";
+import type { KeyLike } from "../support/bytes.ts";
 import { badRequest, formatValue, isBytes } from "../support/call-error.ts";
 
 /** Accepts a string or bytes, even empty ones. `name` is the argument's name in messages. */
 export function checkBytes(name: string, value: unknown): asserts value is KeyLike {
   if (typeof value === "string") {
-    if (!isWellFormed(value)) throw badRequest(`${name} holds half a surrogate pair, which is no text`);
+    if (!value.isWellFormed()) throw badRequest(`${name} holds half a surrogate pair, which is no text`);
   } else if (!isBytes(value)) {
     throw badRequest(`${name} is ${formatValue(value)}, and has to be a string or a Uint8Array`);
   }

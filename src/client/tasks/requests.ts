@@ -110,10 +110,7 @@ export class TaskRequests {
   /** Waits for background work, but not through an outage. */
   async awaitUnlessOutage(work: Promise<void>): Promise<void> {
     if (this.#failing.size > 0) return;
-    let listener = (): void => undefined;
-    const outage = new Promise<void>((resolve) => {
-      listener = resolve;
-    });
+    const { promise: outage, resolve: listener } = Promise.withResolvers<void>();
     this.#outageListeners.add(listener);
     await sleep(cleanupWaitMsMax, this.link.closing, { clock: this.link.clock, until: Promise.race([work, outage]) });
     this.#outageListeners.delete(listener);

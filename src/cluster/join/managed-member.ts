@@ -284,9 +284,7 @@ export class ManagedMember {
       const isOther = statusIn(status).clusterId === clusterId && statusIn(status).id !== this.#localNode.id;
       return isOther && hasLeaderIn(status) ? node : Promise.reject(new Error(`${node} cannot change members`));
     };
-    const probe = this.#probes.get(node) ?? request().finally(() => this.#probes.delete(node));
-    this.#probes.set(node, probe);
-    return probe;
+    return this.#probes.getOrInsertComputed(node, () => request().finally(() => this.#probes.delete(node)));
   }
 
   #avoid(node: NodeEndpoint): void {

@@ -68,21 +68,16 @@ function valueToJson({ kind, message, enumNames }: Field, value: unknown): unkno
 export function jsonToProtobuf(layout: Layout, text: string): Buffer {
   let json: unknown;
   try {
-    json = JSON.parse(quoteLongIntegers(text));
+    json = JSON.parse(text, /:\s*-?\d{16}/.test(text) ? keepLongInteger : undefined);
   } catch (error) {
     throw invalid(`the body is not JSON: ${messageOf(error)}`);
   }
   return encodeMessage(layout, messageFromJson(layout, json, "the request"));
 }
 
-/** `JSON.parse` would round them. */
-function quoteLongIntegers(text: string): string {
-  if (!/:\s*-?\d{16}/.test(text)) return text;
-  let isInString = false;
-  return text.replace(/\\.|"|(?<=:)\s*-?[1-9]\d{15,19}(?![\d.eE])/gs, (token) => {
-    if (token === '"') isInString = !isInString;
-    return isInString || token === '"' || token.startsWith("\\") ? token : `"${token.trim()}"`;
-  });
+/** A reviver that returns a long integer as a string, since a number would round it. */
+function keepLongInteger(_: string, value: unknown, { source = "" }: { source?: string } = {}): unknown {
+  return /^-?\d{16,20}$/.test(source) ? source : value;
 }
 
 function messageFromJson({ fields }: Layout, json: unknown, what: string): Fields {

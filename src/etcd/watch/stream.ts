@@ -247,8 +247,10 @@ const largeRevisionsByNode = new WeakMap<Service, ByteBudget>();
 export const watchHandlers: Handlers = {
   /** The end of the client's requests does not end its watches. */
   Watch(context, { request: rpc }) {
-    const largeRevisions = largeRevisionsByNode.get(context.service) ?? new ByteBudget(largeRevisionBytesMax);
-    largeRevisionsByNode.set(context.service, largeRevisions);
+    const largeRevisions = largeRevisionsByNode.getOrInsertComputed(
+      context.service,
+      () => new ByteBudget(largeRevisionBytesMax),
+    );
     const stream = new WatchStream(context, rpc, largeRevisions);
     rpc.onMessage = (request) => stream.onMessage(request);
     rpc.onClosed = () => stream.close();

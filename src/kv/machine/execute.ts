@@ -349,8 +349,7 @@ function validateLeasedPuts({ batch, limits }: Execution, puts: readonly LeasedP
   for (const { key, value, leaseId } of puts) {
     const lease = batch.leases.get(leaseId);
     if (lease === undefined) return { kind: "leaseNotFound", leaseId };
-    const sum = added.get(leaseId) ?? { keys: lease.keys, bytes: lease.bytes };
-    added.set(leaseId, sum);
+    const sum = added.getOrInsert(leaseId, { keys: lease.keys, bytes: lease.bytes });
     const current = batch.headOf(key);
     const isAttached = current?.leaseId === leaseId;
     if (!isAttached) sum.keys++;

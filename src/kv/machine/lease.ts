@@ -229,8 +229,7 @@ export class LeaseTable {
   }
 
   #change(leaseId: LeaseId, change: RowChange): void {
-    const changes = this.#changed.get(leaseId) ?? new Map<string, RowChange>();
-    this.#changed.set(leaseId, changes.set(keyName(change.key), change));
+    this.#changed.getOrInsertComputed(leaseId, () => new Map()).set(keyName(change.key), change);
     this.#rows.set(change.key, change.value);
   }
 

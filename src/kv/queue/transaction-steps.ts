@@ -176,7 +176,5 @@ function executedWrites(
 
 /** In the order in which the queues first appear. */
 function byQueue<Each extends { readonly prefix: string }>(all: readonly Each[]): Map<string, Each[]> {
-  const queues = new Map<string, Each[]>();
-  for (const each of all) if (queues.get(each.prefix)?.push(each) === undefined) queues.set(each.prefix, [each]);
-  return queues;
+  return Map.groupBy(all, (each) => each.prefix);
 }

@@ -48,8 +48,7 @@ export class UnreachableMembers {
 
   add(id: string, reason: "ended" | "silent"): void {
     const isNew = !this.#unreachable.has(id);
-    const entry = this.#unreachable.get(id) ?? { invalidations: null, isProbing: false };
-    this.#unreachable.set(id, entry);
+    const entry = this.#unreachable.getOrInsert(id, { invalidations: null, isProbing: false });
     if (reason === "ended") entry.invalidations = null;
     else entry.invalidations ??= new PendingInvalidations();
     this.#timer ??= setInterval(() => this.#probeAll(), probeIntervalMs).unref();

@@ -22,13 +22,12 @@ export class CallMeter {
   }
 
   count(method: string, code: string): void {
-    const counts = this.#counts.get(method) ?? new Map<string, number>();
-    this.#counts.set(method, counts.set(code, (counts.get(code) ?? 0) + 1));
+    const counts = this.#counts.getOrInsertComputed(method, () => new Map());
+    counts.set(code, (counts.get(code) ?? 0) + 1);
   }
 
   record(method: string, milliseconds: number): void {
-    const durations = this.#durations.get(method) ?? new Durations();
-    this.#durations.set(method, durations);
+    const durations = this.#durations.getOrInsertComputed(method, () => new Durations());
     durations.add(milliseconds);
   }
 }

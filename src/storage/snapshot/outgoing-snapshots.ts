@@ -43,8 +43,12 @@ export class OutgoingSnapshots {
   /** Null if the file is missing or damaged. */
   async read({ to, id, offset, bytesMax }: ChunkRequest): Promise<ReadChunk | null> {
     const path = this.#directory.pathOf(id);
-    const file = this.#files.get(path) ?? { path, sentTo: new Set(), verification: null, isUnusable: false };
-    this.#files.set(path, file);
+    const file = this.#files.getOrInsertComputed(path, () => ({
+      path,
+      sentTo: new Set(),
+      verification: null,
+      isUnusable: false,
+    }));
     if (offset === 0 && file.sentTo.delete(to) && !file.isUnusable) file.verification ??= this.#verify(file, id);
     if (offset === 0) await file.verification;
     if (file.isUnusable) return null;

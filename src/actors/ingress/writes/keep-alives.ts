@@ -53,9 +53,7 @@ export class KeepAlives implements Holder {
     this.#batched = [];
     let leases = new Map<LeaseId, PendingKeepAlive[]>();
     for (const keepAlive of batched) {
-      const sharing = leases.get(keepAlive.leaseId);
-      if (sharing !== undefined) sharing.push(keepAlive);
-      else leases.set(keepAlive.leaseId, [keepAlive]);
+      leases.getOrInsertComputed(keepAlive.leaseId, () => []).push(keepAlive);
       if (leases.size < keepAliveLeasesMax) continue;
       this.#submit(leases);
       leases = new Map();

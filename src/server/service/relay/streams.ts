@@ -82,7 +82,7 @@ export class RelayStreams {
     this.#byId.set(id, stream);
     this.#slots.acquire(stream);
     this.#keyBytes += bytesOf(keys);
-    for (const key of keys) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set()).add(stream));
+    for (const key of keys) this.#byKey.getOrInsertComputed(key, () => new Set()).add(stream);
     this.#send(stream, [{ kind: "open", id, replaced: replaced.map((each) => each.id), used: this.#usedBy(stream) }]);
   }
 

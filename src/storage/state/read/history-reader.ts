@@ -187,13 +187,7 @@ export class HistoryReader {
   #changesOf(chunk: HistoryChunk, key: Uint8Array): readonly StoredChange[] {
     let index = this.#indexes.get(chunk);
     if (index === undefined) {
-      index = new Map();
-      for (const change of changesOfChunk(chunk.key, chunk.value)) {
-        const name = keyName(change.key);
-        const changes = index.get(name);
-        if (changes === undefined) index.set(name, [change]);
-        else changes.push(change);
-      }
+      index = Map.groupBy(changesOfChunk(chunk.key, chunk.value), (change) => keyName(change.key));
       this.#indexes.set(chunk, index);
     }
     return index.get(keyName(key)) ?? [];

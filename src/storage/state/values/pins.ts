@@ -110,9 +110,7 @@ const published = new WeakMap<ValueCells, Pins>();
 
 /** The pins of ingress. Its views on all generations share them, because the table has one writer. */
 export function publishedPins(cells: ValueCells): Pins {
-  const pins = published.get(cells) ?? new Pins(cells, cells.pinnedEpochs);
-  published.set(cells, pins);
-  return pins;
+  return published.getOrInsertComputed(cells, () => new Pins(cells, cells.pinnedEpochs));
 }
 
 /** Whether a reader in the table may need a file that lived during these epochs. Any thread may call this. */

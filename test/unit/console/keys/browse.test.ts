@@ -93,6 +93,7 @@ describe("the URL of the console's Keys view", () => {
 
   it("ignores malformed base64, an empty key, and a page outside the prefix", () => {
     expect(routeOf("#/keys?prefix=a/&from=b&keyBase64==")).to.include({ from: undefined, key: undefined });
+    expect(routeOf("#/keys?keyBase64=a_b_").key).to.equal(undefined);
     expect(routeOf("#/keys?key=").key).to.equal(undefined);
   });
 });

@@ -17,7 +17,7 @@ export interface KeysRoute extends PagePosition {
   readonly isNew: boolean;
 }
 
-const base64 = /^(?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?$/;
+const base64 = /^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/;
 
 /** Without a prefix, it is the key's folder, or the only prefix that the token may read. */
 export function keysRouteOf(params: URLSearchParams, identity: Identity): KeysRoute {
