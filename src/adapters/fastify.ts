@@ -6,9 +6,10 @@
 
 import type { ClientRateLimitInfo } from "express-rate-limit";
 import { LRUCache } from "lru-cache";
+import { formatValue } from "../base/errors/format-value.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { badRequest } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
 import { labelOf } from "./rate-limit/limit-label.ts";

@@ -4,10 +4,11 @@
  */
 
 import { createHash } from "node:crypto";
+import { bytesOf } from "../base/bytes.ts";
+import { formatValue } from "../base/errors/format-value.ts";
 import type { CallOptions } from "../client/call/call.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { bytesOf } from "../client/support/bytes.ts";
-import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { badRequest } from "../client/support/call-error.ts";
 
 const segmentBytesMax = 1024;
 /** Half of the calls that a client sends at a time. */

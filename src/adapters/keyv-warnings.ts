@@ -5,9 +5,9 @@
 
 import { BalsaError } from "../base/errors/balsa-error.ts";
 import { isError } from "../base/errors/caught.ts";
+import { warn } from "../base/warn.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { warn } from "../client/support/warn.ts";
 
 const intervalMs = 60_000;
 

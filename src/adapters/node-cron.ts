@@ -6,6 +6,7 @@
 import { onAbort } from "../base/async/abort.ts";
 import type { ClockTimer } from "../base/async/clock.ts";
 import { cronPrefix } from "../base/recipe-keys.ts";
+import { warn } from "../base/warn.ts";
 import type { ClusterLink } from "../client/call/cluster-link.ts";
 import { checkArguments } from "../client/check/arguments.ts";
 import { checkBytes } from "../client/check/value.ts";
@@ -13,7 +14,6 @@ import { internalsOf } from "../client/internals.ts";
 import { isTooFarAhead } from "../client/recipes/schedule/cluster-time.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, runCall } from "../client/support/call-error.ts";
-import { warn } from "../client/support/warn.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { claimTick } from "./tick-claim.ts";
 

@@ -3,10 +3,12 @@
  * Validates the arguments that all adapters take: a client and a key prefix.
  */
 
+import { bytesOf } from "../base/bytes.ts";
+import { formatValue } from "../base/errors/format-value.ts";
+import { isObject } from "../base/json/object.ts";
 import { checkOptions } from "../client/check/options.ts";
 import { checkBytes } from "../client/check/value.ts";
-import { bytesOf } from "../client/support/bytes.ts";
-import { badRequest, formatValue, runCallSync } from "../client/support/call-error.ts";
+import { badRequest, runCallSync } from "../client/support/call-error.ts";
 
 /**
  * The options of every adapter. A store's `clear` and `resetAll` delete only its own keys, one by one.
@@ -53,7 +55,7 @@ export function prefixOf(
 }
 
 export function checkClient(client: unknown, clientName = "the first argument"): void {
-  if (typeof client !== "object" || client === null || !("txn" in client))
+  if (!isObject(client) || !("txn" in client))
     throw badRequest(`${clientName} has to be a Balsa client, such as the \`client\` of \`await auto(…)\``);
 }
 

@@ -6,8 +6,8 @@
 
 import { BalsaError } from "../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../base/errors/caught.ts";
+import { warnOnce } from "../base/warn.ts";
 import { withoutCall } from "../client/support/call-error.ts";
-import { warnOnce } from "../client/support/warn.ts";
 
 /** For an error that no caller receives. It omits a BalsaError's message, which names a key. */
 export function warnOfFailure(what: string, cause: unknown): void {

@@ -8,10 +8,11 @@
 
 import { RateLimiterRedis, RateLimiterRes, type RateLimiterStoreAbstract } from "rate-limiter-flexible";
 import type { Clock } from "../base/async/clock.ts";
+import { formatValue } from "../base/errors/format-value.ts";
 import { numeric } from "../client/check/value.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { badRequest } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { withPrivateKeys } from "./private-keys.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";

@@ -4,8 +4,11 @@
  * docs/reference/formats.md describes the layout.
  */
 
+import { textOf } from "../base/bytes.ts";
 import { BalsaError } from "../base/errors/balsa-error.ts";
+import { formatValue } from "../base/errors/format-value.ts";
 import { cronJobSuffix } from "../base/recipe-keys.ts";
+import { warn, warnOnce } from "../base/warn.ts";
 import type { Compare, Operation } from "../client/api/transaction.ts";
 import { internalsOf } from "../client/internals.ts";
 import {
@@ -15,9 +18,6 @@ import {
   tooFarAhead,
 } from "../client/recipes/schedule/cluster-time.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { textOf } from "../client/support/bytes.ts";
-import { formatValue } from "../client/support/call-error.ts";
-import { warn, warnOnce } from "../client/support/warn.ts";
 
 export interface TickClaim {
   readonly prefix: string;

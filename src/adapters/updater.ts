@@ -4,9 +4,9 @@
  * own attempts, only one would win each round, and n changes would cost n² / 2 writes.
  */
 
+import { drainShared, type RunInContext } from "../base/async/context.ts";
 import { BalsaError } from "../base/errors/balsa-error.ts";
 import { detachedOf } from "../client/internals.ts";
-import { drainShared, type RunInContext } from "../client/support/async-context.ts";
 import type { Entry } from "./entries.ts";
 
 /** Returns the new entry, or `current` to leave it. It may be called again after a conflict. */

@@ -5,9 +5,9 @@
 
 import { formatAddress, parseDialledAddress } from "../base/address/address.ts";
 import { realClock } from "../base/async/clock.ts";
+import { untraced } from "../base/async/context.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { messageOf } from "../base/errors/caught.ts";
-import { untraced } from "../client/support/async-context.ts";
 import { describeValue } from "../cluster/options/expectation.ts";
 import { resolvePeers } from "./dns.ts";
 import { type ListState, newList, recordRead } from "./loop/list.ts";

@@ -4,10 +4,11 @@
  */
 
 import { type Clock, systemClock } from "../base/async/clock.ts";
+import { type RunInContext, untraced } from "../base/async/context.ts";
+import { formatValue } from "../base/errors/format-value.ts";
 import type { ClusterLink } from "./call/cluster-link.ts";
 import type { ChannelContext } from "./recipes/channel/channel.ts";
-import { type RunInContext, untraced } from "./support/async-context.ts";
-import { badRequest, formatValue } from "./support/call-error.ts";
+import { badRequest } from "./support/call-error.ts";
 
 export interface ClientInternals extends ChannelContext {
   readonly link: ClusterLink;

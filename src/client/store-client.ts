@@ -6,6 +6,9 @@
 // Programs for browsers often do not name this library themselves, and the types would not compile.
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { untraced } from "../base/async/context.ts";
+import { isPlain } from "../base/errors/format-value.ts";
+import { type JsonObject } from "../base/json/object.ts";
 import { CachedValues, Caches } from "./api/caches.ts";
 import { Members, type SendRequest } from "./api/members.ts";
 import { openSnapshot, type Snapshot, type SnapshotOptions } from "./api/snapshot.ts";
@@ -14,14 +17,13 @@ import { type CallHooks, type CallOptions, once, read } from "./call/call.ts";
 import type { Caller } from "./call/caller.ts";
 import { ClusterLink, expectJson, jsonBody, type Platform } from "./call/cluster-link.ts";
 import { createCaller } from "./call/member-follower.ts";
-import { type JsonObject, successOf } from "./call/response.ts";
+import { successOf } from "./call/response.ts";
 import { checkArguments, warnOfCallback } from "./check/arguments.ts";
 import { checkCallOptions, checkSnapshotOptions } from "./check/call-options.ts";
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
 import { checkName } from "./check/value.ts";
 import { RecipeClient } from "./recipe-client.ts";
-import { untraced } from "./support/async-context.ts";
-import { isPlain, runCall } from "./support/call-error.ts";
+import { runCall } from "./support/call-error.ts";
 import type { OpenTransaction } from "./transact/open-transaction.ts";
 import { transact } from "./transact/transact.ts";
 import type { Transport } from "./transport/transport.ts";

@@ -5,10 +5,10 @@
 
 import { createHash } from "node:crypto";
 import { claimTick } from "../adapters/tick-claim.ts";
+import { formatValue } from "../base/errors/format-value.ts";
 import { cronPrefix } from "../base/recipe-keys.ts";
+import { warn } from "../base/warn.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
-import { formatValue } from "../client/support/call-error.ts";
-import { warn } from "../client/support/warn.ts";
 import type { CronJob } from "./ticks.ts";
 
 /** How long the keys of a one-off job outlive its tick. */

@@ -6,11 +6,12 @@
 import type { FactoryProvider, ModuleMetadata } from "@nestjs/common";
 import { checkPrefix } from "../adapters/prefix.ts";
 import type { AutoOptions } from "../auto/options.ts";
+import { formatValue } from "../base/errors/format-value.ts";
 import { nearest } from "../base/errors/nearest.ts";
+import { isObject } from "../base/json/object.ts";
 import { BalsaClient } from "../client/balsa-client.ts";
-import { isObject } from "../client/call/response.ts";
 import { checkOptions } from "../client/check/options.ts";
-import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { badRequest } from "../client/support/call-error.ts";
 
 export interface CronSettings {
   /** The names of the jobs that run in every process, without `prefix`. Each job must exist once the app has started. */

@@ -10,13 +10,14 @@ import { type AdapterOptions, prefixOf } from "../adapters/prefix.ts";
 import { withPrivateKeys } from "../adapters/private-keys.ts";
 import { checkTimeout } from "../adapters/rate-limit/timeout.ts";
 import { Updater } from "../adapters/updater.ts";
+import { textOf } from "../base/bytes.ts";
 import { messageOf } from "../base/errors/caught.ts";
+import { formatValue } from "../base/errors/format-value.ts";
+import { warn } from "../base/warn.ts";
 import { checkArguments } from "../client/check/arguments.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { textOf } from "../client/support/bytes.ts";
-import { badRequest, formatValue } from "../client/support/call-error.ts";
-import { warn } from "../client/support/warn.ts";
+import { badRequest } from "../client/support/call-error.ts";
 
 export interface ThrottlerStorageOptions extends AdapterOptions {
   /** The time limit of each call to the cluster: 1 to 60 000. Default: the client's `timeoutMs`. */

@@ -5,12 +5,13 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { formatValue } from "../base/errors/format-value.ts";
 import { type Duration, toDurationMs } from "../base/json/duration.ts";
 import { type Instant, toInstantMs } from "../base/json/time.ts";
 import { BalsaClient, type ClientOptions } from "../client/balsa-client.ts";
 import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import { checkOptions, namesOf } from "../client/check/options.ts";
-import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { badRequest } from "../client/support/call-error.ts";
 import { defaults, nodeLimits } from "../cluster/options/defaults.ts";
 import { withNumbers } from "../cluster/options/expectation.ts";
 import { memoryAddress } from "./config.ts";

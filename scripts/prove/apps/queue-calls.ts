@@ -3,8 +3,8 @@
  * Calls on a queue that the workloads of lines and groups share.
  */
 
+import { textOf } from "../../../src/base/bytes.ts";
 import type { BalsaClient, Queue, QueueCounts } from "../../../src/client/index.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
 import { hasCode } from "../../../src/client/support/thrown.ts";
 
 export function unlessNotFound(cause: unknown): void {

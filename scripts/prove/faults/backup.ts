@@ -5,9 +5,9 @@
 
 import { join } from "node:path";
 import { sleep } from "../../../src/base/async/timer.ts";
+import { textOf } from "../../../src/base/bytes.ts";
 import type { Item } from "../../../src/client/api/item.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { run } from "../../stage/child.ts";
 import { Load, longestGap } from "../../stage/load/load.ts";

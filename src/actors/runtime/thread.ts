@@ -6,6 +6,7 @@
 import { isMainThread, type MessagePort, type Worker, workerData } from "node:worker_threads";
 import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
 import { codeOf, isError } from "../../base/errors/caught.ts";
+import { isObject } from "../../base/json/object.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
@@ -38,7 +39,7 @@ export interface ThreadData {
 /** Whether this code runs on the thread of an actor. */
 export function isActorThread(): boolean {
   const data: unknown = workerData;
-  return !isMainThread && typeof data === "object" && data !== null && "latch" in data && "supervisor" in data;
+  return !isMainThread && isObject(data) && "latch" in data && "supervisor" in data;
 }
 
 /** The main thread's calls to an actor thread (over Comlink). */
@@ -98,7 +99,7 @@ export function failureOf(cause: unknown): Failure {
 }
 
 export function isThreadFailed(message: unknown): message is ThreadFailed {
-  return typeof message === "object" && message !== null && "kind" in message && message.kind === "failed";
+  return isObject(message) && "kind" in message && message.kind === "failed";
 }
 
 /** Settles like `call`, or rejects when the thread ends first or has ended: Comlink itself would wait for ever. */

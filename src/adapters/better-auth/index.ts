@@ -4,13 +4,14 @@
  * every method works on every key. docs/reference/formats.md describes the layout.
  */
 
+import { textOf } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { formatValue } from "../../base/errors/format-value.ts";
 import type { KeyValue } from "../../client/api/key-values.ts";
 import { numeric } from "../../client/check/value.ts";
 import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
-import { textOf } from "../../client/support/bytes.ts";
-import { badRequest, formatValue, withoutCall } from "../../client/support/call-error.ts";
+import { badRequest, withoutCall } from "../../client/support/call-error.ts";
 import { Combiner } from "../combiner.ts";
 import { hashOf } from "../folder.ts";
 import { type AdapterOptions, prefixOf } from "../prefix.ts";

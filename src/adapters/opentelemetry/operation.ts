@@ -6,8 +6,8 @@
 import { context, ROOT_CONTEXT, type Span, SpanStatusCode, trace } from "@opentelemetry/api";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
+import { warn } from "../../base/warn.ts";
 import { describeFailure, describeStack } from "../../client/support/thrown.ts";
-import { warn } from "../../client/support/warn.ts";
 import type { TracedOperation } from "../../client/tasks/tracer.ts";
 import { fieldsOf } from "./trace-fields.ts";
 

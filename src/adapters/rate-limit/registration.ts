@@ -5,8 +5,8 @@
  * name, under which its counts are stored.
  */
 
+import { warnOnce } from "../../base/warn.ts";
 import type { StoreClient } from "../../client/store-client.ts";
-import { warnOnce } from "../../client/support/warn.ts";
 import { labelOf } from "./limit-label.ts";
 
 /** The newest registration that uses a scope, for each limit. */

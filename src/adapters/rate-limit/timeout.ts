@@ -3,9 +3,10 @@
  * Validates the option `timeoutMs` of the rate limit stores.
  */
 
+import { formatValue } from "../../base/errors/format-value.ts";
 import { timeoutMsMax } from "../../client/call/caller.ts";
 import { numeric } from "../../client/check/value.ts";
-import { badRequest, formatValue } from "../../client/support/call-error.ts";
+import { badRequest } from "../../client/support/call-error.ts";
 
 export function checkTimeout(given: unknown, adapter = "rateLimitStore"): number | undefined {
   const value = numeric(given);

@@ -6,10 +6,10 @@
 
 import type { ClientRateLimitInfo } from "express-rate-limit";
 import type { Clock } from "../../base/async/clock.ts";
+import { textOf } from "../../base/bytes.ts";
 import type { CallOptions } from "../../client/call/call.ts";
 import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import type { Entry } from "../entries.ts";
 import { withPrivateKeys } from "../private-keys.ts";
 import { Updater } from "../updater.ts";

@@ -5,12 +5,13 @@
  */
 
 import type { Clock } from "../../base/async/clock.ts";
+import { textOf } from "../../base/bytes.ts";
+import { formatValue } from "../../base/errors/format-value.ts";
 import type { Condition } from "../../client/api/put.ts";
 import { type CallOptions, isNotApplied } from "../../client/call/call.ts";
 import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
-import { textOf } from "../../client/support/bytes.ts";
-import { badRequest, formatValue } from "../../client/support/call-error.ts";
+import { badRequest } from "../../client/support/call-error.ts";
 import { Combiner } from "../combiner.ts";
 import { graceMs } from "./windows.ts";
 

@@ -7,12 +7,12 @@
 
 import { Adapter, type BroadcastOptions, type Room } from "socket.io-adapter";
 import { messageOf } from "../../base/errors/caught.ts";
+import { warn } from "../../base/warn.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { internalsOf } from "../../client/internals.ts";
 import { type ChannelOptions, channelKeyOf, isDurableIn } from "../../client/recipes/channel/channel.ts";
 import { badRequest } from "../../client/support/call-error.ts";
 import { describeStack } from "../../client/support/thrown.ts";
-import { warn } from "../../client/support/warn.ts";
 import { type AdapterOptions as PrefixOptions, prefixOf } from "../prefix.ts";
 import { Bus, label } from "./bus.ts";
 import { Group } from "./group.ts";

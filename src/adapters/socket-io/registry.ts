@@ -3,8 +3,8 @@
  * A key for each running server. It tells a new server which others to wait for, or that it is alone.
  */
 
+import { textOf } from "../../base/bytes.ts";
 import { keysIn } from "../../client/api/transaction.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import type { TaskRuntime } from "../../client/tasks/runtime.ts";
 import type { Task } from "../../client/tasks/task.ts";
 import { label } from "./bus.ts";

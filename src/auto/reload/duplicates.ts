@@ -3,8 +3,8 @@
  * Without `reload`: the warning that a schedule or singleton is registered twice, which usually means a reload.
  */
 
+import { warn } from "../../base/warn.ts";
 import type { ClaimSource } from "../../client/support/claims.ts";
-import { warn } from "../../client/support/warn.ts";
 import { processMap } from "./process-state.ts";
 
 /** Warns once per data directory. Each call of `auto` has its own client, so the directory identifies the cluster. */

@@ -4,9 +4,9 @@
  */
 
 import { onAbort, unlessAborted } from "../../base/async/abort.ts";
+import { warn } from "../../base/warn.ts";
 import { warnOfCallback } from "../../client/check/arguments.ts";
 import { internalsOf } from "../../client/internals.ts";
-import { warn } from "../../client/support/warn.ts";
 import type { CheckedOptions } from "../check-options.ts";
 import type { AutoInstance } from "../options.ts";
 import { processMap } from "./process-state.ts";

@@ -14,7 +14,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 import type { RecipeLease } from "../../client/call/cluster-link.ts";
 import { privateFileMode } from "../../storage/disk/files.ts";
 import { onCleanExit } from "./clean-exit.ts";

@@ -15,12 +15,12 @@
 
 import { onAbort } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
+import { textOf } from "../../base/bytes.ts";
 import { codeOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { expectStatus } from "../../client/call/cluster-link.ts";
 import { internalsOf } from "../../client/internals.ts";
 import { giveBackItems, layoutOfWorker } from "../../client/recipes/queue/orphans.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import type { LeaseFiles, ListedLease } from "./lease-files.ts";
 
 const sweepMs = 250;

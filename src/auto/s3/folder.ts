@@ -3,8 +3,10 @@
  * Validates the arguments of `s3Backups` and URLs of buckets, and maps file names to keys.
  */
 
+import { formatValue } from "../../base/errors/format-value.ts";
+import { isObject } from "../../base/json/object.ts";
 import { checkOptions } from "../../client/check/options.ts";
-import { badRequest, formatValue, withCallName } from "../../client/support/call-error.ts";
+import { badRequest, withCallName } from "../../client/support/call-error.ts";
 
 export interface S3BackupOptions {
   /** The name of an existing bucket, or the ARN of an access point. */
@@ -31,7 +33,7 @@ const prefixBytesMax = 768;
 /** Throws `BAD_REQUEST` for invalid arguments. */
 export function folderOf(client: unknown, options: S3BackupOptions | undefined): Folder {
   try {
-    if (typeof client !== "object" || client === null || !("send" in client))
+    if (!isObject(client) || !("send" in client))
       throw badRequest("the first argument has to be an S3Client of @aws-sdk/client-s3");
     checkOptions("the store", options, { known: ["bucket", "prefix"], rejected });
     return { bucket: checkBucket(options?.bucket), prefix: normalizePrefix(options?.prefix ?? "") };

@@ -10,7 +10,7 @@ import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { realClock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
-import { warnOnce } from "../../client/support/warn.ts";
+import { warnOnce } from "../../base/warn.ts";
 import { parseBackupName } from "../decide/backup-name.ts";
 import type { S3Object } from "./folder.ts";
 import { request, type S3 } from "./request.ts";

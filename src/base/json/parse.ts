@@ -30,16 +30,6 @@ export function parseJsonText(text: string, searchedMax: number = 2 ** 20): Pars
   }
 }
 
-/** The fields of a JSON object. Empty for any other text. */
-export function parseJsonFields(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" ? { ...value } : {};
-  } catch {
-    return {};
-  }
-}
-
 /** `visit` is recursive. */
 const depthMax = 1000;
 

@@ -14,7 +14,7 @@ import { StartError, StorageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { shellWord } from "../../base/errors/shell-word.ts";
 import { isNodeError, proxyRejections } from "../../base/http/proxy-response.ts";
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 import { NodeTransport } from "../../client/transport/node-transport.ts";
 import { Cancellation, type Transport, TransportError } from "../../client/transport/transport.ts";
 import { readLocalEndpoint } from "../../cluster/host/local-access.ts";

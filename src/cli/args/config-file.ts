@@ -7,11 +7,11 @@
  */
 
 import { messageOf } from "../../base/errors/caught.ts";
+import { isObject } from "../../base/json/object.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import { inspectNames } from "../../base/json/repeated-name.ts";
 import { decodeText } from "../../base/text/decode.ts";
 import { positionOf } from "../../base/text/position.ts";
-import { isObject } from "../../client/call/response.ts";
 import { variableValue } from "../../cluster/options/variables.ts";
 import { readSmallFile } from "./file-name.ts";
 import { type ConfigFile, type Flags, pathFrom, resolveSettings, type Settings, UsageError } from "./resolve.ts";

@@ -4,6 +4,7 @@
  * one pass over them finds every difference, with one block of each in memory.
  */
 
+import { startsWith } from "../../base/bytes.ts";
 import { cronPrefix, reservedPrefix } from "../../base/recipe-keys.ts";
 import { BackupFile, BackupFormatError } from "../../storage/backup/backup-file.ts";
 import type { BackupKey } from "../../storage/backup/format.ts";
@@ -183,10 +184,6 @@ export function isReserved(key: Uint8Array, values: readonly (Uint8Array | undef
   if (startsWith(key, reservedBytes)) return true;
   if (!startsWith(key, cronBytes)) return false;
   return isScheduleNote(key) || values.some((value) => value !== undefined && isScheduleState({ key, value }));
-}
-
-function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
-  return prefix.every((byte, at) => key[at] === byte);
 }
 
 type Keys = AsyncGenerator<BackupKey, undefined, void>;

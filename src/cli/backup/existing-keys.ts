@@ -6,6 +6,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { parseJson } from "../../base/json/lenient.ts";
 import {
   isCronTickKey,
   isGroupKey,
@@ -19,7 +20,6 @@ import type { Item, KeyHead } from "../../client/api/item.ts";
 import { keysIn } from "../../client/api/transaction.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { decodeRecord, floorOf, type Times } from "../../client/recipes/schedule/record.ts";
-import { parseJson } from "../../client/support/parse-json.ts";
 import { type LoadedKey, quoteKey } from "../import/key-loader.ts";
 import { resolveProgress } from "./existing-repeats.ts";
 

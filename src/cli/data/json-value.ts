@@ -4,9 +4,9 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { type KeyLike, textOf } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
-import { type KeyLike, textOf } from "../../client/support/bytes.ts";
 
 /** Throws BAD_REQUEST. */
 export function requireJson(value: KeyLike): void {

@@ -6,8 +6,8 @@
 import { isUtf8 } from "node:buffer";
 import { joinSignals } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
+import { textOf } from "../../base/bytes.ts";
 import type { Change } from "../../client/api/change.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnKey, adviceOnPattern } from "../io/advice.ts";
 import { untilStopped } from "../io/full-pipes.ts";

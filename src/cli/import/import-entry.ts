@@ -3,7 +3,7 @@
  * Reads the entries that Balsa, etcd and Consul export, whether they come as lines, as documents or in an array.
  */
 
-import { isObject } from "../../client/call/response.ts";
+import { isObject } from "../../base/json/object.ts";
 import {
   decodeBase64,
   ImportError,

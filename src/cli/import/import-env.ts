@@ -4,8 +4,8 @@
  * rejected. Errors never show a value, since it may be a secret.
  */
 
+import { bytesOf } from "../../base/bytes.ts";
 import { positionOf } from "../../base/text/position.ts";
-import { bytesOf } from "../../client/support/bytes.ts";
 import type { Warn } from "./import-entry.ts";
 import { ImportError, type ImportedItem } from "./import-line.ts";
 

@@ -3,7 +3,7 @@
  * Detects the format of an import from its first line, and reads its keys.
  */
 
-import { isObject } from "../../client/call/response.ts";
+import { isObject } from "../../base/json/object.ts";
 import { etcdDatabaseAdvice, isEtcdDatabase } from "../../storage/backup/etcd-database.ts";
 import { magicPrefix } from "../../storage/backup/format.ts";
 import { EntryReader, type Warn } from "./import-entry.ts";

@@ -4,12 +4,12 @@
  * and values.
  */
 
+import { bytesOf } from "../../base/bytes.ts";
+import { isObject } from "../../base/json/object.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import { inspectNames } from "../../base/json/repeated-name.ts";
 import { documentsIn } from "../../base/json/scan.ts";
 import { formatPosition } from "../../base/text/position.ts";
-import { isObject } from "../../client/call/response.ts";
-import { bytesOf } from "../../client/support/bytes.ts";
 import { EntryReader, type Store, storeOf, type Warn } from "./import-entry.ts";
 import {
   type Fields,

@@ -3,11 +3,11 @@
  * Splits the input of `balsa import` into lines, and parses exported items.
  */
 
+import { bytesOf } from "../../base/bytes.ts";
+import { isObject } from "../../base/json/object.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import { timeHint } from "../../base/json/time.ts";
 import { type Decoder, decoderFor, decodeText, invalidUtf16 } from "../../base/text/decode.ts";
-import { isObject } from "../../client/call/response.ts";
-import { bytesOf } from "../../client/support/bytes.ts";
 import { parseInstantMs } from "../args/time.ts";
 import type { LoadedKey } from "./key-loader.ts";
 

@@ -10,6 +10,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { parseJson } from "../../base/json/lenient.ts";
 import {
   behindPrefix,
   deadFolder,
@@ -23,7 +24,6 @@ import {
 } from "../../base/queue-format.ts";
 import type { Operation } from "../../client/api/transaction.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import { parseJson } from "../../client/support/parse-json.ts";
 import { keyName, type LoadedKey, quoteKey } from "./key-loader.ts";
 
 interface ItemRecord {

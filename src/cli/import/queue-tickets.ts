@@ -5,6 +5,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { parseJson } from "../../base/json/lenient.ts";
 import {
   batchFolder,
   deadFolder,
@@ -18,7 +19,6 @@ import { groupAndBatchFolders, hasGroupRate, isGroupOrBatchKey, queuePrefixIn } 
 import { keysIn } from "../../client/api/transaction.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import type { Ticket } from "../../client/recipes/queue/layout.ts";
-import { parseJson } from "../../client/support/parse-json.ts";
 import { keyName, type LoadedKey, quoteKey } from "./key-loader.ts";
 
 type KeyValue = Pick<LoadedKey, "key" | "value">;

@@ -5,7 +5,8 @@
 
 import { isUtf8 } from "node:buffer";
 import { setImmediate } from "node:timers/promises";
-import { jsonField, textOf } from "../../client/support/bytes.ts";
+import { textOf } from "../../base/bytes.ts";
+import { jsonField } from "../../client/support/bytes.ts";
 import { cellOfBytes, type OutputFormat } from "./print.ts";
 import { writeStdoutOrFail } from "./stdout.ts";
 import { escapeLine, paint, type Tone } from "./terminal.ts";

@@ -3,11 +3,11 @@
  * Prints items, changes, transactions and leases as `simple`, `table` or `json`.
  */
 
+import type { JsonObject } from "../../base/json/object.ts";
 import type { Change } from "../../client/api/change.ts";
 import type { GrantedLease } from "../../client/api/held-lease.ts";
 import type { Item, KeyHead } from "../../client/api/item.ts";
 import type { Lease } from "../../client/api/leases.ts";
-import type { JsonObject } from "../../client/call/response.ts";
 import { jsonField } from "../../client/support/bytes.ts";
 import { cellOfBytes, type OutputFormat, print, printJson, printListing } from "./print.ts";
 import { writeStdout } from "./stdout.ts";

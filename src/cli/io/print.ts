@@ -4,11 +4,12 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { textOf } from "../../base/bytes.ts";
+import type { JsonObject } from "../../base/json/object.ts";
+import { isObject } from "../../base/json/object.ts";
 import type { ListedMember, Member } from "../../client/api/members.ts";
 import type { KeyValue } from "../../client/balsa-client.ts";
-import type { JsonObject } from "../../client/call/response.ts";
-import { isObject } from "../../client/call/response.ts";
-import { jsonField, textOf } from "../../client/support/bytes.ts";
+import { jsonField } from "../../client/support/bytes.ts";
 import { baseOf } from "../../client/transport/endpoints.ts";
 import { writeOut } from "./stdout.ts";
 import { escapeControls, printTable } from "./table.ts";

@@ -3,6 +3,7 @@
  * `balsa queue ls|show|add|retry|remove|cancel|clear|batches|repeats|unrepeat|pause|resume`.
  */
 
+import { bytesOf } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { nearest } from "../../base/errors/nearest.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
@@ -10,7 +11,6 @@ import { loadQueue, loadStack, retryAll } from "../../client/inspect/queues.ts";
 import { loadNamed, type Named, namedOf, nameRoots, type Reader } from "../../client/inspect/scan.ts";
 import type { Queue } from "../../client/recipes/queue/queue-types.ts";
 import type { ClearedState } from "../../client/recipes/queue/removal.ts";
-import { bytesOf } from "../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt } from "../io/confirm.ts";
 import { numberFlag, outputOf, printNotice, textFlag, withClient } from "../io/open-client.ts";

@@ -4,13 +4,13 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { textOf } from "../../base/bytes.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import type { BatchRow } from "../../client/inspect/batches.ts";
 import type { Count, ItemRow, Queue } from "../../client/inspect/queues.ts";
 import type { RepeatRow } from "../../client/inspect/repeats.ts";
 import { textOfStart, type ValueStart } from "../../client/inspect/value-starts.ts";
 import type { QueueItem } from "../../client/recipes/queue/work-queue.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, printNotice } from "../io/open-client.ts";
 import { print, printJson } from "../io/print.ts";

@@ -3,7 +3,7 @@
  * Finds what no alarm reports in the members' statuses: certificates that expire, and settings that differ.
  */
 
-import type { JsonObject } from "../../client/call/response.ts";
+import type { JsonObject } from "../../base/json/object.ts";
 import { fieldsOf } from "../../cluster/options/expectation.ts";
 import type { Problem, Statuses } from "./survey.ts";
 

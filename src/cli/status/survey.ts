@@ -5,9 +5,9 @@
 
 import { isLoopback } from "../../base/address/address.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { JsonObject } from "../../base/json/object.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { expectJson } from "../../client/call/cluster-link.ts";
-import type { JsonObject } from "../../client/call/response.ts";
 import { internalsOf } from "../../client/internals.ts";
 import { fieldsOf } from "../../cluster/options/expectation.ts";
 import type { Flags } from "../args/resolve.ts";

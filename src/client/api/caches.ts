@@ -3,16 +3,19 @@
  * Reads the values of cache groups, and manages the groups.
  */
 
+import { type KeyLike, textOf } from "../../base/bytes.ts";
+import { formatValue } from "../../base/errors/format-value.ts";
 import { type Duration, toPlainDuration } from "../../base/json/duration.ts";
+import { isObject, type JsonObject } from "../../base/json/object.ts";
 import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cluster-link.ts";
-import { errorOf, isObject, type JsonObject } from "../call/response.ts";
+import { errorOf } from "../call/response.ts";
 import { checkArguments } from "../check/arguments.ts";
 import { checkCallOptions, checkWriteOptions } from "../check/call-options.ts";
 import { checkOptions } from "../check/options.ts";
 import { checkKey, checkName, numeric } from "../check/value.ts";
-import { cachePath, jsonField, type KeyLike, textOf } from "../support/bytes.ts";
-import { badRequest, formatValue, runCall } from "../support/call-error.ts";
+import { cachePath, jsonField } from "../support/bytes.ts";
+import { badRequest, runCall } from "../support/call-error.ts";
 import { arrayIn } from "./item.ts";
 import { undefinedIfMissing } from "./key-values.ts";
 

@@ -4,12 +4,12 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
+import { bindContext, captureForBackground } from "../../base/async/context.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ClusterLink, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { type EventReader, readEvents, type WatchRequest } from "../call/read-events.ts";
 import type { WatchOptions } from "../check/call-options.ts";
-import { bindContext, captureForBackground } from "../support/async-context.ts";
 import { withCallName } from "../support/call-error.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";

@@ -4,10 +4,10 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { type JsonObject } from "../call/response.ts";
+import { parseJsonLine } from "../../base/json/lenient.ts";
+import { type JsonObject } from "../../base/json/object.ts";
 import { requiredBytesIn } from "../support/bytes.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
-import { parseJsonLine } from "../support/parse-json.ts";
 import { anyItemOf, type Item, itemOf, type KeyHead, objectOf } from "./item.ts";
 
 interface AnyChange {

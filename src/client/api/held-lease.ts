@@ -5,12 +5,12 @@
 
 import { onAbort } from "../../base/async/abort.ts";
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";
+import { captureForBackground } from "../../base/async/context.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import { type Call, type CallOptions, idempotent } from "../call/call.ts";
 import { warnOfCallback } from "../check/arguments.ts";
-import { captureForBackground } from "../support/async-context.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { withoutCall } from "../support/call-error.ts";
 

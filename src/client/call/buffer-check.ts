@@ -3,7 +3,7 @@
  * Warns of a proxy that buffers streams. A node starts each stream with an event, so a silent one is held back.
  */
 
-import { warnOnce } from "../support/warn.ts";
+import { warnOnce } from "../../base/warn.ts";
 import type { ClusterLink } from "./cluster-link.ts";
 
 /** For each client, the checks whose open connection has received an event. */

@@ -6,10 +6,12 @@
 
 import { type JoinedSignal, joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
+import { bytesOf, type KeyLike } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Outcome } from "../../base/errors/codes.ts";
-import { bytesOf, type KeyLike, keyPath } from "../support/bytes.ts";
-import { badRequest, formatValue, isTimeout, withCallName, withoutCall } from "../support/call-error.ts";
+import { formatValue } from "../../base/errors/format-value.ts";
+import { keyPath } from "../support/bytes.ts";
+import { badRequest, isTimeout, withCallName, withoutCall } from "../support/call-error.ts";
 import { RunScopes } from "../support/run-scope.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import type { Call, CallOptions } from "./call.ts";

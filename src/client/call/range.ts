@@ -3,8 +3,9 @@
  * Key ranges in byte order, read options, and their encoding in requests.
  */
 
+import { bytesOf, compareBytes, type KeyLike } from "../../base/bytes.ts";
 import { afterPrefix } from "../inspect/key-bytes.ts";
-import { bytesOf, compareBytes, jsonField, type KeyLike, queryPair } from "../support/bytes.ts";
+import { jsonField, queryPair } from "../support/bytes.ts";
 import type { CallOptions } from "./call.ts";
 
 /** The keys with a prefix (`""` matches all), or those in `[start, end)`. A missing bound leaves that side open. */

@@ -4,8 +4,9 @@
  */
 
 import { messageOf } from "../../base/errors/caught.ts";
+import { classOf, formatValue, isBytes } from "../../base/errors/format-value.ts";
 import { type ClusterSecret, containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
-import { classOf, formatValue, isBytes, OptionError } from "../support/call-error.ts";
+import { OptionError } from "../support/call-error.ts";
 import { checkOptions, namesOf } from "./options.ts";
 
 const example = '["http://127.0.0.1:8091"]';

@@ -3,7 +3,8 @@
  * The options for a put's expiry that programs bring from Redis and Workers KV.
  */
 
-import { badRequest, formatValue } from "../support/call-error.ts";
+import { formatValue } from "../../base/errors/format-value.ts";
+import { badRequest } from "../support/call-error.ts";
 import { checkFlag, numeric } from "./value.ts";
 
 type Lifetime = { readonly [Name in "ttl" | "ttlMs" | "lease" | "expires"]?: unknown };

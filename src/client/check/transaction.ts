@@ -4,8 +4,9 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { formatValue, isPlain } from "../../base/errors/format-value.ts";
 import { valueCompareHint } from "../../base/errors/value-compare.ts";
-import { badRequest, formatValue, isPlain } from "../support/call-error.ts";
+import { badRequest } from "../support/call-error.ts";
 import {
   checkNotNarrowed,
   checkOrder,

@@ -3,10 +3,11 @@
  * Validates single arguments before anything is sent: text, bytes, numbers and durations.
  */
 
+import type { KeyLike } from "../../base/bytes.ts";
+import { formatValue, isBytes } from "../../base/errors/format-value.ts";
 import { type Duration, isDuration, toDurationMs } from "../../base/json/duration.ts";
 import { timeMsMax, toInstantMs } from "../../base/json/time.ts";
-import type { KeyLike } from "../support/bytes.ts";
-import { badRequest, formatValue, isBytes } from "../support/call-error.ts";
+import { badRequest } from "../support/call-error.ts";
 
 /** Accepts a string or bytes, even empty ones. `name` is the argument's name in messages. */
 export function checkBytes(name: string, value: unknown): asserts value is KeyLike {

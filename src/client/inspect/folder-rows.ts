@@ -3,10 +3,10 @@
  * The keys and folders of a page as one list.
  */
 
+import { compareBytes } from "../../base/bytes.ts";
 import type { KeyHead } from "../api/item.ts";
 import type { Page } from "../api/listing.ts";
 import type { Order } from "../call/range.ts";
-import { compareBytes } from "../support/bytes.ts";
 
 export type Row<Head = KeyHead> =
   | { readonly kind: "folder"; readonly name: Uint8Array }

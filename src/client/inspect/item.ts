@@ -3,10 +3,10 @@
  * One item of a queue, found by its id in any state.
  */
 
+import { bytesOf, textOf } from "../../base/bytes.ts";
 import type { Compare } from "../api/transaction.ts";
 import { type Found, find, itemOf, type QueueItem, type Reading, unchanged } from "../recipes/queue/find.ts";
 import { deadOf, exists, finishedAtOf, QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
-import { bytesOf, textOf } from "../support/bytes.ts";
 import { rowOfWaiting, type WaitingRow } from "./queues.ts";
 import type { Named, Reader } from "./scan.ts";
 

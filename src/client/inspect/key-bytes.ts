@@ -3,23 +3,11 @@
  * Keys as bytes: their order, prefixes and folders.
  */
 
+import { startsWith } from "../../base/bytes.ts";
+
 export const noBytes: Uint8Array = new Uint8Array(0);
 
 const slash = 0x2f;
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
-/** Undefined if the bytes are not UTF-8. */
-export function utf8Of(bytes: Uint8Array): string | undefined {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
-
-export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
-  return prefix.every((byte, at) => key[at] === byte);
-}
 
 export function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && startsWith(a, b);

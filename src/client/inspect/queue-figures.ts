@@ -3,10 +3,10 @@
  * Derives a queue's figures from its keys, for `balsa queue`, the console and `/metrics`.
  */
 
+import { textOf } from "../../base/bytes.ts";
 import type { QueueLayout } from "../recipes/queue/layout.ts";
 import { countsOf, findOrphans, type Orphan, type QueueCounts, type StoredRecord } from "../recipes/queue/orphans.ts";
 import { oldestDueTime, type ReadFirst } from "../recipes/queue/wait-time.ts";
-import { textOf } from "../support/bytes.ts";
 
 interface QueueKeys {
   /** The number of waiting keys. */

@@ -3,6 +3,7 @@
  * The counts of a work queue, and pages of its items. No read grows with the queue's length.
  */
 
+import { bytesOf, compareBytes, textOf, utf8Of } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { batchFolder } from "../../base/queue-format.ts";
 import type { Item, KeyHead } from "../api/item.ts";
@@ -23,9 +24,8 @@ import type { WaitingKey } from "../recipes/queue/listing/waiting-keys.ts";
 import { groupIn, orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
 import { type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
-import { bytesOf, compareBytes, textOf } from "../support/bytes.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
-import { afterPrefix, utf8Of } from "./key-bytes.ts";
+import { afterPrefix } from "./key-bytes.ts";
 import { queueFigures } from "./queue-figures.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";
 import type { ValueStart, ValueStarts } from "./value-starts.ts";

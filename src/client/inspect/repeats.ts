@@ -3,11 +3,11 @@
  * Pages of a queue's repeats, for operators. It also lists a repeat that is damaged.
  */
 
+import { textOf } from "../../base/bytes.ts";
 import type { Item } from "../api/item.ts";
 import { progressOf, RepeatKeys, ruleOf } from "../recipes/queue/repeats/records.ts";
 import { nextTickOf } from "../recipes/queue/repeats/step.ts";
 import { floorOf } from "../recipes/schedule/record.ts";
-import { textOf } from "../support/bytes.ts";
 import { noBytes } from "./key-bytes.ts";
 import { type ItemRow, readPage } from "./queues.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";

@@ -3,13 +3,13 @@
  * Finds the names of a recipe, or other things that keys belong to, in pages of bounded cost.
  */
 
+import { bytesOf, compareBytes, type KeyLike, startsWith, textOf } from "../../base/bytes.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import { itemIn } from "../api/transaction.ts";
 import type { KeyClient } from "../key-client.ts";
 import type { QueueControls } from "../recipes/queue/work-queue.ts";
-import { bytesOf, compareBytes, type KeyLike, textOf } from "../support/bytes.ts";
 import { kindPrefixOf } from "../tasks/options.ts";
-import { afterPrefix, folderBelow, outermost, startsWith } from "./key-bytes.ts";
+import { afterPrefix, folderBelow, outermost } from "./key-bytes.ts";
 
 export type Recipe = "lock" | "election" | "singleton" | "schedule" | "queue";
 

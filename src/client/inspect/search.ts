@@ -3,7 +3,7 @@
  * Finds literal text in the name or value of a key, ignoring ASCII case.
  */
 
-import { bytesOf } from "../support/bytes.ts";
+import { bytesOf } from "../../base/bytes.ts";
 
 /** Each byte, with `A` to `Z` in lower case. */
 const lowerCase = Uint8Array.from({ length: 256 }, (_, byte) => (byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte));

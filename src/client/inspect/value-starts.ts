@@ -3,10 +3,10 @@
  * Reads the start of the values of a queue's items. A node sends only whole values, of up to several MiB.
  */
 
+import { utf8Of } from "../../base/bytes.ts";
 import { hasSucceeded } from "../api/transaction.ts";
 import { QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
 import { readGroups } from "../recipes/queue/listing/read-groups.ts";
-import { utf8Of } from "./key-bytes.ts";
 import type { Named, Reader } from "./scan.ts";
 
 export interface ValueStart {

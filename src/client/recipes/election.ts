@@ -3,13 +3,13 @@
  * Leader election among clients.
  */
 
+import type { KeyLike } from "../../base/bytes.ts";
 import type { Item } from "../api/item.ts";
 import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkQueueOptions, type ElectionOptions } from "../check/call-options.ts";
 import type { KeyClient } from "../key-client.ts";
-import type { KeyLike } from "../support/bytes.ts";
 import { runCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
 import { putQueueKey } from "./queue-key.ts";

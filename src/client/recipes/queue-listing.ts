@@ -3,13 +3,13 @@
  * Lists the keys of a wait queue, and has the errors for a waiter that they do not admit.
  */
 
+import { textOf } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { headOf, type KeyHead } from "../api/item.ts";
 import { pageOf } from "../api/listing.ts";
 import type { LockLimits } from "../call/call.ts";
 import { type ClusterLink, expectJson } from "../call/cluster-link.ts";
 import { rangePairs } from "../call/range.ts";
-import { textOf } from "../support/bytes.ts";
 import type { QueueKey } from "./queue-key.ts";
 
 /** All keys of a queue at one revision. */

@@ -5,12 +5,12 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
+import { bindContext } from "../../base/async/context.ts";
 import { holdProcess } from "../../base/async/timer.ts";
 import type { Change } from "../api/change.ts";
 import type { LockLimits } from "../call/call.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { bindContext } from "../support/async-context.ts";
 import { keyPath } from "../support/bytes.ts";
 import type { Deletions } from "./deletions.ts";
 import type { QueueKey } from "./queue-key.ts";

@@ -5,8 +5,8 @@
 
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { formatValue } from "../../base/errors/format-value.ts";
 import { isNotApplied } from "../call/call.ts";
-import { formatValue } from "../support/call-error.ts";
 import { encodeJson } from "../support/json-value.ts";
 import { checkTaskOptions, prefixOf } from "../tasks/options.ts";
 import { retryPauseMs } from "../tasks/requests.ts";

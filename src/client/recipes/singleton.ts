@@ -7,8 +7,9 @@
 import { onAbort } from "../../base/async/abort.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { formatValue } from "../../base/errors/format-value.ts";
 import { isNotApplied } from "../call/call.ts";
-import { formatValue, runCallSync } from "../support/call-error.ts";
+import { runCallSync } from "../support/call-error.ts";
 import { abortError } from "../tasks/abort-error.ts";
 import type { Mirror } from "../tasks/mirror.ts";
 import { checkFunction, checkTaskOptions, prefixOf } from "../tasks/options.ts";

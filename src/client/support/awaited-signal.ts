@@ -7,8 +7,8 @@
  */
 
 import { isSharedListener, onAbort } from "../../base/async/abort.ts";
+import { captureContext } from "../../base/async/context.ts";
 import { holdProcess } from "../../base/async/timer.ts";
-import { captureContext } from "./async-context.ts";
 
 /**
  * An AbortController whose signal keeps the process alive while it has listeners, as a MessagePort does. Otherwise a

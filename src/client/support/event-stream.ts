@@ -3,8 +3,8 @@
  * Reads a response stream as lines of text, and lines as server-sent events (HTML standard).
  */
 
+import { concatBytes } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { concatBytes } from "./bytes.ts";
 
 /** A block of the stream, ended by an empty line. */
 export interface StreamEvent {

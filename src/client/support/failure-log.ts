@@ -5,8 +5,8 @@
 
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { warn } from "../../base/warn.ts";
 import { describeStack } from "./thrown.ts";
-import { warn } from "./warn.ts";
 
 /** The call of a user's function that has failed. */
 export interface Occasion {

@@ -5,7 +5,7 @@
  * user's, so there it ends the key.
  */
 
-import { bytesOf, textOf } from "./bytes.ts";
+import { bytesOf, textOf } from "../../base/bytes.ts";
 
 /** A process that holds or waits for something. It reports this itself, so the text cannot be trusted. */
 export interface Holder {

@@ -4,7 +4,7 @@
  * `await`, that takes the platform's AsyncLocalStorage, which browsers lack.
  */
 
-import { type AsyncStorage, asyncHooks } from "./async-context.ts";
+import { type AsyncStorage, asyncHooks } from "../../base/async/context.ts";
 
 interface Scope<Owner> {
   readonly owner: Owner;

@@ -4,7 +4,7 @@
  */
 
 import { failuresIn, isError, joinFailures, messageOf } from "../../base/errors/caught.ts";
-import { isObject } from "../call/response.ts";
+import { isObject } from "../../base/json/object.ts";
 
 const causesMax = 8;
 /** The limit for the errors of a `SuppressedError`. */

@@ -6,16 +6,17 @@
 
 import { joinSignals, onAbort } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
+import { utf8Of } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { formatValue } from "../../base/errors/format-value.ts";
+import { warnOnce } from "../../base/warn.ts";
 import type { Change } from "../api/change.ts";
 import { arrayIn, type Item, numberIn } from "../api/item.ts";
 import { expectJson } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { queryOf } from "../call/range.ts";
-import { isSame, utf8Of } from "../inspect/key-bytes.ts";
+import { isSame } from "../inspect/key-bytes.ts";
 import { queryPair } from "../support/bytes.ts";
-import { formatValue } from "../support/call-error.ts";
-import { warnOnce } from "../support/warn.ts";
 import { retryPauseMs, type TaskRequests } from "./requests.ts";
 import type { SharedWatch } from "./shared-watch.ts";
 import { listedItemOf, TextItem } from "./text-item.ts";

@@ -3,10 +3,11 @@
  * Validates the arguments that all tasks share.
  */
 
+import { formatValue } from "../../base/errors/format-value.ts";
 import { reservedPrefix } from "../../base/recipe-keys.ts";
 import { checkOptions } from "../check/options.ts";
 import { checkBytes, checkName, durationMsOf } from "../check/value.ts";
-import { badRequest, formatValue } from "../support/call-error.ts";
+import { badRequest } from "../support/call-error.ts";
 import type { TaskOptions } from "./task.ts";
 
 /** The size limit of an escaped name: half of the key limit, so that a recipe can add its own parts. */

@@ -5,11 +5,11 @@
 
 import { joinSignals, onAbort, unlessAborted } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { warn } from "../../base/warn.ts";
 import type { Item } from "../api/item.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { warnOfCallback } from "../check/arguments.ts";
 import { type Claim, claimOn, untilReplaced } from "../support/claims.ts";
-import { warn } from "../support/warn.ts";
 import { abortError } from "./abort-error.ts";
 import { Mirror, type MirrorListener } from "./mirror.ts";
 import { Pacer } from "./pacer.ts";

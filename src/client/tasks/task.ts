@@ -5,12 +5,12 @@
 
 import { joinSignals, onAbort } from "../../base/async/abort.ts";
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";
+import { captureContext, type RunInContext } from "../../base/async/context.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Duration } from "../../base/json/duration.ts";
 import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
-import { captureContext, type RunInContext } from "../support/async-context.ts";
 import { refreshBeforeReads } from "../support/awaited-signal.ts";
 import { FailureLog, type Occasion } from "../support/failure-log.ts";
 import { RunScopes } from "../support/run-scope.ts";

@@ -3,9 +3,9 @@
  * A listed item that keeps its key and value as the text in which they arrived. Most readers of a mirror want text.
  */
 
+import { bytesOf } from "../../base/bytes.ts";
+import type { JsonObject } from "../../base/json/object.ts";
 import { expiresOf, type Item, itemOf, numberIn, objectOf } from "../api/item.ts";
-import type { JsonObject } from "../call/response.ts";
-import { bytesOf } from "../support/bytes.ts";
 
 /** `key` and `value` are encoded on each access, and a spread omits them. */
 export class TextItem implements Item {

@@ -3,10 +3,10 @@
  * One connection that watches several keys and prefixes, and hands whole revisions to their subscriptions.
  */
 
+import { bytesOf } from "../../base/bytes.ts";
 import type { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
-import { bytesOf } from "../support/bytes.ts";
 import { readRevisions, type Target } from "./revision-feed.ts";
 
 export type { Target };

@@ -3,12 +3,13 @@
  * The jobs that one attempt of `transact` acknowledges. Its commit holds only while each of them has its item.
  */
 
+import { formatValue } from "../../base/errors/format-value.ts";
 import { type Compare, type Operation, transactionRequest, transactionResultOf } from "../api/transaction.ts";
 import { isNotApplied } from "../call/call.ts";
 import { expectJson } from "../call/cluster-link.ts";
 import type { Contender } from "../call/contender.ts";
 import { attemptOfHeld, type Ending, type ForeignCommit, type Job, notHeld } from "../recipes/queue/job.ts";
-import { badRequest, formatValue } from "../support/call-error.ts";
+import { badRequest } from "../support/call-error.ts";
 
 /** Sends the commit with further compares and operations. False if it certainly was not applied, because of a conflict. */
 type Send = (fences: readonly Compare[], endings: readonly Operation[]) => Promise<boolean>;

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../base/async/clock.ts";
+import { bytesOf, compareBytes, type KeyLike, textOf } from "../../base/bytes.ts";
 import { hasInexactInteger } from "../../base/json/scan.ts";
 import { valueTextOf } from "../api/key-values.ts";
 import type { PutOptions } from "../api/put.ts";
@@ -17,7 +18,7 @@ import { addOperation, contextOfQueue } from "../recipes/queue/adding/add-operat
 import type { Job } from "../recipes/queue/job.ts";
 import { type AddOptions, addSettingsOf } from "../recipes/queue/options.ts";
 import type { Queue } from "../recipes/queue/queue-types.ts";
-import { bytesOf, compareBytes, type KeyLike, keyPath, textOf } from "../support/bytes.ts";
+import { keyPath } from "../support/bytes.ts";
 import { badRequest, isTimeout, runCall, runCallSync, withCallName } from "../support/call-error.ts";
 import { decodeJson, encodeJson, inexactIntegerError } from "../support/json-value.ts";
 import { JobSet } from "./job-set.ts";

@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
-import { parseJson } from "../support/parse-json.ts";
+import { parseJson } from "../../base/json/lenient.ts";
 import { baseOf } from "./endpoints.ts";
 import type { AnyResponse, BufferedResponse, Exchange } from "./exchange.ts";
 

@@ -4,6 +4,7 @@
  */
 
 import { isPlainResponse } from "../../base/errors/plain-response.ts";
+import { isObject } from "../../base/json/object.ts";
 
 export const untrustedCaCodes: ReadonlySet<string> = new Set([
   "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
@@ -57,7 +58,7 @@ const alertRecord = 21;
 /** The names that the certificate does cover: `, but for localhost, 10.0.0.1`. */
 function namesIn(error: Error): string {
   const certificate: unknown = "cert" in error ? error.cert : undefined;
-  if (typeof certificate !== "object" || certificate === null || !("subjectaltname" in certificate)) return "";
+  if (!isObject(certificate) || !("subjectaltname" in certificate)) return "";
   const names = String(certificate.subjectaltname).matchAll(/\b(?:DNS|IP Address):([^\s,"]+)/g);
   const found = [...names].map(([, name]) => name).slice(0, 10);
   return found.length === 0 ? "" : `, but for ${found.join(", ")}`;

@@ -6,7 +6,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isError } from "../../base/errors/caught.ts";
-import { isObject } from "../../client/call/response.ts";
+import { isObject } from "../../base/json/object.ts";
 import { errorCode, writeFileDurably } from "../../storage/disk/files.ts";
 
 export interface HealingRecord {

@@ -12,7 +12,7 @@ import { writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 import { BalsaClient, type ClientOptions } from "../../client/balsa-client.ts";
 import { NodeTransport } from "../../client/transport/node-transport.ts";
 import type { DirectoryWatch } from "../../storage/directory/directory-watch.ts";

@@ -6,11 +6,11 @@
 import { type Agent, request as startRequest } from "node:http";
 import { request as startSecureRequest } from "node:https";
 import { joinSignals } from "../../base/async/abort.ts";
+import { untraced } from "../../base/async/context.ts";
 import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
 import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
-import { parseJsonFields } from "../../base/json/parse.ts";
-import { untraced } from "../../client/support/async-context.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 
 export interface JsonResponse {
   readonly status: number;

@@ -3,7 +3,7 @@
  * The stderr output of `balsa cluster`: its own lines and those of its nodes, as text or JSON.
  */
 
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 
 export type LauncherLevel = "info" | "warn" | "error";
 

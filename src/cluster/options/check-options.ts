@@ -7,10 +7,10 @@
 import { isNodeId } from "../../base/address/node-id.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { classOf } from "../../base/errors/format-value.ts";
+import { isObject } from "../../base/json/object.ts";
 import { containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
-import { isObject } from "../../client/call/response.ts";
-import { classOf } from "../../client/support/call-error.ts";
 import { type ClusterOptions, perNodeOptions } from "./cluster-options.ts";
 import { nodeLimits } from "./defaults.ts";
 import {

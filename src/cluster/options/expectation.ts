@@ -6,9 +6,9 @@
 import { parseAddress } from "../../base/address/address.ts";
 import { originUrl } from "../../base/cache/group-rules.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
+import { classOf, formatValue } from "../../base/errors/format-value.ts";
 import { quoted } from "../../base/errors/secret.ts";
 import { isDuration } from "../../base/json/duration.ts";
-import { classOf, formatValue } from "../../client/support/call-error.ts";
 
 /** Returns null for a valid value. Otherwise returns what is expected, as text that follows "has to be". */
 export type Expectation = (value: unknown) => string | null;

@@ -3,9 +3,9 @@
  * Who the user is, and what the token allows. This only decides what is shown: the node checks every request.
  */
 
+import { bytesOf, type KeyLike, startsWith } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { startsWith } from "../../client/inspect/key-bytes.ts";
-import { bytesIn, bytesOf, type KeyLike } from "../../client/support/bytes.ts";
+import { bytesIn } from "../../client/support/bytes.ts";
 import type { Api } from "./api.ts";
 
 export interface Identity {

@@ -3,7 +3,7 @@
  * Splits bytes into plain text and escapes, so that no character is invisible or reorders its neighbours.
  */
 
-import { utf8Of } from "../../client/inspect/key-bytes.ts";
+import { utf8Of } from "../../base/bytes.ts";
 
 export interface Segment {
   readonly text: string;

@@ -5,15 +5,16 @@
  */
 
 import { messageOf } from "../../base/errors/caught.ts";
+import { isObject } from "../../base/json/object.ts";
 import { EtcdError } from "../errors.ts";
-import { type Field, type Fields, isBytes, isDefault, isFields, type Layout } from "./layout.ts";
+import { type Field, type Fields, isBytes, isDefault, type Layout } from "./layout.ts";
 import { encodeMessage } from "./protobuf.ts";
 import { containsLists, pieceBytes, valuesOf } from "./steps.ts";
 
 /** 64-bit integers become text, bytes become base64, and defaults are omitted. */
 export function messageToJson({ fields }: Layout, message: unknown): Fields {
   const json: Fields = {};
-  if (!isFields(message)) return json;
+  if (!isObject(message)) return json;
   for (const field of fields) {
     const value = message[field.name];
     if (isDefault(value)) continue;
@@ -44,7 +45,7 @@ function* textOf({ fields }: Layout, message: unknown): Generator<string, void> 
   let comma = "";
   for (const field of fields) {
     let before = `${comma}"${field.jsonName}":${field.isRepeated ? "[" : ""}`;
-    for (const value of valuesOf(field, isFields(message) ? message[field.name] : undefined)) {
+    for (const value of valuesOf(field, isObject(message) ? message[field.name] : undefined)) {
       if (containsLists(field)) {
         yield before;
         yield* textOf(field.message, value);
@@ -81,7 +82,7 @@ function keepLongInteger(_: string, value: unknown, { source = "" }: { source?: 
 }
 
 function messageFromJson({ fields }: Layout, json: unknown, what: string): Fields {
-  if (!isFields(json)) throw invalid(`${what} is not an object`);
+  if (!isObject(json)) throw invalid(`${what} is not an object`);
   const message: Fields = {};
   for (const field of fields) {
     const value = json[field.jsonName] ?? (field.jsonName.includes("_") ? json[field.name] : undefined);

@@ -99,10 +99,6 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value);
 }
 
-export function isFields(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 function isScalar(type: string): type is Scalar {
   return Object.hasOwn(scalarDefaults, type);
 }

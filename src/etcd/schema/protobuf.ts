@@ -5,8 +5,9 @@
 
 import protobuf, { type Long, type Reader, type Writer } from "protobufjs/minimal.js";
 import { messageOf } from "../../base/errors/caught.ts";
+import { isObject } from "../../base/json/object.ts";
 import { EtcdError, etcdError } from "../errors.ts";
-import { delimitedType, type Field, type Fields, isBytes, isDefault, isFields, type Layout } from "./layout.ts";
+import { delimitedType, type Field, type Fields, isBytes, isDefault, type Layout } from "./layout.ts";
 import { containsLists, pieceBytes, valuesOf } from "./steps.ts";
 
 /** Only transactions nest, two messages a level, and etcd's limit of 128 operations allows 128 levels. */
@@ -42,7 +43,7 @@ export function* encodeMessageInSteps(layout: Layout, message: unknown, pieces: 
     writer.reset();
   };
   function* write({ fields }: Layout, values: unknown): Generator<void, void> {
-    if (!isFields(values)) throw new TypeError("a message is not an object");
+    if (!isObject(values)) throw new TypeError("a message is not an object");
     for (const field of fields)
       for (const value of valuesOf(field, values[field.name])) {
         if (containsLists(field)) yield* writeNested(field, value);
@@ -76,7 +77,7 @@ function bytesOf(writer: Writer): Buffer {
 }
 
 function writeFields(writer: Writer, { fields }: Layout, message: unknown): void {
-  if (!isFields(message)) throw new TypeError("a message is not an object");
+  if (!isObject(message)) throw new TypeError("a message is not an object");
   for (const field of fields) {
     const value = message[field.name];
     if (isDefault(value)) continue;

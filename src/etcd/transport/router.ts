@@ -4,13 +4,14 @@
  */
 
 import { ambientFields } from "../../base/http/cors.ts";
+import { isObject } from "../../base/json/object.ts";
 import type { Guard, GuardedRequest } from "../../server/listener/guard.ts";
 import type { Call } from "../../server/service/auth/access.ts";
 import type { EtcdContext } from "../context.ts";
 import { EtcdError, etcdError } from "../errors.ts";
 import { type Handlers, type Method, methods, pagePaths, services } from "../methods.ts";
 import type { Page } from "../rpc.ts";
-import { type Fields, isFields, layoutOf } from "../schema/layout.ts";
+import { type Fields, layoutOf } from "../schema/layout.ts";
 import { enums } from "../schema/table.ts";
 import { type Effect, EtcdCall, type Port, type Signature } from "./call.ts";
 import type { GatewayWire } from "./gateway.ts";
@@ -173,7 +174,7 @@ export class Router {
 /** etcd applies its limit to the requests that go through its log. */
 function onlyReads({ name }: Route, { success, failure }: Fields): boolean {
   if (name !== "Txn") return name === "Range";
-  return [success, failure].flat().every((operation) => isFields(operation) && operation["requestRange"] !== undefined);
+  return [success, failure].flat().every((operation) => isObject(operation) && operation["requestRange"] !== undefined);
 }
 
 function effectOf({ name }: Route, request: Fields): Effect {
@@ -184,9 +185,9 @@ function effectOf({ name }: Route, request: Fields): Effect {
 
 function changesKeys({ success, failure }: Fields): boolean {
   return [success, failure].flat().some((operation) => {
-    if (!isFields(operation) || operation["requestRange"] !== undefined) return false;
+    if (!isObject(operation) || operation["requestRange"] !== undefined) return false;
     const nested = operation["requestTxn"];
-    return !isFields(nested) || changesKeys(nested);
+    return !isObject(nested) || changesKeys(nested);
   });
 }
 

@@ -6,7 +6,7 @@
 
 import { ownerOf } from "../../base/cache/owners.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 import { CallError, type HttpCall, type HttpCallResponse } from "../peers/http-call.ts";
 import { MemberCaller } from "../peers/member-caller.ts";
 import {

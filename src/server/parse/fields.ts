@@ -6,6 +6,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { parsePlainDurationMs } from "../../base/json/duration.ts";
+import { isObject } from "../../base/json/object.ts";
 import { parseTimeMs, timeHint } from "../../base/json/time.ts";
 import { leaseTtlMsMax, leaseTtlMsMin } from "../../kv/limits.ts";
 
@@ -24,8 +25,7 @@ export class Fields {
 
   /** Throws BAD_REQUEST for anything but an object with fields among `allowed`. */
   static of(value: unknown, what: string, allowed: readonly string[]): Fields {
-    if (typeof value !== "object" || value === null || Array.isArray(value))
-      throw badRequest(`${what} is not an object`);
+    if (!isObject(value)) throw badRequest(`${what} is not an object`);
     const values = new Map<string, unknown>();
     for (const name of Object.keys(value)) {
       if (!allowed.includes(name)) throw badRequest(`${what} has the field ${quoteName(name)}, which is unknown there`);

@@ -3,6 +3,7 @@
  * Parses JSON bodies (RFC 8259), and rejects text that two parsers could interpret differently.
  */
 
+import { isObject } from "../../base/json/object.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import { inspectNames, type JsonBounds } from "../../base/json/repeated-name.ts";
 import { nestsDeeperThan } from "../../base/json/scan.ts";
@@ -27,8 +28,7 @@ export function parseJsonObject(body: Uint8Array): object {
   const parsed = parseJsonText(text, searchedMax);
   if (parsed.kind === "fault") throw badRequest(`the body is not JSON: ${parsed.why}`);
   const { value } = parsed;
-  if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw badRequest("the body is not a JSON object");
+  if (!isObject(value)) throw badRequest("the body is not a JSON object");
   if (names.kind === "repeated")
     throw badRequest(
       `the body names ${quoteName(names.name)} twice in one object, again at ${formatPosition(text, names.at)}`,

@@ -7,7 +7,7 @@
 import { parseAddress } from "../../base/address/address.ts";
 import { patienceMsMax } from "../../base/dns/lookup-queue.ts";
 import { isPlainResponse } from "../../base/errors/plain-response.ts";
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 import { hasBalsaErrorType, mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { NodeAgents } from "../../base/tls/node-agents.ts";

@@ -4,11 +4,10 @@
  * reading looks only at the keys that have changed.
  */
 
+import { textOf, utf8Of } from "../../base/bytes.ts";
 import { endOfBehind, endOfFolder } from "../../base/queue-format.ts";
-import { utf8Of } from "../../client/inspect/key-bytes.ts";
 import { type QueueLayout, runningOf, waitingOf } from "../../client/recipes/queue/layout.ts";
 import type { StoredRecord } from "../../client/recipes/queue/orphans.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
 /**

@@ -3,9 +3,9 @@
  * Remembers the unfinished batches of a queue, so that a later reading looks only at the records that have changed.
  */
 
+import { textOf } from "../../base/bytes.ts";
 import { batchFolder } from "../../base/queue-format.ts";
 import { batchRecordOf, progressOf } from "../../client/recipes/queue/batches/record.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
 /** When each unfinished batch was created, by the key of its record. Readings update it in place, like `FailedFronts`. */

@@ -4,10 +4,10 @@
  */
 
 import type { ServerClock } from "../../base/async/server-clock.ts";
-import { afterPrefix, folderBelow, noBytes, startsWith, utf8Of } from "../../client/inspect/key-bytes.ts";
+import { bytesOf, startsWith, utf8Of } from "../../base/bytes.ts";
+import { afterPrefix, folderBelow, noBytes } from "../../client/inspect/key-bytes.ts";
 import { type Named, namedOf, nameIn, type Recipe } from "../../client/inspect/scan.ts";
 import type { StoredRecord } from "../../client/recipes/queue/orphans.ts";
-import { bytesOf } from "../../client/support/bytes.ts";
 import { kindPrefixOf } from "../../client/tasks/options.ts";
 import type { KeyRange } from "../../kv/rows/keys.ts";
 import type { KeyItem, KeyRecord } from "../../kv/rows/record.ts";

@@ -4,13 +4,13 @@
  * it adjusts the counts by the keys that were created and deleted, and skips each queue that has not changed.
  */
 
+import { textOf, utf8Of } from "../../base/bytes.ts";
 import { batchFolder, deadFolder, leadFolder, waitingFolder } from "../../base/queue-format.ts";
-import { folderBelow, utf8Of } from "../../client/inspect/key-bytes.ts";
+import { folderBelow } from "../../client/inspect/key-bytes.ts";
 import { queueFigures } from "../../client/inspect/queue-figures.ts";
 import type { Named } from "../../client/inspect/scan.ts";
 import { QueueLayout } from "../../client/recipes/queue/layout.ts";
 import type { QueueCounts } from "../../client/recipes/queue/orphans.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import { kindPrefixOf } from "../../client/tasks/options.ts";
 import { keyName } from "../../kv/rows/keys.ts";
 import { recountRowsOf } from "../../kv/state-view.ts";

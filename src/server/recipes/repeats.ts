@@ -3,11 +3,11 @@
  * Finds the earliest tick for which a repeat of a queue still lacks its item.
  */
 
+import { textOf } from "../../base/bytes.ts";
 import type { QueueLayout } from "../../client/recipes/queue/layout.ts";
 import { itemIdOf, progressOf, RepeatKeys, ruleOf } from "../../client/recipes/queue/repeats/records.ts";
 import { floorOf } from "../../client/recipes/schedule/record.ts";
 import { storedTickAfter } from "../../client/recipes/schedule/ticks.ts";
-import { textOf } from "../../client/support/bytes.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
 /** The tick may lie in the future, so it stays valid while the queue is unchanged. Infinity if there is none. */

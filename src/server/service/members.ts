@@ -5,7 +5,7 @@
 
 import { listMembers, type MemberDescription } from "../../actors/ingress/members/list.ts";
 import type { IngressRequest, MemberEdit, Outcome } from "../../actors/ingress/request.ts";
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 import { type AccessRequest, isAllowed } from "../../kv/permission.ts";
 import type { CacheMember } from "../cache/group.ts";
 import { CallError, type HttpCallResponse } from "../peers/http-call.ts";

@@ -3,7 +3,7 @@
  * Reads a change file from start to end, one block at a time, and verifies everything that it reads.
  */
 
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
 import { compareBytes } from "../../kv/rows/keys.ts";
 import { isNonNegativeInteger } from "../snapshot/format.ts";

@@ -20,6 +20,7 @@ import { assert } from "../../base/errors/assert.ts";
 import { DamageError, StartError, StorageError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import { shellWord } from "../../base/errors/shell-word.ts";
+import { isObject } from "../../base/json/object.ts";
 import type { Founding, NodeId } from "../../raft/types.ts";
 import {
   errorCode,
@@ -291,7 +292,7 @@ function parseIdentity(file: string, text: string): IdentityFile {
 
 /** A missing `learner` means a voter: a plain JavaScript program may have left it out. */
 function isNodeOrigin(value: unknown): value is NodeOrigin {
-  if (typeof value !== "object" || value === null || !("kind" in value)) return false;
+  if (!isObject(value) || !("kind" in value)) return false;
   if (value.kind === "bootstrap") return true;
   if (value.kind === "found") return "voters" in value && Array.isArray(value.voters) && "policy" in value;
   return value.kind === "join" && "url" in value && typeof value.url === "string";

@@ -5,7 +5,7 @@
  */
 
 import { readFile } from "node:fs/promises";
-import { parseJsonFields } from "../../base/json/parse.ts";
+import { parseJsonFields } from "../../base/json/lenient.ts";
 import type { BootPeerRecords } from "../../raft/options.ts";
 import type {
   CommittedTerm,

@@ -5,6 +5,7 @@
 
 import { isIncarnation, isNodeId } from "../../base/address/node-id.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
+import { isObject } from "../../base/json/object.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
 import type { NodeId } from "../../raft/types.ts";
 
@@ -74,14 +75,14 @@ export function recordOf<Field extends string>(
   fields: readonly Field[],
   name: string,
 ): Readonly<Record<Field, unknown>> {
-  if (typeof value !== "object" || value === null || Array.isArray(value) || isBytes(value)) {
+  if (!isObject(value) || isBytes(value)) {
     throw fieldError(name, "a map");
   }
   const keys = Object.keys(value);
   if (keys.length !== fields.length || !fields.every((field) => Object.hasOwn(value, field))) {
     throw fieldError(name, `a map of ${fields.join(", ")}`);
   }
-  return value as Readonly<Record<Field, unknown>>;
+  return value;
 }
 
 function fieldError(name: string, expected: string): CodecError {

@@ -6,7 +6,7 @@
 import { constants } from "node:os";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
-import { textOf } from "../../../src/client/support/bytes.ts";
+import { textOf } from "../../../src/base/bytes.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";

@@ -5,10 +5,10 @@
 
 import { expect } from "chai";
 import { after, afterEach, before, describe, it } from "mocha";
+import { textOf } from "../../../src/base/bytes.ts";
 import { BalsaClient, type ClientOptions } from "../../../src/client/balsa-client.ts";
 import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts";
 import type { StoreClient } from "../../../src/client/store-client.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
 import { makeLocalClient } from "../../../src/cluster/host/local-access.ts";
 import type { Cluster } from "../../../src/cluster/options/cluster-options.ts";
 import type { RunningNode } from "../../../src/cluster/running-node.ts";

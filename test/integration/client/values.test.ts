@@ -5,11 +5,11 @@
 
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { textOf } from "../../../src/base/bytes.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts";
 import type { StoreClient } from "../../../src/client/store-client.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 

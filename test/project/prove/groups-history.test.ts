@@ -7,9 +7,9 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { faultKinds, History } from "../../../scripts/prove/apps/groups/history.ts";
 import { countsOf, fateOf, groupOf, hasRate, limitOf, rate } from "../../../scripts/prove/apps/groups/plan.ts";
+import { bytesOf } from "../../../src/base/bytes.ts";
 import { behindPrefix, parkedPosition } from "../../../src/base/queue-format.ts";
 import type { Change } from "../../../src/client/index.ts";
-import { bytesOf } from "../../../src/client/support/bytes.ts";
 
 /** The keys of one revision. Null deletes. */
 type Keys = Readonly<Record<string, object | number | null>>;

@@ -6,8 +6,8 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { History, queuePrefix, rate } from "../../../scripts/prove/apps/repeats/history.ts";
+import { bytesOf } from "../../../src/base/bytes.ts";
 import type { Change } from "../../../src/client/index.ts";
-import { bytesOf } from "../../../src/client/support/bytes.ts";
 
 /** The keys of one revision. Null deletes. */
 type Keys = Readonly<Record<string, object | null>>;

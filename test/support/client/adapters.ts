@@ -7,9 +7,9 @@ import { once } from "node:events";
 import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Express } from "express";
+import { textOf } from "../../../src/base/bytes.ts";
 import { internalsOf } from "../../../src/client/internals.ts";
 import type { StoreClient } from "../../../src/client/store-client.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
 
 /** Texts that a careless encoding rejects, or confuses with each other. */
 export const awkwardKeys: readonly string[] = [

@@ -3,8 +3,8 @@
  * Adds and inspects the items of groups on a `QueueStage`.
  */
 
+import { textOf } from "../../../src/base/bytes.ts";
 import type { AddOptions } from "../../../src/client/index.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
 import { collect } from "../streams.ts";
 import type { QueueStage } from "./queue-stage.ts";
 

@@ -3,7 +3,7 @@ import { memoryAdapter } from "better-auth/adapters/memory";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type SecondaryStorage, secondaryStorage } from "../../../src/adapters/better-auth/index.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
+import { textOf } from "../../../src/base/bytes.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { failureOf } from "../../support/until.ts";
 

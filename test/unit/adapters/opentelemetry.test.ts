@@ -17,8 +17,8 @@ import { NodeTracerProvider, type ReadableSpan, type SpanProcessor } from "@open
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { instrument } from "../../../src/adapters/opentelemetry/index.ts";
+import { textOf } from "../../../src/base/bytes.ts";
 import { addOperation } from "../../../src/client/index.ts";
-import { textOf } from "../../../src/client/support/bytes.ts";
 import { queueStage } from "../../support/client/queue-stage.ts";
 import { failureOf } from "../../support/until.ts";
 import { warningsDuring } from "../../support/warnings.ts";

@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import { rateLimitStore } from "../../../src/adapters/express-rate-limit.ts";
 import { withPrivateKeys } from "../../../src/adapters/private-keys.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
-import { formatValue } from "../../../src/client/support/call-error.ts";
+import { formatValue } from "../../../src/base/errors/format-value.ts";
 import { memoryCluster } from "../../../src/testing/index.ts";
 import { failureOf } from "../../support/until.ts";
 

@@ -6,7 +6,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
-import { bytesOf } from "../../../src/client/support/bytes.ts";
+import { bytesOf } from "../../../src/base/bytes.ts";
 import { CompleteResponse } from "../../../src/client/transport/complete-response.ts";
 import { MemoryTransport } from "../../../src/testing/memory-transport.ts";
 import { queueStage } from "../../support/client/queue-stage.ts";

@@ -4,11 +4,12 @@
  * Messages that are not durable go through the nodes' relay instead, under the same key.
  */
 
+import { formatValue } from "../../../base/errors/format-value.ts";
+import { warn } from "../../../base/warn.ts";
 import { checkArguments } from "../../check/arguments.ts";
 import { checkOptions } from "../../check/options.ts";
-import { badRequest, formatValue, runCall } from "../../support/call-error.ts";
+import { badRequest, runCall } from "../../support/call-error.ts";
 import { encodeJson } from "../../support/json-value.ts";
-import { warn } from "../../support/warn.ts";
 import { checkFunction, prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { Task } from "../../tasks/task.ts";

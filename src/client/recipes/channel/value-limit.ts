@@ -5,8 +5,8 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { isObject, type JsonObject } from "../../../base/json/object.ts";
 import { type ClusterLink, expectJson } from "../../call/cluster-link.ts";
-import { isObject, type JsonObject } from "../../call/response.ts";
 
 /** The limit is read again after this time, because nodes may restart with another. */
 const cacheMs = 5_000;

@@ -3,9 +3,9 @@
  * The items whose last attempt has failed: lists them, and deletes them after `keepDead`.
  */
 
+import { textOf } from "../../../base/bytes.ts";
 import type { Item } from "../../api/item.ts";
 import { itemIn, type Operation } from "../../api/transaction.ts";
-import { textOf } from "../../support/bytes.ts";
 import { decodeJson } from "../../support/json-value.ts";
 import { hasCode } from "../../support/thrown.ts";
 import type { TaskContext } from "../../tasks/task.ts";

@@ -3,13 +3,13 @@
  * Finds an item by its id, in whichever state it is, and completes what an ended attempt has left to do.
  */
 
+import { textOf } from "../../../base/bytes.ts";
+import { parseJson } from "../../../base/json/lenient.ts";
+import { isObject } from "../../../base/json/object.ts";
 import { positionOfId } from "../../../base/queue-format.ts";
 import type { Item, KeyHead } from "../../api/item.ts";
 import { type Compare, itemIn, type Operation } from "../../api/transaction.ts";
-import { isObject } from "../../call/response.ts";
-import { textOf } from "../../support/bytes.ts";
 import { decodeJson } from "../../support/json-value.ts";
-import { parseJson } from "../../support/parse-json.ts";
 import { batchIdIn, mayBeInBatch, ticketFieldsOf } from "./batches/tickets.ts";
 import {
   deadOf,

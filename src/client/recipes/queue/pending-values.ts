@@ -7,9 +7,9 @@
  * However the attempt ends, any worker then turns the pending value into a waiting item, in a further transaction.
  */
 
+import { textOf } from "../../../base/bytes.ts";
 import type { KeyHead } from "../../api/item.ts";
 import type { ReadOptions } from "../../call/range.ts";
-import { textOf } from "../../support/bytes.ts";
 import { findSettled } from "./find.ts";
 import { runningOf } from "./layout.ts";
 import type { Orphan, QueueContext } from "./orphans.ts";

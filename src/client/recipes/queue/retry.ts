@@ -4,9 +4,9 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { isObject } from "../../../base/json/object.ts";
 import { hadFreeAttempt, isSuspect } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
-import { isObject } from "../../call/response.ts";
 import { checkOptions } from "../../check/options.ts";
 import { type Found, findSettled, unchanged } from "./find.ts";
 import { deadOf, uniqueName, writtenAt } from "./layout.ts";

@@ -4,9 +4,9 @@
  * first key of each is read.
  */
 
+import { textOf } from "../../../base/bytes.ts";
 import { endOfFolder, startOfNextPriority, timeOf } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
-import { textOf } from "../../support/bytes.ts";
 import { isLastAttempt, planOf, type QueueLayout, runningOf } from "./layout.ts";
 import { listRunning, type Orphan, type QueueContext, type StoredRecord } from "./orphans.ts";
 

@@ -3,10 +3,11 @@
  * The options of a schedule, with the names that other cron libraries have for the time zone.
  */
 
+import { formatValue } from "../../../base/errors/format-value.ts";
 import type { Duration } from "../../../base/json/duration.ts";
-import { isObject } from "../../call/response.ts";
+import { isObject } from "../../../base/json/object.ts";
 import { durationMsOf, numeric } from "../../check/value.ts";
-import { badRequest, formatValue } from "../../support/call-error.ts";
+import { badRequest } from "../../support/call-error.ts";
 import { checkFunction, checkTaskOptions } from "../../tasks/options.ts";
 import type { TaskOptions } from "../../tasks/task.ts";
 

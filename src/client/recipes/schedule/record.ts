@@ -3,11 +3,11 @@
  * The stored state of a schedule: JSON with times in RFC 3339.
  */
 
+import { textOf } from "../../../base/bytes.ts";
+import { parseJson } from "../../../base/json/lenient.ts";
+import { isObject, type JsonObject } from "../../../base/json/object.ts";
 import type { Item } from "../../api/item.ts";
-import { isObject, type JsonObject } from "../../call/response.ts";
-import { textOf } from "../../support/bytes.ts";
 import { badRequest } from "../../support/call-error.ts";
-import { parseJson } from "../../support/parse-json.ts";
 import { describeFailure, describeStack } from "../../support/thrown.ts";
 import type { Ticks } from "./ticks.ts";
 

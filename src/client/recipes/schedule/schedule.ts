@@ -9,10 +9,11 @@
 import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import type { Clock } from "../../../base/async/clock.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { formatValue } from "../../../base/errors/format-value.ts";
 import type { Item } from "../../api/item.ts";
 import { type Compare, type Transaction, transactionRequest, transactionResultOf } from "../../api/transaction.ts";
 import { expectJson } from "../../call/cluster-link.ts";
-import { badRequest, formatValue, runCallSync } from "../../support/call-error.ts";
+import { badRequest, runCallSync } from "../../support/call-error.ts";
 import { hasCode } from "../../support/thrown.ts";
 import { isAbortOf } from "../../tasks/abort-error.ts";
 import { prefixOf } from "../../tasks/options.ts";

@@ -5,7 +5,8 @@
 
 import type { Cron } from "croner";
 import { messageOf } from "../../../base/errors/caught.ts";
-import { badRequest, formatValue } from "../../support/call-error.ts";
+import { formatValue } from "../../../base/errors/format-value.ts";
+import { badRequest } from "../../support/call-error.ts";
 import { checkExpression, checkTimezone, parseExpression } from "./expression.ts";
 
 /** A parsed expression holds a table of 10 000 years, so schedules share a few instead of keeping one each. */

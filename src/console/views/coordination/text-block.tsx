@@ -4,7 +4,7 @@
  */
 
 import type { VNode } from "preact";
-import { utf8Of } from "../../../client/inspect/key-bytes.ts";
+import { utf8Of } from "../../../base/bytes.ts";
 import { CopyButton, formatBytes, KeyText } from "../../ui/index.ts";
 import { indentJson, kindOf } from "../keys/model/value-text.ts";
 

@@ -5,7 +5,8 @@
 
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { folderOf, isSame, outermost, startsWith } from "../../../client/inspect/key-bytes.ts";
+import { startsWith } from "../../../base/bytes.ts";
+import { folderOf, isSame, outermost } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, useAction, useSession } from "../../api/index.ts";
 import { Button, Checkbox, Empty, Forbidden, Loaded, navigate, Problem, plural, Table } from "../../ui/index.ts";
 import { DeletedKey } from "./deleted-key.tsx";

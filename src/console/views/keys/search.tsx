@@ -5,8 +5,8 @@
 
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { folderOf, startsWith } from "../../../client/inspect/key-bytes.ts";
-import { bytesOf } from "../../../client/support/bytes.ts";
+import { bytesOf, startsWith } from "../../../base/bytes.ts";
+import { folderOf } from "../../../client/inspect/key-bytes.ts";
 import { useSession } from "../../api/index.ts";
 import { Button, Field, formatBytes, Problem, plural } from "../../ui/index.ts";
 import { DeletedKey } from "./deleted-key.tsx";

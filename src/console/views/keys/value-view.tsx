@@ -5,8 +5,8 @@
 
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { utf8Of } from "../../../base/bytes.ts";
 import type { Item } from "../../../client/api/item.ts";
-import { utf8Of } from "../../../client/inspect/key-bytes.ts";
 import { Button, CopyButton, formatBytes, KeyText } from "../../ui/index.ts";
 import { type Excerpt, hexDumpOf, hexOf, indentJson, kindOf, startBytes, startOf } from "./model/value-text.ts";
 

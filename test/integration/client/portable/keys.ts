@@ -5,9 +5,9 @@
 
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
+import { bytesOf, textOf } from "../../../../src/base/bytes.ts";
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 import type { StoreClient } from "../../../../src/client/store-client.ts";
-import { bytesOf, textOf } from "../../../../src/client/support/bytes.ts";
 import { failureOf } from "../../../support/until.ts";
 import type { Subject } from "./subject.ts";
 

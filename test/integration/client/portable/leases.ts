@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { bytesOf, textOf } from "../../../../src/client/support/bytes.ts";
+import { bytesOf, textOf } from "../../../../src/base/bytes.ts";
 import { failureOf } from "../../../support/until.ts";
 import type { Subject } from "./subject.ts";
 

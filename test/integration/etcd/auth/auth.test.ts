@@ -8,8 +8,8 @@ import { type ClientHttp2Session, connect } from "node:http2";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { isObject } from "../../../../src/base/json/object.ts";
 import { type MethodName, methods } from "../../../../src/etcd/methods.ts";
-import { isFields } from "../../../../src/etcd/schema/layout.ts";
 import type { LogLine } from "../../../../src/index.ts";
 import { makeCa, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
 import { base64, callGrpc, type GrpcCall } from "../../../support/etcd/method-call.ts";
@@ -65,7 +65,7 @@ describe("etcd's API with tokens", function () {
   async function revision(): Promise<unknown> {
     const response = await callGrpc(session, "Range", { key: base64("a") }, tokenOf("admin")).first;
     const header = response?.["header"];
-    if (!isFields(header)) throw new Error("the admin's read has failed");
+    if (!isObject(header)) throw new Error("the admin's read has failed");
     return header["revision"];
   }
 

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from "node:util";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { bytesOf } from "../../../../src/base/bytes.ts";
 import { changeText } from "../../../../src/cli/io/print-change.ts";
-import { bytesOf } from "../../../../src/client/support/bytes.ts";
 
 describe("the text of a planned change", () => {
   const update = { action: "update", key: bytesOf("a/b"), before: bytesOf("1\n2"), after: bytesOf("") } as const;

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { textOf } from "../../../../src/base/bytes.ts";
 import { itemOf } from "../../../../src/client/api/item.ts";
-import { textOf } from "../../../../src/client/support/bytes.ts";
 
 describe("the bytes of a parsed item", () => {
   it("fill a buffer of their own, which later items leave alone", () => {

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { bytesOf } from "../../../../src/base/bytes.ts";
 import { TextSearch } from "../../../../src/client/inspect/search.ts";
-import { bytesOf } from "../../../../src/client/support/bytes.ts";
 
 const isIn = (text: string, within: string): boolean => new TextSearch(text).isIn(bytesOf(within));
 

@@ -5,11 +5,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import { bytesOf } from "../../../../src/base/bytes.ts";
 import { loadItem } from "../../../../src/client/inspect/item.ts";
 import { addDoneFields, doneFieldsBytes, loadQueue, loadRunning } from "../../../../src/client/inspect/queues.ts";
 import { namedOf, type Reader } from "../../../../src/client/inspect/scan.ts";
 import { ValueStarts } from "../../../../src/client/inspect/value-starts.ts";
-import { bytesOf } from "../../../../src/client/support/bytes.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";
 
 describe("the rows of a queue's items", () => {

@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { hostname } from "node:os";
 import { describe, it } from "mocha";
+import { bytesOf, textOf } from "../../../../src/base/bytes.ts";
 import type { Task } from "../../../../src/client/index.ts";
 import { loadItem } from "../../../../src/client/inspect/item.ts";
 import {
@@ -28,7 +29,6 @@ import {
   type RowPage,
 } from "../../../../src/client/inspect/scan.ts";
 import { ValueStarts } from "../../../../src/client/inspect/value-starts.ts";
-import { bytesOf, textOf } from "../../../../src/client/support/bytes.ts";
 import { holderOf, tagOf } from "../../../../src/client/support/holder.ts";
 import { loadContenders, loadElection, release } from "../../../../src/console/views/coordination/model/contenders.ts";
 import { loadLease, loadLeasesOfKeys } from "../../../../src/console/views/coordination/model/leases.ts";

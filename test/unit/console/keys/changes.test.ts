@@ -5,10 +5,10 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { bytesOf } from "../../../../src/base/bytes.ts";
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 import type { Item } from "../../../../src/client/api/item.ts";
 import type { KeyClient } from "../../../../src/client/key-client.ts";
-import { bytesOf } from "../../../../src/client/support/bytes.ts";
 import { codeOf } from "../../../../src/console/api/api.ts";
 import { ChangeLog } from "../../../../src/console/views/keys/model/change-log.ts";
 import { readItem } from "../../../../src/console/views/keys/model/history.ts";

@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
-import { bytesOf } from "../../../../src/client/support/bytes.ts";
+import { bytesOf } from "../../../../src/base/bytes.ts";
 import { diffOf, excerptOf, type LineDiff } from "../../../../src/console/views/keys/model/line-diff.ts";
 
 const limits = { context: 1, runMax: 3, linesMax: 20, lengthMax: 40 };

@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
-import { bytesOf } from "../../../../src/client/support/bytes.ts";
+import { bytesOf } from "../../../../src/base/bytes.ts";
 import { draftAs, draftOf, lineDraftOf, parseDraft } from "../../../../src/console/views/keys/model/draft.ts";
 import { hexDumpOf, indentJson, kindOf } from "../../../../src/console/views/keys/model/value-text.ts";
 

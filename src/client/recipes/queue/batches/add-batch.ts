@@ -4,10 +4,10 @@
  * calls add every item once, and in order.
  */
 
+import { bytesOf } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { groupRateClusterVersion } from "../../../../base/queue-format.ts";
 import type { Compare, Operation, Transaction, TransactionResult } from "../../../api/transaction.ts";
-import { bytesOf } from "../../../support/bytes.ts";
 import { badRequest, withoutCall } from "../../../support/call-error.ts";
 import { hasCode } from "../../../support/thrown.ts";
 import { endAfter, type TraceFields } from "../../../tasks/tracer.ts";

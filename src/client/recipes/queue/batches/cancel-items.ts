@@ -4,10 +4,10 @@
  * it moves, so no pass misses one.
  */
 
+import { textOf } from "../../../../base/bytes.ts";
 import { endOfFolder, isDelayed, isParked } from "../../../../base/queue-format.ts";
 import type { Item } from "../../../api/item.ts";
 import type { Compare } from "../../../api/transaction.ts";
-import { textOf } from "../../../support/bytes.ts";
 import { stateOf } from "../find.ts";
 import { exists, isAbsent, isLastAttempt, runningOf, waitingOf, writtenAt } from "../layout.ts";
 import { readNamed } from "../listing/read-named.ts";

@@ -3,12 +3,13 @@
  * A batch that is about to be added: the checks of its items and options.
  */
 
+import { bytesOf } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import { isObject, type JsonObject } from "../../../call/response.ts";
+import { formatValue, isPlain } from "../../../../base/errors/format-value.ts";
+import { isObject, type JsonObject } from "../../../../base/json/object.ts";
 import { checkOptions, namesOf } from "../../../check/options.ts";
 import { durationMsOf } from "../../../check/value.ts";
-import { bytesOf } from "../../../support/bytes.ts";
-import { badRequest, formatValue, isPlain } from "../../../support/call-error.ts";
+import { badRequest } from "../../../support/call-error.ts";
 import { encodeJson } from "../../../support/json-value.ts";
 import { contextOfQueue } from "../adding/add-operation.ts";
 import { checkHasValue, type NewItem } from "../adding/new-item.ts";

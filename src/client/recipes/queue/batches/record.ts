@@ -4,11 +4,11 @@
  * use this module, so it imports nothing that adds items.
  */
 
+import { textOf } from "../../../../base/bytes.ts";
+import { parseJson } from "../../../../base/json/lenient.ts";
+import { isObject } from "../../../../base/json/object.ts";
 import { addedKeyOf, countsKeyOf } from "../../../../base/queue-format.ts";
-import { isObject } from "../../../call/response.ts";
-import { textOf } from "../../../support/bytes.ts";
 import { badRequest } from "../../../support/call-error.ts";
-import { parseJson } from "../../../support/parse-json.ts";
 import type { OwnOptions, QueueLayout } from "../layout.ts";
 import { decodeName, encodeName } from "../options/ordering-key.ts";
 

@@ -3,10 +3,10 @@
  * Finds the batch of an item. Only its ticket names it, so this holds for the items of every release.
  */
 
+import { parseJson } from "../../../../base/json/lenient.ts";
+import { isObject, type JsonObject } from "../../../../base/json/object.ts";
 import { positionOfId } from "../../../../base/queue-format.ts";
 import type { Item } from "../../../api/item.ts";
-import { isObject, type JsonObject } from "../../../call/response.ts";
-import { parseJson } from "../../../support/parse-json.ts";
 import type { QueueLayout } from "../layout.ts";
 import type { Source } from "../listing/read-groups.ts";
 import { readNamed } from "../listing/read-named.ts";

@@ -6,13 +6,14 @@
 import { joinSignals, onAbort, unlessAborted } from "../../../../base/async/abort.ts";
 import { holdProcess, sleep } from "../../../../base/async/timer.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { formatValue } from "../../../../base/errors/format-value.ts";
+import { warnOnce } from "../../../../base/warn.ts";
 import type { Item } from "../../../api/item.ts";
 import { isTransient } from "../../../call/call.ts";
 import { checkOptions, namesOf } from "../../../check/options.ts";
 import { numeric } from "../../../check/value.ts";
-import { badRequest, formatValue } from "../../../support/call-error.ts";
+import { badRequest } from "../../../support/call-error.ts";
 import { hasCode, restoreFailure } from "../../../support/thrown.ts";
-import { warnOnce } from "../../../support/warn.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import { find, itemOf, outcomeOf, type QueueItem, stateOf, type View } from "../find.ts";
 import { deadOf } from "../layout.ts";

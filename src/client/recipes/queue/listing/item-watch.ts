@@ -6,12 +6,12 @@
 
 import { onAbort } from "../../../../base/async/abort.ts";
 import { Semaphore } from "../../../../base/async/semaphore.ts";
+import { textOf } from "../../../../base/bytes.ts";
 import { messageOf } from "../../../../base/errors/caught.ts";
+import { warn, warnOnce } from "../../../../base/warn.ts";
 import type { Change } from "../../../api/change.ts";
 import type { Item } from "../../../api/item.ts";
-import { textOf } from "../../../support/bytes.ts";
 import { hasCode } from "../../../support/thrown.ts";
-import { warn, warnOnce } from "../../../support/warn.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import type { TaskRuntime } from "../../../tasks/runtime.ts";
 import { find, type Reading } from "../find.ts";

@@ -3,8 +3,8 @@
  * Reads many keys of one folder. Neighbours cost the nodes much less as a range than one by one.
  */
 
+import { bytesOf, compareBytes, textOf } from "../../../../base/bytes.ts";
 import type { Item } from "../../../api/item.ts";
-import { bytesOf, compareBytes, textOf } from "../../../support/bytes.ts";
 import { readGroups, type Source } from "./read-groups.ts";
 
 const pageSizeMax = 1_000;

@@ -5,10 +5,10 @@
  */
 
 import type { ClockTimer } from "../../../../base/async/clock.ts";
+import { textOf } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { isParked } from "../../../../base/queue-format.ts";
 import type { Change } from "../../../api/change.ts";
-import { textOf } from "../../../support/bytes.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import { RepeatKeys } from "../repeats/records.ts";
 import { type Session, unregistered } from "../session.ts";

@@ -5,8 +5,8 @@
  */
 
 import type { ClockTimer } from "../../../../base/async/clock.ts";
+import { textOf } from "../../../../base/bytes.ts";
 import { keysIn } from "../../../api/transaction.ts";
-import { textOf } from "../../../support/bytes.ts";
 import { exists } from "../layout.ts";
 import type { Ticker } from "../repeats/ticker.ts";
 import type { Session } from "../session.ts";

@@ -3,9 +3,10 @@
  * An item's option `group`.
  */
 
+import { formatValue, isPlain } from "../../../../base/errors/format-value.ts";
 import { groupConcurrencyMax } from "../../../../base/queue-format.ts";
 import { checkOptions } from "../../../check/options.ts";
-import { badRequest, formatValue, isPlain } from "../../../support/call-error.ts";
+import { badRequest } from "../../../support/call-error.ts";
 import { encodeName } from "./ordering-key.ts";
 import { isGiven } from "./other-queues.ts";
 import { countOf } from "./own-options.ts";

@@ -3,10 +3,11 @@
  * The options of a queue's `list`.
  */
 
-import { isObject, type JsonObject } from "../../../call/response.ts";
+import { formatValue } from "../../../../base/errors/format-value.ts";
+import { isObject, type JsonObject } from "../../../../base/json/object.ts";
 import { checkArguments } from "../../../check/arguments.ts";
 import { checkOptions } from "../../../check/options.ts";
-import { badRequest, formatValue } from "../../../support/call-error.ts";
+import { badRequest } from "../../../support/call-error.ts";
 import { batchNameOf } from "../batches/record.ts";
 import { groupNameOf } from "./group.ts";
 import { lineOf } from "./ordering-key.ts";

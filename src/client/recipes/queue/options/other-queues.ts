@@ -3,9 +3,10 @@
  * The options of BullMQ, pg-boss and graphile-worker: which are obeyed, which rejected, and which do no harm.
  */
 
-import { isObject } from "../../../call/response.ts";
+import { formatValue } from "../../../../base/errors/format-value.ts";
+import { isObject } from "../../../../base/json/object.ts";
 import { checkOptions } from "../../../check/options.ts";
-import { badRequest, formatValue } from "../../../support/call-error.ts";
+import { badRequest } from "../../../support/call-error.ts";
 
 export type GivenOptions = Readonly<Record<string, unknown>>;
 

@@ -3,7 +3,7 @@
  * A worker's rate in the value of its key. It is only shown: the node goes by the rate of each take.
  */
 
-import { textOf } from "../../../support/bytes.ts";
+import { textOf } from "../../../../base/bytes.ts";
 import type { Rate } from "./rate.ts";
 
 /** What precedes the holder's tag. */

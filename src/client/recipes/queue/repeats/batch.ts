@@ -4,9 +4,10 @@
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { formatValue } from "../../../../base/errors/format-value.ts";
 import { hasSucceeded, itemIn, type Operation } from "../../../api/transaction.ts";
 import { isRejected } from "../../../call/call.ts";
-import { formatValue, withCallName } from "../../../support/call-error.ts";
+import { withCallName } from "../../../support/call-error.ts";
 import type { TaskContext } from "../../../tasks/task.ts";
 import { readWithTime } from "../../schedule/cluster-time.ts";
 import { exists, isAbsent, writtenAt } from "../layout.ts";

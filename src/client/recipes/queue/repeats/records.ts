@@ -13,6 +13,8 @@
  * In the order of keys, as a restore writes them, a rule follows its value and its progress, and precedes its entry.
  */
 
+import { parseJson } from "../../../../base/json/lenient.ts";
+import { isObject } from "../../../../base/json/object.ts";
 import { timeMsMax } from "../../../../base/json/time.ts";
 import {
   repeatEntryFolder,
@@ -22,8 +24,6 @@ import {
   repeatValueFolder,
   timeDigits,
 } from "../../../../base/queue-format.ts";
-import { isObject } from "../../../call/response.ts";
-import { parseJson } from "../../../support/parse-json.ts";
 import type { OwnOptions } from "../layout.ts";
 
 /** What `repeat` was given, except the value. */

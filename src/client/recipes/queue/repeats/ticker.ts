@@ -5,12 +5,12 @@
  */
 
 import { sleep } from "../../../../base/async/timer.ts";
+import { textOf } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import type { KeyHead } from "../../../api/item.ts";
 import { rangeAfter } from "../../../api/listing.ts";
 import { keysIn, type Operation, type OperationResult } from "../../../api/transaction.ts";
 import type { KeyRange } from "../../../call/range.ts";
-import { textOf } from "../../../support/bytes.ts";
 import { hasCode } from "../../../support/thrown.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import type { TaskContext } from "../../../tasks/task.ts";

@@ -3,8 +3,8 @@
  * Converts between a cache group, as `GET /cache` describes it, and the form that changes it.
  */
 
+import { utf8Of } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import { utf8Of } from "../../../../client/inspect/key-bytes.ts";
 import { bytesIn } from "../../../../client/support/bytes.ts";
 import { visibleText } from "../../../ui/visible-text.ts";
 

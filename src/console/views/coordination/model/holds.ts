@@ -4,16 +4,16 @@
  */
 
 import { type GroupRecord, groupRecordOf } from "../../../../base/group-record.ts";
+import { parseJson } from "../../../../base/json/lenient.ts";
+import { isObject } from "../../../../base/json/object.ts";
 import { isParked, rateKey } from "../../../../base/queue-format.ts";
 import type { Item } from "../../../../client/api/item.ts";
-import { isObject } from "../../../../client/call/response.ts";
 import { countMax, type Queue, type WaitingRow } from "../../../../client/inspect/queues.ts";
 import { type Reader, readKeys } from "../../../../client/inspect/scan.ts";
 import { QueueLayout } from "../../../../client/recipes/queue/layout.ts";
 import { encodeName } from "../../../../client/recipes/queue/options/ordering-key.ts";
 import type { Rate } from "../../../../client/recipes/queue/options/rate.ts";
 import { rateOfWorker } from "../../../../client/recipes/queue/options/worker-rate.ts";
-import { parseJson } from "../../../../client/support/parse-json.ts";
 import { formatCount, formatDuration } from "../../../ui/format.ts";
 import type { ReadHistory } from "./run-times.ts";
 

@@ -3,9 +3,10 @@
  * Pages of the leases that a token may see.
  */
 
+import { bytesOf } from "../../../../base/bytes.ts";
+import type { JsonObject } from "../../../../base/json/object.ts";
 import { arrayIn } from "../../../../client/api/item.ts";
 import { type Lease, leaseOf } from "../../../../client/api/leases.ts";
-import type { JsonObject } from "../../../../client/call/response.ts";
 import {
   loadEach,
   type PageRequest,
@@ -14,7 +15,6 @@ import {
   readableParts,
   scan,
 } from "../../../../client/inspect/scan.ts";
-import { bytesOf } from "../../../../client/support/bytes.ts";
 import { type Api, codeOf } from "../../../api/api.ts";
 
 /** Only the id is known of a lease that also has keys that the token may not read. */

@@ -4,6 +4,7 @@
  * number of keys, and may be short or empty.
  */
 
+import { bytesOf, compareBytes } from "../../../../base/bytes.ts";
 import { lineOfGroup, startOfLine } from "../../../../base/queue-format.ts";
 import { afterPrefix } from "../../../../client/inspect/key-bytes.ts";
 import {
@@ -25,7 +26,6 @@ import type { Named, PageRequest, Reader, RowPage } from "../../../../client/ins
 import type { ValueStarts } from "../../../../client/inspect/value-starts.ts";
 import { QueueLayout } from "../../../../client/recipes/queue/layout.ts";
 import { groupNameOf } from "../../../../client/recipes/queue/options/group.ts";
-import { bytesOf, compareBytes } from "../../../../client/support/bytes.ts";
 
 /** A part of a list that remains to be searched. `end` is exclusive. */
 interface Part {

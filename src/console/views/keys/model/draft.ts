@@ -4,8 +4,7 @@
  * for bytes that it returns unchanged.
  */
 
-import { utf8Of } from "../../../../client/inspect/key-bytes.ts";
-import { bytesOf } from "../../../../client/support/bytes.ts";
+import { bytesOf, utf8Of } from "../../../../base/bytes.ts";
 import { emoji } from "../../../ui/visible-text.ts";
 import { hexOf } from "./value-text.ts";
 

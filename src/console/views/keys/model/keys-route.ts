@@ -4,7 +4,8 @@
  * API: `keyBase64=…`.
  */
 
-import { folderOf, noBytes, outermost, startsWith } from "../../../../client/inspect/key-bytes.ts";
+import { startsWith } from "../../../../base/bytes.ts";
+import { folderOf, noBytes, outermost } from "../../../../client/inspect/key-bytes.ts";
 import { bytesIn, jsonField } from "../../../../client/support/bytes.ts";
 import { type Identity, mayRead } from "../../../api/identity.ts";
 import { hrefOf } from "../../../ui/route.ts";

@@ -4,7 +4,7 @@
  */
 
 import { diffArrays } from "diff";
-import { utf8Of } from "../../../../client/inspect/key-bytes.ts";
+import { utf8Of } from "../../../../base/bytes.ts";
 import { indentJson, kindOf } from "./value-text.ts";
 
 export interface Run {

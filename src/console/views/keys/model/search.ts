@@ -3,9 +3,9 @@
  * Searches the names and values below a prefix, by filtering listings.
  */
 
+import { startsWith } from "../../../../base/bytes.ts";
 import type { Item, KeyHead } from "../../../../client/api/item.ts";
 import { rangeAfter } from "../../../../client/api/listing.ts";
-import { startsWith } from "../../../../client/inspect/key-bytes.ts";
 import { TextSearch } from "../../../../client/inspect/search.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
 import type { ScanOptions } from "./browse.ts";

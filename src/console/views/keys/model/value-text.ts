@@ -3,7 +3,7 @@
  * How a value is read: as text, as indented JSON, or as a hex dump.
  */
 
-import { utf8Of } from "../../../../client/inspect/key-bytes.ts";
+import { utf8Of } from "../../../../base/bytes.ts";
 
 export type ValueKind = "json" | "text" | "binary";
 

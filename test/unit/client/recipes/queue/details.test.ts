@@ -6,8 +6,8 @@
 import { inspect } from "node:util";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { textOf } from "../../../../../src/base/bytes.ts";
 import type { FailedAttempt, ListedItem, ListedState } from "../../../../../src/client/index.ts";
-import { textOf } from "../../../../../src/client/support/bytes.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
 
