@@ -3,12 +3,11 @@
  * Sends one HTTP request with a JSON body, and parses the JSON response.
  */
 
-import { type Agent, request as startRequest } from "node:http";
-import { request as startSecureRequest } from "node:https";
+import type { Agent } from "node:http";
+import { urlToHttpOptions } from "node:url";
 import { joinSignals } from "../../base/async/abort.ts";
 import { untraced } from "../../base/async/context.ts";
-import { RequestLookup } from "../../base/dns/request-lookup.ts";
-import { guardRequest } from "../../base/http/guard-request.ts";
+import { callBuffered } from "../../base/http/buffered-call.ts";
 import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
 import { parseJsonFields } from "../../base/json/lenient.ts";
 
@@ -45,38 +44,23 @@ export function exchangeJson(
   return untraced(() => exchange(method, url, body, options));
 }
 
-function exchange(
+async function exchange(
   method: Method,
   url: string,
   body: unknown,
   { timeoutMs, signal: callerSignal, token, clusterId, agent, headers: given }: ExchangeOptions,
 ): Promise<JsonResponse> {
+  const text = body === undefined ? undefined : JSON.stringify(body);
+  const headers = {
+    ...given,
+    ...(text === undefined ? {} : { "content-type": "application/json" }),
+    ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+    ...(clusterId === undefined ? {} : { "balsa-cluster-id": clusterId }),
+  };
+  const request = { ...urlToHttpOptions(new URL(url)), method, headers, agent, body: text };
   const { signal, release } = joinSignals([AbortSignal.timeout(timeoutMs), callerSignal]);
-  return new Promise<JsonResponse>((resolve, reject) => {
-    const text = body === undefined ? undefined : JSON.stringify(body);
-    const headers = {
-      ...given,
-      ...(text === undefined ? {} : { "content-type": "application/json" }),
-      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-      ...(clusterId === undefined ? {} : { "balsa-cluster-id": clusterId }),
-    };
-    const start = url.startsWith("https:") ? startSecureRequest : startRequest;
-    const name = new RequestLookup(agent);
-    const request = start(url, { method, headers, agent: agent ?? false, signal, lookup: name.lookup }, (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on("data", (chunk: Buffer) => {
-        bytes += chunk.byteLength;
-        if (bytes > responseBytesMax) response.destroy(new Error("the response is too large"));
-        chunks.push(chunk);
-      });
-      const received = (): string => Buffer.concat(chunks).toString();
-      response.on("end", () => resolve({ status: response.statusCode ?? 0, body: parseJsonFields(received()) }));
-      response.on("error", reject);
-    });
-    guardRequest(name.attach(request)).on("error", reject);
-    request.end(text);
-  }).finally(release);
+  const response = await callBuffered({ ...request, signal }, { bodyBytesMax: responseBytesMax }).finally(release);
+  return { status: response.status, body: parseJsonFields(Buffer.from(response.body).toString()) };
 }
 
 /** Returns an error response's `detail`, or its status if it has none. */

@@ -6,8 +6,9 @@
 
 import { ownerOf } from "../../base/cache/owners.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { CallError, type HttpCallResponse } from "../../base/http/buffered-call.ts";
 import { parseJsonFields } from "../../base/json/lenient.ts";
-import { CallError, type HttpCall, type HttpCallResponse } from "../peers/http-call.ts";
+import { type HttpCall } from "../peers/http-call.ts";
 import { MemberCaller } from "../peers/member-caller.ts";
 import {
   credentialAdvice,

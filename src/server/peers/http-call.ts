@@ -1,25 +1,17 @@
 /**
  * @module
- * An HTTP client for this thread. It buffers the complete response, limits its time and size, and follows no redirects.
+ * An HTTP client for this thread. It makes buffered calls over connections that it keeps open, and classifies failures.
  */
 
-import {
-  type AgentOptions,
-  type ClientRequest,
-  Agent as HttpAgent,
-  request as httpRequest,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-} from "node:http";
-import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
+import { type AgentOptions, type ClientRequest, Agent as HttpAgent } from "node:http";
+import { Agent as HttpsAgent } from "node:https";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { Semaphore } from "../../base/async/semaphore.ts";
-import { RequestLookup } from "../../base/dns/request-lookup.ts";
+import { CallError, type CallLimits, callBuffered, type HttpCallResponse } from "../../base/http/buffered-call.ts";
 import type { ProxyEnv } from "../../base/http/environment-proxy.ts";
-import { guardRequest } from "../../base/http/guard-request.ts";
 
-export interface HttpCall {
+export interface HttpCall extends CallLimits {
   readonly protocol: "http:" | "https:";
   readonly hostname: string;
   readonly port: number;
@@ -27,42 +19,11 @@ export interface HttpCall {
   /** Sent as it is: nothing is normalised. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** The timeout for the complete response. */
   readonly timeoutMs: number;
-  /** The idle timeout once connected; a 102 response resets it. Default: `timeoutMs`. */
-  readonly silenceMs?: number;
-  /** How long DNS may be silent before the host's last address is used. Default: `patienceMsMax`. */
-  readonly lookupPatienceMs?: number;
   /** Checked once a connection is available, since the call may have waited for one. Default: true. */
   readonly isWanted?: () => boolean;
-  readonly bodyBytesMax: number;
   /** For `https:`. Default: an agent that trusts the CAs of Node.js. */
   readonly agent?: HttpsAgent;
-}
-
-export interface HttpCallResponse {
-  readonly status: number;
-  readonly headers: IncomingHttpHeaders;
-  readonly body: Uint8Array;
-}
-
-/**
- * `refused`: the port is closed. `silent`: it took too long. `tooLarge`: more than `bodyBytesMax`. `certificate`: the
- * server's certificate failed verification.
- */
-export type CallFailure = "refused" | "silent" | "tooLarge" | "certificate" | "broken";
-
-export class CallError extends Error {
-  readonly reason: CallFailure;
-  /** The code of the underlying error, such as `CERT_HAS_EXPIRED`. Unlike the message, it never names the server. */
-  readonly code?: string;
-
-  constructor(reason: CallFailure, message: string, code?: string) {
-    super(message);
-    this.name = "CallError";
-    this.reason = reason;
-    if (code !== undefined) this.code = code;
-  }
 }
 
 const idleMsMax = 15_000;
@@ -132,85 +93,33 @@ export class HttpCaller {
     }
   }
 
-  #send(call: HttpCall, onRequest?: (request: ClientRequest) => void): Promise<HttpCallResponse> {
-    const { protocol, hostname, port, method, path, headers, timeoutMs, silenceMs } = call;
-    const isSecure = protocol === "https:";
-    const agent = isSecure ? (call.agent ?? this.#https) : this.#http;
-    return new Promise((resolve, reject) => {
-      const name = new RequestLookup(agent, { patienceMs: call.lookupPatienceMs });
-      const options = { hostname, port, method, path, headers, agent, lookup: name.lookup };
-      const request = name.attach((isSecure ? httpsRequest : httpRequest)(options));
-      onRequest?.(request);
-      let responded = false;
-      // Fail the call here, whether or not the destroyed request emits an error.
-      const abort = (message: string): void => {
-        const error = new CallError("silent", message);
-        fail(error);
-        request.destroy(error);
-      };
-      const totalTimer = setTimeout(abort, timeoutMs, `no response within ${timeoutMs} ms`);
-      let idleTimer: NodeJS.Timeout | undefined;
-      const onProgress = (): void => void idleTimer?.refresh();
-      const clearTimers = (): void => {
-        clearTimeout(totalTimer);
-        clearTimeout(idleTimer);
-      };
-      const fail = (cause: NodeJS.ErrnoException): void => {
-        clearTimers();
-        const isStale = request.reusedSocket && !responded && cause.code === "ECONNRESET";
-        reject(isStale ? new StaleConnectionError(cause.message) : failureOf(cause, request.socket));
-      };
-      request.on("socket", () => {
-        if (call.isWanted?.() === false) abort("another call had no response");
-        else if (silenceMs !== undefined) idleTimer = setTimeout(abort, silenceMs, `no data for ${silenceMs} ms`);
+  async #send(call: HttpCall, onRequest?: (request: ClientRequest) => void): Promise<HttpCallResponse> {
+    const { protocol, hostname, port, method, path, headers } = call;
+    const agent = protocol === "https:" ? (call.agent ?? this.#https) : this.#http;
+    let sent: ClientRequest | undefined;
+    let responded = false;
+    try {
+      return await callBuffered({ protocol, hostname, port, method, path, headers, agent }, call, (request, abort) => {
+        sent = request;
+        onRequest?.(request);
+        request.on("socket", () => {
+          if (call.isWanted?.() === false) abort(new CallError("silent", "another call had no response"));
+        });
+        request.on("response", (response) => {
+          responded = true;
+          response.on("aborted", () => abort(new CallError("broken", "the connection ended during the response")));
+        });
       });
-      request.on("information", onProgress);
-      request.on("response", (response) => {
-        responded = true;
-        collect(response, call.bodyBytesMax, onProgress).then((body) => {
-          clearTimers();
-          resolve({ status: response.statusCode ?? 0, headers: response.headers, body });
-        }, fail);
-      });
-      guardRequest(request).on("error", fail);
-      request.end();
-    });
+    } catch (caught) {
+      if (sent === undefined) throw caught;
+      const cause = caught as NodeJS.ErrnoException;
+      const isStale = sent.reusedSocket && !responded && cause.code === "ECONNRESET";
+      throw isStale ? new StaleConnectionError(cause.message) : failureOf(cause, sent.socket);
+    }
   }
 }
 
 class StaleConnectionError extends Error {}
-
-function collect(response: IncomingMessage, bytesMax: number, onProgress: () => void): Promise<Uint8Array> {
-  return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    const failTooLarge = (): void => {
-      reject(new CallError("tooLarge", `the response is larger than ${bytesMax} bytes`));
-      response.destroy();
-    };
-    if (Number(response.headers["content-length"] ?? 0) > bytesMax) return failTooLarge();
-    response.on("data", (chunk: Buffer) => {
-      onProgress();
-      bytes += chunk.length;
-      if (bytes > bytesMax) return failTooLarge();
-      chunks.push(chunk);
-    });
-    response.on("end", () => resolve(copyChunks(chunks, bytes)));
-    response.on("error", reject);
-    response.on("aborted", () => reject(new CallError("broken", "the connection ended during the response")));
-  });
-}
-
-/** Copies the chunks, so that a cached value does not retain a socket's larger buffer. */
-function copyChunks(chunks: readonly Buffer[], bytes: number): Uint8Array {
-  const own = new Uint8Array(bytes);
-  let at = 0;
-  for (const chunk of chunks) {
-    own.set(chunk, at);
-    at += chunk.length;
-  }
-  return own;
-}
 
 function failureOf(cause: NodeJS.ErrnoException, socket: Socket | null): CallError {
   if (cause instanceof CallError) return cause;

@@ -7,11 +7,12 @@
 import { parseAddress } from "../../base/address/address.ts";
 import { patienceMsMax } from "../../base/dns/lookup-queue.ts";
 import { isPlainResponse } from "../../base/errors/plain-response.ts";
+import { CallError, type HttpCallResponse } from "../../base/http/buffered-call.ts";
 import { parseJsonFields } from "../../base/json/lenient.ts";
 import { hasBalsaErrorType, mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { NodeAgents } from "../../base/tls/node-agents.ts";
-import { CallError, type HttpCall, HttpCaller, type HttpCallResponse, keepAliveOptions } from "./http-call.ts";
+import { type HttpCall, HttpCaller, keepAliveOptions } from "./http-call.ts";
 
 type MemberRequest = Omit<HttpCall, "protocol" | "hostname" | "port" | "agent">;
 

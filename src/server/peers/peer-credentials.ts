@@ -4,9 +4,9 @@
  */
 
 import type { TokenMode } from "../../actors/protocol/config.ts";
+import type { HttpCallResponse } from "../../base/http/buffered-call.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
-import type { HttpCallResponse } from "./http-call.ts";
 
 export interface PeerCredentialOptions {
   readonly tokens: TokenMode;

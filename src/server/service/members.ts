@@ -5,10 +5,10 @@
 
 import { listMembers, type MemberDescription } from "../../actors/ingress/members/list.ts";
 import type { IngressRequest, MemberEdit, Outcome } from "../../actors/ingress/request.ts";
+import { CallError, type HttpCallResponse } from "../../base/http/buffered-call.ts";
 import { parseJsonFields } from "../../base/json/lenient.ts";
 import { type AccessRequest, isAllowed } from "../../kv/permission.ts";
 import type { CacheMember } from "../cache/group.ts";
-import { CallError, type HttpCallResponse } from "../peers/http-call.ts";
 import { MemberCaller } from "../peers/member-caller.ts";
 import { credentialAdvice, isRejected, PeerCredentials } from "../peers/peer-credentials.ts";
 import type { Call } from "./auth/access.ts";

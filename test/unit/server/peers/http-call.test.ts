@@ -9,7 +9,8 @@ import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { CallError, HttpCaller, type HttpCallResponse } from "../../../../src/server/peers/http-call.ts";
+import { CallError, type HttpCallResponse } from "../../../../src/base/http/buffered-call.ts";
+import { HttpCaller } from "../../../../src/server/peers/http-call.ts";
 import { failureOf, untilTrue } from "../../../support/until.ts";
 
 describe("calls to other servers", () => {
