@@ -23,6 +23,7 @@ export interface Run {
 export type CommandTable = Readonly<Record<string, (program: Command, run: Run) => void>>;
 
 const signalsHelp = `The command gets SIGTERM, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2. It gets SIGINT too, but on a terminal only from Ctrl-C.
+After SIGUSR1 and SIGUSR2, lock and watch continue, also if no command runs. The other signals end any wait.
 Outside a terminal, it has its own process group, and all of that group gets the signal. If the command ends with the
 exit code of SIGQUIT, SIGUSR1 or SIGUSR2, the rest of its group gets SIGTERM, and SIGKILL after --grace, or after 5 s
 under watch. Only then does lock release its lock, or watch apply --on-failure.
