@@ -67,7 +67,8 @@ hangs, the node kills its own process. Another signal, more than a second later,
 code is 1. With --auto, a repeated SIGTERM has this effect only in a terminal.`;
 
 const doctorHelp = `
-The node must not run. Nothing in the directory is changed: a temporary copy of it is examined.
+The node must not run. Nothing in the directory is changed: a temporary copy of it is examined. That needs
+space beside the directory, or else in TMPDIR or inside the directory.
 Exits 1 when something is damaged.
 
 Example:

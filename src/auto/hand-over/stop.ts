@@ -17,6 +17,9 @@
  * exit saves another backup only if this one has failed, or the node has started again. Without `grace`, the node runs
  * until `close()` or the exit, an open request delays the backup by up to 3 s, and the warning about a slow app comes
  * after 10 s.
+ *
+ * The node of a suspended instance starts again five minutes after the period, counted from the last SIGTERM. A newly
+ * started process, such as a worker that pm2 has replaced, can take the directory once the period has ended.
  */
 
 import { leaveMsMax } from "../../cluster/options/defaults.ts";

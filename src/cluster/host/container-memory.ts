@@ -2,6 +2,9 @@
  * @module
  * Reads the memory of the container or machine, and derives from it what a node and its threads may use. The thread that
  * starts a node reads the limit, and passes the results to the actors.
+ *
+ * Node.js reports the lower of a container's hard and soft limit. The soft one is `memory.high` in cgroup v2, and
+ * `memory.soft_limit_in_bytes` in v1.
  */
 
 import { totalmem } from "node:os";

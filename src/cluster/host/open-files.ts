@@ -2,6 +2,9 @@
  * @module
  * Derives a node's connection limits from the process's file descriptor limit. Without a free descriptor, LevelDB
  * cannot write and the node stops.
+ *
+ * The full bounds need about 16 200 descriptors, or 18 500 with all overflow connections. A limit of 1 024 allows about
+ * 420 connections and 350 watches.
  */
 
 import { readdirSync, readFileSync } from "node:fs";

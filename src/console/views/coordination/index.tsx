@@ -6,6 +6,9 @@
  * are listed as waiters. Delayed items are sorted among the waiting items of priority 0, and followed by those that
  * wait in a line or for a place in a group. "Running for" comes from the history, and omits outages. A batch's dead
  * count stays after a retry.
+ *
+ * The URL keeps an item's id and all filters. A page searches at most 2000 items, or 250 done ones. Batches are not in
+ * alphabetical order.
  */
 
 import { Fragment, type VNode } from "preact";

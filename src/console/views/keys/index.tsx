@@ -4,6 +4,8 @@
  *
  * Above about 1000 changes or 4 MiB a second, it polls instead of following them. A comparison of versions shows up to
  * 400 changed lines, and no binary values. A deleted key is restored without a lease or expiry.
+ *
+ * The matches of a search follow only the user's own changes.
  */
 
 import type { VNode } from "preact";

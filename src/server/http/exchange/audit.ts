@@ -5,6 +5,8 @@
  * For each port and status, at most ten denials are logged in 10 s, and the others are counted. They show a key only up
  * to its last `/`, since the rest may be a session's id. A change whose line says `lost its connection` may still take
  * effect.
+ *
+ * On the etcd port, a line has `succeeded` or `failed` instead of a status.
  */
 
 import type { Clock } from "../../../base/async/clock.ts";
