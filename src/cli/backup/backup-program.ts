@@ -108,9 +108,10 @@ A key's own ttl is printed as expires, which balsa import keeps. If such a key i
 newer state. If stdout is an empty file, it is made readable only by its owner.
 
 With --dir, it writes a file for each key of a folder, which balsa apply reads back the same. The directory must be empty
-or new. It skips keys with a lease or an expiry, names with a part that begins with a dot, and empty values whose names
-end in /. Without --raw, it appends a line feed to each value. Only the owner can access the files. It checks
-everything first, and removes its files after a failure. It rejects these keys, and names up to 20 of them:
+or new. It skips balsa/, the ticks under cron/, keys with a lease or an expiry, names with a part that begins with a
+dot, and empty values whose names end in /. Without --raw, it appends a line feed to each value. Only the owner can
+access the files, of which there are at most 10 000, with 64 MiB. It checks everything first, never overwrites, and
+removes its files after a failure. It rejects these keys, and names up to 20 of them:
   - without --raw, a value that is not plain text with LF line ends
   - a name that balsa apply rejects, is not in Unicode's form NFC, or has an empty part
   - a beside a/b, and names that differ only in case

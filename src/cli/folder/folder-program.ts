@@ -9,8 +9,9 @@ import { clientSettings } from "../args/settings.ts";
 import type { CommandTable, Run } from "../data/run-program.ts";
 
 const outputHelp = `The plan goes to stdout, sorted by key, with control characters escaped. Nothing is written
-unless all of it was printed. Equal values are left out, and so are the first and last lines
-that an update keeps. -o json prints a line for each change, with action (create, update or
+unless all of it was printed, but the reader of diff or --dry-run may close the pipe, as head
+does. Equal values are left out, and so are the first and last lines that an update keeps. An
+empty CI counts as unset. -o json prints a line for each change, with action (create, update or
 delete) and key, and the whole values as before and after. Each of these names ends in Base64 if
 its bytes are not UTF-8.`;
 
@@ -18,10 +19,12 @@ const planHelp = `
 It prints a plan, and asks. Up to 128 changes that fit one request are written in one revision, and only if none of
 their keys has changed, in the cluster that was read. A key that is absent again counts as unchanged, and other keys
 that are created meanwhile stay. --no-atomic writes such transactions in turn, with the deletions last. A plan has at
-most 10 000 keys, and 64 MiB each of old and of new data. Folders may be larger if few of their keys differ.
+most 10 000 keys, where a moved key counts once, and 64 MiB each of old and of new data. Folders may be larger if few
+of their keys differ. The read is linearizable. A failed read is an error, and never counts as an absent key.
 
 It skips balsa/, the ticks under cron/, and names with a lease or an expiry. It rejects a plan that would give a key
 with a lease or an expiry another value. It exits 1 after a conflict, a rejection, no confirmation or Ctrl-C.
+A skipped name does not change the exit code.
 
 ${outputHelp}`;
 
@@ -56,7 +59,7 @@ Examples:
 
 const diffHelp = `
 Like balsa copy --delete --dry-run, but rejects no value: broken JSON and merge conflicts only get a notice. Folders
-end in /. Exits 0 if they are equal, and 3 if they differ.
+end in /, and must not overlap. Exits 0 if they are equal, and 3 if they differ.
 
 ${outputHelp}
 

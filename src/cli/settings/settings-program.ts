@@ -58,6 +58,7 @@ empty stdin. A balsa in that command uses the same cluster and credentials.
   - A failed delivery is repeated with the newest keys, after 1 s, doubling up to 60 s. Any change ends that pause.
   - An empty folder is never delivered, and the files stay.
   - It outlasts compactions, a replaced cluster and outages, even at its start. A denied first read exits 1.
+    Later errors only get a notice.
   - Stop signals go to a running command. follow waits for it, exits 0, and leaves the files.
 
 ${keysHelp}
