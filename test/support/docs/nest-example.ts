@@ -14,7 +14,7 @@ export async function compileNestExample(folder: string): Promise<string> {
   const copy = join(root, "dist/examples", folder, "nestjs");
   await cp(join(root, "test/project/examples", folder, "nestjs.ts.txt"), `${copy}.mts`);
   await run(process.execPath, [
-    ...[join(root, "node_modules/typescript/bin/tsc"), `${copy}.mts`, "--ignoreConfig", "--strict", "--skipLibCheck"],
+    ...[join(root, "node_modules/typescript/bin/tsc"), `${copy}.mts`, "--ignoreConfig", "--strict"],
     ...["--module", "nodenext", "--types", "node", "--experimentalDecorators", "--emitDecoratorMetadata"],
   ]);
   return `${copy}.mjs`;
