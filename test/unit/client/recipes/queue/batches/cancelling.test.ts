@@ -92,6 +92,31 @@ describe("the items of a batch", () => {
     expect(await valuesOf("waiting", { batch: "unknown" })).to.deep.equal([]);
   });
 
+  it("are listed in the queue's order without its other waiting keys, if they are few", async () => {
+    const options = [{}, { priority: 2 }, { delay: "1h" }, { orderingKey: "line" }, { group }, { priority: -1 }];
+    await stage.queue.addMany(itemsOf(many));
+    await stage.queue.addBatch(
+      "b",
+      numbersBelow(30).map((value) => ({ value, ...options[value % options.length] })),
+    );
+    const { runs } = stage.hold();
+    await stage.settle();
+    for (const state of ["waiting", "delayed"] as const) {
+      const expected = (await listed(state)).filter(({ batchId }) => batchId === "b");
+      expect(expected).to.have.length(state === "waiting" ? 29 : 5);
+      stage.requests.length = 0;
+      expect(await listed(state, { batch: "b" })).to.deep.equal(expected);
+      expect(stage.requests.filter((request) => /^GET \/keys.*waiting/.test(request))).to.deep.equal([]);
+    }
+    runs[0]?.finish();
+  });
+
+  it("are all listed if many have outlived the record of their batch", async () => {
+    await stage.queue.addBatch("b", itemsOf(many));
+    await stage.queue.removeBatch("b");
+    expect(await valuesOf("waiting", { batch: "b" })).to.have.members(numbersBelow(many));
+  });
+
   it("are not listed as done, or by an unusable id", async () => {
     expect(await failureOf(listed("done", { batch: "b" }))).to.include({ code: "BAD_REQUEST" });
     for (const batch of ["", null, 7] as string[])
