@@ -3,7 +3,7 @@
  * Returns a thread's free heap pages to the system after a load. V8 does that by itself, but minutes later and in part.
  * The inspector is the only interface for it that needs no flag for the whole process.
  *
- * The cost is a short pause, and V8 discards optimized code.
+ * Each collection costs a short pause, and V8 discards optimized code.
  */
 
 import { getHeapStatistics } from "node:v8";

@@ -9,8 +9,8 @@
  * The owner writes `passed-on` before it checks the other files, and a sibling removes its file before it checks
  * `passed-on`. So if both stop at once, at least one of them notices the other, and hands over.
  *
- * Nothing in the folder has to survive a restart. The start time is in milliseconds, and a name without one counts as
- * the oldest.
+ * Nothing in the folder has to survive a restart. A file's start time is in milliseconds, and a name without one counts
+ * as the oldest.
  *
  * The newest ready process is preferred, so that a reload moves the node only once. The last process waits up to 20 s
  * for a node that is still starting. With `restore`, a voter's process makes one attempt at a backup before it passes

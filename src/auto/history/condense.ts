@@ -3,8 +3,9 @@
  * Shortens a listing that has grown because nothing was deleted, such as that of a bucket's replica. The rules then run
  * in a short time on the app's thread. A hidden file is not deleted, and appears once others have gone.
  *
- * A file is hidden if a later one supersedes it. An instance also reads a listing in slices, between which the event
- * loop runs. The time of one assessment still grows with the number of clusters, and of hours since the oldest backup.
+ * Most files that a later one supersedes are hidden. An instance also reads a listing in slices, between which the
+ * event loop runs. The time of one assessment still grows with the number of clusters, and of hours since the oldest
+ * backup.
  */
 
 import { changesSuffix, type NamedChanges, parseChangesName } from "../changes/names.ts";

@@ -14,7 +14,7 @@
  * all spans, and so on. Space for three backups always holds a state for each span.
  *
  * A listing has no sizes, so `recentBytes` applies to an estimate: every backup counts with the size of the smallest
- * one of the last hour. So a bad deploy that inflates the data does not push out the states from before it.
+ * one of the last hour.
  */
 
 import type { NamedBackup } from "../decide/backup-name.ts";

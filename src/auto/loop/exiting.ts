@@ -2,7 +2,7 @@
  * @module
  * What remains of the loop while the process exits: it only ships.
  *
- * A follower does not begin to ship then, unless it is elected.
+ * A follower does not begin to ship during the exit, unless it is elected.
  */
 
 import type { BackupsEffect, BackupsInput } from "../backups/state.ts";

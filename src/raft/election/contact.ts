@@ -12,8 +12,8 @@
  * - Contact needs both connections. So it does not keep a leader that is cut off in either direction.
  * - A receipt names the term in which its writer leads or follows the other node. A leader that has stepped down or is
  *   stalled names none, so its bytes delay no election.
- * - A connection that makes progress stays open, also after the ten seconds. Receipts stand in for the responses to
- *   pings.
+ * - A connection that makes progress stays open, also after the ten seconds for which contact counts. Receipts stand in
+ *   for the responses to pings.
  *
  * With TLS, progress is visible only in whole records of up to 16 KiB.
  */

@@ -2,8 +2,8 @@
  * @module
  * When a server campaigns, and when it has won (§5.2; pre-votes: dissertation §9.6).
  *
- * Divergence: the rules below affect only the time at which a node campaigns or steps down. They never change which
- * votes it grants. E is the election timeout, ten ticks by default.
+ * Divergence: these rules affect only the time at which a node campaigns or steps down. They never change which votes
+ * it grants. E is the election timeout, ten ticks by default.
  *
  * - Randomized timeouts exclude their minimum of E ticks (§5.2). Other nodes ignore candidates for E of their own ticks
  *   (§6), so a node that campaigns at tick E could be ignored by all.

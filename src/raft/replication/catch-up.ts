@@ -8,8 +8,7 @@
  * the entries from before its start, it takes the average of a few revisions of the history
  * (`src/server/changes-per-entry.ts`).
  *
- * The leader decides once, so a lagging member does not get one snapshot after the other. It replaces a damaged
- * snapshot file.
+ * The leader decides once for each member, and replaces a damaged snapshot file.
  */
 
 import type { Input } from "../input.ts";

@@ -4,7 +4,8 @@
  *
  * Raft rules that out (§5.4, Leader Completeness). It happens after an undetected rollback: either the old copy was the
  * only voter and continued alone, or it formed a quorum with nodes that had missed the same entries. Such a log can
- * never follow the cluster's again, and it may be the last copy of acknowledged writes. So its node stops.
+ * never follow the cluster's again, and it may be the last copy of acknowledged writes. So its node stops, with the two
+ * exceptions that `compareHistory` and `isOutvoted` explain.
  */
 
 import { committedEntryId, type RaftLog } from "../log/log.ts";

@@ -7,7 +7,7 @@
  * A leader knows the end of each member's log, and sends these positions to all members periodically. A record never
  * becomes false, but may be slightly old. A copy that is newer than the record is not detected.
  *
- * Inodes and birth times would reveal every copy, but they also change when a directory moves to another disk. The
+ * Inodes and birth times would reveal such a copy, but they also change when a directory moves to another disk. The
  * records are in `witness.json`, which is written every three election timeouts while there are writes.
  */
 

@@ -22,9 +22,9 @@
  * A leader resets its progress for a member that has restarted, since its disk may have changed. The old process of a
  * replaced member counts towards no quorum if its log is behind the starting node's.
  *
- * After ten election timeouts, the node waits only for the voters that the longest log names. It then also accepts the
- * incarnations that this log names, in place of those in its own copy. If an election needs the node's vote, the
- * cluster has no leader during this wait.
+ * After ten election timeouts, a node that has lost entries or votes waits only for the voters that the longest log
+ * names. It then also accepts the incarnations that this log names, in place of those in its own copy. If an election
+ * needs the node's vote, the cluster has no leader during this wait.
  */
 
 import { isUpToDate, learnCommitted } from "../election/vote.ts";

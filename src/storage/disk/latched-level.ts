@@ -6,8 +6,8 @@
  * exit. The second step fails in a thread that is being terminated. That iterator can never be closed, so LevelDB aborts
  * the process when the database closes (`dummy_versions_` in version_set.cc).
  *
- * The public API has no single place where iterators are created, so this overrides `_iterator`. package.json therefore pins
- * `level` and `classic-level`, which implements it. level-handles.test.ts fails if the override has no effect.
+ * The public API has no single place where iterators are created, so this overrides `_iterator`. package.json therefore
+ * pins `level` and `classic-level`, which implements it.
  *
  * Relies on an internal: abstract-level's `_iterator`. Tested in `test/integration/embedding/level-handles.test.ts`.
  */

@@ -1,7 +1,6 @@
 /**
  * @module
- * Reclaims the space of dead values. Most files die whole, because the history is dropped in order. If too many dead
- * bytes remain among live values, the emptiest files are evacuated.
+ * Reclaims the space of dead values. Most files die whole, because the history is dropped in order.
  *
  * A file without live values is removed once LevelDB is synced and no open reader can see the file. If dead values
  * exceed both 16 MiB and half of the live size, or less on a small disk, the emptiest files are rewritten.

@@ -4,8 +4,7 @@
  * only to files that it has created, and never changes a byte that a pointer covers.
  *
  * Nothing waits for a sync. But a power cut that leaves LevelDB ahead of the files costs a rebuild. So the files are
- * synced soon after each write (a sync starts within 250 ms), which is usually long before the system writes LevelDB's
- * journal.
+ * synced within about 250 ms of each write, which is usually long before the system writes LevelDB's journal.
  */
 
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
