@@ -16,7 +16,10 @@ export async function checkBatchListing(
 ): Promise<void> {
   const members = [...items].filter(([, { value }]) => value.batch?.id === batch);
   for (const state of ["waiting", "running", "dead"] as const) {
-    const listed = await collect(queue.list(state, { batch }));
+    // A client of 0.13 leaves the item that it replaces in its batch, which the new value does not name.
+    const listed = (await collect(queue.list(state, { batch }))).filter(
+      ({ id }) => !items.get(id)?.value.isReplacement,
+    );
     const expected = members.flatMap(([id, item]) => (stateOf(item) === state ? [id] : []));
     checkEqual("a listing has the items of its batch", listed.map(({ id }) => id).sort(), expected.sort());
     const [first] = listed;

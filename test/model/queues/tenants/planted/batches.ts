@@ -52,6 +52,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: "addBatch does not compare how many items are added",
     guarantee: "a batch is added once",
+    run: { seed: 4 },
     plant: () =>
       replace(
         BalsaClient.prototype,
