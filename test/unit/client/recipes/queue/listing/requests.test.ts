@@ -68,6 +68,7 @@ describe("the requests of a work queue", () => {
 
   it("list large values in narrow transactions", async () => {
     await add(128, { value: "x".repeat(4096) });
-    expect(await readsOfListing(128)).to.equal(4);
+    // The first one also looks for tickets, and so has room for 31 items instead of 32.
+    expect(await readsOfListing(128)).to.equal(5);
   });
 });
