@@ -49,7 +49,7 @@ function requirementOfPut(put: Extract<TransactionOperation, { kind: "put" }>): 
   return undefined;
 }
 
-/** Of two with one version, the first. */
+/** Returns the requirement with the higher version, or `one` if the versions are equal. */
 function higherOf(one: Requirement | undefined, other: Requirement | undefined): Requirement | undefined {
   return (other?.version ?? 0) > (one?.version ?? 0) ? other : one;
 }
