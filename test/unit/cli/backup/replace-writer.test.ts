@@ -3,6 +3,7 @@
  * The writes of `--replace` to a cluster in memory whose disk is full.
  */
 
+import { getEventListeners } from "node:events";
 import { Readable } from "node:stream";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
@@ -61,7 +62,8 @@ describe("the writer of --replace on a full disk", function () {
       const writing = writer.write(comparison);
       const ended = writing.catch(() => undefined).then(() => true);
       for (let second = 0; !(await Promise.race([ended, setImmediate(false)]));) {
-        if (clock.countTimers() === 0) continue;
+        // Only the writer's pause listens to the signal. A timer could belong to any code of this thread.
+        if (getEventListeners(cancellation.signal, "abort").length === 0) continue;
         await eachSecond(++second);
         clock.tick(1_000);
       }
