@@ -22,11 +22,11 @@ import { type DirectoryWatch, missingDirectoryError } from "../storage/directory
 import { removeDurably } from "../storage/disk/files.ts";
 import { clusterVersionMax } from "../storage/format/cluster-version.ts";
 import { Backups, requireNoRestore } from "./backups/backups.ts";
+import { redundantRevisionOf } from "./backups/changes/outage.ts";
 import { type CheckedBackups } from "./backups/check-options.ts";
 import { type InterimBackup, saveBeforePassingOn, saveInterimBackup } from "./backups/interim-backup.ts";
 import type { FinalMarkers } from "./backups/starting.ts";
 import { type BackupsInput, initialBackups, type StoreEffect } from "./backups/state.ts";
-import { redundantRevisionOf } from "./changes/outage.ts";
 import type { LocalNode } from "./client.ts";
 import { seriesOf } from "./decide/backup-name.ts";
 import type { DepartingNode } from "./decide/departure.ts";

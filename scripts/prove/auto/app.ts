@@ -24,7 +24,7 @@ async function backupsIn(place: Destination): Promise<library.AutoBackups> {
   if (place.kind === "directory") return { ...schedule, directory: place.directory };
   if (place.kind === "url") return { ...schedule, directory: `s3://${place.bucket}/by-url` };
   const { S3Client } = await import("@aws-sdk/client-s3");
-  const { s3Backups } = await import("../../../src/auto/s3/index.ts");
+  const { s3Backups } = await import("../../../src/auto/backups/s3/index.ts");
   return { ...schedule, store: s3Backups(new S3Client(place.config), { bucket: place.bucket, prefix: "prove" }) };
 }
 

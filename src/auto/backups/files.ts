@@ -4,11 +4,11 @@
  * records their results. Callers state what they need in every step, so a failed request is simply needed again.
  */
 
-import { isAboutChanges } from "../changes/names.ts";
 import { parseBackupName, tagOf } from "../decide/backup-name.ts";
-import { type Assessment, assess } from "../history/assess.ts";
-import type { Listing } from "../history/listing.ts";
-import { estimateSpanMs } from "../history/recent-states.ts";
+import { isAboutChanges } from "./changes/names.ts";
+import { type Assessment, assess } from "./history/assess.ts";
+import type { Listing } from "./history/listing.ts";
+import { estimateSpanMs } from "./history/recent-states.ts";
 import type { BackupsConfig, BackupsContext, BackupsState, BackupsStep, FileRequest, FilesState } from "./state.ts";
 
 const retryMs = 1_000;

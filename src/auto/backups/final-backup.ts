@@ -19,7 +19,6 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
 import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import { finalBackupMsMax } from "../../cluster/options/defaults.ts";
-import { headerOf } from "../changes/transfer.ts";
 import type { Series } from "../decide/backup-name.ts";
 import { InstanceDirectory } from "../directory.ts";
 import {
@@ -33,6 +32,7 @@ import { withKeepAlive } from "../hand-over/with-keep-alive.ts";
 import { type FinalFile, saveFinalFile } from "../offline/thread.ts";
 import { leaveDeletedDirectory } from "../offline/working-directory.ts";
 import { type AttemptInput, finalSilenceMsOf, firstAttempts, stepAttempts } from "./attempts.ts";
+import { headerOf } from "./changes/transfer.ts";
 import { directoryStore, locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { type FinalMarkers, markersBefore } from "./starting.ts";

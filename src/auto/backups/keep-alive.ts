@@ -5,8 +5,8 @@
  */
 
 import { type Series, tagOf } from "../decide/backup-name.ts";
-import { formatMarker } from "../history/markers.ts";
 import { deniedKeepAlive, ensureMarkers, isListed, undeletedMax } from "./files.ts";
+import { formatMarker } from "./history/markers.ts";
 import { lockedWarning } from "./messages.ts";
 import type { BackupsInput, BackupsStep } from "./state.ts";
 

@@ -15,15 +15,15 @@
  * cluster version of the node's log, or a higher version if the backup's content needs it.
  */
 
-import { type Chain, endOf } from "../changes/chain.ts";
-import { describeFiles, describeFold } from "../changes/fold-messages.ts";
-import { chainAhead, changesBeyond } from "../changes/fold-plan.ts";
-import { cancelFold, startFold } from "../changes/folding.ts";
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { comparePositions, type LogPosition } from "../decide/types.ts";
-import { isDismissed } from "../history/history.ts";
 import { silenceMsOf } from "./attempts.ts";
+import { type Chain, endOf } from "./changes/chain.ts";
+import { describeFiles, describeFold } from "./changes/fold-messages.ts";
+import { chainAhead, changesBeyond } from "./changes/fold-plan.ts";
+import { cancelFold, startFold } from "./changes/folding.ts";
 import { assessmentOf, ensureListedAfter } from "./files.ts";
+import { isDismissed } from "./history/history.ts";
 import type { BackupsState, BackupsStep } from "./state.ts";
 
 /** How long a recovery waits for a listing, and for each part of a download. */

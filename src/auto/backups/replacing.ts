@@ -15,15 +15,15 @@
  * is rejected.
  */
 
-import { describeFiles } from "../changes/fold-messages.ts";
-import { changesBeyond } from "../changes/fold-plan.ts";
 import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
 import { isClaimAbandoned } from "../decide/late-deploy.ts";
 import { type Claim, comparePositions, type LogEnd, type LogPosition } from "../decide/types.ts";
-import { type Assessment, missingMarkers, stoppedVoters } from "../history/assess.ts";
-import type { ClusterHistory } from "../history/history.ts";
-import { formatMarker } from "../history/markers.ts";
+import { describeFiles } from "./changes/fold-messages.ts";
+import { changesBeyond } from "./changes/fold-plan.ts";
 import { ensureListedAfter, ensureMarkers, isListed, prune } from "./files.ts";
+import { type Assessment, missingMarkers, stoppedVoters } from "./history/assess.ts";
+import type { ClusterHistory } from "./history/history.ts";
+import { formatMarker } from "./history/markers.ts";
 import type { BackupsState, BackupsStep } from "./state.ts";
 
 /** A founding that has not started after this time has crashed. If it does start, it finds the later cluster, and waits. */

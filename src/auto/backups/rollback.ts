@@ -25,14 +25,14 @@
  * If a second rollback comes before the first one's files are folded, the alarm may name only the later writes.
  */
 
-import { changesOf } from "../changes/chain.ts";
-import { changesSuffix, type NamedChanges } from "../changes/names.ts";
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
-import type { MemberAssessment } from "../history/assess.ts";
-import { backupsBeyond, type LogBound } from "../history/descent.ts";
-import { type ClusterHistory, latestPeriodic } from "../history/history.ts";
+import { changesOf } from "./changes/chain.ts";
+import { changesSuffix, type NamedChanges } from "./changes/names.ts";
 import { assessmentOf, ensureListedAfter, ensureMarkers } from "./files.ts";
+import type { MemberAssessment } from "./history/assess.ts";
+import { backupsBeyond, type LogBound } from "./history/descent.ts";
+import { type ClusterHistory, latestPeriodic } from "./history/history.ts";
 import type { BackupsStep, NodeRun, VoterView } from "./state.ts";
 
 /** The pause after a listing that has failed. */

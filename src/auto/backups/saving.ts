@@ -6,13 +6,11 @@
  */
 
 import { seeSymptom } from "../../base/errors/symptoms.ts";
-import { foldLacked, pendingFold } from "../changes/folding.ts";
-import { expiredChanges } from "../changes/pruning.ts";
 import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
 import { comparePositions } from "../decide/types.ts";
-import type { Assessment, MemberAssessment } from "../history/assess.ts";
-import { latestPeriodic } from "../history/history.ts";
+import { foldLacked, pendingFold } from "./changes/folding.ts";
+import { expiredChanges } from "./changes/pruning.ts";
 import {
   applyChange,
   assessmentOf,
@@ -25,6 +23,8 @@ import {
   prune,
   savesEachMinute,
 } from "./files.ts";
+import type { Assessment, MemberAssessment } from "./history/assess.ts";
+import { latestPeriodic } from "./history/history.ts";
 import { ensureKeepAlive, keepAliveMs } from "./keep-alive.ts";
 import { lackedBackupError, thinningNotice, twoClustersAlarm } from "./messages.ts";
 import { deletableFiles, ensureAllCompared, needsBackupForRollback } from "./rollback.ts";

@@ -4,9 +4,9 @@
  * (docs/architecture/auto.md, "Backups").
  */
 
-import { onFolded } from "../changes/folding.ts";
-import { noteWrite, savedRevisionOf } from "../changes/outage.ts";
-import { forgetRequests, onHeaderRead, onShipped, ship } from "../changes/shipping.ts";
+import { onFolded } from "./changes/folding.ts";
+import { noteWrite, savedRevisionOf } from "./changes/outage.ts";
+import { forgetRequests, onHeaderRead, onShipped, ship } from "./changes/shipping.ts";
 import { assessmentOf, onAttemptEnded, onListEnded, onListed, onMeasured } from "./files.ts";
 import { noteKeepAlive } from "./keep-alive.ts";
 import { lackedBackupError, twoClustersAlarm } from "./messages.ts";

@@ -12,10 +12,10 @@
 import { extname } from "node:path";
 import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { startBackgroundTimer, type Timer } from "../../base/async/timer.ts";
-import { type PacedStore, resetPace } from "../s3/upload-pace.ts";
 import { locationOf } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { recoverySilenceMsMax, recoveryUploadMsMax } from "./recovering.ts";
+import { type PacedStore, resetPace } from "./s3/upload-pace.ts";
 
 const quietMs = 30_000;
 /** Both exceed the limits of `balsa/s3`, whose errors are more precise. */

@@ -9,8 +9,8 @@ import { realClock } from "../../base/async/clock.ts";
 import type { ChangesResult } from "../../base/changes-request.ts";
 import type { LogLine } from "../../base/logger.ts";
 import type { RunningNode } from "../../cluster/running-node.ts";
+import { lastReadMsMax, type Parcel, type ShipEffect } from "../backups/changes/transfer.ts";
 import type { BackupsInput, StoreEffect } from "../backups/state.ts";
-import { lastReadMsMax, type Parcel, type ShipEffect } from "../changes/transfer.ts";
 import { pollTask } from "../offline/task-thread.ts";
 import type { UploadRequest, UploadsPlan } from "./run-uploads.ts";
 

@@ -9,8 +9,8 @@
 
 import { sleep } from "../../base/async/timer.ts";
 import type { BackupStore } from "../backups/options.ts";
-import { type BucketCopy, type CopyableStore, copyBucket } from "../s3/copy.ts";
-import { copiedStore, sdkPath } from "../s3/url-store.ts";
+import { type BucketCopy, type CopyableStore, copyBucket } from "../backups/s3/copy.ts";
+import { copiedStore, sdkPath } from "../backups/s3/url-store.ts";
 
 interface HasDestination {
   readonly destination: string | BackupStore;

@@ -6,12 +6,12 @@
 import { on } from "node:events";
 import type { MessagePort } from "node:worker_threads";
 import { messageOf } from "../../base/errors/caught.ts";
+import { headerOf, type Parcel, shipChanges } from "../backups/changes/transfer.ts";
+import { Uploads } from "../backups/changes/uploads.ts";
 import { directoryOf, openDestination } from "../backups/destination.ts";
+import type { BucketCopy } from "../backups/s3/copy.ts";
 import type { BackupsInput, ShipResult, StoreEffect } from "../backups/state.ts";
-import { headerOf, type Parcel, shipChanges } from "../changes/transfer.ts";
-import { Uploads } from "../changes/uploads.ts";
 import type { Series } from "../decide/backup-name.ts";
-import type { BucketCopy } from "../s3/copy.ts";
 import { fromPortable } from "./portable.ts";
 
 export interface UploadsPlan {

@@ -3,6 +3,7 @@
  * Runs `stepBackups` as a part of the loop, with what the loop knows about the node.
  */
 
+import { awaitedFirstBackup } from "../backups/changes/first-backup.ts";
 import {
   decideStart,
   type FinalMarkers,
@@ -14,7 +15,6 @@ import {
 } from "../backups/starting.ts";
 import type { BackupsContext, BackupsInput, BackupsState, BackupsStep } from "../backups/state.ts";
 import { stepBackups, stepStopping } from "../backups/step.ts";
-import { awaitedFirstBackup } from "../changes/first-backup.ts";
 import { peersOf } from "../decide/survey.ts";
 import type { LogPosition, Situation } from "../decide/types.ts";
 import type { Context, LoopState, Step } from "./state.ts";

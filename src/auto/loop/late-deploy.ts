@@ -12,6 +12,7 @@
  */
 
 import { assessmentOf, ensureListedAfter } from "../backups/files.ts";
+import type { Assessment } from "../backups/history/assess.ts";
 import { endSearch } from "../backups/recovering.ts";
 import { ensureClaimed, planReplacement, type Replacement, startsAt } from "../backups/replacing.ts";
 import { ensureFetched } from "../backups/seeking.ts";
@@ -30,7 +31,6 @@ import {
 import { replacementLineage } from "../decide/restore.ts";
 import { processesOf } from "../decide/survey.ts";
 import { comparePositions, type InstanceStatus, type LogEnd, type Situation } from "../decide/types.ts";
-import type { Assessment } from "../history/assess.ts";
 import { withBackups } from "./backups.ts";
 import type { NextRecoveryStep } from "./effects.ts";
 import { listFailureOf } from "./list.ts";

@@ -5,7 +5,7 @@
 
 import { closeSync, existsSync, lstatSync, openSync, readlinkSync, readSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, sep } from "node:path";
-import { isBucketUrl } from "../../auto/s3/folder.ts";
+import { isBucketUrl } from "../../auto/backups/s3/folder.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { UsageError } from "./resolve.ts";
 

@@ -3,7 +3,7 @@
  * Resolves a setting's value. Precedence: flag, environment, config file, default.
  */
 
-import { intendedDestination } from "../../auto/s3/destination.ts";
+import { intendedDestination } from "../../auto/backups/s3/destination.ts";
 import { parseAddress } from "../../base/address/address.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { nearest } from "../../base/errors/nearest.ts";

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { isatty } from "node:tty";
 import { openDestination } from "../../auto/backups/destination.ts";
-import { folderAt, isFileName, urlOf } from "../../auto/s3/folder.ts";
+import { folderAt, isFileName, urlOf } from "../../auto/backups/s3/folder.ts";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BackupTarget } from "../../cluster/backup/save-backup.ts";

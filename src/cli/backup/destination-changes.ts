@@ -6,12 +6,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { type Chain, endOf } from "../../auto/backups/changes/chain.ts";
+import { changesBeyond, foundingChain } from "../../auto/backups/changes/fold-plan.ts";
+import type { NamedChanges } from "../../auto/backups/changes/names.ts";
+import { downloadChain, downloadsMax } from "../../auto/backups/changes/transfer.ts";
 import { openDestination } from "../../auto/backups/destination.ts";
-import { type Chain, endOf } from "../../auto/changes/chain.ts";
-import { changesBeyond, foundingChain } from "../../auto/changes/fold-plan.ts";
-import type { NamedChanges } from "../../auto/changes/names.ts";
-import { downloadChain, downloadsMax } from "../../auto/changes/transfer.ts";
-import { type History, restorableCluster } from "../../auto/history/history.ts";
+import { type History, restorableCluster } from "../../auto/backups/history/history.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { onStopSignal } from "../../cluster/launch/stop-signal.ts";
 import { BackupFormatError, readBackup } from "../../storage/backup/backup-file.ts";

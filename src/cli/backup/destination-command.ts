@@ -5,8 +5,8 @@
 
 import { basename } from "node:path";
 import { openDestination, writeMarker } from "../../auto/backups/destination.ts";
+import { choiceMarker, dismissalMarker, type History, readHistory } from "../../auto/backups/history/history.ts";
 import { seriesOf } from "../../auto/decide/backup-name.ts";
-import { choiceMarker, dismissalMarker, type History, readHistory } from "../../auto/history/history.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { quoted } from "../../base/errors/secret.ts";
 import type { Flags } from "../args/resolve.ts";

@@ -3,10 +3,9 @@
  * What `balsa backups list` prints about the history of a series.
  */
 
-import { type Chain, chainFrom, changesOf } from "../../auto/changes/chain.ts";
-import { foundingChain } from "../../auto/changes/fold-plan.ts";
-import type { NamedBackup } from "../../auto/decide/backup-name.ts";
-import { alternativesOf, lackedBackups, openConflicts } from "../../auto/history/descent.ts";
+import { type Chain, chainFrom, changesOf } from "../../auto/backups/changes/chain.ts";
+import { foundingChain } from "../../auto/backups/changes/fold-plan.ts";
+import { alternativesOf, lackedBackups, openConflicts } from "../../auto/backups/history/descent.ts";
 import {
   type ClusterHistory,
   currentCluster,
@@ -16,7 +15,8 @@ import {
   latestPeriodic,
   parentIds,
   restorableCluster,
-} from "../../auto/history/history.ts";
+} from "../../auto/backups/history/history.ts";
+import type { NamedBackup } from "../../auto/decide/backup-name.ts";
 
 interface BackupReport {
   readonly file: string;

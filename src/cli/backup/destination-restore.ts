@@ -3,9 +3,9 @@
  * `balsa backups restore`: finds the latest backup from before a time, and replaces a cluster's keys with it.
  */
 
+import { lackedBackups, openConflicts } from "../../auto/backups/history/descent.ts";
+import { currentCluster, type History } from "../../auto/backups/history/history.ts";
 import { type NamedBackup, rankBackups } from "../../auto/decide/backup-name.ts";
-import { lackedBackups, openConflicts } from "../../auto/history/descent.ts";
-import { currentCluster, type History } from "../../auto/history/history.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { parsePastTimeMs } from "../args/time.ts";

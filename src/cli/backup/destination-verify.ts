@@ -3,10 +3,10 @@
  * `balsa backups verify`: reads the backup and the changes that a founding would restore, or all those of a series.
  */
 
-import { allChanges } from "../../auto/changes/chain.ts";
-import { foundingChain } from "../../auto/changes/fold-plan.ts";
+import { allChanges } from "../../auto/backups/changes/chain.ts";
+import { foundingChain } from "../../auto/backups/changes/fold-plan.ts";
+import type { History } from "../../auto/backups/history/history.ts";
 import { rankBackups } from "../../auto/decide/backup-name.ts";
-import type { History } from "../../auto/history/history.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, printNotice } from "../io/open-client.ts";

@@ -6,8 +6,8 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { directoryOf, openDestination } from "../../auto/backups/destination.ts";
+import { type History, readHistory } from "../../auto/backups/history/history.ts";
 import { parseBackupName, seriesOf } from "../../auto/decide/backup-name.ts";
-import { type History, readHistory } from "../../auto/history/history.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { fileErrorReason, quoted } from "../../base/errors/secret.ts";

@@ -11,7 +11,7 @@ import type { BalsaClient } from "../../client/balsa-client.ts";
 import { isTransient } from "../../client/call/call.ts";
 import { unsentDetail } from "../../client/call/failures.ts";
 import { holdersMax } from "../../client/check/call-options.ts";
-import type { Lock } from "../../client/recipes/lock.ts";
+import type { Lock } from "../../client/recipes/lock/lock.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { clientVariables, numberFlag, outputOf, withLongRunningClient } from "../io/open-client.ts";
 import { printJson } from "../io/print.ts";

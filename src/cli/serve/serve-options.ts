@@ -5,8 +5,8 @@
 
 import { readdirSync } from "node:fs";
 import type { AutoBackups } from "../../auto/backups/options.ts";
+import { isBucketUrl } from "../../auto/backups/s3/folder.ts";
 import type { SetupWithPeers } from "../../auto/check-options.ts";
-import { isBucketUrl } from "../../auto/s3/folder.ts";
 import { isLoopback, isUnspecified, parseAddress } from "../../base/address/address.ts";
 import { isNodeId } from "../../base/address/node-id.ts";
 import { originUrl } from "../../base/cache/group-rules.ts";

@@ -15,7 +15,7 @@ import type { Mirror } from "../tasks/mirror.ts";
 import { checkFunction, checkTaskOptions, prefixOf } from "../tasks/options.ts";
 import type { TaskRuntime } from "../tasks/runtime.ts";
 import { type Task, type TaskContext, type TaskOptions, type Turn, type TurnControl } from "../tasks/task.ts";
-import { heldCompare } from "./held-key.ts";
+import { heldCompare } from "./lock/held-key.ts";
 
 type Run = (turn: Turn) => unknown;
 

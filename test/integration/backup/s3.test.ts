@@ -1,6 +1,6 @@
 /**
  * @module
- * `s3Backups` against a real S3 server. `test/unit/auto/s3` has the faults that such a server does not produce.
+ * `s3Backups` against a real S3 server. `test/unit/auto/backups/s3` has the faults that such a server does not produce.
  */
 
 import { createHash } from "node:crypto";
@@ -10,7 +10,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type S3Server, s3ConfigOf, s3ServerProblem, startS3Server } from "../../../scripts/stage/s3-server.ts";
 import type { BackupStore } from "../../../src/auto/backups/options.ts";
-import { s3Backups } from "../../../src/auto/s3/index.ts";
+import { s3Backups } from "../../../src/auto/backups/s3/index.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
 import { collect, streamOf } from "../../support/streams.ts";

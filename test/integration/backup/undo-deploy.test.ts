@@ -10,7 +10,7 @@ import { S3Client } from "@aws-sdk/client-s3";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type S3Server, s3ServerProblem, s3VariablesOf, startS3Server } from "../../../scripts/stage/s3-server.ts";
-import { s3Backups } from "../../../src/auto/s3/index.ts";
+import { s3Backups } from "../../../src/auto/backups/s3/index.ts";
 import type { HistoryReport } from "../../../src/cli/backup/destination-report.ts";
 import { type BalsaClient, textOf } from "../../../src/index.ts";
 import { Instances } from "../../support/cluster/instances.ts";

@@ -7,7 +7,7 @@ import { setGlobalProxyFromEnv } from "node:http";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { s3ConfigOf, s3VariablesOf } from "../../../scripts/stage/s3-server.ts";
-import { urlStore } from "../../../src/auto/s3/url-store.ts";
+import { urlStore } from "../../../src/auto/backups/s3/url-store.ts";
 import { proxyNoteOf } from "../../../src/base/http/environment-proxy.ts";
 import { plainCalls } from "../../support/cluster/plain-calls.ts";
 import { problemOf } from "../../support/server/client.ts";

@@ -21,7 +21,7 @@ import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { Failure, Task, TaskContext, Turn } from "../../tasks/task.ts";
 import type { TracedOperation } from "../../tasks/tracer.ts";
-import { heldCompare } from "../held-key.ts";
+import { heldCompare } from "../lock/held-key.ts";
 import { describeStoredTick, isTooFarAhead, readWithTime, type TimedRead, tooFarAhead } from "./cluster-time.ts";
 import { rejectMisleadingZone } from "./expression.ts";
 import { isFailing } from "./failing.ts";

@@ -7,7 +7,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { Child } from "../../../../scripts/stage/child.ts";
-import { allChanges, chainFrom } from "../../../../src/auto/changes/chain.ts";
+import { allChanges, chainFrom } from "../../../../src/auto/backups/changes/chain.ts";
 import { parseBackupName, rankBackups } from "../../../../src/auto/decide/backup-name.ts";
 import { BalsaClient } from "../../../../src/index.ts";
 import { Instances } from "../../../support/cluster/instances.ts";

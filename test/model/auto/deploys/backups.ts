@@ -5,6 +5,8 @@
 
 import { type AttemptInput, firstAttempts, silenceMsOf, stepAttempts } from "../../../../src/auto/backups/attempts.ts";
 import { checkBackups } from "../../../../src/auto/backups/check-options.ts";
+import { condensedListing } from "../../../../src/auto/backups/history/condense.ts";
+import type { Listing } from "../../../../src/auto/backups/history/listing.ts";
 import { stoppingKeepAliveMs, stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
 import { otherSecretFailure } from "../../../../src/auto/backups/messages.ts";
 import { type FinalMarkers, markersBefore } from "../../../../src/auto/backups/starting.ts";
@@ -12,8 +14,6 @@ import type { BackupsConfig, BackupsInput, StoreEffect } from "../../../../src/a
 import { type BackupFacts, formatBackupName, seriesOf, tagOf } from "../../../../src/auto/decide/backup-name.ts";
 import type { LogPosition } from "../../../../src/auto/decide/types.ts";
 import { type FinalOutcome, msUntilKill, type StopTime } from "../../../../src/auto/hand-over/ending.ts";
-import { condensedListing } from "../../../../src/auto/history/condense.ts";
-import type { Listing } from "../../../../src/auto/history/listing.ts";
 import { type ChangesHost, fold, ship } from "./changes.ts";
 import type { Core } from "./cores.ts";
 import type { Contents, Sender, StoredBackup } from "./store.ts";

@@ -4,8 +4,8 @@
  * for its revision, and the set of all writes for the state hash.
  */
 
+import { formatChangesName } from "../../../../src/auto/backups/changes/names.ts";
 import type { BackupsInput, FoldOutcome, ShipResult, StoreEffect } from "../../../../src/auto/backups/state.ts";
-import { formatChangesName } from "../../../../src/auto/changes/names.ts";
 import type { Series } from "../../../../src/auto/decide/backup-name.ts";
 import type { Core } from "./cores.ts";
 import { type Contents, damagedText, type Sender, type StoredBackup } from "./store.ts";

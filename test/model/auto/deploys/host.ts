@@ -3,8 +3,8 @@
  * Performs the effects of `stepLoop` for a simulated process, from its call of `auto` until the process has ended.
  */
 
+import { redundantRevisionOf } from "../../../../src/auto/backups/changes/outage.ts";
 import { type BackupsInput, initialBackups } from "../../../../src/auto/backups/state.ts";
-import { redundantRevisionOf } from "../../../../src/auto/changes/outage.ts";
 import type { DepartingNode } from "../../../../src/auto/decide/departure.ts";
 import { emptyRecord, type InstanceStatus } from "../../../../src/auto/decide/types.ts";
 import { restoredLine } from "../../../../src/auto/founding-line.ts";

@@ -4,10 +4,10 @@
  */
 
 import type { Random } from "../../../../scripts/stage/random.ts";
+import { choiceMarker, dismissalMarker, readHistory } from "../../../../src/auto/backups/history/history.ts";
+import { sortListing } from "../../../../src/auto/backups/history/listing.ts";
 import { parseBackupName, seriesOf } from "../../../../src/auto/decide/backup-name.ts";
 import { holdsNoData } from "../../../../src/auto/decide/forgetting.ts";
-import { choiceMarker, dismissalMarker, readHistory } from "../../../../src/auto/history/history.ts";
-import { sortListing } from "../../../../src/auto/history/listing.ts";
 import type { Host } from "../deploys/host.ts";
 import type { SimProcess } from "../deploys/process.ts";
 import type { Store } from "../deploys/store.ts";

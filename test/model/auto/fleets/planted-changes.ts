@@ -5,7 +5,7 @@
 
 import type { FleetsBug } from "./planted.ts";
 
-const changes = "src/auto/changes";
+const changes = "src/auto/backups/changes";
 const one = {
   continuous: true,
   replicas: 1,

@@ -109,7 +109,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a late backup is pruned",
-    file: `${auto}/history/descent`,
+    file: `${auto}/backups/history/descent`,
     text: "!isIncluded(backup, owner)",
     replacement: "false",
     only: "pruning loses nothing",
@@ -134,7 +134,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a crash loop prunes the history",
-    file: `${auto}/history/retention`,
+    file: `${auto}/backups/history/retention`,
     text: "distanceMs >= everyMs",
     replacement: "true",
     only: "restarts keep the history",
@@ -287,7 +287,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a final backup counts that arrives after its node has started again",
-    file: `${auto}/history/assess`,
+    file: `${auto}/backups/history/assess`,
     text: "|| markers.some(isLater)",
     replacement: "",
     only: "no silent loss",
@@ -296,7 +296,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "final backups count after a later cluster has run",
-    file: `${auto}/history/assess`,
+    file: `${auto}/backups/history/assess`,
     text: "latest !== cluster ||",
     replacement: "",
     only: "no silent loss",
@@ -305,7 +305,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "pruning ignores the current voters",
-    file: `${auto}/history/retention`,
+    file: `${auto}/backups/history/retention`,
     text: "voters.includes(final.node)",
     replacement: "false",
     only: "evidence stays",
@@ -350,7 +350,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a founding prunes the recent states of earlier clusters",
-    file: `${auto}/history/retention`,
+    file: `${auto}/backups/history/retention`,
     text: "recentStates(included,",
     replacement: "recentStates(pruner.cluster.backups,",
     only: "recent states stay",
@@ -359,7 +359,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "the last two hours keep only one state an hour",
-    file: `${auto}/history/recent-states`,
+    file: `${auto}/backups/history/recent-states`,
     text: "stepMs: 10 * minuteMs",
     replacement: "stepMs: hourMs",
     only: "recent states stay",
@@ -368,7 +368,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "recent states end after two hours",
-    file: `${auto}/history/recent-states`,
+    file: `${auto}/backups/history/recent-states`,
     text: "spanMs: 24 * hourMs",
     replacement: "spanMs: 2 * hourMs",
     only: "recent states stay",
@@ -395,7 +395,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a founder is ready before its first backup",
-    file: `${auto}/changes/first-backup`,
+    file: `${auto}/backups/changes/first-backup`,
     text: "config.continuous !== true",
     replacement: "true",
     only: "a kill costs a second",
@@ -404,7 +404,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a shortened listing lacks the latest backup",
-    file: `${auto}/history/condense`,
+    file: `${auto}/backups/history/condense`,
     text: "...[...latestOfPeriod.values()]",
     replacement: "...[]",
     only: "best backup",

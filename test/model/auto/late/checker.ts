@@ -3,8 +3,8 @@
  * The checks of a late deploy, beyond those of every run with fleets. No fault of the store excuses a violation.
  */
 
+import { markersAmong } from "../../../../src/auto/backups/history/history.ts";
 import { outageMsMin } from "../../../../src/auto/decide/late-deploy.ts";
-import { markersAmong } from "../../../../src/auto/history/history.ts";
 import { type Cluster, hasWarned } from "../fleets/ledger.ts";
 import type { Stage } from "../fleets/stage.ts";
 

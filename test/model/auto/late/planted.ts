@@ -66,7 +66,7 @@ export const lateBugs: readonly LateBug[] = [
   },
   {
     name: "a resumed final backup counts (condition 3)",
-    file: "src/auto/history/assess",
+    file: "src/auto/backups/history/assess",
     text: "node === undefined || hasResumed(history, backup)",
     replacement: "node === undefined",
     only: "one history",

@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { checkBackups, restoresWithPeers, withAloneDefaults } from "../../../../src/auto/backups/check-options.ts";
+import { choiceMarker, readHistory } from "../../../../src/auto/backups/history/history.ts";
 import { otherSecretFailure } from "../../../../src/auto/backups/messages.ts";
 import type { AutoBackups } from "../../../../src/auto/backups/options.ts";
 import { finalMarkersOf } from "../../../../src/auto/backups/starting.ts";
 import { alarmsOf } from "../../../../src/auto/backups/step.ts";
-import { choiceMarker, readHistory } from "../../../../src/auto/history/history.ts";
 import { backup, clusterOf, from, originMarker, ran, series } from "./files.ts";
 import { crashed, minute, Rig, stopped } from "./rig.ts";
 

@@ -3,6 +3,7 @@
  * The file names of made-up clusters. A cluster is named by its generation.
  */
 
+import { formatMarker } from "../../../../src/auto/backups/history/markers.ts";
 import {
   type BackupFacts,
   formatBackupName,
@@ -11,7 +12,6 @@ import {
   tagOf,
 } from "../../../../src/auto/decide/backup-name.ts";
 import type { Parent } from "../../../../src/auto/decide/types.ts";
-import { formatMarker } from "../../../../src/auto/history/markers.ts";
 
 export const series: Series = seriesOf("app");
 export const voters: string[] = ["n1", "n2", "n3"];

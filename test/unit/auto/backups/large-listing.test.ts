@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import { listBackups } from "../../../../src/auto/backups/destination.ts";
+import { type Assessment, assess } from "../../../../src/auto/backups/history/assess.ts";
+import { readHistory } from "../../../../src/auto/backups/history/history.ts";
+import type { Listing } from "../../../../src/auto/backups/history/listing.ts";
 import { rankBackups } from "../../../../src/auto/decide/backup-name.ts";
-import { type Assessment, assess } from "../../../../src/auto/history/assess.ts";
-import { readHistory } from "../../../../src/auto/history/history.ts";
-import type { Listing } from "../../../../src/auto/history/listing.ts";
 import { reportOf } from "../../../../src/cli/backup/destination-report.ts";
 import { alive, backup, by, clusterOf, from, ran, series, voters } from "./files.ts";
 

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { formatMarker, type Marker, parseMarker } from "../../../../src/auto/backups/history/markers.ts";
 import {
   type BackupFacts,
   formatBackupName,
@@ -7,7 +8,6 @@ import {
   seriesOf,
   tagOf,
 } from "../../../../src/auto/decide/backup-name.ts";
-import { formatMarker, type Marker, parseMarker } from "../../../../src/auto/history/markers.ts";
 
 const [ours, earlier] = ["a".repeat(32), "b".repeat(32)];
 const voters = ["n1", "n2", "n3"].map(tagOf);

@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { silenceMsOf } from "../../../../src/auto/backups/attempts.ts";
+import { formatMarker } from "../../../../src/auto/backups/history/markers.ts";
 import {
   endSearch,
   newSearch,
@@ -8,7 +9,6 @@ import {
   type SearchResult,
   searchBackup,
 } from "../../../../src/auto/backups/recovering.ts";
-import { formatMarker } from "../../../../src/auto/history/markers.ts";
 import { backup, by, clusterOf, from, ran, series } from "./files.ts";
 import { day, minute, Rig } from "./rig.ts";
 

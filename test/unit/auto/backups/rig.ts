@@ -3,6 +3,7 @@
  * Steps the backups of one instance against a store in memory.
  */
 
+import { sortListing } from "../../../../src/auto/backups/history/listing.ts";
 import { viewsOf } from "../../../../src/auto/backups/seeking.ts";
 import { decideStart, onNodeStart } from "../../../../src/auto/backups/starting.ts";
 import {
@@ -18,7 +19,6 @@ import { stepBackups } from "../../../../src/auto/backups/step.ts";
 import { formatBackupName, rankBackups } from "../../../../src/auto/decide/backup-name.ts";
 import { decide } from "../../../../src/auto/decide/decide.ts";
 import type { InstanceRecord, Poll, Situation } from "../../../../src/auto/decide/types.ts";
-import { sortListing } from "../../../../src/auto/history/listing.ts";
 import { at, member, peer, recordOf } from "../fixtures.ts";
 import { backup, by, clusterOf, ran, series } from "./files.ts";
 

@@ -1,12 +1,12 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { awaitedFirstBackup } from "../../../../src/auto/backups/changes/first-backup.ts";
 import { stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
 import { onLogEndRead } from "../../../../src/auto/backups/starting.ts";
 import { alarmsOf } from "../../../../src/auto/backups/step.ts";
-import { awaitedFirstBackup } from "../../../../src/auto/changes/first-backup.ts";
 import type { LogPosition, Poll } from "../../../../src/auto/decide/types.ts";
-import { abandoned, changes, FoldRig, foldAt } from "../changes/fold-rig.ts";
 import { hosting, member } from "../fixtures.ts";
+import { abandoned, changes, FoldRig, foldAt } from "./changes/fold-rig.ts";
 import { alive, backup, clusterOf, from, marker, originMarker, ran, series } from "./files.ts";
 import { crashed, minute, Rig, stopped } from "./rig.ts";
 

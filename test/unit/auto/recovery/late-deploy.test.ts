@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { readHistory } from "../../../../src/auto/backups/history/history.ts";
 import { decide, statusOf } from "../../../../src/auto/decide/decide.ts";
 import { formatRecord, parseRecord, parseStatus } from "../../../../src/auto/decide/format.ts";
 import { expectsRecovery, obstacleInFleet } from "../../../../src/auto/decide/late-deploy.ts";
@@ -12,7 +13,6 @@ import type {
   Settled,
   Situation,
 } from "../../../../src/auto/decide/types.ts";
-import { readHistory } from "../../../../src/auto/history/history.ts";
 import { clusterOf, from, marker, ran } from "../backups/files.ts";
 import {
   at,

@@ -1,0 +1,34 @@
+/**
+ * @module
+ * Whether a change file may be repeated beside an upload that has not ended. Shipping knows neither a file's size nor the
+ * kind of destination.
+ */
+
+import { realClock } from "../../../base/async/clock.ts";
+import { silenceMsOf } from "../attempts.ts";
+
+export class Uploads {
+  readonly #isDirectory: boolean;
+  /** When each upload in flight counts as silent. */
+  readonly #inFlight = new Set<{ readonly silentAtMs: number }>();
+
+  constructor(isDirectory: boolean) {
+    this.#isDirectory = isDirectory;
+  }
+
+  /** A repeat would halve the bandwidth of a large upload. In a hung directory, it would block a thread of libuv's pool. */
+  get mayStart(): boolean {
+    return [...this.#inFlight].every(({ silentAtMs }) => !this.#isDirectory && realClock.monotonic() >= silentAtMs);
+  }
+
+  /** An upload counts as silent after 5 s per MiB, and at least 5 s. */
+  async run(bytes: number, write: () => Promise<void>): Promise<void> {
+    const upload = { silentAtMs: realClock.monotonic() + silenceMsOf(bytes) };
+    this.#inFlight.add(upload);
+    try {
+      await write();
+    } finally {
+      this.#inFlight.delete(upload);
+    }
+  }
+}
