@@ -17,7 +17,7 @@ import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { withPrivateKeys } from "./private-keys.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
 import { type Counter, WindowCounters } from "./rate-limit/window-counters.ts";
-import { nameOf } from "./rate-limit/windows.ts";
+import { encodeCounterKey } from "./rate-limit/windows.ts";
 
 type StoreOptions = ConstructorParameters<typeof RateLimiterStoreAbstract>[0];
 
@@ -109,6 +109,6 @@ export class RateLimiterBalsa extends AbstractStore {
   }
 
   #run<T>(key: unknown, work: (counter: string) => Promise<T>): Promise<T> {
-    return withPrivateKeys(adapter, this.#prefix, () => work(this.#prefix + nameOf(key)));
+    return withPrivateKeys(adapter, this.#prefix, () => work(this.#prefix + encodeCounterKey(key)));
   }
 }

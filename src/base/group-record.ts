@@ -18,14 +18,14 @@ const recordBytesMax = 32 * 1024;
 
 /** Undefined for a value that no queue wrote. */
 export function groupRecordOf(value: Uint8Array): GroupRecord | undefined {
-  const { concurrency, places, running, rateMax: max, ratePerMs: perMs, parked } = smallJsonOf(value) ?? {};
+  const { concurrency, places, running, rateMax: max, ratePerMs: perMs, parked } = parseSmallJson(value) ?? {};
   if (typeof concurrency !== "number" || typeof places !== "number" || typeof running !== "number") return undefined;
   const record = { concurrency, places, running, isParked: parked === true };
   return typeof max === "number" && typeof perMs === "number" ? { ...record, rate: { max, perMs } } : record;
 }
 
 /** The fields of a record or ticket. Text that is not ASCII is not decoded. */
-export function smallJsonOf(value: Uint8Array): Readonly<Record<string, unknown>> | undefined {
+export function parseSmallJson(value: Uint8Array): Readonly<Record<string, unknown>> | undefined {
   if (value.length > recordBytesMax) return undefined;
   try {
     return (JSON.parse(String.fromCharCode(...value)) ?? undefined) as Record<string, unknown> | undefined;

@@ -5,7 +5,7 @@
  * queue-format.ts has the names of a queue's keys.
  */
 
-import { smallJsonOf } from "./group-record.ts";
+import { parseSmallJson } from "./group-record.ts";
 import {
   batchFolder,
   cancelledFolder,
@@ -168,7 +168,7 @@ export function isGroupKey(key: string): boolean {
 /** Whether this key is a ticket or a group's record, and its value has a rate. */
 export function hasGroupRate(key: string, value: Uint8Array): boolean {
   if (!isGroupKey(key) && queueAbove(ticketFolder, key) === undefined) return false;
-  return smallJsonOf(value)?.["ratePerMs"] !== undefined;
+  return parseSmallJson(value)?.["ratePerMs"] !== undefined;
 }
 
 export function isGroupOrBatchKey(key: string): boolean {

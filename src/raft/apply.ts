@@ -4,7 +4,7 @@
  */
 
 import { assert, itemAt } from "./assert.ts";
-import { appliableIndex, bytesOf, sliceLog } from "./log/log.ts";
+import { appliableIndex, measureEntries, sliceLog } from "./log/log.ts";
 import { termAt } from "./log/term-runs.ts";
 import { onConfigurationApplied } from "./members/membership.ts";
 import { requestEntries } from "./outbox.ts";
@@ -45,7 +45,7 @@ export function takeApply(state: RaftState, deferrable: boolean): readonly Entry
   if (entries.length === 0) return nothing;
 
   const lastIndex = from + entries.length - 1;
-  const bytes = bytesOf(entries);
+  const bytes = measureEntries(entries);
   log.emittedIndex = lastIndex;
   applying.chunks.push({ lastIndex, bytes });
   applying.bytes += bytes;

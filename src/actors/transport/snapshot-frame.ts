@@ -7,7 +7,7 @@
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import type { InstallSnapshotRequest, Message } from "../../raft/message.ts";
-import { booleanOf, bytesOf, tupleOf, uintOf } from "../../storage/format/field.ts";
+import { booleanOf, byteArrayOf, tupleOf, uintOf } from "../../storage/format/field.ts";
 import { parseFrame } from "./incoming-link.ts";
 import type { LinkContext } from "./link-context.ts";
 import { encodeFrame, encodeFrames } from "./wire/frame.ts";
@@ -55,7 +55,7 @@ export function parseSnapshotHeader(
 export function parseSnapshotChunk(frame: Uint8Array, context: Pick<LinkContext, "limits">): SnapshotChunkFrame {
   const [item] = tupleOf(decodeUntrusted(frame, context.limits.codec), 1, "frame");
   const [offset, bytes, last] = tupleOf(item, 3, "chunk");
-  return { offset: uintOf(offset, "offset"), bytes: bytesOf(bytes, "bytes"), last: booleanOf(last, "last") };
+  return { offset: uintOf(offset, "offset"), bytes: byteArrayOf(bytes, "bytes"), last: booleanOf(last, "last") };
 }
 
 export function parseSnapshotAck(frame: Uint8Array, context: Pick<LinkContext, "limits">): SnapshotAck {

@@ -14,7 +14,7 @@ import type { Entry } from "../entries.ts";
 import { withPrivateKeys } from "../private-keys.ts";
 import { Updater } from "../updater.ts";
 import { joinWindow, type Sharing, type Usage, type WindowRequest } from "./join-window.ts";
-import { graceMs, nameOf } from "./windows.ts";
+import { encodeCounterKey, graceMs } from "./windows.ts";
 
 /** A key's windows, in the order of their ends: one for each limit that applies to the key. */
 type Windows = readonly Usage[];
@@ -56,7 +56,7 @@ export class VariableWindowStore {
       usage = added.usage;
       return added.windows === current.value ? current : { name: current.name, value: added.windows };
     };
-    const name = this.#folder + nameOf(key);
+    const name = this.#folder + encodeCounterKey(key);
     await withPrivateKeys("rateLimitStore", this.#folder, async () => {
       if (by === 0) change(await this.#read(name));
       else await this.#updater.update(name, { isExpected: () => true, change });

@@ -32,7 +32,7 @@ import { withKeepAlive } from "../hand-over/with-keep-alive.ts";
 import { type FinalFile, saveFinalFile } from "../offline/thread.ts";
 import { leaveDeletedDirectory } from "../offline/working-directory.ts";
 import { type AttemptInput, finalSilenceMsOf, firstAttempts, stepAttempts } from "./attempts.ts";
-import { headerOf } from "./changes/transfer.ts";
+import { fetchHeader } from "./changes/transfer.ts";
 import { directoryStore, locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { type FinalMarkers, markersBefore } from "./starting.ts";
@@ -143,7 +143,7 @@ async function writeFinalBackup(
 
 async function isRedundant(path: string, { redundantRevision = null }: FinalBackup): Promise<boolean> {
   if (redundantRevision === null) return false;
-  const header = await headerOf(directoryStore(dirname(path)), basename(path), new AbortController().signal);
+  const header = await fetchHeader(directoryStore(dirname(path)), basename(path), new AbortController().signal);
   return header?.revision === redundantRevision;
 }
 

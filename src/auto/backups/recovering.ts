@@ -59,7 +59,7 @@ export function newSearch(nowMs: number): BackupSearch {
 
 /** Call it in every step until it is done. `logEnd` is that of the stopped node. */
 export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: LogPosition): SearchResult {
-  const { files, seeking, config } = step.state;
+  const { files, restoring, config } = step.state;
   if (!search.isListed && !ensureListedAfter(step, search.sinceMs)) {
     if (step.nowMs - search.sinceMs < recoverySilenceMsMax)
       return { kind: "wait", reason: `recovering: listing the backups in ${config.location}` };
@@ -76,11 +76,11 @@ export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: Lo
   }
   for (const backup of [...search.candidates]) {
     const { name } = backup;
-    if (seeking.fetch?.name !== name) {
-      seeking.fetch = { name, state: "running", failure: null, retryAtMs: step.nowMs };
+    if (restoring.fetch?.name !== name) {
+      restoring.fetch = { name, state: "running", failure: null, retryAtMs: step.nowMs };
       step.effects.push({ kind: "fetch", name, isForRecovery: true });
     }
-    const { state, failure } = seeking.fetch;
+    const { state, failure } = restoring.fetch;
     if (failure === null && state === "running")
       return { kind: "wait", reason: `recovering: fetching the backup ${name}` };
     if (failure === null) return { kind: "done", backup, notes: [...search.problems, choiceNote(backup, logEnd)] };
@@ -130,9 +130,9 @@ function noteUnfolded({ state, node }: BackupsStep, { problems }: BackupSearch, 
 }
 
 /** The next tick cancels the download, and removes its file. */
-export function endSearch({ seeking }: BackupsState): void {
-  seeking.fetch = null;
-  seeking.mayHaveDownload = true;
+export function endSearch({ restoring }: BackupsState): void {
+  restoring.fetch = null;
+  restoring.mayHaveDownload = true;
 }
 
 /** The best first. A cluster's `backups` leave out those that are marked as abandoned. */

@@ -10,9 +10,9 @@ import { forgetRequests, onHeaderRead, onShipped, ship } from "./changes/shippin
 import { assessmentOf, onAttemptEnded, onListEnded, onListed, onMeasured } from "./files.ts";
 import { noteKeepAlive } from "./keep-alive.ts";
 import { lackedBackupError, twoClustersAlarm } from "./messages.ts";
+import { concludeFounding, onFetched, prepareRestore } from "./restoring.ts";
 import { ensureAbandonedMarked } from "./rollback.ts";
 import { onSaved, onSaveFailed, stepVoter } from "./saving.ts";
-import { concludeFounding, onFetched, seek } from "./seeking.ts";
 import { finishStart } from "./starting.ts";
 import type { BackupsInput, BackupsState, BackupsStep } from "./state.ts";
 
@@ -24,7 +24,7 @@ export function stepBackups(step: BackupsStep, input: BackupsInput): void {
   noteKeepAlive(step, input);
   if (input.kind === "tick") {
     concludeFounding(step);
-    if (state.config.restore && situation.record.stage.kind !== "settled") seek(step);
+    if (state.config.restore && situation.record.stage.kind !== "settled") prepareRestore(step);
     if (step.node === null) forgetNode(state);
     finishStart(step);
     const isMarked = ensureAbandonedMarked(step);

@@ -10,7 +10,7 @@ import { decideEmpty, decidePromised, write } from "./founding.ts";
 import { arrivalIn, expectsRecovery, newVoterMark, outageMsMin } from "./late-deploy.ts";
 import { awaitedResilience } from "./resilience.ts";
 import { recoveredLineage } from "./restore.ts";
-import { awaitedStandbys, entryPoints, isSeekingSlot, slotFor } from "./slots.ts";
+import { awaitedStandbys, entryPoints, needsSlot, slotFor } from "./slots.ts";
 import {
   addressOf,
   candidatesOf,
@@ -91,7 +91,7 @@ export function statusOf(situation: Situation): InstanceStatus {
   const node = shownNode(situation);
   const { expect, httpAddr, raftAddr } = situation.options;
   const candidates = candidatesOf(situation);
-  const wantsSlot = isSeekingSlot(situation);
+  const wantsSlot = needsSlot(situation);
   const backups = stage.kind === "settled" ? undefined : situation.backups;
   const shown = { name, id, round, stage, expect, httpAddr, raftAddr, candidates, wantsSlot, node };
   const restores = situation.backups !== undefined;

@@ -6,7 +6,7 @@
 import { on } from "node:events";
 import type { MessagePort } from "node:worker_threads";
 import { messageOf } from "../../base/errors/caught.ts";
-import { headerOf, type Parcel, shipChanges } from "../backups/changes/transfer.ts";
+import { fetchHeader, type Parcel, shipChanges } from "../backups/changes/transfer.ts";
 import { Uploads } from "../backups/changes/uploads.ts";
 import { directoryOf, openDestination } from "../backups/destination.ts";
 import type { BucketCopy } from "../backups/s3/copy.ts";
@@ -32,7 +32,7 @@ export async function runUploads(plan: UploadsPlan): Promise<void> {
   const { signal } = new AbortController();
   const perform = async (request: UploadRequest): Promise<BackupsInput> => {
     if (request.kind === "readHeader") {
-      const header = await headerOf(store, request.name, signal).catch(() => null);
+      const header = await fetchHeader(store, request.name, signal).catch(() => null);
       return { kind: "headerRead", name: request.name, revision: header?.revision ?? null };
     }
     const source = { readChanges: async () => request.changes };

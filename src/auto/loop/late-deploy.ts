@@ -15,7 +15,7 @@ import { assessmentOf, ensureListedAfter } from "../backups/files.ts";
 import type { Assessment } from "../backups/history/assess.ts";
 import { endSearch } from "../backups/recovering.ts";
 import { ensureClaimed, planReplacement, type Replacement, startsAt } from "../backups/replacing.ts";
-import { ensureFetched } from "../backups/seeking.ts";
+import { ensureFetched } from "../backups/restoring.ts";
 import type { BackupsStep } from "../backups/state.ts";
 import { tagOf } from "../decide/backup-name.ts";
 import { statusOf } from "../decide/decide.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { InstanceReport } from "../../actors/runtime/context.ts";
-import { viewsOf } from "../backups/seeking.ts";
+import { viewsOf } from "../backups/restoring.ts";
 import { alarmsOf, type BackupAlarms } from "../backups/step.ts";
 import { twinOf } from "../decide/copies.ts";
 import { alarmOf, statusOf } from "../decide/decide.ts";

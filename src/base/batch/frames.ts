@@ -29,12 +29,12 @@ export interface Frame {
   readonly body: Uint8Array;
 }
 
-export function sizeOf({ head, body }: Frame): number {
+export function measureFrame({ head, body }: Frame): number {
   return prefixBytes + head.length + body.length;
 }
 
 export function encodeFrames(frames: readonly Frame[]): Buffer {
-  const bytes = Buffer.allocUnsafe(frames.reduce((sum, frame) => sum + sizeOf(frame), 0));
+  const bytes = Buffer.allocUnsafe(frames.reduce((sum, frame) => sum + measureFrame(frame), 0));
   let at = 0;
   for (const { head, body } of frames) {
     at = bytes.writeUInt32BE(head.length, at);

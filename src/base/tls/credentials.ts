@@ -12,7 +12,7 @@ import { isError, messageOf } from "../errors/caught.ts";
 import { shellWord } from "../errors/shell-word.ts";
 import { expiryMsOf, inOrder, topOf } from "./chain.ts";
 import { type PemContents, readPem, readSource } from "./pem.ts";
-import { nameOf, type PemSource, pathOf } from "./source.ts";
+import { describeSource, type PemSource, pathOf } from "./source.ts";
 import { type TlsRole, trialFaultOf } from "./trial-handshake.ts";
 
 /** Each field is a path or a file's content. */
@@ -75,7 +75,7 @@ export async function inspectCredentials(
   requireUsable(credentials, files);
   const startMs = Date.parse(leaf.validFrom);
   const endMs = expiryMsOf(leaf, [...others, ...cas]);
-  const name = nameOf(files.cert, "certificate");
+  const name = describeSource(files.cert, "certificate");
   const failure = await trialFaultOf({ ...credentials, ca: String(topOf(leaf, others)) }, roles);
   const faults = failure === undefined ? [] : [`${name}: ${failure}`];
   const warnings = [...(await permissionWarningsOf(files.key)), ...faults, ...validityWarningsOf(startMs, endMs, name)];
@@ -110,7 +110,7 @@ export function isForHost({ cert }: Pick<Credentials, "cert">, host: string): bo
 
 function keyIn({ keys, certificates }: PemContents, files: CredentialFiles): KeyObject {
   const [key, ...more] = keys;
-  const name = nameOf(files.key, "key");
+  const name = describeSource(files.key, "key");
   if (key === undefined) {
     throw new StartError(
       certificates.length > 0
@@ -124,7 +124,7 @@ function keyIn({ keys, certificates }: PemContents, files: CredentialFiles): Key
 
 /** The certificate that matches the key, at any position in its file. */
 function leafIn({ certificates, keys }: PemContents, key: KeyObject, files: CredentialFiles): X509Certificate {
-  const name = nameOf(files.cert, "certificate");
+  const name = describeSource(files.cert, "certificate");
   if (certificates.length === 0) {
     throw new StartError(
       keys.length > 0
@@ -134,7 +134,7 @@ function leafIn({ certificates, keys }: PemContents, key: KeyObject, files: Cred
   }
   const leaf = certificates.find((certificate) => certificate.checkPrivateKey(key));
   if (leaf !== undefined) return leaf;
-  throw new StartError(`${nameOf(files.key, "key")}: this key does not belong to the certificate in ${name}`);
+  throw new StartError(`${describeSource(files.key, "key")}: this key does not belong to the certificate in ${name}`);
 }
 
 /** OpenSSL rejects keys and signatures that are too weak. */
@@ -143,14 +143,14 @@ function requireUsable(credentials: Credentials, files: CredentialFiles): void {
     createSecureContext(credentials);
   } catch (cause) {
     const reason = isError(cause) && "reason" in cause ? String(cause.reason) : messageOf(cause);
-    const ca = files.ca === undefined ? "" : `, or ${nameOf(files.ca, "CA")}`;
-    throw new StartError(`${nameOf(files.cert, "certificate")}${ca}: TLS cannot use it (${reason})`, { cause });
+    const ca = files.ca === undefined ? "" : `, or ${describeSource(files.ca, "CA")}`;
+    throw new StartError(`${describeSource(files.cert, "certificate")}${ca}: TLS cannot use it (${reason})`, { cause });
   }
 }
 
 function casIn({ certificates }: PemContents, source: PemSource): readonly X509Certificate[] {
   if (certificates.length > 0) return certificates;
-  throw new StartError(`${nameOf(source, "CA")}: it holds no CA certificate`);
+  throw new StartError(`${describeSource(source, "CA")}: it holds no CA certificate`);
 }
 
 /** Warns if the key file is world-readable. Windows has no such permission bits. */

@@ -9,7 +9,7 @@ import { StartError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../errors/secret.ts";
 import { decoderFor } from "../text/decode.ts";
-import { nameOf, type PemSource, pathOf } from "./source.ts";
+import { describeSource, type PemSource, pathOf } from "./source.ts";
 
 /** What one file holds. */
 export interface PemContents {
@@ -121,7 +121,7 @@ export async function readSource(source: PemSource, what: string): Promise<PemCo
     const path = pathOf(source);
     const reason = fileErrorReason(cause);
     if (path === undefined || reason === undefined)
-      throw new StartError(`${nameOf(source, what)}: ${messageOf(cause)}`, { cause });
+      throw new StartError(`${describeSource(source, what)}: ${messageOf(cause)}`, { cause });
     // Without the cause, which repeats the value.
     const name = pathForMessage(path);
     throw new StartError(`${name === path ? name : `the path of the ${what} ${name}`}: ${reason}`);

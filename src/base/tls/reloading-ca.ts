@@ -6,7 +6,7 @@
 import { messageOf } from "../errors/caught.ts";
 import { type Logger } from "../logger.ts";
 import { readCas } from "./credentials.ts";
-import { nameOf, type PemSource, pathOf } from "./source.ts";
+import { describeSource, type PemSource, pathOf } from "./source.ts";
 
 const pollMs = 2_000;
 
@@ -55,7 +55,7 @@ export class ReloadingCa {
       this.#failures = 0;
       if (found === this.#newest) return false;
       this.#newest = found;
-      this.#log.info(`${nameOf(this.#source, "CA")}: reloaded`);
+      this.#log.info(`${describeSource(this.#source, "CA")}: reloaded`);
       return true;
     } catch (cause) {
       // The first failure may be a file that is being replaced.

@@ -14,7 +14,7 @@ import {
   type InspectedCredentials,
   inspectCredentials,
 } from "./credentials.ts";
-import { nameOf, pathOf } from "./source.ts";
+import { describeSource, pathOf } from "./source.ts";
 import type { TlsRole } from "./trial-handshake.ts";
 
 /** Returns why the other end would reject the credentials; undefined if no problem is known. */
@@ -102,7 +102,7 @@ export class ReloadingCredentials {
 
   async #read(fileStamp: string, nowMs: number): Promise<boolean> {
     this.#fileStamp = fileStamp;
-    const name = nameOf(this.#files.cert, "certificate");
+    const name = describeSource(this.#files.cert, "certificate");
     try {
       const found = await inspectCredentials(this.#files, this.#roles);
       const isInUse = this.#newest.endMs > nowMs;
@@ -139,7 +139,7 @@ export class ReloadingCredentials {
     const { endMs } = this.#newest;
     const remainingMs = endMs - nowMs;
     if (remainingMs > this.#noticeMs) return;
-    const name = nameOf(this.#files.cert, "certificate");
+    const name = describeSource(this.#files.cert, "certificate");
     const isExpired = remainingMs <= 0;
     this.#noticeMs = isExpired ? Number.NEGATIVE_INFINITY : remainingMs < hourMs ? 0 : remainingMs / 2;
     if (isExpired)

@@ -11,6 +11,6 @@ export function pathOf(source: PemSource): string | undefined {
 }
 
 /** The source's name for messages, which never show a key. `what` is used if there is no path. */
-export function nameOf(source: PemSource, what: string): string {
+export function describeSource(source: PemSource, what: string): string {
   return pathOf(source) ?? `the ${what} given as text`;
 }

@@ -68,7 +68,7 @@ export function durationOf(text: string): number {
 }
 
 /** Parses a time, or a duration from now. Returns milliseconds since 1970. */
-export function timeOf(text: string): number {
+export function parseTimeArgument(text: string): number {
   const durationMs = parseDurationMs(text);
   const ms = durationMs === undefined ? parseInstantMs(text) : Date.now() + durationMs;
   if (ms !== undefined && ms <= timeMsMax) return ms;

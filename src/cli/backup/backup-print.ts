@@ -18,7 +18,8 @@ export function updateReadProgress(
   input: BackupInput,
   { offset, bytes }: { readonly offset: number; readonly bytes: number | undefined },
 ): void {
-  const share = bytes === undefined ? sizeOf(offset) : `${Math.floor((100 * offset) / bytes)} % of ${sizeOf(bytes)}`;
+  const share =
+    bytes === undefined ? formatSize(offset) : `${Math.floor((100 * offset) / bytes)} % of ${formatSize(bytes)}`;
   progress.text = `verifying ${nameOfBackup(input)}: ${share}`;
 }
 
@@ -47,7 +48,7 @@ export function lineOf(fields: Fields): string {
     .join(" ");
 }
 
-export function sizeOf(bytes: number): string {
+export function formatSize(bytes: number): string {
   return bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }
 

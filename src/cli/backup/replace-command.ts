@@ -24,7 +24,7 @@ import { printJson } from "../io/print.ts";
 import { ChangePrinter } from "../io/print-change.ts";
 import { writeStdoutOrFail } from "../io/stdout.ts";
 import { safeText } from "../io/terminal.ts";
-import { printFields, sizeOf } from "./backup-print.ts";
+import { formatSize, printFields } from "./backup-print.ts";
 import {
   backupInputOf,
   isWritable,
@@ -80,7 +80,7 @@ function withSize<Result>(what: string, work: (onBytes: (bytes: number) => void)
     size = bytes;
   };
   return withProgress(
-    () => `${what}: ${sizeOf(size)}`,
+    () => `${what}: ${formatSize(size)}`,
     () => work(onBytes),
   );
 }

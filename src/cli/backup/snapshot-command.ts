@@ -26,10 +26,10 @@ import {
 import { type Progress, withProgressText } from "../io/progress.ts";
 import {
   backupSummaryOf,
+  formatSize,
   lineOf,
   printFields,
   reportingFileErrors,
-  sizeOf,
   updateReadProgress,
   verifyWithProgress,
 } from "./backup-print.ts";
@@ -100,7 +100,7 @@ async function saveAndPrint(
 ): Promise<number> {
   try {
     const saved = await write((bytes) => {
-      progress.text = `saving ${path}: ${sizeOf(bytes)}`;
+      progress.text = `saving ${path}: ${formatSize(bytes)}`;
     });
     if (!isStdout(path)) printFields(outputOf(flags), backupSummaryOf(saved));
     else if (outputOf(flags) === "json") process.stderr.write(`${JSON.stringify(backupSummaryOf(saved))}\n`);

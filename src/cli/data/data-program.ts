@@ -11,8 +11,8 @@ import {
   levelOption,
   limitOf,
   outputOption,
+  parseTimeArgument,
   revisionOf,
-  timeOf,
   yesOption,
 } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
@@ -53,7 +53,7 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
       new Option("--ttl <time>", "delete the key after this time, such as 30s, 5m or 7d").argParser(durationOf),
       new Option("--lease <id>", "delete the key when this lease ends").conflicts("ttl"),
       new Option("--expires <time>", "delete the key at this time or after this duration: 2030-01-31T12:00Z, 2h")
-        .argParser(timeOf)
+        .argParser(parseTimeArgument)
         .conflicts(["ttl", "lease"]),
       new Option("--if-absent", "only if the key does not exist").conflicts(["ifPresent", "ifRevision"]),
       ifPresent,
@@ -74,7 +74,7 @@ Without that flag, a value that begins with { or [ and is not JSON is stored wit
     options: [
       new Option("--ttl <time>", "if this creates the key: delete it after this time").argParser(durationOf),
       new Option("--expires <time>", "if this creates the key: delete it at this time or after this duration")
-        .argParser(timeOf)
+        .argParser(parseTimeArgument)
         .conflicts("ttl"),
     ],
     example: "balsa increment visits\nbalsa increment stock -5\nbalsa increment logins/ada --ttl 15m",

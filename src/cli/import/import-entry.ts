@@ -8,8 +8,8 @@ import {
   decodeBase64,
   ImportError,
   type ImportedItem,
-  itemOf,
   knownFields,
+  parseImportedItem,
   requireKey,
   scalarBytes,
 } from "./import-line.ts";
@@ -55,7 +55,7 @@ export class EntryReader {
       );
     }
     if (store === "etcd") return this.#readEtcd(entry);
-    return [store === "Consul" ? this.#readConsul(entry) : itemOf(entry)];
+    return [store === "Consul" ? this.#readConsul(entry) : parseImportedItem(entry)];
   }
 
   /** Call it after the last entry. */

@@ -17,8 +17,8 @@ import {
   type ImportedItem,
   isBase64,
   itemFields,
-  itemOf,
   knownFields,
+  parseImportedItem,
   parseNumbersAsText,
   requireKey,
   scalarBytes,
@@ -67,10 +67,10 @@ function isItem(fields: Fields): boolean {
 
 function itemsOfDocument(document: unknown, warn: Warn): readonly ImportedItem[] {
   if (isObject(document) && isEtcdResponse(document)) return itemsOfEtcd(document, warn);
-  if (!Array.isArray(document)) return [itemOf(document)];
+  if (!Array.isArray(document)) return [parseImportedItem(document)];
   if (document.some((entry) => storeOf(entry) === "etcd")) return itemsOfEntries(document, warn);
   if (document.some((entry) => storeOf(entry) === "Consul")) return itemsOfEntries(document, warn, "Consul");
-  const items = eachEntry(document, "entry", itemOf);
+  const items = eachEntry(document, "entry", parseImportedItem);
   // `consul kv import` takes entries without flags, too.
   const mayBeConsul = document.every(
     (entry: Fields) => Object.keys(entry).length === 2 && "key" in entry && isBase64(entry["value"]),

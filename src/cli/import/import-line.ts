@@ -114,7 +114,7 @@ export function parseNumbersAsText(json: string): unknown {
 }
 
 /** Reads an object as `balsa export` prints it. Throws an ImportError. */
-export function itemOf(value: unknown): ImportedItem {
+export function parseImportedItem(value: unknown): ImportedItem {
   const fields = knownFields(value, itemFields);
   const { lease, expires } = fields;
   const key = requireKey(bytesIn(fields, "key"));

@@ -20,7 +20,7 @@ export class WatchPosition {
   /** Does nothing if there is a position already. */
   startAt(since: number | string): void {
     this.#id ??= String(since);
-    this.#position = positionOf(this.#id);
+    this.#position = parseWatchPosition(this.#id);
   }
 
   /** The newest revision whose changes all lie at or before this position. */
@@ -31,7 +31,7 @@ export class WatchPosition {
 
   /** Moves to `id` if it is after the current position, and returns whether it was. */
   advance(id: string): boolean {
-    const next = positionOf(id);
+    const next = parseWatchPosition(id);
     if (next === undefined) return false;
     if (this.#position !== undefined && !isAfter(next, this.#position)) return false;
     this.#id = id;
@@ -47,7 +47,7 @@ interface Position {
 }
 
 /** Parses the id of a change; undefined if it is invalid. */
-export function positionOf(id: string): Position | undefined {
+export function parseWatchPosition(id: string): Position | undefined {
   const match = /^(\d{1,16})(?:\.(\d{1,10}))?$/.exec(id);
   if (match === null) return undefined;
   return { revision: Number(match[1]), ordinal: Number(match[2] ?? Number.POSITIVE_INFINITY) };

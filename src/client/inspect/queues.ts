@@ -14,7 +14,7 @@ import {
   finishedAtOf,
   isLastAttempt,
   type OwnOptions,
-  planOf,
+  parsePlan,
   QueueLayout,
   type Running,
   runningOf,
@@ -195,7 +195,7 @@ function rowOfOrphan({ key, running: { id, attempt, priority, own } }: Orphan): 
 function rowOfPending(layout: QueueLayout, record: Item): WaitingRow {
   const key = textOf(record.key);
   const id = key.slice(layout.plans.length);
-  const plan = planOf(record.value);
+  const plan = parsePlan(record.value);
   // A position's name starts with its time.
   const dueMs = plan?.isDelayed === true ? Number.parseInt(plan.name, 10) : Number.NEGATIVE_INFINITY;
   return {

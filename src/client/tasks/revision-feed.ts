@@ -5,7 +5,7 @@
  */
 
 import { type Change, changeOf } from "../api/change.ts";
-import { positionOf } from "../api/watch-position.ts";
+import { parseWatchPosition } from "../api/watch-position.ts";
 import { type ClusterLink, jsonBody, storeRevisionOf } from "../call/cluster-link.ts";
 import { queryOf } from "../call/range.ts";
 import { readEvents, type WatchRequest } from "../call/read-events.ts";
@@ -51,7 +51,7 @@ export function readRevisions(
     },
     onFailure: (cause) => listener.onFailure(cause),
     onEvent: (event) => {
-      const position = positionOf(event.id);
+      const position = parseWatchPosition(event.id);
       if (position === undefined || position.revision <= revision) return undefined;
       const isChange = event.data !== undefined && event.event !== "progress" && event.event !== "lagged";
       if (isChange) changes.push(changeOf(event, event.data));

@@ -16,8 +16,8 @@ import {
   frameHeadBytesMax,
   isBatchHeader,
   isBatchRoute,
+  measureFrame,
   sendAloneStatus,
-  sizeOf,
 } from "../../base/batch/frames.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { isTemporaryStatus, proxyRejections } from "../../base/http/proxy-response.ts";
@@ -109,7 +109,7 @@ export class Batch {
   }
 
   accepts({ headers }: TransportRequest, frame: Frame): boolean {
-    const fits = this.#pending.size < batchRequestsMax && this.#bytes + sizeOf(frame) <= batchBytesMax;
+    const fits = this.#pending.size < batchRequestsMax && this.#bytes + measureFrame(frame) <= batchBytesMax;
     return fits && headers["authorization"] === this.#authorization;
   }
 
@@ -118,7 +118,7 @@ export class Batch {
     return new Promise((resolve, reject) => {
       const entry = { request, frame, resolve, reject };
       this.#pending.add(entry);
-      this.#bytes += sizeOf(frame);
+      this.#bytes += measureFrame(frame);
       request.cancellation.onEnd(() => {
         if (!this.#pending.delete(entry)) return;
         // Even if the batch is still connecting, it will carry this request.

@@ -16,7 +16,7 @@ import { decodeMessage } from "../schema/protobuf.ts";
 import type { TransportLimits } from "./limits.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
 import { deadlineExceeded, EtcdRequest, Operation } from "./operation.ts";
-import type { Pacer } from "./pacer.ts";
+import type { ResponsePacer } from "./pacer.ts";
 import { Shares } from "./shares.ts";
 import type { Wire } from "./wire.ts";
 
@@ -33,7 +33,7 @@ export interface Port {
   readonly calls: OpenCalls;
   readonly audit: AuditWriter;
   readonly meter: CallRecorder;
-  readonly pacer: Pacer;
+  readonly pacer: ResponsePacer;
 }
 
 /** The name and the messages of a method. */

@@ -29,7 +29,7 @@ import { GatewayWire, type HttpExchange } from "./gateway.ts";
 import { GrpcWire, isGrpc } from "./grpc.ts";
 import { type TransportLimits, transportLimits } from "./limits.ts";
 import { OpenCalls } from "./open-calls.ts";
-import { Pacer } from "./pacer.ts";
+import { ResponsePacer } from "./pacer.ts";
 import { Router } from "./router.ts";
 import { awaitFirstRequest } from "./url-authority.ts";
 
@@ -87,7 +87,7 @@ export class EtcdListener {
       calls: new OpenCalls(limits),
       audit: new AuditWriter(service.log, service.clock),
       meter: options.meter,
-      pacer: new Pacer(service.clock),
+      pacer: new ResponsePacer(service.clock),
     };
     this.#messageBytesMax = context.options.requestBytesMax + limits.messageSlackBytes;
     this.#guard = new Guard(options);

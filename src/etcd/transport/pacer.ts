@@ -9,7 +9,7 @@ import type { ServerClock } from "../../base/async/server-clock.ts";
 
 const writesPerTurn = 16;
 
-export class Pacer {
+export class ResponsePacer {
   readonly #clock: Pick<ServerClock, "defer">;
   readonly #queue: (() => void)[] = [];
   /** In this iteration. While it is above 0, the next turn is scheduled. */

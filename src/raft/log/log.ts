@@ -169,7 +169,7 @@ export function sliceLog(log: RaftLog, from: LogIndex, to: LogIndex, bytesMax: n
   return log.tail.slice(first, next);
 }
 
-export function bytesOf(entries: readonly Entry[]): number {
+export function measureEntries(entries: readonly Entry[]): number {
   let bytes = 0;
   for (const entry of entries) bytes += entryBytes(entry);
   return bytes;

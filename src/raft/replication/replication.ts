@@ -7,7 +7,7 @@
  */
 
 import { assert } from "../assert.ts";
-import { bytesOf, sliceLog } from "../log/log.ts";
+import { measureEntries, sliceLog } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import type { Message } from "../message.ts";
 import { note, requestEntries, send } from "../outbox.ts";
@@ -88,7 +88,7 @@ function sendEntries(
     leaderCommit: state.log.commitIndex,
   });
   progress.sentCommit = state.log.commitIndex;
-  recordSent(progress, entries.length, bytesOf(entries));
+  recordSent(progress, entries.length, measureEntries(entries));
 }
 
 /** With a full window that is not paused, the leader may still send an empty append to learn the member's position. */

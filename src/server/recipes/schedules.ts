@@ -5,7 +5,7 @@
 
 import type { Named } from "../../client/inspect/scan.ts";
 import { isFailing } from "../../client/recipes/schedule/failing.ts";
-import { recordOf, scheduleKeysOf, unclaimedTickOf } from "../../client/recipes/schedule/record.ts";
+import { parseScheduleRecord, scheduleKeysOf, unclaimedTickOf } from "../../client/recipes/schedule/record.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
 export interface ScheduleReading extends Named {
@@ -36,7 +36,7 @@ export async function readSchedules(reader: PacedReader, limit: number): Promise
 
 async function readFailing(reader: PacedReader, { prefix }: Named, state: Uint8Array): Promise<boolean> {
   const keys = scheduleKeysOf(prefix);
-  const record = recordOf(state);
+  const record = parseScheduleRecord(state);
   const stored = await reader.record(keys.error);
   if (record === undefined || stored === undefined) return false;
   const { value, expiresAt } = stored;

@@ -86,11 +86,11 @@ export class BackupFile {
         source.formatError(`is damaged: the block at byte ${at} ${what}`);
       const list = listIn(payload, blockError);
       if (kind === blockKinds.keys) {
-        const read = list.map((item) => keyOf(item) ?? fail(blockError("holds an invalid key")));
+        const read = list.map((item) => parseBackupKey(item) ?? fail(blockError("holds an invalid key")));
         keys += read.length;
         yield { kind: "keys", keys: read };
       } else if (kind === blockKinds.leases) {
-        const read = list.map((item) => leaseOf(item) ?? fail(blockError("holds an invalid lease")));
+        const read = list.map((item) => parseBackupLease(item) ?? fail(blockError("holds an invalid lease")));
         leases += read.length;
         yield { kind: "leases", leases: read };
       } else if (kind === blockKinds.metadata) {
@@ -170,7 +170,7 @@ async function readHeader(source: Source): Promise<BackupHeader> {
   const version = (await takeLine(source)).slice(magicPrefix.length);
   if (!/^[1-9]\d{0,8}$/.test(version)) throw source.formatError("is damaged: its first line names no version");
   if (Number(version) > formatVersion) throw source.versionError("a backup", version, formatVersion);
-  const header = headerOf(await takeLine(source));
+  const header = parseBackupHeader(await takeLine(source));
   if (header === undefined) throw source.formatError("is damaged: its second line is not the header of a backup");
   return header;
 }
@@ -191,7 +191,7 @@ export async function takeLine(source: Source): Promise<string> {
     : source.formatError("is damaged: one of its first lines has no end");
 }
 
-export function headerOf(line: string): BackupHeader | undefined {
+export function parseBackupHeader(line: string): BackupHeader | undefined {
   const { clusterId, revision, time, appliedIndex, caFingerprint, keepsTtls } = parseJsonFields(line);
   const isHeader =
     typeof clusterId === "string" &&
@@ -231,7 +231,7 @@ export function listIn(payload: Uint8Array, blockError: (what: string) => Backup
   throw blockError("holds no list");
 }
 
-export function keyOf(item: unknown): BackupKey | undefined {
+export function parseBackupKey(item: unknown): BackupKey | undefined {
   if (!Array.isArray(item) || (item.length !== 6 && item.length !== 7)) return undefined;
   const [key, value, createRevision, modRevision, version, lease, expiresAt]: unknown[] = item;
   const leaseId = leaseIdFromWire(lease);
@@ -244,7 +244,7 @@ export function keyOf(item: unknown): BackupKey | undefined {
   return canExpire ? { ...found, expiresAt } : undefined;
 }
 
-export function leaseOf(item: unknown): BackupLease | undefined {
+export function parseBackupLease(item: unknown): BackupLease | undefined {
   if (!Array.isArray(item) || (item.length !== 3 && item.length !== 4)) return undefined;
   const [id, ttlMs, implicit, remainingMs]: unknown[] = item;
   const leaseId = leaseIdFromWire(id);

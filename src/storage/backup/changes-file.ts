@@ -9,11 +9,11 @@ import { compareBytes } from "../../kv/rows/keys.ts";
 import { isNonNegativeInteger } from "../snapshot/format.ts";
 import {
   type BackupBlock,
-  headerOf,
-  keyOf,
-  leaseOf,
   listIn,
   metadataItemOf,
+  parseBackupHeader,
+  parseBackupKey,
+  parseBackupLease,
   readBlock,
   takeLine,
 } from "./backup-file.ts";
@@ -75,7 +75,7 @@ export class ChangesFile {
         lastKey = keys.at(-1) ?? lastKey;
         yield { kind: "keys", keys };
       } else if (kind === blockKinds.leases) {
-        const leases = list.map((item) => leaseOf(item) ?? fail("holds an invalid lease"));
+        const leases = list.map((item) => parseBackupLease(item) ?? fail("holds an invalid lease"));
         if (!isAscending(lastLease, leases, compareLeases)) fail("holds leases out of order");
         lastLease = leases.at(-1) ?? lastLease;
         yield { kind: "leases", leases };
@@ -111,7 +111,7 @@ function isAscending<Item>(
 }
 
 function changedKeyOf(item: unknown): ChangedKey | undefined {
-  if (!Array.isArray(item) || item.length !== 1) return keyOf(item);
+  if (!Array.isArray(item) || item.length !== 1) return parseBackupKey(item);
   const [key]: unknown[] = item;
   return isBytes(key) && key.length > 0 ? { key, value: null } : undefined;
 }
@@ -133,7 +133,7 @@ async function readHeader(source: Source): Promise<ChangesHeader> {
 }
 
 function changesHeaderOf(line: string): ChangesHeader | undefined {
-  const common = headerOf(line);
+  const common = parseBackupHeader(line);
   const { afterIndex, afterRevision, appliedTerm, stateHash } = parseJsonFields(line);
   const isHeader =
     common !== undefined &&

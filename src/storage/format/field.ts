@@ -28,7 +28,7 @@ export function booleanOf(value: unknown, name: string): boolean {
   throw fieldError(name, "true or false");
 }
 
-export function bytesOf(value: unknown, name: string): Uint8Array {
+export function byteArrayOf(value: unknown, name: string): Uint8Array {
   if (isBytes(value)) return value;
   throw fieldError(name, "a byte string");
 }

@@ -11,7 +11,7 @@ import { parseConfigurationChange, snapshotFromWire } from "../../../storage/for
 import { entriesFromPeer } from "../../../storage/format/entries.ts";
 import {
   booleanOf,
-  bytesOf,
+  byteArrayOf,
   enumOf,
   integerOf,
   listOf,
@@ -61,7 +61,7 @@ export function parsePeerMessage(
   }
   // Check sender and recipient before parsing the entries, which may be many.
   if (wire[1] !== link.from || wire[2] !== link.to) checkDirection(envelopeOf(wire), link);
-  return { kind: "core", message: messageFromWire(wire, limits), entries: bytesOf(wire[7], "entries") };
+  return { kind: "core", message: messageFromWire(wire, limits), entries: byteArrayOf(wire[7], "entries") };
 }
 
 function checkDirection(message: Envelope, link: { readonly from: NodeId; readonly to: NodeId }): void {
@@ -205,7 +205,7 @@ function appendEntriesFrom(value: readonly unknown[], limits: Pick<LinkLimits, "
   const prevLogIndex = uintOf(wire[4], "prevLogIndex");
   const prevLogTerm = uintOf(wire[5], "prevLogTerm");
   const leaderCommit = uintOf(wire[6], "leaderCommit");
-  const entries = entriesFromPeer(bytesOf(wire[7], "entries"), prevLogIndex + 1, limits.entries);
+  const entries = entriesFromPeer(byteArrayOf(wire[7], "entries"), prevLogIndex + 1, limits.entries);
   // Terms in a leader's log never decrease, and never exceed the leader's own (§5.3).
   const first = entries[0];
   const last = entries.at(-1);
@@ -221,7 +221,7 @@ function proposalFrom(wire: readonly unknown[]): Proposal {
   }
   if (wire[5] !== proposalKinds.commands) throw new CodecError("an unknown kind of proposal", 0);
   const [, , , , , , slab, ends] = tupleOf(wire, 8, "forwardedProposal");
-  return { kind: "commands", commands: commandsOf(bytesOf(slab, "slab"), listOf(ends, "ends")) };
+  return { kind: "commands", commands: commandsOf(byteArrayOf(slab, "slab"), listOf(ends, "ends")) };
 }
 
 function commandsOf(slab: Uint8Array, ends: readonly unknown[]): readonly Uint8Array[] {

@@ -24,7 +24,7 @@ const waitMsMaxAfterQuiet = 2_000;
 /** Why a newcomer is not ready yet, or null. Call it in each step in which nothing else keeps it from being ready. */
 export function awaitedFirstBackup(step: BackupsStep): string | null {
   const { state, situation, nowMs } = step;
-  const { config, seeking, saving, files } = state;
+  const { config, restoring, saving, files } = state;
   const { stage } = situation.record;
   if (config.continuous !== true || stage.kind !== "settled") return null;
   // A peer that is ready has ended this wait. So the instances need no listing to learn the outcome of its upload.
@@ -35,9 +35,9 @@ export function awaitedFirstBackup(step: BackupsStep): string | null {
   if (saving.failures > 0 || files.listFailure !== null) return null;
   const cluster = assessmentOf(state, step)?.history.clusters.get(stage.clusterId);
   if (cluster !== undefined && latestPeriodic(cluster) !== undefined) return null;
-  seeking.firstBackupAwaitedAtMs ??= nowMs;
-  const limitMs = seeking.wasQuiet && !isFromFinalBackups(stage) ? waitMsMaxAfterQuiet : waitMsMax;
-  if (nowMs - seeking.firstBackupAwaitedAtMs >= limitMs) return null;
+  restoring.firstBackupAwaitedAtMs ??= nowMs;
+  const limitMs = restoring.wasQuiet && !isFromFinalBackups(stage) ? waitMsMaxAfterQuiet : waitMsMax;
+  if (nowMs - restoring.firstBackupAwaitedAtMs >= limitMs) return null;
   return `the cluster is saving its first backup in ${config.location}`;
 }
 

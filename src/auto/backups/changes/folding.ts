@@ -95,7 +95,7 @@ export function cancelFold({ state, effects }: BackupsStep): void {
   const folding = state.folding;
   if (folding.running === null) return;
   folding.running = null;
-  state.seeking.fetch = null;
+  state.restoring.fetch = null;
   effects.push({ kind: "discard" });
 }
 

@@ -61,7 +61,7 @@ async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 /** Null if the backup cannot be read. */
-export async function headerOf(store: BackupStore, name: string, signal: AbortSignal): Promise<BackupHeader | null> {
+export async function fetchHeader(store: BackupStore, name: string, signal: AbortSignal): Promise<BackupHeader | null> {
   const file = await BackupFile.open({ name, read: () => store.read(name, signal) }).catch(() => null);
   await file?.close();
   return file?.header ?? null;

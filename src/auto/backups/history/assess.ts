@@ -36,7 +36,7 @@ import { formatMarker, type Marker } from "./markers.ts";
 import type { RecentLimits, RecentStates } from "./recent-states.ts";
 import { expiredMarkers, intervalBackups, retentionOf } from "./retention.ts";
 
-export interface Assessor {
+export interface AssessOptions {
   readonly series: string;
   readonly isAlone: boolean;
   readonly restore: boolean;
@@ -112,22 +112,22 @@ export interface MemberAssessment {
   readonly recent: RecentStates;
 }
 
-export function assess(listing: Listing, assessor: Assessor): Assessment {
+export function assess(listing: Listing, options: AssessOptions): Assessment {
   const history = readHistory(listing.names);
-  const [conflict] = conflictsOf(history, assessor);
+  const [conflict] = conflictsOf(history, options);
   return {
     history,
     conflict: conflict === undefined ? null : alternativesOf(history, conflict),
-    founding: assessFounding(history, listing, assessor),
-    member: assessor.member && assessMember(history, listing, assessor, assessor.member),
+    founding: assessFounding(history, listing, options),
+    member: options.member && assessMember(history, listing, options, options.member),
   };
 }
 
-function conflictsOf(history: History, { isAlone, isRestoreImplied }: Assessor): Conflict[] {
+function conflictsOf(history: History, { isAlone, isRestoreImplied }: AssessOptions): Conflict[] {
   return isAlone && isRestoreImplied === true ? conflictsOfRestorable(history) : openConflicts(history);
 }
 
-function assessFounding(own: History, listing: Listing, { isAlone, foundingId }: Assessor): FoundingAssessment {
+function assessFounding(own: History, listing: Listing, { isAlone, foundingId }: AssessOptions): FoundingAssessment {
   const counted = own.markers.filter(({ clusterId }) => clusterId !== foundingId && own.clusters.has(clusterId));
   const history = counted.length === own.markers.length ? own : withMarkers(own, counted);
   const names = [...history.names];
@@ -187,8 +187,13 @@ function hasResumed({ names, markers }: History, { name, clusterId, final, timeM
   return names.has(name + resumedSuffix) || markers.some(isLater);
 }
 
-function assessMember(listed: History, listing: Listing, assessor: Assessor, member: AssessedMember): MemberAssessment {
-  const { series, restore, keep, everyMs } = assessor;
+function assessMember(
+  listed: History,
+  listing: Listing,
+  options: AssessOptions,
+  member: AssessedMember,
+): MemberAssessment {
+  const { series, restore, keep, everyMs } = options;
   const node = tagOf(member.nodeId);
   const { origin, started } = missingMarkers(listed, series, member);
   const missing = markersAmong([...origin, ...started]);
@@ -197,7 +202,7 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
   const later = [...history.clusters.values()].filter((other) => compareRanks(other, cluster) > 0);
   const successors = later.filter((other) => other.hasRun && !isOnlyMarked(other));
   const [successor] = successors;
-  const contested = new Set(conflictsOf(history, assessor).flatMap(({ earlier, later: other }) => [earlier, other]));
+  const contested = new Set(conflictsOf(history, options).flatMap(({ earlier, later: other }) => [earlier, other]));
   const laterById = new Map(later.map((other) => [other.clusterId, other]));
   const isEarlier = ({ clusterId }: NamedBackup): boolean => !laterById.has(clusterId);
   const lacked = lackedBackups(history, cluster);
@@ -216,7 +221,7 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
   return {
     cluster,
     successor,
-    blockingSuccessor: assessor.isRestoreImplied
+    blockingSuccessor: options.isRestoreImplied
       ? successors.find((other) => isOfLine(history, other, member))
       : successor,
     suspectedSuccessor: later.find(isOnlyMarked),

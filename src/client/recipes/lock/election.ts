@@ -13,7 +13,7 @@ import type { KeyClient } from "../../key-client.ts";
 import { runCall } from "../../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
 import { putQueueKey } from "./waiter-key.ts";
-import { type QueueContext, queuePrefixOf, waitInQueue } from "./waiting.ts";
+import { type LockContext, queuePrefixOf, waitInQueue } from "./waiting.ts";
 
 export interface Leader {
   readonly value: Uint8Array;
@@ -98,7 +98,7 @@ export class Leadership implements AsyncDisposable {
 const taggedLengthMax = 4_096 - 20;
 
 /** Resolves when this candidate leads. Candidates lead in order of arrival. */
-export async function elect(context: QueueContext, name: string, options: ElectionOptions): Promise<Leadership> {
+export async function elect(context: LockContext, name: string, options: ElectionOptions): Promise<Leadership> {
   return await runCall("elect", name, async () => {
     const prefix = queuePrefixOf("election", name);
     checkQueueOptions("elect", options);

@@ -10,7 +10,7 @@ import { checkQueueOptions, holdersOf, type LockOptions } from "../../check/call
 import { ttlMsOfOptions } from "../../check/value.ts";
 import { badRequest, runCall, withCallName, withoutCall } from "../../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
-import { type QueueContext, queuePrefixOf, waitInQueue } from "./waiting.ts";
+import { type LockContext, queuePrefixOf, waitInQueue } from "./waiting.ts";
 
 /**
  * A lock, held until `release`, the end of an `await using`, or `lost`.
@@ -76,14 +76,14 @@ export class Lock implements AsyncDisposable {
 }
 
 /** Resolves when the lock is held. Waiters acquire it in order of arrival. */
-export async function lock(context: QueueContext, name: string, options: LockOptions): Promise<Lock> {
+export async function lock(context: LockContext, name: string, options: LockOptions): Promise<Lock> {
   const held = await acquire(context, name, options);
   // Only this form can serve as a cool-down. The lock of `runLocked` ends with its run.
   if (ttlMsOfOptions(options) !== undefined) context.link.onLockWithTtl?.(held.queueKey.lease);
   return new Lock(name, held);
 }
 
-function acquire(context: QueueContext, name: string, options: LockOptions): Promise<HeldKey> {
+function acquire(context: LockContext, name: string, options: LockOptions): Promise<HeldKey> {
   return runCall("lock", name, async () => {
     const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
@@ -95,7 +95,7 @@ export type LockedRun = (lock: Lock) => unknown;
 
 /** Holds the lock while `run` runs. What `run` throws is passed on unchanged. */
 export async function runLocked(
-  context: QueueContext,
+  context: LockContext,
   name: string,
   options: LockOptions,
   run: LockedRun,

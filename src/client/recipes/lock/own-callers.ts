@@ -4,7 +4,8 @@
  * because concurrent requests arrive in any order, and a burst of them overloads a node. Only the keys decide who is
  * admitted.
  *
- * A caller with a time limit, or with several holders, is a passer: it does not wait for a caller whose request is silent.
+ * A caller with a time limit, or with several holders, is impatient: it does not wait for a caller whose request is
+ * silent.
  */
 
 import { unlessAborted } from "../../../base/async/abort.ts";
@@ -20,8 +21,8 @@ const earlyLeasesMax = 8;
 /** The most callers that create their keys at once. */
 const joiningMax = 64;
 /**
- * The first caller is passed once it has kept a passer with a lease waiting this long. The lease rules out an outage.
- * So calls that start during an outage keep their order.
+ * The first caller is passed once it has kept an impatient one with a lease waiting this long. The lease rules out an
+ * outage. So calls that start during an outage keep their order.
  */
 const stalledMs = 1_000;
 /** One failed request may be that of a lost connection. */
@@ -75,12 +76,12 @@ export interface OwnCaller extends CallerLimits {
   timer?: ClockTimer;
 }
 
-/** The caller that the passers wait for. */
+/** The caller that the impatient ones wait for. */
 interface Front {
   readonly caller: OwnCaller;
   readonly sinceMs: number;
-  /** The first passer that waits with a lease. The timer ends its wait. */
-  passer?: OwnCaller | undefined;
+  /** The first impatient caller that waits with a lease. The timer ends its wait. */
+  impatient?: OwnCaller | undefined;
   timer?: ClockTimer;
 }
 
@@ -90,9 +91,12 @@ export class OwnCallers {
   readonly #all = new Set<OwnCaller>();
   /** The callers that have no key yet, in order of arrival. */
   readonly #keyless = new Set<OwnCaller>();
-  /** The keyless passers that have not been passed, in order of arrival. While any caller is passed, they form a line. */
-  readonly #passers = new Set<OwnCaller>();
-  /** The keyless callers that the passers no longer wait for. */
+  /**
+   * The keyless, impatient callers that have not been passed, in order of arrival. While any caller is passed, they
+   * form a line.
+   */
+  readonly #impatient = new Set<OwnCaller>();
+  /** The keyless callers that the impatient ones no longer wait for. */
   readonly #passed = new Set<OwnCaller>();
   #front: Front | undefined;
   /** When a caller last created its key, or stopped waiting with one. */
@@ -114,7 +118,7 @@ export class OwnCallers {
     const caller: OwnCaller = { ...limits, arrivedMs, mayGetLease: new Permit(), mayJoin: new Permit() };
     this.#all.add(caller);
     this.#keyless.add(caller);
-    if (limits.hasLimit || limits.holders > 1) this.#passers.add(caller);
+    if (limits.hasLimit || limits.holders > 1) this.#impatient.add(caller);
     const remainingMs = limits.deadlineMs - arrivedMs;
     if (remainingMs <= 0) this.#onDeadline(caller);
     else if (Number.isFinite(remainingMs))
@@ -161,7 +165,7 @@ export class OwnCallers {
   }
 
   #leaveLine(caller: OwnCaller): void {
-    for (const callers of [this.#keyless, this.#passers, this.#passed]) callers.delete(caller);
+    for (const callers of [this.#keyless, this.#impatient, this.#passed]) callers.delete(caller);
     caller.timer?.cancel();
     this.#advance();
   }
@@ -170,31 +174,31 @@ export class OwnCallers {
     const capacity = waitingKeysMax - (this.#all.size - this.#keyless.size);
     const isPassing = this.#passed.size > 0;
     admit(this.#keyless, capacity);
-    // Behind many other callers, a passer still needs its lease.
-    const passer = admit(this.#passers, isPassing ? capacity - this.#passed.size : 0);
-    const [first] = capacity <= this.#passed.size ? [] : isPassing ? this.#passers : this.#keyless;
+    // Behind many other callers, an impatient one still needs its lease.
+    const impatient = admit(this.#impatient, isPassing ? capacity - this.#passed.size : 0);
+    const [first] = capacity <= this.#passed.size ? [] : isPassing ? this.#impatient : this.#keyless;
     if (first !== this.#front?.caller) {
       this.#front?.timer?.cancel();
       this.#front = first && { caller: first, sinceMs: this.#clock.monotonic() };
     }
     const front = this.#front;
-    if (front === undefined || passer === front.passer) return;
+    if (front === undefined || impatient === front.impatient) return;
     front.timer?.cancel();
-    front.passer = passer;
-    if (passer === undefined) return;
-    const waitedMs = this.#clock.monotonic() - Math.max(front.sinceMs, passer.leasedAtMs ?? 0);
+    front.impatient = impatient;
+    if (impatient === undefined) return;
+    const waitedMs = this.#clock.monotonic() - Math.max(front.sinceMs, impatient.leasedAtMs ?? 0);
     const remainingMs = Math.max(1, stalledMs - waitedMs);
-    front.timer = setResponseTimer(this.#clock, remainingMs, () => this.#pass(front.caller, passer));
+    front.timer = setResponseTimer(this.#clock, remainingMs, () => this.#pass(front.caller, impatient));
   }
 
-  /** Lets the passers go ahead of the first caller, and of all others that are still ahead of `passer`. */
-  #pass(first: OwnCaller, passer: OwnCaller): void {
+  /** Lets the impatient ones go ahead of the first caller, and of all others that are still ahead of `impatient`. */
+  #pass(first: OwnCaller, impatient: OwnCaller): void {
     this.#passed.add(first);
-    for (const other of this.#passers.has(passer) ? this.#passers : []) {
-      if (other === passer) break;
+    for (const other of this.#impatient.has(impatient) ? this.#impatient : []) {
+      if (other === impatient) break;
       this.#passed.add(other);
     }
-    for (const passed of this.#passed) if (this.#passers.delete(passed)) grant(passed);
+    for (const passed of this.#passed) if (this.#impatient.delete(passed)) grant(passed);
     this.#advance();
   }
 
@@ -206,7 +210,7 @@ export class OwnCallers {
     let ahead = 0;
     for (const other of this.#all) {
       if (other === caller) break;
-      const isPassed = this.#passed.size > 0 && this.#keyless.has(other) && !this.#passers.has(other);
+      const isPassed = this.#passed.size > 0 && this.#keyless.has(other) && !this.#impatient.has(other);
       if (isPassed || other.signal.aborted || ++ahead < caller.holders) continue;
       const why = "an earlier caller of this client is still ahead in the queue";
       return deny(caller, new BalsaError("TIMEOUT", why, "not-applied"));

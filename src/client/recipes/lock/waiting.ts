@@ -17,7 +17,7 @@ import type { Change } from "../../api/change.ts";
 import type { HeldLease } from "../../api/held-lease.ts";
 import type { KeyHead } from "../../api/item.ts";
 import { Leases } from "../../api/leases.ts";
-import { positionOf } from "../../api/watch-position.ts";
+import { parseWatchPosition } from "../../api/watch-position.ts";
 import type { LockLimits } from "../../call/call.ts";
 import { timeoutMsMax } from "../../call/caller.ts";
 import type { ClusterLink } from "../../call/cluster-link.ts";
@@ -34,7 +34,7 @@ import { QueueView, type ViewContext, type WaitLimits } from "./shared-view.ts";
 import { type Arrival, joinQueue, type QueueKey } from "./waiter-key.ts";
 
 /** What the locks and elections of one client share. */
-export interface QueueContext extends ViewContext {
+export interface LockContext extends ViewContext {
   readonly leases: Leases;
   /** The queues that callers of this client await, by their prefixes. */
   readonly awaited: Map<string, AwaitedQueue>;
@@ -76,7 +76,7 @@ export function queuePrefixOf(kind: "lock" | "election", name: string): string {
 }
 
 /** Joins the queue, and resolves when this key is admitted. Leaves the queue if it throws. */
-export async function waitInQueue(context: QueueContext, entry: Entry, options: LockOptions): Promise<HeldKey> {
+export async function waitInQueue(context: LockContext, entry: Entry, options: LockOptions): Promise<HeldKey> {
   const { prefix, suffix = "", value, holders = 1 } = entry;
   const { leases, link, deletions, awaited } = context;
   const { clock } = link;
@@ -140,7 +140,7 @@ export async function waitInQueue(context: QueueContext, entry: Entry, options: 
 
 /** The view for a caller whose lease is of the current cluster. Undefined if the caller waits separately. */
 function viewOf(
-  context: QueueContext,
+  context: LockContext,
   queue: AwaitedQueue,
   { prefix, cluster }: Pick<QueueKey, "prefix" | "cluster">,
 ): QueueView | undefined {
@@ -153,11 +153,7 @@ function viewOf(
 }
 
 /** Resolves with the revision that admits the key. */
-async function waitSeparately(
-  context: QueueContext,
-  { queueKey, queue }: Arrival,
-  limits: WaitLimits,
-): Promise<number> {
+async function waitSeparately(context: LockContext, { queueKey, queue }: Arrival, limits: WaitLimits): Promise<number> {
   for (let known = queue && placeIn(queue, queueKey.fence, queueKey); ; known = undefined) {
     const place = known ?? (await findPlace(context.link, queueKey, limits));
     queueKey.lease.lost.throwIfAborted();
@@ -218,7 +214,7 @@ function placeIn(queue: readonly KeyHead[], revision: number, queueKey: QueueKey
 
 /** Waits for the keys ahead. Returns the revision that admits this key; undefined if the caller must list again. */
 async function advance(
-  { link, deletions }: QueueContext,
+  { link, deletions }: LockContext,
   queueKey: QueueKey,
   { revision: since, ahead }: Place,
   { holders, deadlineMs, signal }: WaitLimits,
@@ -252,7 +248,7 @@ async function advance(
     const last = await deletions.find(target, { since, signal: ended.signal, matches, poll });
     if (last === undefined || distant !== undefined || remaining.size >= holders) return undefined;
     // If the revision has further changes, one of them may delete this key.
-    return Number.isFinite(positionOf(last.id)?.ordinal) ? undefined : last.revision;
+    return Number.isFinite(parseWatchPosition(last.id)?.ordinal) ? undefined : last.revision;
   } catch (cause) {
     signal.throwIfAborted();
     if (timeout.signal.aborted) return undefined;

@@ -16,7 +16,7 @@ import {
   exists,
   isLastAttempt,
   type Plan,
-  planOf,
+  parsePlan,
   type QueueLayout,
   runningOf,
   type Waiting,
@@ -135,7 +135,7 @@ async function readingOf(
 /** Releases 0.3 and 0.4 know no pending values. An item that they add later is newer, and makes one obsolete. */
 function pendingValueOf({ item, plan: record, next }: Keys): PendingValue | undefined {
   if (record === undefined || next === undefined || (item?.modRevision ?? 0) > record.modRevision) return undefined;
-  const plan = planOf(record.value);
+  const plan = parsePlan(record.value);
   return plan && { plan, value: next.value };
 }
 

@@ -7,7 +7,7 @@
 import { textOf } from "../../../base/bytes.ts";
 import { endOfFolder, startOfNextPriority, timeOf } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
-import { isLastAttempt, planOf, type QueueLayout, runningOf } from "./layout.ts";
+import { isLastAttempt, parsePlan, type QueueLayout, runningOf } from "./layout.ts";
 import { listRunning, type Orphan, type QueueContext, type StoredRecord } from "./orphans.ts";
 
 /** Reads the first key of a range. */
@@ -40,7 +40,9 @@ interface Unsettled {
 /** The earliest time from which a waiting item is due; Infinity if none waits. */
 export async function oldestDueTime(layout: QueueLayout, unsettled: Unsettled, readFirst: ReadFirst): Promise<number> {
   const { orphans, plans, held } = unsettled;
-  const pending = new Map(plans.map(({ key, value }) => [textOf(key).slice(layout.plans.length), planOf(value)?.name]));
+  const pending = new Map(
+    plans.map(({ key, value }) => [textOf(key).slice(layout.plans.length), parsePlan(value)?.name]),
+  );
   const names: (string | undefined)[] = orphans.flatMap(({ running }) =>
     isLastAttempt(running) || pending.has(running.id) || typeof running.from !== "string" ? [] : running.from,
   );

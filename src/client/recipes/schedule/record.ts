@@ -77,13 +77,13 @@ export function withoutFailing(value: Uint8Array): string {
 
 /** Throws `BAD_REQUEST` if the key holds something else. Replacing it could repeat a tick. */
 export function decodeRecord({ key, value }: Pick<Item, "key" | "value">): ScheduleRecord {
-  const record = recordOf(value);
+  const record = parseScheduleRecord(value);
   if (record !== undefined) return record;
   throw badRequest(`the key ${textOf(key)} does not hold the state of a schedule; delete it to start again`);
 }
 
 /** Undefined for a value that no schedule wrote. */
-export function recordOf(value: Uint8Array): ScheduleRecord | undefined {
+export function parseScheduleRecord(value: Uint8Array): ScheduleRecord | undefined {
   const fields = parseJson(value);
   if (!isExpression(fields)) return undefined;
   const { cron, timezone, started, failing } = fields;

@@ -56,7 +56,7 @@ export function writtenRanges(operation: AnyOperation, path?: Path): readonly Ke
 }
 
 /** JSON, so that no key can pass for two, or for a range. A key that is UTF-8 is a string, and all else is an object. */
-export function nameOf(range: KeyRange): string {
+export function formatAuditedRange(range: KeyRange): string {
   const { from, to } = range;
   if (isSingleKey(range)) return JSON.stringify(isUtf8(from) ? Buffer.from(from).toString() : fieldOf("key", from));
   const afterPrefix = rangeOfPrefix(from).to;

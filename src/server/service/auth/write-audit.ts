@@ -21,7 +21,7 @@ import { overlap, rangeOfPrefix } from "../../../kv/transaction.ts";
 import { errorOfResult } from "../errors.ts";
 import type { ServiceRequest } from "../request.ts";
 import type { AuditOutput } from "./audit-writer.ts";
-import { nameOf, writtenRanges } from "./audited-keys.ts";
+import { formatAuditedRange, writtenRanges } from "./audited-keys.ts";
 
 /** Covers each key of a transaction that `balsa apply` sends. */
 const namesMax = 128;
@@ -92,7 +92,7 @@ export class WriteAudit {
     const names = new Set<string>();
     let moreKeys = 0;
     for (const range of ranges) {
-      if (names.size < namesMax) names.add(nameOf(range));
+      if (names.size < namesMax) names.add(formatAuditedRange(range));
       else moreKeys += 1;
     }
     const keys = { keys: `[${[...names].join()}]`, ...(moreKeys > 0 && { moreKeys }) };

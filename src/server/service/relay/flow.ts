@@ -6,7 +6,7 @@
  * behind, in the buffers of both kernels, and what piles up before a blocked thread.
  */
 
-import { type Batch, type Piece, type Position, piecesOf, type RelayFrame, sizeOf } from "./frame.ts";
+import { type Batch, measurePiece, type Piece, type Position, piecesOf, type RelayFrame } from "./frame.ts";
 import { GapTimer } from "./gap-timer.ts";
 
 /** The last piece may exceed it. */
@@ -57,7 +57,7 @@ export class Flow {
     if (this.#queuedBytes + batch.values.length > queueBytesMax) this.skip();
     for (const piece of piecesOf(batch)) {
       this.#queue.push(piece);
-      this.#queuedBytes += sizeOf(piece);
+      this.#queuedBytes += measurePiece(piece);
     }
   }
 
@@ -74,7 +74,7 @@ export class Flow {
     // The end of an earlier flow is unknown. A peer that has always been silent may have had one too.
     const hasLoss = start.offset !== before.offset || (isNew && (before.flow !== 0 || this.gaps.isSuspected));
     const hasGap = this.gaps.onFrame({ hasLoss, isUrgent: isNew || pieces.length > 0 });
-    const offset = pieces.reduce((sum, piece) => sum + sizeOf(piece), start.offset);
+    const offset = pieces.reduce((sum, piece) => sum + measurePiece(piece), start.offset);
     this.#received = { flow: start.flow, offset };
     this.#silentTicks = 0;
     this.#isDue ||= isNew || hasLoss || offset - this.#reportedOffset >= windowBytes / 4;
@@ -96,7 +96,7 @@ export class Flow {
     let count = 0;
     for (const piece of this.#queue) {
       if (this.#sent - this.#acknowledged >= windowBytes) break;
-      this.#sent += sizeOf(piece);
+      this.#sent += measurePiece(piece);
       count += 1;
     }
     if (count === 0 && !this.#isDue) return undefined;

@@ -6,7 +6,7 @@
 import { decodeUntrusted, encodePooled } from "../../../base/cbor/codec.ts";
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../../base/cbor/well-formed.ts";
-import { bytesOf, listOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
+import { byteArrayOf, listOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
 
 /** The messages of one request. */
 export interface Batch {
@@ -59,7 +59,7 @@ export function piecesOf({ key, publisher, number, after, values }: Batch): read
 }
 
 /** Part of the format, since offsets count it. */
-export function sizeOf({ key, values }: Piece): number {
+export function measurePiece({ key, values }: Piece): number {
   return overheadBytes + key.length + values.length;
 }
 
@@ -74,7 +74,7 @@ export function decodeRelayFrame(bytes: Uint8Array): RelayFrame {
   return {
     start: { flow: uintOf(items[0], "flow"), offset: uintOf(items[1], "offset") },
     received: { flow: uintOf(items[2], "flow"), offset: uintOf(items[3], "offset") },
-    keys: bytesOf(items[4], "keys"),
+    keys: byteArrayOf(items[4], "keys"),
     pieces: listOf(items[5], "pieces").map(pieceOf),
   };
 }
@@ -87,7 +87,7 @@ function pieceOf(row: unknown): Piece {
     publisher,
     number: uintOf(number, "number"),
     after: uintOf(after, "after"),
-    values: bytesOf(values, "values"),
+    values: byteArrayOf(values, "values"),
     before: uintOf(before, "before"),
     rest: uintOf(rest, "rest"),
   };

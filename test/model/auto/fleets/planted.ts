@@ -64,7 +64,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "two foundings do not see each other",
-    file: `${auto}/backups/seeking`,
+    file: `${auto}/backups/restoring`,
     text: "founding.fingerprint === lineage?.restore?.fingerprint",
     replacement: "true",
     only: "no running cluster is replaced",
@@ -143,7 +143,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a changed secret skips the wait for uploads",
-    file: `${auto}/backups/seeking`,
+    file: `${auto}/backups/restoring`,
     text: "if (obstacleInList(situation) !== null ||",
     replacement: "if (false ||",
     only: "uploads get their time",
@@ -377,7 +377,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a founding does not name its damaged backup",
-    file: `${auto}/backups/seeking`,
+    file: `${auto}/backups/restoring`,
     text: "fetch.failure = failure",
     replacement: "fetch.failure = null",
     only: "serves in the end",

@@ -4,7 +4,7 @@
  */
 
 import { sortListing } from "../../../../src/auto/backups/history/listing.ts";
-import { viewsOf } from "../../../../src/auto/backups/seeking.ts";
+import { viewsOf } from "../../../../src/auto/backups/restoring.ts";
 import { decideStart, onNodeStart } from "../../../../src/auto/backups/starting.ts";
 import {
   type BackupsConfig,

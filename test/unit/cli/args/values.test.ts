@@ -2,18 +2,18 @@ import { expect } from "chai";
 import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { parseTimeMs } from "../../../../src/base/json/time.ts";
-import { timeOf } from "../../../../src/cli/args/option.ts";
+import { parseTimeArgument } from "../../../../src/cli/args/option.ts";
 import { resolveSettings, type Sources } from "../../../../src/cli/args/resolve.ts";
 import { serveSettings } from "../../../../src/cli/args/settings.ts";
 import { parsePastTimeMs } from "../../../../src/cli/args/time.ts";
-import { itemOf } from "../../../../src/cli/import/import-line.ts";
+import { parseImportedItem } from "../../../../src/cli/import/import-line.ts";
 import { nodeOptionsOf } from "../../../../src/cli/serve/serve-options.ts";
 import { seedUrlsOf } from "../../../../src/cluster/join/join.ts";
 import { parseBytes } from "../../../../src/cluster/options/variables.ts";
 import { callCli } from "../../../support/cluster/call-cli.ts";
 
 describe("a time on the command line", () => {
-  const imported = (expires: string) => itemOf({ key: "k", value: "v", expires }).expires?.getTime();
+  const imported = (expires: string) => parseImportedItem({ key: "k", value: "v", expires }).expires?.getTime();
 
   it("means the same in each spelling, for --expires, --at and an import", async () => {
     const property = fc.property(fc.nat(2 ** 31 - 1), fc.integer({ min: -1439, max: 1439 }), (minutes, offset) => {
@@ -25,21 +25,21 @@ describe("a time on the command line", () => {
       const clocks = [local, `${local}:00`, `${local}:00,000`, `${local.replace("T", " ")}:00.0000009 `];
       const zoned = clocks.flatMap((clock) => [clock + zone, clock + zone.replace(":", "")]);
       for (const text of [utc, utc.toLowerCase(), utc.replace(/[-:.]/g, ""), ...zoned])
-        expect([timeOf(text), parsePastTimeMs(text, 0), imported(text)], text).to.deep.equal([ms, ms, ms]);
+        expect([parseTimeArgument(text), parsePastTimeMs(text, 0), imported(text)], text).to.deep.equal([ms, ms, ms]);
     });
     await fc.assert(property);
   });
 
   it("is rejected as an expiry if it lacks a zone, or does not exist", () => {
     for (const text of ["2040-01-31", "2040-01-31T12:00", "12:00Z", "2040-02-30T12:00Z", "60", "2h ago", "999999w"]) {
-      expect(() => timeOf(text), text).to.throw("with a zone");
+      expect(() => parseTimeArgument(text), text).to.throw("with a zone");
       expect(() => imported(text), text).to.throw("with a zone");
     }
   });
 
   it("may be a duration for --expires, but not in a file", () => {
     const startMs = Date.now();
-    expect(timeOf("1h30m") - 5_400_000).to.be.within(startMs, Date.now());
+    expect(parseTimeArgument("1h30m") - 5_400_000).to.be.within(startMs, Date.now());
     expect(() => imported("1h")).to.throw("with a zone");
   });
 });

@@ -5,12 +5,12 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Pacer } from "../../../../src/etcd/transport/pacer.ts";
+import { ResponsePacer } from "../../../../src/etcd/transport/pacer.ts";
 
 describe("the pacer of responses", () => {
   it("writes the first at once, then at least half of the rest in each turn, in order, and then rests", () => {
     const turns: (() => void)[] = [];
-    const pacer = new Pacer({ defer: (callback) => void turns.push(callback) });
+    const pacer = new ResponsePacer({ defer: (callback) => void turns.push(callback) });
     const written: number[] = [];
     const burst = Array.from({ length: 144 }, (_, at) => at);
     for (const at of burst) pacer.run(() => written.push(at));

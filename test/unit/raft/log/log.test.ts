@@ -2,10 +2,10 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import {
   appendToLog,
-  bytesOf,
   compactLog,
   createLog,
   entryBytes,
+  measureEntries,
   type RaftLog,
   sliceLog,
   trimTail,
@@ -91,7 +91,7 @@ describe("log", () => {
       trimTail(log, 4_000_000);
       expect(log.tail.length).to.be.at.most(4);
     }
-    expect(log.tailBytes + log.droppedBytes).to.equal(bytesOf(log.tail));
+    expect(log.tailBytes + log.droppedBytes).to.equal(measureEntries(log.tail));
   });
 
   it("an overwrite that starts below the entries in memory starts a new tail", () => {

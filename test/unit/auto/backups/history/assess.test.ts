@@ -2,7 +2,7 @@ import { expect } from "chai";
 import {
   type AssessedMember,
   type Assessment,
-  type Assessor,
+  type AssessOptions,
   assess,
   type MemberAssessment,
 } from "../../../../../src/auto/backups/history/assess.ts";
@@ -12,9 +12,17 @@ import { parseBackupName, seriesOf } from "../../../../../src/auto/decide/backup
 import { alive, backup, by, clusterOf, from, marker, originMarker, ran, series, voters } from "../files.ts";
 
 const [minute, day] = [60_000, 86_400_000];
-const base: Assessor = { series, isAlone: false, restore: true, keep: 1, everyMs: day, foundingId: null, member: null };
+const base: AssessOptions = {
+  series,
+  isAlone: false,
+  restore: true,
+  keep: 1,
+  everyMs: day,
+  foundingId: null,
+  member: null,
+};
 
-function look(files: readonly string[], more: Partial<Assessor> = {}): Assessment {
+function look(files: readonly string[], more: Partial<AssessOptions> = {}): Assessment {
   const listing = sortListing(files, "app", more.isAlone === true);
   return assess({ ...listing, ownOlder: listing.older }, { ...base, ...more });
 }
@@ -23,7 +31,7 @@ function look(files: readonly string[], more: Partial<Assessor> = {}): Assessmen
 function voter(
   generation: number,
   files: readonly string[],
-  more: Partial<Assessor> = {},
+  more: Partial<AssessOptions> = {},
   own: Partial<AssessedMember> = {},
 ): MemberAssessment {
   const lineage = { line: 1, generation };
@@ -41,7 +49,7 @@ function voter(
 
 const lackedBy = (generation: number, files: string[]): string[] =>
   voter(generation, files).lacked.map(({ name }) => name);
-const expiredBy = (generation: number, files: string[], more?: Partial<Assessor>): string[] =>
+const expiredBy = (generation: number, files: string[], more?: Partial<AssessOptions>): string[] =>
   voter(generation, files, more).expired.filter((name) => name.includes(".balsa"));
 const choose = (generation: number, files: string[]): string[] => [
   ...files,

@@ -28,8 +28,8 @@ class Destination {
     const node = { clusterId: clusterOf(generation), lineage: { line: 1, generation }, nodeId: "n1" };
     const member = { ...node, voters, alive: null, stale: new Set<string>(), recent };
     const listing = { names: this.files, otherSeries: [], older: [], ownOlder: [] };
-    const assessor = { series, isAlone: false, restore: true, keep, everyMs: day, foundingId: null, member };
-    return assess(listing, assessor).member ?? expect.fail();
+    const options = { series, isAlone: false, restore: true, keep, everyMs: day, foundingId: null, member };
+    return assess(listing, options).member ?? expect.fail();
   }
 
   save(afterMs: number, bytes = 1): string {

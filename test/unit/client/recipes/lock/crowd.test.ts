@@ -210,7 +210,7 @@ describe("a burst of callers at one lock", () => {
   it("passes a silent request after a second, also beside a crowd at other locks", async () => {
     silence("/lease");
     const order: unknown[] = [];
-    run(order, ["silent", "passer"], { timeoutMs: 3_000 });
+    run(order, ["silent", "impatient"], { timeoutMs: 3_000 });
     const send = own.request.bind(own);
     await world.clock.settle();
     own.request = async (request) => {
@@ -223,7 +223,7 @@ describe("a burst of callers at one lock", () => {
     await world.clock.advance(399);
     expect(order).to.deep.equal([]);
     await world.clock.advance(1);
-    expect(order).to.deep.equal(["passer"]);
+    expect(order).to.deep.equal(["impatient"]);
   });
 
   it("passes a silent request at each of many locks, whose other callers only wait", async () => {
@@ -238,7 +238,7 @@ describe("a burst of callers at one lock", () => {
     expect(admitted).to.equal(9 * locks);
   });
 
-  it("counts that second from the passer's own lease, also after another passer has left", async () => {
+  it("counts that second from the impatient caller's lease, also after another one has left", async () => {
     silence("/txn");
     const order: unknown[] = [];
     run(order, ["silent"]);

@@ -39,7 +39,7 @@ import {
   withoutRestoreObstacle,
 } from "./messages.ts";
 import { ensureClaimed, planReplacement, type Replacement, startsAt } from "./replacing.ts";
-import type { BackupsConfig, BackupsState, BackupsStep, FoundingCheck, SeekingState, StoreEffect } from "./state.ts";
+import type { BackupsConfig, BackupsState, BackupsStep, FoundingCheck, RestoringState, StoreEffect } from "./state.ts";
 
 const relistMs = 1_000;
 /** A founding rests on no older listing, unless listings themselves take long. */
@@ -58,20 +58,20 @@ export const markMsMax = 5_000;
 const pauseMsMin = 500;
 const pauseSpreadMs = 4_096;
 
-export function seek(step: BackupsStep): void {
+export function prepareRestore(step: BackupsStep): void {
   const { state, situation } = step;
   ensureListedAfter(step, state.files.listedAtMs + relistMs);
   const assessment = assessmentOf(state, step);
   if (assessment === null) return;
   const founding = foundingToCheck(situation);
   const replacement = replacementOf(step, assessment, founding?.replaces ?? replacedClusterId(situation));
-  state.seeking.unreplaceable = typeof replacement === "string" ? replacement : null;
-  state.seeking.bypassed = bypassedFiles(step, assessment);
+  state.restoring.unreplaceable = typeof replacement === "string" ? replacement : null;
+  state.restoring.bypassed = bypassedFiles(step, assessment);
   if (founding !== null) checkFounding(step, founding, assessment, replacement);
   if (situation.record.stage.kind !== "empty") return;
-  const restoresNothing = state.seeking.bypassed !== null || foreignParent(state, assessment) !== undefined;
+  const restoresNothing = state.restoring.bypassed !== null || foreignParent(state, assessment) !== undefined;
   // A newcomer to a running cluster fetches nothing.
-  if (obstacleInList(situation) !== null || restoresNothing) state.seeking.quiet = null;
+  if (obstacleInList(situation) !== null || restoresNothing) state.restoring.quiet = null;
   else {
     watchForChange(step, assessment.founding.fingerprint);
     if (ensureChangesFolded(step, assessment, replacement === null)) fetchBest(step);
@@ -109,11 +109,11 @@ function foreignParent({ config }: BackupsState, { founding }: Assessment): Clus
  * may be rolling back, and would take the fold for a backup of its own. A replacement never folds.
  */
 function ensureChangesFolded(step: BackupsStep, assessment: Assessment, mayFold: boolean): boolean {
-  const { seeking } = step.state;
+  const { restoring } = step.state;
   const chain = mayFold && assessment.conflict === null ? chainBeforeFounding(step.state, assessment) : null;
-  if (chain === null || (seeking.quiet?.ms ?? 0) < quietMsMin) cancelFold(step);
+  if (chain === null || (restoring.quiet?.ms ?? 0) < quietMsMin) cancelFold(step);
   else {
-    seeking.mayHaveDownload = true;
+    restoring.mayHaveDownload = true;
     ensureFolded(step, chain);
   }
   return chain === null;
@@ -131,17 +131,17 @@ function replacementOf(
     : planReplacement(state, assessment, { clusterId, logs: [], claim: record.claim });
 }
 
-function watchForChange({ state: { files, seeking }, situation, nowMs }: BackupsStep, fingerprint: string): void {
-  const { quiet } = seeking;
+function watchForChange({ state: { files, restoring }, situation, nowMs }: BackupsStep, fingerprint: string): void {
+  const { quiet } = restoring;
   if (quiet?.fingerprint !== fingerprint) {
     const newestMs = quiet === null ? newestTimeMs(files.names) : Number.POSITIVE_INFINITY;
-    seeking.quiet = { fingerprint, newestMs, ms: 0, atMs: nowMs };
+    restoring.quiet = { fingerprint, newestMs, ms: 0, atMs: nowMs };
   } else if (files.listedFromMs > quiet.atMs) {
     quiet.ms += Math.min(files.listedFromMs - quiet.atMs, countedGapMsMax);
     quiet.atMs = files.listedFromMs;
     const areAllOld = situation.wallMs - quiet.newestMs >= oldFileMs;
     if (areAllOld && quiet.ms >= shortQuietMs) quiet.ms = Math.max(quiet.ms, quietMsMin);
-    seeking.wasQuiet ||= quiet.ms >= quietMsMin;
+    restoring.wasQuiet ||= quiet.ms >= quietMsMin;
   }
 }
 
@@ -160,34 +160,34 @@ function timeMsOf(name: string): number {
 
 function fetchBest(step: BackupsStep): void {
   const { state, situation, nowMs } = step;
-  const { seeking } = state;
-  const { fetch } = seeking;
+  const { restoring } = state;
+  const { fetch } = restoring;
   const plan = restorePlan(situation, peersOf(situation));
   const isWanted = plan?.holders.includes(situation.record.id) === true && (plan.isComplete || !isInUse(state, nowMs));
   if (!isWanted) {
-    if (fetch?.failure !== null) seeking.fetch = null;
+    if (fetch?.failure !== null) restoring.fetch = null;
     return;
   }
-  seeking.mayHaveDownload = true;
+  restoring.mayHaveDownload = true;
   ensureFetched(step, { kind: "fetch", name: plan.backup.name });
 }
 
 /** Starts or retries the download when that is due. A retry keeps showing the failure until it succeeds. */
 export function ensureFetched(
-  { state: { seeking }, effects, nowMs }: BackupsStep,
+  { state: { restoring }, effects, nowMs }: BackupsStep,
   effect: Extract<StoreEffect, { kind: "fetch" }>,
-): NonNullable<SeekingState["fetch"]> {
+): NonNullable<RestoringState["fetch"]> {
   const { name } = effect;
-  const { fetch } = seeking;
+  const { fetch } = restoring;
   if (fetch?.name === name && nowMs < fetch.retryAtMs) return fetch;
   const failure = fetch?.name === name ? fetch.failure : null;
-  seeking.fetch = { name, state: "running", failure, retryAtMs: Number.POSITIVE_INFINITY };
+  restoring.fetch = { name, state: "running", failure, retryAtMs: Number.POSITIVE_INFINITY };
   effects.push(effect);
-  return seeking.fetch;
+  return restoring.fetch;
 }
 
 export function onFetched({ state, nowMs }: BackupsStep, name: string, failure: string | null): void {
-  const { fetch } = state.seeking;
+  const { fetch } = state.restoring;
   if (fetch?.name !== name) return;
   fetch.failure = failure;
   if (failure === null) fetch.state = "verified";
@@ -203,16 +203,16 @@ function checkFounding(
 ): void {
   const { state, situation, nowMs } = step;
   const { history, founding } = assessment;
-  const { seeking } = state;
-  if (seeking.check?.clusterId !== clusterId)
-    seeking.check = {
+  const { restoring } = state;
+  if (restoring.check?.clusterId !== clusterId)
+    restoring.check = {
       clusterId,
       generation: lineage?.generation ?? 0,
       sinceMs: nowMs,
       markedAtMs: null,
       outcome: null,
     };
-  const own = seeking.check;
+  const own = restoring.check;
   const { claim } = situation.record;
   if (replacement !== null) {
     // A voter that has returned to the list may be unable to reach the destination.
@@ -229,40 +229,40 @@ function checkFounding(
   }
   if (own.outcome !== null || !ensureListedAfter(step, own.markedAtMs)) return;
   // The files of a cluster that runs change all the time.
-  const isBypassing = seeking.bypassed !== null && lineage?.restore?.backup === null;
+  const isBypassing = restoring.bypassed !== null && lineage?.restore?.backup === null;
   own.outcome = isBypassing || founding.fingerprint === lineage?.restore?.fingerprint ? "confirmed" : "withdrawn";
 }
 
 /** Call it in every step. It also runs after the instance has settled, in its own cluster or in another. */
 export function concludeFounding(step: BackupsStep): void {
   const { state, situation, effects } = step;
-  const { seeking, files, config } = state;
+  const { restoring, files, config } = state;
   const { stage } = situation.record;
   const clusterId = stage.kind === "promised" ? stage.founding.clusterId : stage.kind === "settled" && stage.clusterId;
-  if (seeking.check !== null && seeking.check.clusterId !== clusterId) withdraw(step, seeking.check);
-  seeking.withdrawals = seeking.withdrawals.filter((name) => !isListed(files, name));
-  ensureMarkers(step, seeking.withdrawals);
+  if (restoring.check !== null && restoring.check.clusterId !== clusterId) withdraw(step, restoring.check);
+  restoring.withdrawals = restoring.withdrawals.filter((name) => !isListed(files, name));
+  ensureMarkers(step, restoring.withdrawals);
   state.folding.isSettled = stage.kind === "settled";
   if (stage.kind !== "settled") return;
-  seeking.quiet = null;
-  if (stage.founding !== null && seeking.founded?.clusterId !== stage.clusterId)
-    seeking.founded = { clusterId: stage.clusterId, isAnnounced: false };
-  if (stage.founding === null && seeking.mayHaveDownload) {
-    seeking.fetch = null;
-    seeking.mayHaveDownload = false;
+  restoring.quiet = null;
+  if (stage.founding !== null && restoring.founded?.clusterId !== stage.clusterId)
+    restoring.founded = { clusterId: stage.clusterId, isAnnounced: false };
+  if (stage.founding === null && restoring.mayHaveDownload) {
+    restoring.fetch = null;
+    restoring.mayHaveDownload = false;
     state.folding.running = null;
     effects.push({ kind: "discard" });
   }
-  if (seeking.founded?.isAnnounced !== false || !ensureListedAfter(step, Number.NEGATIVE_INFINITY)) return;
-  seeking.founded.isAnnounced = true;
+  if (restoring.founded?.isAnnounced !== false || !ensureListedAfter(step, Number.NEGATIVE_INFINITY)) return;
+  restoring.founded.isAnnounced = true;
   const assessment = assessmentOf(state, step);
   if (assessment === null) return;
   for (const message of foundingWarnings(config, assessment.founding, files.listing?.older[0]))
     effects.push({ kind: "log", level: "warn", message });
   reportUnrestored(step, stage.lineage?.restore?.backup ?? "");
   if (stage.lineage?.restore?.backup !== null) return;
-  if (seeking.bypassed !== null)
-    return void effects.push({ kind: "log", level: "warn", message: bypassWarning(config, seeking.bypassed) });
+  if (restoring.bypassed !== null)
+    return void effects.push({ kind: "log", level: "warn", message: bypassWarning(config, restoring.bypassed) });
   const trace = [...assessment.history.names].find((name) => !name.includes(stage.clusterId) && !isOnlyIntention(name));
   if (trace !== undefined) effects.push({ kind: "log", level: "error", message: lostBackupsError(config, trace) });
 }
@@ -284,14 +284,14 @@ function isOnlyIntention(name: string): boolean {
 
 /** The pause is random, so that two foundings do not meet again. The cluster id supplies the randomness. */
 function withdraw({ state, effects, nowMs }: BackupsStep, { clusterId, generation, outcome }: FoundingCheck): void {
-  const { seeking, config } = state;
-  seeking.check = null;
+  const { restoring, config } = state;
+  restoring.check = null;
   // The founding took place, and the instance has since moved on to a later cluster.
-  if (seeking.founded?.clusterId === clusterId) return;
-  seeking.withdrawals.push(formatMarker(config.series, { kind: "withdrawn", generation, clusterId }));
+  if (restoring.founded?.clusterId === clusterId) return;
+  restoring.withdrawals.push(formatMarker(config.series, { kind: "withdrawn", generation, clusterId }));
   if (outcome !== "withdrawn") return;
   const ms = pauseMsMin + (Number.parseInt(clusterId.slice(-6), 16) % pauseSpreadMs);
-  seeking.pause = { ms, untilMs: nowMs + ms };
+  restoring.pause = { ms, untilMs: nowMs + ms };
   const message = `the founding of ${clusterId} is withdrawn, because the backups in ${config.location} have changed`;
   effects.push({ kind: "log", level: "info", message });
 }
@@ -321,12 +321,12 @@ function followsBackup(name: string): boolean {
 
 /** What the decisions of an instance with `restore` know about its destination. */
 export function viewsOf(state: BackupsState, nowMs: number): { backups: BackupView; destination: DestinationView } {
-  const { files, seeking, config } = state;
+  const { files, restoring, config } = state;
   const assessment = files.assessed?.assessment;
   const founding = assessment?.founding;
-  const { quiet, fetch, pause } = seeking;
+  const { quiet, fetch, pause } = restoring;
   const isQuiet = quiet !== null && quiet.fingerprint === founding?.fingerprint && quiet.ms >= quietMsMin + pause.ms;
-  const isBypassing = seeking.bypassed !== null;
+  const isBypassing = restoring.bypassed !== null;
   const restorable = isBypassing ? undefined : founding;
   const backups = {
     names: restorable?.names ?? [],
@@ -343,30 +343,30 @@ export function viewsOf(state: BackupsState, nowMs: number): { backups: BackupVi
     parentHasOrigin: founding?.parent?.origin !== undefined,
     fingerprint: founding?.fingerprint ?? "",
     isInUse: isInUse(state, nowMs),
-    check: seeking.check,
+    check: restoring.check,
   };
   return { backups, destination };
 }
 
 function obstacleOf(state: BackupsState, assessment: Assessment | undefined, nowMs: number): string | null {
-  const { files, seeking, config } = state;
+  const { files, restoring, config } = state;
   const { listedFromMs, listedAtMs, listFailure } = files;
   if (listFailure !== null) return unlistedObstacle(config, listFailure);
   // A listing stays in use while the next one runs.
   const isFresh = nowMs < listedFromMs + listingAgeMsMax + 3 * (listedAtMs - listedFromMs);
   if (assessment === undefined || !isFresh) return `is waiting for ${config.location} to list the backups`;
-  if (seeking.bypassed !== null) return null;
+  if (restoring.bypassed !== null) return null;
   if (assessment.conflict !== null) return conflictObstacle(config, assessment.history, assessment.conflict);
-  if (seeking.unreplaceable !== null)
-    return `cannot replace its cluster: ${seeking.unreplaceable}. To restore anyway, restart all on empty directories`;
+  if (restoring.unreplaceable !== null)
+    return `cannot replace its cluster: ${restoring.unreplaceable}. To restore anyway, restart all on empty directories`;
   const foreign = foreignParent(state, assessment);
   if (foreign !== undefined) return withoutRestoreObstacle(config, foreign);
   const older = files.listing?.older[0];
   if (assessment.founding.names.length === 0 && older !== undefined) return olderBackupObstacle(config, older);
-  if (nowMs < seeking.pause.untilMs)
+  if (nowMs < restoring.pause.untilMs)
     return `has withdrawn a founding, because the backups in ${config.location} changed`;
   const chain = chainBeforeFounding(state, assessment);
   if (chain !== null) return foldObstacle(state, chain, isInUse(state, nowMs));
-  const { name, failure = null } = seeking.fetch ?? {};
+  const { name, failure = null } = restoring.fetch ?? {};
   return failure === null ? null : `cannot restore ${name} from ${config.location}: ${failure}`;
 }
