@@ -7,7 +7,7 @@ import { parseArgs } from "node:util";
 import { type App, appWorkloads } from "./redis/workloads.ts";
 import { largeBytes, type Workload, workloads } from "./workloads.ts";
 
-const parts = [
+export const parts = [
   "open",
   "tls",
   "etcd3",

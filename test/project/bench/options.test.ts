@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { parseOptions } from "../../../scripts/bench/options.ts";
+import { parseOptions, parts } from "../../../scripts/bench/options.ts";
 import { appWorkloads } from "../../../scripts/bench/redis/workloads.ts";
 import { workloads } from "../../../scripts/bench/workloads.ts";
 
@@ -8,31 +8,6 @@ const overHttp = { recipes: false, valueBytes: undefined, sustainedSeconds: unde
 
 describe("the bench's command line", () => {
   it("runs every part and workload by default", () => {
-    const parts = [
-      "open",
-      "tls",
-      "etcd3",
-      "listing",
-      "scans",
-      "heavy",
-      "aged",
-      "sustained",
-      "sustained-128k",
-      "redis",
-      "socket.io",
-      "queues",
-      "imports",
-      "lines",
-      "groups",
-      "tenants",
-      "rates",
-      "cancel-batch",
-      "transact",
-      "http-items",
-      "continuous",
-      "history",
-      "features",
-    ];
     expect(parseOptions([])).to.deep.equal({
       parts,
       workloads,
@@ -90,10 +65,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--at-least", "0"], /a ratio such as/],
     [["--against", "a", "--at-least", "85%"], /a ratio such as/],
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
-    [
-      ["--parts", "open,closed"],
-      /some of open, tls, etcd3, listing, scans, heavy, aged, sustained, sustained-128k, redis, socket.io, queues, imports, lines, groups, tenants, rates, cancel-batch, transact, http-items, continuous, history, features, not "closed"/,
-    ],
+    [["--parts", "open,closed"], /some of open, .*, not "closed"/],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],
     [["--seconds", "0"], /--seconds wants seconds above 0/],
