@@ -4,7 +4,6 @@
  * is not, 2 when one is undecided or cannot be read.
  */
 
-import { pathToFileURL } from "node:url";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { explain } from "./explain.ts";
 import { checkHistoryFile } from "./history-file.ts";
@@ -37,6 +36,6 @@ function checkOne(path: string): 0 | 1 | 2 {
   }
 }
 
-if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.argv[1]).href) {
+if (import.meta.main) {
   process.exitCode = checkHistories(process.argv.slice(2));
 }

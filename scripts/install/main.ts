@@ -5,7 +5,7 @@
  * methods by name.
  */
 
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors/caught.ts";
@@ -38,20 +38,16 @@ async function main(chosen: readonly string[]): Promise<number> {
     return 2;
   }
   const isChosen = (name: string): boolean => chosen.length === 0 || chosen.includes(name);
-  const directory = await mkdtemp(join(tmpdir(), "balsa-install-"));
-  try {
-    const source = await cloneTo(directory);
-    const counts = { passed: 0, failed: 0, skipped: 0 };
-    counts[await report("npm-pack", () => packClone(source))]++;
-    for (const method of installMethods.filter(({ name }) => isChosen(name))) {
-      counts[await report(method.name, () => tryInstall(method, source))]++;
-    }
-    if (isChosen("types")) counts[await report("types", () => checkTypes(source))]++;
-    process.stdout.write(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped\n`);
-    return counts.failed === 0 ? 0 : 1;
-  } finally {
-    await rm(directory, { recursive: true, force: true });
+  await using temporary = await mkdtempDisposable(join(tmpdir(), "balsa-install-"));
+  const source = await cloneTo(temporary.path);
+  const counts = { passed: 0, failed: 0, skipped: 0 };
+  counts[await report("npm-pack", () => packClone(source))]++;
+  for (const method of installMethods.filter(({ name }) => isChosen(name))) {
+    counts[await report(method.name, () => tryInstall(method, source))]++;
   }
+  if (isChosen("types")) counts[await report("types", () => checkTypes(source))]++;
+  process.stdout.write(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped\n`);
+  return counts.failed === 0 ? 0 : 1;
 }
 
 process.exitCode = await main(process.argv.slice(2));

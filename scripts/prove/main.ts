@@ -3,7 +3,6 @@
  * `npm run prove [-- NAME… OPTIONS]`: runs the experiments one after the other and says which claims hold.
  */
 
-import { pathToFileURL } from "node:url";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
 import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
@@ -184,6 +183,6 @@ async function run(experiment: Experiment, options: RunOptions, log: LogProgress
   }
 }
 
-if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.argv[1]).href) {
+if (import.meta.main) {
   process.exit(await prove(process.argv.slice(2)));
 }

@@ -4,7 +4,6 @@
  */
 
 import { spawn, spawnSync } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { describeMachine } from "../stage/machine-load.ts";
@@ -72,7 +71,7 @@ function parse(args: readonly string[]): Options | "help" {
 
 /** Reruns this command in a private mount namespace, and forwards signals to it. */
 async function runInside(): Promise<number> {
-  const [program, ...args] = [...ownMounts, process.execPath, fileURLToPath(import.meta.url), ...process.argv.slice(2)];
+  const [program, ...args] = [...ownMounts, process.execPath, import.meta.filename, ...process.argv.slice(2)];
   const env = { ...process.env, [isInside]: "1" };
   const child = spawn(program, args, { stdio: "inherit", env });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => child.kill(signal));

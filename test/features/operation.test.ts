@@ -3,11 +3,9 @@
  * One test for each way to start, secure and restore a cluster of three.
  */
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { freePortRange } from "../../scripts/stage/ports.ts";
 import { historyPage } from "../../src/client/api/history.ts";
 import { BalsaClient } from "../../src/client/index.ts";
@@ -15,6 +13,7 @@ import { startCluster, startNode } from "../../src/index.ts";
 import { callCli } from "../support/cluster/call-cli.ts";
 import { Instances } from "../support/cluster/instances.ts";
 import { RunningCluster } from "../support/cluster/running-cluster.ts";
+import { temporaryDirectory } from "../support/host/temporary.ts";
 import { failureOf } from "../support/until.ts";
 
 const secret = `balsa-secret-${"ab".repeat(32)}`;
@@ -22,11 +21,9 @@ const secret = `balsa-secret-${"ab".repeat(32)}`;
 describe("operating three nodes", () => {
   let directory = "";
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-features-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
   });
-
-  afterEach(() => rm(directory, { recursive: true, force: true }));
 
   it("balsa cluster: one command starts three processes, and SIGTERM stops them", async () => {
     const port = await freePortRange(6);

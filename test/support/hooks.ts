@@ -13,10 +13,13 @@ import type { Context, RootHookObject, Suite } from "mocha";
 import { isSelected, type Split } from "../../scripts/test-suites.ts";
 import { cpuSeconds } from "./host/cpu-time.ts";
 import { testSeed } from "./host/seed.ts";
+import { trackDirectories } from "./host/temporary.ts";
 import { recordWarnings, takeUnexpectedWarnings } from "./warnings.ts";
 
 const { TEST_SPLIT: splitJson, TEST_CPU_TIMES: cpuTimesPath } = process.env;
 
+const removeAllDirectories = trackDirectories();
+let removeTestDirectories = (): void => {};
 let currentTest = "";
 let recordedSeconds = 0;
 
@@ -38,10 +41,16 @@ export const mochaHooks: RootHookObject = {
 
   beforeEach(this: Context): void {
     currentTest = this.currentTest?.fullTitle() ?? "";
+    removeTestDirectories = trackDirectories();
   },
 
-  // Not after each test: if that hook fails, mocha drops the remaining tests.
+  afterEach(): void {
+    removeTestDirectories();
+  },
+
+  // Warnings are not checked after each test: if that hook fails, mocha drops the remaining tests.
   async afterAll(this: Context): Promise<void> {
+    removeAllDirectories();
     recordCpuTime(this.runnable().parent?.suites[0]?.file);
     const warnings = await takeUnexpectedWarnings();
     if (warnings.length > 0) throw new Error(`unexpected process warnings:\n${warnings.join("\n")}`);

@@ -8,7 +8,5 @@ export async function* streamOf<T>(...items: readonly T[]): AsyncGenerator<T> {
 }
 
 export async function collect<T>(stream: AsyncIterable<T>): Promise<T[]> {
-  const items: T[] = [];
-  for await (const item of stream) items.push(item);
-  return items;
+  return await Array.fromAsync(stream);
 }

@@ -13,8 +13,7 @@ const states = ["delayed", "dead", "done"] as const;
 export async function detailsChecks(oldClient: BalsaClient, newClient: BalsaClient, when: string): Promise<Check[]> {
   const name = `details ${when}`;
   const list = async (client: BalsaClient, state: ListedState, options: object): Promise<ListedItem<unknown>[]> => {
-    const items: ListedItem<unknown>[] = [];
-    for await (const item of client.queue(name).list(state, options)) items.push(item);
+    const items = await Array.fromAsync(client.queue(name).list(state, options));
     return items.sort((one, other) => one.id.localeCompare(other.id));
   };
   const run = (state: unknown): unknown => (state === "done" ? "result" : Promise.reject(new Error("it fails")));

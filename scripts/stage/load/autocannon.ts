@@ -4,11 +4,10 @@
  */
 
 import { createRequire } from "node:module";
-import { fileURLToPath, pathToFileURL } from "node:url";
 import { runInGroup } from "../child.ts";
 import { connections, cycleKeys, firstKey, type LoadTool, type Measurement, type Scenario } from "./scenario.ts";
 
-const thisFile = fileURLToPath(import.meta.url);
+const thisFile = import.meta.filename;
 
 export const autocannonTool: LoadTool = {
   name: "autocannon",
@@ -73,7 +72,7 @@ async function generateLoad({ scenario, at, seconds }: LoadRun): Promise<Measure
   };
 }
 
-if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.argv[1]).href) {
+if (import.meta.main) {
   const loadRun: LoadRun = JSON.parse(process.argv[2] ?? "{}");
   process.stdout.write(JSON.stringify(await generateLoad(loadRun)));
 }

@@ -1,7 +1,6 @@
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { Agent, request } from "node:https";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
@@ -11,6 +10,7 @@ import type { ClientOptions } from "../../../src/client/index.ts";
 import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
 import { BalsaClient, type BalsaNode, type StartOptions, startCluster, startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, until } from "../../support/until.ts";
 
 const secret = `balsa-secret-${"ab".repeat(32)}`;
@@ -24,13 +24,12 @@ describe("a cluster with a secret", function () {
   const logged: string[] = [];
 
   beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-cluster-secret-"));
+    directory = temporaryDirectory();
   });
   afterEach(async () => {
     for (const client of clients.splice(0)) client.close();
     await Promise.all([...nodes.values()].map((node) => node.close()));
     nodes.clear();
-    await rm(directory, { recursive: true, force: true });
     expect(logged.splice(0).join("\n")).not.to.match(/abababab|cdcdcdcd/);
   });
 

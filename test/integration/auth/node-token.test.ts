@@ -1,6 +1,4 @@
-import { mkdtemp, rm } from "node:fs/promises";
 import { Agent } from "node:https";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -8,6 +6,7 @@ import { readLocalEndpoint } from "../../../src/cluster/host/local-access.ts";
 import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
 import { type BalsaNode, type StartOptions, startNode } from "../../../src/index.ts";
 import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, until } from "../../support/until.ts";
 
 describe("a cluster that requires tokens", function () {
@@ -15,13 +14,12 @@ describe("a cluster that requires tokens", function () {
   let directory: string;
   const nodes = new Map<string, BalsaNode>();
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-node-token-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
   });
   afterEach(async () => {
     await Promise.all([...nodes.values()].map((node) => node.close()));
     nodes.clear();
-    await rm(directory, { recursive: true, force: true });
   });
 
   async function start(id: string, options: StartOptions): Promise<BalsaNode> {

@@ -1,5 +1,4 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect } from "chai";
@@ -8,6 +7,7 @@ import type { TlsMode } from "../../../src/base/tls/mode.ts";
 import { BalsaClient } from "../../../src/client/index.ts";
 import { type BalsaNode, type Begin, StartError, type StartOptions, startNode } from "../../../src/index.ts";
 import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../support/certificates.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, until } from "../../support/until.ts";
 
 const ids = ["n1", "n2", "n3"] as const;
@@ -81,7 +81,6 @@ class TlsCluster {
 
   async end(): Promise<void> {
     await Promise.all([...this.nodes.values()].map((node) => node.close()));
-    await rm(this.directory, { recursive: true, force: true });
   }
 
   #path(id: string, what: string): string {
@@ -112,7 +111,7 @@ describe("a cluster whose nodes authenticate each other by certificates", functi
   let site: TlsCluster;
 
   beforeEach(async () => {
-    site = new TlsCluster(await mkdtemp(join(tmpdir(), "balsa-peer-tls-")));
+    site = new TlsCluster(temporaryDirectory());
     for (const id of ids) await site.issue(id, site.authority, [site.authority]);
   });
   afterEach(async () => {

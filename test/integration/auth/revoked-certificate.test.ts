@@ -1,8 +1,7 @@
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
@@ -10,6 +9,7 @@ import { exchangeJson, type Method } from "../../../src/cluster/join/http-exchan
 import { type BalsaNode, type StartOptions, startNode } from "../../../src/index.ts";
 import { revocationClusterVersion } from "../../../src/raft/members/configuration.ts";
 import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 describe("the certificate of a removed node", function () {
@@ -71,7 +71,7 @@ describe("the certificate of a removed node", function () {
   }
 
   before(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-revoked-"));
+    directory = temporaryDirectory();
     const first = await start("n1", { begin: { kind: "bootstrap" } });
     await first.ready();
     await first.client.tokens.create("ops", { admin: true });
@@ -85,7 +85,6 @@ describe("the certificate of a removed node", function () {
   after(async () => {
     for (const agent of agents) agent.destroy();
     await Promise.all([...nodes.values()].map((node) => node.close()));
-    await rm(directory, { recursive: true, force: true });
   });
 
   it("grants nothing on open connections, after a restart, or to join, until an admin adds the id again", async () => {

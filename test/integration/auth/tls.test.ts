@@ -1,14 +1,14 @@
 import { once } from "node:events";
-import { mkdtemp, rename, rm, writeFile } from "node:fs/promises";
+import { rename, writeFile } from "node:fs/promises";
 import { Agent } from "node:https";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { expect } from "chai";
-import { after, before, beforeEach, describe, it } from "mocha";
+import { before, beforeEach, describe, it } from "mocha";
 import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
 import { BalsaClient, type LogLine, startCluster, startNode } from "../../../src/index.ts";
 import { makeCa, makeNodeCertificate, type TestCertificate } from "../../support/certificates.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 describe("nodes whose clients have TLS", () => {
@@ -17,13 +17,11 @@ describe("nodes whose clients have TLS", () => {
   let directory: string;
   let files: { readonly cert: string; readonly key: string };
 
-  before(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-node-tls-"));
+  before(() => {
+    directory = temporaryDirectory();
     files = { cert: join(directory, "node.pem"), key: join(directory, "node.key") };
   });
   beforeEach(() => save(first));
-
-  after(() => rm(directory, { recursive: true, force: true }));
 
   async function save({ cert, key }: TestCertificate): Promise<void> {
     for (const [path, text] of [

@@ -3,8 +3,6 @@
  * Tokens on real nodes: the first token, a node without any, and revocation on all nodes.
  */
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -13,20 +11,20 @@ import { makeLocalClient, readLocalEndpoint } from "../../../src/cluster/host/lo
 import { completeOptions } from "../../../src/cluster/options/start-options.ts";
 import { startNodeOfFlags } from "../../../src/cluster/start-node.ts";
 import { BalsaClient, type BalsaNode, type StartOptions, startCluster, startNode } from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 describe("a cluster with tokens", () => {
   let directory: string;
   let nodes: BalsaNode[] = [];
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-tokens-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
   });
 
   afterEach(async () => {
     await Promise.all(nodes.map((node) => node.close().catch(() => undefined)));
     nodes = [];
-    await rm(directory, { recursive: true, force: true });
   });
 
   async function start(id: string, options: StartOptions): Promise<BalsaNode> {

@@ -1,5 +1,4 @@
-import { cp, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -7,19 +6,19 @@ import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
 import { adviceOnMissingNode } from "../../../src/cli/io/advice.ts";
 import { findAloneNode } from "../../../src/cli/io/alone-node.ts";
 import { type AutoInstance, type AutoOptions, auto } from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("the command line in an app's folder", function () {
   this.timeout(60_000);
   const instances: AutoInstance[] = [];
   let cwd = "";
 
-  beforeEach(async () => {
-    cwd = await mkdtemp(join(tmpdir(), "balsa-alone-node-"));
+  beforeEach(() => {
+    cwd = temporaryDirectory();
   });
 
   afterEach(async () => {
     for (const instance of instances.splice(0)) await instance.close();
-    await rm(cwd, { recursive: true });
   });
 
   async function start(name: string, options: Partial<AutoOptions> = {}): Promise<AutoInstance> {

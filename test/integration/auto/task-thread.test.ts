@@ -1,23 +1,17 @@
 import { existsSync, readdirSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { awaitTask } from "../../../src/auto/offline/task-thread.ts";
 import { skip } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 const threads = "/proc/self/task";
 
 describe("a task on a thread of its own", () => {
   let root: string;
 
-  beforeEach(async () => {
-    root = await mkdtemp(join(tmpdir(), "balsa-task-"));
-  });
-
-  afterEach(async () => {
-    await rm(root, { recursive: true, force: true });
+  beforeEach(() => {
+    root = temporaryDirectory();
   });
 
   it("has its own result if the thread ends while the main thread is blocked", async function () {

@@ -1,14 +1,14 @@
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { loggerOf } from "../../../src/base/logger.ts";
 import { type BackupSource, runBackupSchedule } from "../../../src/cluster/backup/backup-schedule.ts";
 import { startNode } from "../../../src/index.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
 import { BackupEncoder } from "../../../src/storage/backup/chunks.ts";
 import { fetchJson } from "../../support/cluster/poll.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 const hourMs = 3_600_000;
@@ -18,10 +18,8 @@ describe("scheduled backups", () => {
   let directory = "";
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-schedule-"));
+    directory = temporaryDirectory();
   });
-
-  afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   interface Made {
     /** The time of each backup request, in hours from the start. */

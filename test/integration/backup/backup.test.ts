@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
@@ -9,6 +8,7 @@ import { saveBackup } from "../../../src/cluster/backup/save-backup.ts";
 import { type Restored, restoreCluster } from "../../../src/cluster/offline/restore.ts";
 import type { BalsaClient, BalsaNode, Cluster } from "../../../src/index.ts";
 import { startCluster, startNode } from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 async function codeOf(work: Promise<unknown>): Promise<string> {
   return await work.then(
@@ -18,9 +18,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
 }
 
 async function itemsOf(client: BalsaClient): Promise<unknown[]> {
-  const items: unknown[] = [];
-  for await (const item of client.list({ prefix: "" })) items.push(item);
-  return items;
+  return await Array.fromAsync(client.list({ prefix: "" }));
 }
 
 describe("a cluster that is restored from a backup", function () {
@@ -43,13 +41,12 @@ describe("a cluster that is restored from a backup", function () {
   });
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-backup-"));
+    directory = temporaryDirectory();
     backup = join(directory, "backup");
   });
 
   afterEach(async () => {
     await Promise.all(nodes.splice(0).map((node) => node.close()));
-    rmSync(directory, { recursive: true, force: true });
   });
 
   after(() => old.close());

@@ -10,9 +10,10 @@ import { startNode } from "../../../src/index.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
 import type { FoldInput } from "../../../src/storage/backup/fold.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 import { contentOf, Files } from "../../unit/storage/backup/chains.ts";
-import { cleansUp, temporaryDirectory } from "../../unit/storage/state/support.ts";
+import { cleansUp } from "../../unit/storage/state/support.ts";
 
 describe("a node's change files", function () {
   this.timeout(90_000);
@@ -21,7 +22,7 @@ describe("a node's change files", function () {
   it("fold to its state although they are read during writes, and end with the node", async () => {
     await using node = (await startNode()) as RunningNode;
     const { client } = node;
-    const files = new Files(await temporaryDirectory());
+    const files = new Files(temporaryDirectory());
     const backup = async (): Promise<string> =>
       await files.write(new Uint8Array(await (await fetch(`${node.httpUrl}/snapshot`)).arrayBuffer()));
     await client.put("old", "value");

@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { examine } from "../../../src/cluster/offline/examine.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { skip } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 function digestOf(directory: string): string {
@@ -26,7 +26,7 @@ describe("the examination of a data directory", function () {
   let node: BalsaNode;
 
   beforeEach(async () => {
-    parent = mkdtempSync(join(tmpdir(), "balsa-examine-"));
+    parent = temporaryDirectory();
     data = join(parent, "n1");
     node = await startNode({ id: "n1", data, begin: { kind: "bootstrap" } });
     await node.ready();
@@ -35,7 +35,6 @@ describe("the examination of a data directory", function () {
 
   afterEach(async () => {
     await node.close();
-    rmSync(parent, { recursive: true });
   });
 
   it("fails while a node runs on it, and when it does not exist", async function () {

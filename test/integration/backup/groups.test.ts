@@ -4,10 +4,9 @@
  */
 
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
@@ -20,6 +19,7 @@ import { resolveLayout, writeIdentity } from "../../../src/storage/directory/dat
 import { scanBackup } from "../../../src/storage/snapshot/backup-state.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { collect } from "../../support/streams.ts";
 import { untilTrue } from "../../support/until.ts";
 
@@ -106,7 +106,7 @@ describe("the groups and batches of a queue", () => {
   }
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-groups-"));
+    directory = temporaryDirectory();
     node = await startNode({ tokens: "accepted" });
     await node.ready();
     for (let at = 0; at < 9; at++)
@@ -123,7 +123,6 @@ describe("the groups and batches of a queue", () => {
 
   after(async () => {
     await node.close();
-    rmSync(directory, { recursive: true });
   });
 
   it("survive an offline restore", async () => {

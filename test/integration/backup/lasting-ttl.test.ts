@@ -3,18 +3,18 @@
  * A key's own `ttl` on real nodes: through transfers, stops and restores.
  */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { saveOfflineBackup } from "../../../src/cluster/backup/offline-backup.ts";
 import { restoreCluster } from "../../../src/cluster/offline/restore.ts";
 import { type BalsaClient, startCluster, startNode } from "../../../src/index.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
 import type { BackupLease } from "../../../src/storage/backup/format.ts";
 import { fetchJson } from "../../support/cluster/poll.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 const ttl = "200s";
@@ -50,10 +50,8 @@ describe("a key's own ttl", function () {
   let directory = "";
 
   before(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-ttl-"));
+    directory = temporaryDirectory();
   });
-
-  after(() => rmSync(directory, { recursive: true, force: true }));
 
   it("counts on through a transfer and a stop of an idle cluster, which change no revision", async () => {
     await using cluster = await startCluster({ nodes: 3 });

@@ -3,8 +3,7 @@
  * Lines with a running front and gaps, through each command that restores keys.
  */
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
@@ -12,6 +11,7 @@ import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { scanBackup } from "../../../src/storage/snapshot/backup-state.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until, untilTrue } from "../../support/until.ts";
 
 /** The first letter of an id is its ordering key. */
@@ -47,7 +47,7 @@ describe("the lines of a queue", () => {
   const importArgs = (): string[] => ["import", path("export"), "--endpoints", node.httpUrl];
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-lines-"));
+    directory = temporaryDirectory();
     node = await startNode();
     await node.ready();
     await add(node, "a1", "a2", "a3", "a4", "a5");
@@ -68,7 +68,6 @@ describe("the lines of a queue", () => {
 
   after(async () => {
     await node.close();
-    rmSync(directory, { recursive: true });
   });
 
   it("survive an offline restore", async () => {

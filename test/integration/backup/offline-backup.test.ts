@@ -3,16 +3,16 @@
  * Commands on the directory of a stopped node whose log is ahead of its state.
  */
 
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { type OfflineBackup, saveOfflineBackup } from "../../../src/cluster/backup/offline-backup.ts";
 import { recover } from "../../../src/cluster/offline/recover.ts";
 import { restoreCluster } from "../../../src/cluster/offline/restore.ts";
 import { startCluster } from "../../../src/index.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 function filesIn(directory: string): Readonly<Record<string, string>> {
@@ -27,7 +27,7 @@ describe("the directory of a stopped node", function () {
   let path = "";
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-offline-"));
+    directory = temporaryDirectory();
     [data, path] = [join(directory, "data"), join(directory, "backup")];
     await using cluster = await startCluster({ nodes: 2, tickMs: 50 });
     await cluster.client.tokens.create("ci", { admin: true });
@@ -46,8 +46,6 @@ describe("the directory of a stopped node", function () {
     cpSync(earlierState, join(data, "state"), { recursive: true });
     rmSync(earlierState, { recursive: true });
   });
-
-  after(() => rmSync(directory, { recursive: true, force: true }));
 
   function save(from: string, withTokens = false, signal = new AbortController().signal): Promise<OfflineBackup> {
     return saveOfflineBackup({ data: from, path, withTokens, signal, onBytes: () => undefined });

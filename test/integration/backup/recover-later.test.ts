@@ -3,11 +3,10 @@
  * The conversion of a node's directory from a backup that is ahead of its log.
  */
 
-import { cp, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import type { LaterBackup } from "../../../src/cluster/offline/later-backup.ts";
 import { recover } from "../../../src/cluster/offline/recover.ts";
 import { readRevocations, saveRevocations } from "../../../src/cluster/offline/restore.ts";
@@ -19,6 +18,7 @@ import { BackupEncoder } from "../../../src/storage/backup/chunks.ts";
 import { readIdentity, recoveryPathOf } from "../../../src/storage/directory/data-directory.ts";
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
 import { eventually, fetchJson } from "../../support/cluster/poll.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 const position = { term: 70, index: 7_000 };
@@ -36,7 +36,7 @@ describe("a recovery from a later backup", function () {
   let copies = 0;
 
   before(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-recover-"));
+    directory = temporaryDirectory();
     await using cluster = await startCluster({ nodes: 3 });
     await cluster.client.put("deleted", "since");
     const leader = await cluster.leader();
@@ -49,10 +49,6 @@ describe("a recovery from a later backup", function () {
     for (const node of cluster.nodes) await node.crash();
     await cp(leader.data, join(directory, "survivor"), { recursive: true });
     ids = { nodeId: leader.id, clusterId: (await readIdentity(leader.data))?.clusterId ?? "", removed };
-  });
-
-  after(async () => {
-    await rm(directory, { recursive: true, force: true });
   });
 
   /** Its only key has a `ttl` of its own, which needs cluster version 12. */

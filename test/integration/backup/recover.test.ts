@@ -4,11 +4,10 @@
  */
 
 import { existsSync, readdirSync, rmSync } from "node:fs";
-import { cp, mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { cp, mkdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, afterEach, before, beforeEach, describe, it } from "mocha";
+import { afterEach, before, beforeEach, describe, it } from "mocha";
 import { leaderOf, Stage, type StagedNode } from "../../../scripts/stage/stage.ts";
 import { readLogEnd } from "../../../src/auto/offline/thread.ts";
 import { recover } from "../../../src/cluster/offline/recover.ts";
@@ -17,6 +16,7 @@ import { type ClusterPosition, readIdentity } from "../../../src/storage/directo
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
 import { eventually, fetchJson } from "../../support/cluster/poll.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 async function put({ url }: StagedNode, key: string, value: string, timeout = "5s"): Promise<number> {
@@ -114,7 +114,7 @@ describe("balsa recover", function () {
 
 describe("a survivor without its log", () => {
   it("is recovered with what it had applied, and says so", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "balsa-recover-"));
+    const directory = temporaryDirectory();
     const data = join(directory, "data");
     {
       await using cluster = await startCluster({ nodes: 2 });
@@ -141,7 +141,6 @@ describe("a survivor without its log", () => {
     await node.ready();
     expect(await node.client.getText("a")).to.equal("1");
     await node.close();
-    await rm(directory, { recursive: true });
   });
 });
 
@@ -155,7 +154,7 @@ describe("a recovery that was interrupted", function () {
   let logEnd: object = {};
 
   before(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-recover-"));
+    directory = temporaryDirectory();
     await using cluster = await startCluster({ nodes: 3 });
     await cluster.client.put("a", "1");
     const leader = await cluster.leader();
@@ -177,10 +176,6 @@ describe("a recovery that was interrupted", function () {
       },
     });
     expect(String(await failureOf(interrupted))).to.include("the power is cut");
-  });
-
-  after(async () => {
-    await rm(directory, { recursive: true, force: true });
   });
 
   it("keeps nodes off the directory until it is finished", async () => {

@@ -3,8 +3,7 @@
  * `balsa snapshot restore --into` beside the keys of a running app, with and without `--overwrite`.
  */
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
@@ -15,6 +14,7 @@ import { type BalsaClient, type BalsaNode, startNode, textOf } from "../../../sr
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import type { CliResult } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, until } from "../../support/until.ts";
 
 const large = "v".repeat(200_000);
@@ -33,7 +33,7 @@ describe("a restore into a running cluster", () => {
   let client: BalsaClient;
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-into-"));
+    directory = temporaryDirectory();
     file = join(directory, "backup");
     node = await startNode({});
     await node.ready();
@@ -44,7 +44,6 @@ describe("a restore into a running cluster", () => {
 
   after(async () => {
     await node.close();
-    rmSync(directory, { recursive: true });
   });
 
   async function putAll(values: Readonly<Record<string, string | object>>): Promise<void> {

@@ -4,10 +4,8 @@
  */
 
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
@@ -16,6 +14,7 @@ import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { scanBackup } from "../../../src/storage/snapshot/backup-state.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("balsa cache", () => {
   let node: BalsaNode;
@@ -58,7 +57,7 @@ describe("balsa cache", () => {
   });
 
   it("creates a group that uses the origin's headers, and whose backup needs cluster version 5", async () => {
-    const directory = mkdtempSync(join(tmpdir(), "balsa-cache-"));
+    const directory = temporaryDirectory();
     expect((await run("put", "web", "--origin", url, "--follow-cache-control", "--pass-content-type")).code).to.equal(
       0,
     );
@@ -70,7 +69,6 @@ describe("balsa cache", () => {
       await saveBackup(backup, () => node.client.snapshot());
       expect((await scanBackup(backup, false, () => undefined)).clusterVersion).to.equal(5);
     } finally {
-      rmSync(directory, { recursive: true });
       await node.client.caches.delete("web");
     }
   });

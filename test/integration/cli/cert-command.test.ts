@@ -4,22 +4,21 @@
  */
 
 import { X509Certificate } from "node:crypto";
-import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("balsa cert", function () {
   this.timeout(60_000);
   let dir = "";
 
-  beforeEach(async () => {
-    dir = await mkdtemp(join(tmpdir(), "balsa-cert-"));
+  beforeEach(() => {
+    dir = temporaryDirectory();
   });
-  afterEach(() => rm(dir, { recursive: true }));
 
   const cert = (...args: string[]): Promise<CliResult> => callCli(["cert", ...args, "--dir", dir]);
   const read = async (file: string): Promise<X509Certificate> => new X509Certificate(await readFile(join(dir, file)));

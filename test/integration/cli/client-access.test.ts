@@ -3,8 +3,7 @@
  * Where commands get certificates and tokens from, however their files were saved.
  */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
@@ -12,6 +11,7 @@ import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/bas
 import { type FakeNode, problem, startFakeNode } from "../../support/client/fake-node.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("a command of a cluster with TLS and tokens", function () {
   this.timeout(60_000);
@@ -20,7 +20,7 @@ describe("a command of a cluster with TLS and tokens", function () {
   let authority: KeyPair;
 
   before(async () => {
-    dir = await mkdtemp(join(tmpdir(), "balsa-access-"));
+    dir = temporaryDirectory();
     authority = await createCa({});
     const { certificate, key } = await issueNode(authority, { id: "n1", hosts: ["127.0.0.1"] });
     node = await startFakeNode(
@@ -34,7 +34,6 @@ describe("a command of a cluster with TLS and tokens", function () {
   });
   after(async () => {
     await node.close();
-    await rm(dir, { recursive: true });
   });
 
   const file = (name: string): string => join(dir, name);

@@ -3,8 +3,7 @@
  * `balsa cluster` as a user starts, signals and continues it.
  */
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -12,6 +11,7 @@ import { freePortRange } from "../../../scripts/stage/ports.ts";
 import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 import { processExists, RunningCluster, untilGone } from "../../support/cluster/running-cluster.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("balsa cluster", function () {
   this.timeout(60_000);
@@ -21,13 +21,12 @@ describe("balsa cluster", function () {
   let running: RunningCluster | undefined;
 
   beforeEach(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-launcher-"));
+    directory = temporaryDirectory();
     await choosePorts();
   });
 
   afterEach(async () => {
     await running?.signalUntilExit();
-    rmSync(directory, { recursive: true, force: true });
   });
 
   async function choosePorts(): Promise<void> {

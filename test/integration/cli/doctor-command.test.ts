@@ -1,17 +1,17 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("balsa doctor", function () {
   this.timeout(60_000);
 
   it("says what is damaged and what to do, and fails for it", async () => {
-    const data = mkdtempSync(join(tmpdir(), "balsa-doctor-"));
+    const data = temporaryDirectory();
     const node = await startNode({ data, begin: { kind: "bootstrap" } });
     await node.ready();
     await node.close();
@@ -28,7 +28,6 @@ describe("balsa doctor", function () {
     rmSync(join(data, "watermark"));
     const lost = await callCli(["doctor", "--data", data]);
     expect(lost.stdout.toString()).to.match(/balsa member replace/);
-    rmSync(data, { recursive: true });
   });
 
   it("is rejected without a directory", async () => {

@@ -4,10 +4,9 @@
  */
 
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
@@ -18,20 +17,20 @@ import { nodeOptionsOf } from "../../../src/cli/serve/serve-options.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("an import into a node with etcd's port", () => {
   let directory: string;
   let node: BalsaNode;
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-import-"));
+    directory = temporaryDirectory();
     node = await startNode({ etcd: true });
     await node.ready();
   });
 
   after(async () => {
     await node.close();
-    rmSync(directory, { recursive: true });
   });
 
   function importInto({ httpUrl }: { httpUrl: string }, values: Record<string, string>): Promise<CliResult> {

@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { type CliOptions, runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { leakIn, type Secret, secrets } from "../../support/secrets.ts";
 
 describe("a secret in the wrong place of a command", function () {
@@ -14,10 +14,8 @@ describe("a secret in the wrong place of a command", function () {
   let directory = "";
 
   before(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-secrets-"));
+    directory = temporaryDirectory();
   });
-
-  after(() => rmSync(directory, { recursive: true }));
 
   async function expectHidden(secret: Secret, args: readonly string[], options?: CliOptions): Promise<void> {
     const { code, stdout, stderr } = await runCli(args, options);

@@ -1,6 +1,4 @@
 import { writeFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -10,6 +8,7 @@ import { prefixWarning } from "../../../src/cli/admin/token-command.ts";
 import { openClient } from "../../../src/cli/io/open-client.ts";
 import { type FakeNode, problem, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("tokens on the command line", function () {
   this.timeout(60_000);
@@ -17,15 +16,14 @@ describe("tokens on the command line", function () {
   let tokenFile: string;
   let node: FakeNode | undefined;
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-token-inputs-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     tokenFile = join(directory, "token");
     writeFileSync(tokenFile, "old\n");
   });
   afterEach(async () => {
     await node?.close();
     node = undefined;
-    await rm(directory, { recursive: true });
   });
 
   it("warns of patterns and lists, and creates the token as typed", async () => {

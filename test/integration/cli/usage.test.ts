@@ -3,14 +3,14 @@
  * The binary without a running node: its usage errors, their wording, and its exit codes.
  */
 
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 let directory = "";
 
@@ -166,13 +166,11 @@ function rejections(): Readonly<Record<string, Rejection>> {
 
 describe("the binary", () => {
   before(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-cli-"));
+    directory = temporaryDirectory();
     writeFileSync(join(directory, "file"), "");
     writeFileSync(join(directory, "typo.json"), '{"endpoint":"http://127.0.0.1:1"}');
     mkdirSync(join(directory, "fresh"));
   });
-
-  after(() => rmSync(directory, { recursive: true, force: true }));
 
   for (const name of Object.keys(rejections())) {
     it(`rejects ${name} in one clear line`, async () => {

@@ -3,8 +3,7 @@
  * Calls and commands that read a stream or pages give their complete result or an error, wherever a response ends.
  */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
@@ -15,6 +14,7 @@ import { downloadBackup } from "../../../src/console/views/admin/model/backup-do
 import { BalsaClient, BalsaError, type Cluster, startCluster, textOf } from "../../../src/index.ts";
 import { type CuttingProxy, cutsOf, startCuttingProxy } from "../../support/client/cutting-proxy.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 const range = { prefix: "k/" };
 const pairs = { "k/a": "1", "k/b": '{"end":true}', "k/c": "3" };
@@ -43,7 +43,7 @@ describe("a response that is cut", function () {
     const { httpUrl } = await cluster.leader();
     direct = new BalsaClient({ endpoints: [httpUrl] });
     proxy = await startCuttingProxy(httpUrl);
-    directory = await mkdtemp(join(tmpdir(), "balsa-cut-"));
+    directory = temporaryDirectory();
     await direct.putAll(pairs);
     await direct.leases.grant("1h");
     for (const value of [1, 2]) await direct.queue("mails").add(value);
@@ -54,7 +54,6 @@ describe("a response that is cut", function () {
     direct.close();
     await proxy.close();
     await cluster.close();
-    await rm(directory, { recursive: true });
   });
 
   async function expectCompleteOrFailed(read: () => Promise<unknown>): Promise<void> {

@@ -3,8 +3,7 @@
  * Keys with `expires` on a real node: through the client, HTTP and the command line, and in exports and backups.
  */
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
@@ -13,6 +12,7 @@ import { restoreCluster } from "../../../src/cluster/offline/restore.ts";
 import { type BalsaClient, type Cluster, startCluster, startNode } from "../../../src/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 const text = "2999-01-31T12:00:00.000Z";
@@ -29,12 +29,11 @@ describe("expires", function () {
     cluster = await startCluster({ nodes: 1 });
     ({ client } = cluster);
     url = String((await cluster.leader()).httpUrl).replace(/\/$/, "");
-    directory = mkdtempSync(join(tmpdir(), "balsa-expires-"));
+    directory = temporaryDirectory();
   });
 
   after(async () => {
     await cluster.close();
-    rmSync(directory, { recursive: true, force: true });
   });
 
   const expiryOf = async (key: string): Promise<Date | undefined> => (await client.getItem(key))?.expires;

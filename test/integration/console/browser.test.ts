@@ -4,8 +4,8 @@
  */
 
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { hostname, tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
@@ -15,6 +15,7 @@ import type { PlaygroundNode, PlaygroundState } from "../../../src/base/playgrou
 import { BalsaClient } from "../../../src/client/index.ts";
 import { findChromium, launchChromium, recordProblems } from "../../support/browser.ts";
 import { processExists, RunningCluster } from "../../support/cluster/running-cluster.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 let directory = "";
@@ -78,7 +79,7 @@ describe("the console in Chromium", function () {
       process.stdout.write("    skipped: no Chromium is on the PATH, and CHROMIUM names none\n");
       this.skip();
     }
-    directory = mkdtempSync(join(tmpdir(), "balsa-browser-"));
+    directory = temporaryDirectory();
     await startCluster();
     browser = await launchChromium(path);
   });
@@ -87,7 +88,6 @@ describe("the console in Chromium", function () {
     if (directory === "") return;
     client.close();
     await Promise.all([browser?.close(), cluster.end()]);
-    rmSync(directory, { recursive: true, force: true });
   });
 
   beforeEach(async () => {

@@ -3,14 +3,14 @@
  * The console's link that an app prints, in a real Chromium.
  */
 
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { Child } from "../../../scripts/stage/child.ts";
 import { findChromium, launchChromium, recordProblems } from "../../support/browser.ts";
 import { skip } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 describe("the console's link of a single app", function () {
@@ -18,8 +18,8 @@ describe("the console's link of a single app", function () {
   const children: Child[] = [];
   let cwd = "";
 
-  beforeEach(async () => {
-    cwd = await mkdtemp(join(tmpdir(), "balsa-link-"));
+  beforeEach(() => {
+    cwd = temporaryDirectory();
   });
 
   afterEach(async () => {
@@ -27,7 +27,6 @@ describe("the console's link of a single app", function () {
       child.process.kill("SIGKILL");
       await child.exited;
     }
-    await rm(cwd, { recursive: true });
   });
 
   /** `options` is code. */

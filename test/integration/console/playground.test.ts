@@ -3,20 +3,18 @@
  * `balsa cluster --playground` over HTTP: who may call it, and what it leaves behind. The browser test has three nodes.
  */
 
-import { mkdtempSync, rmSync } from "node:fs";
 import { request } from "node:http";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
 import type { PlaygroundNode, PlaygroundState } from "../../../src/base/playground.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 import { RunningCluster, untilGone } from "../../support/cluster/running-cluster.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 class Playground {
-  readonly directory = mkdtempSync(join(tmpdir(), "balsa-playground-"));
+  readonly directory = temporaryDirectory();
   cluster: RunningCluster | undefined;
   nodeUrl = "";
   url = "";
@@ -49,7 +47,6 @@ class Playground {
 
   async close(): Promise<void> {
     await this.cluster?.signalUntilExit();
-    rmSync(this.directory, { recursive: true, force: true });
   }
 }
 
@@ -135,14 +132,14 @@ describe("balsa cluster --playground", () => {
   }
 
   it("does not start with an address outside loopback", async () => {
-    const directory = mkdtempSync(join(tmpdir(), "balsa-playground-"));
+    const directory = temporaryDirectory();
     const port = await freePortRange(3);
     const ports = ["--http-port", String(port), "--raft-port", String(port + 1)];
     const args = ["cluster", "--playground", "--nodes", "1", "--data", directory, ...ports];
     const results = await Promise.all([
       runCli([...args, "--etcd", `0.0.0.0:${port + 2}`]),
       runCli(args, { env: { BALSA_ADVERTISE_HTTP: `node.invalid:${port}` } }),
-    ]).finally(() => rmSync(directory, { recursive: true, force: true }));
+    ]);
     expect(results.map(({ code }) => code)).to.deep.equal([2, 2]);
     expect(results[0].stderr).to.include("--playground works on loopback only, but --etcd has the host 0.0.0.0");
     expect(results[1].stderr).to.include("--advertise-http has the host node.invalid");

@@ -1,11 +1,11 @@
 import { existsSync } from "node:fs";
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { NodeLinks } from "../../../src/cluster/node-links.ts";
 import * as balsa from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, untilTrue } from "../../support/until.ts";
 
 const { startCluster, startNode, StartError } = balsa;
@@ -18,16 +18,15 @@ describe("a node inside a program", () => {
   const temporary = process.env["TMPDIR"];
   let directory: string;
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-library-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     // A private temporary directory: some tests check what is left in it, and other processes use the shared one.
     process.env["TMPDIR"] = directory;
   });
 
-  afterEach(async () => {
+  afterEach(() => {
     if (temporary === undefined) delete process.env["TMPDIR"];
     else process.env["TMPDIR"] = temporary;
-    await rm(directory, { recursive: true, force: true });
   });
 
   it("lives on free ports and in a temporary directory, and leaves nothing behind", async () => {

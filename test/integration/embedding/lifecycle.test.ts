@@ -1,25 +1,24 @@
 import { existsSync } from "node:fs";
-import { mkdtemp, readdir, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type BalsaNode, type Cluster, startCluster, startNode } from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("the lifecycle of a node inside a program", () => {
   const temporary = process.env["TMPDIR"];
   let directory: string;
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-lifecycle-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     process.env["TMPDIR"] = directory;
   });
 
-  afterEach(async () => {
+  afterEach(() => {
     if (temporary === undefined) delete process.env["TMPDIR"];
     else process.env["TMPDIR"] = temporary;
-    await rm(directory, { recursive: true, force: true });
   });
 
   it("lists a cluster's nodes in the order of their ids, whichever starts first", async () => {

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -11,6 +11,7 @@ import type { StartOptions } from "../../../src/cluster/options/options.ts";
 import { programCachesOf } from "../../../src/cluster/options/program-caches.ts";
 import { startCluster, startNode } from "../../../src/index.ts";
 import { openDataDirectory } from "../../../src/storage/directory/data-directory.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 /** Options as plain JavaScript passes them, without type checks. */
@@ -20,15 +21,14 @@ describe("the options of startNode", () => {
   const temporary = process.env["TMPDIR"];
   let directory: string;
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-options-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     process.env["TMPDIR"] = directory;
   });
 
-  afterEach(async () => {
+  afterEach(() => {
     if (temporary === undefined) delete process.env["TMPDIR"];
     else process.env["TMPDIR"] = temporary;
-    await rm(directory, { recursive: true, force: true });
   });
 
   async function errorOf(options: unknown): Promise<string> {

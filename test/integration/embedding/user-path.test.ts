@@ -3,8 +3,7 @@
  * Paths with `~`, quotes or a CR, in the library's options and in the settings of the command line.
  */
 
-import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -17,6 +16,7 @@ import { completeOptions } from "../../../src/cluster/options/start-options.ts";
 import { intendedPath } from "../../../src/cluster/options/user-path.ts";
 import { type LogLine, StartError } from "../../../src/index.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 const none: Sources = { flags: {}, env: {}, file: undefined };
@@ -31,7 +31,7 @@ describe("a path that no shell has processed", () => {
   let home = "";
 
   beforeEach(() => {
-    home = realpathSync(mkdtempSync(join(tmpdir(), "balsa-paths-")));
+    home = temporaryDirectory();
     process.env["HOME"] = home;
     process.chdir(home);
   });
@@ -40,7 +40,6 @@ describe("a path that no shell has processed", () => {
     process.chdir(before.cwd);
     if (before.home === undefined) delete process.env["HOME"];
     else process.env["HOME"] = before.home;
-    rmSync(home, { recursive: true });
   });
 
   it("loses its quotes and its CR, and ~ is the home directory", () => {

@@ -1,5 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -7,6 +6,7 @@ import { saveBackup } from "../../../src/cluster/backup/save-backup.ts";
 import { restoreCluster } from "../../../src/cluster/offline/restore.ts";
 import { startNode } from "../../../src/index.ts";
 import { sharedEtcdNode } from "../../support/etcd/node.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 /** The ids at the edges of the two forms, in the order of their bytes. */
 const ids = ["1", "9007199254740991", "9007199254740992", "9223372036854775807", "-9223372036854775808", "-1"];
@@ -111,21 +111,17 @@ describe("etcd: leases", function () {
       await grant(id, 9e9 - at);
       await client.put(`saved/${at}`, "v", { lease: id });
     }
-    const directory = mkdtempSync(join(tmpdir(), "balsa-lease-"));
+    const directory = temporaryDirectory();
     const [backup, data] = [join(directory, "backup"), join(directory, "n1")];
-    try {
-      await saveBackup(backup, () => client.snapshot());
-      expect(readFileSync(backup, "latin1")).to.match(/^balsa backup 6\n/);
-      const ignore = (): void => undefined;
-      await restoreCluster({ backup, data, nodeId: "n1", withTokens: false, onRead: ignore, onVerified: ignore });
-      await using restored = await startNode({ id: "n1", data, begin: { kind: "continue" } });
-      await restored.ready();
-      for (const at of ids.keys()) {
-        const item = await restored.client.getItem(`saved/${at}`);
-        expect(await restored.client.leases.get(item?.lease ?? "")).to.include({ ttlMs: (9e9 - at) * 1000 });
-      }
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
+    await saveBackup(backup, () => client.snapshot());
+    expect(readFileSync(backup, "latin1")).to.match(/^balsa backup 6\n/);
+    const ignore = (): void => undefined;
+    await restoreCluster({ backup, data, nodeId: "n1", withTokens: false, onRead: ignore, onVerified: ignore });
+    await using restored = await startNode({ id: "n1", data, begin: { kind: "continue" } });
+    await restored.ready();
+    for (const at of ids.keys()) {
+      const item = await restored.client.getItem(`saved/${at}`);
+      expect(await restored.client.leases.get(item?.lease ?? "")).to.include({ ttlMs: (9e9 - at) * 1000 });
     }
   });
 });

@@ -3,24 +3,20 @@
  * Opening and closing the port for etcd's clients, and what that does to the store.
  */
 
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { startNode } from "../../../src/index.ts";
 import { etcdUrlOf, postJson } from "../../support/etcd/node.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("the port for etcd's clients", () => {
   let data: string;
 
   beforeEach(() => {
-    data = mkdtempSync(join(tmpdir(), "balsa-etcd-"));
+    data = temporaryDirectory();
   });
-
-  afterEach(() => rmSync(data, { recursive: true, force: true }));
 
   it("never shows revision 0, and follows its address across restarts without taking a revision", async () => {
     {

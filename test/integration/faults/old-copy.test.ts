@@ -1,5 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -9,6 +8,7 @@ import { examine } from "../../../src/cluster/offline/examine.ts";
 import { type BalsaNode, type NodeOptions, startNode } from "../../../src/index.ts";
 import type { StoredRecords } from "../../../src/storage/directory/peer-record-file.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 const ids = ["n1", "n2", "n3"] as const;
@@ -21,7 +21,7 @@ describe("a data directory that is replaced by an old copy", function () {
   const running = new Map<Id, BalsaNode>();
 
   beforeEach(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-old-copy-"));
+    directory = temporaryDirectory();
     ports = await freePorts(6);
     const first = await start("n1", { kind: "bootstrap" });
     await first.ready();
@@ -31,7 +31,6 @@ describe("a data directory that is replaced by an old copy", function () {
 
   afterEach(async () => {
     await Promise.all([...running.values()].map((node) => node.crash()));
-    rmSync(directory, { recursive: true, force: true });
   });
 
   async function start(id: Id, begin: NodeOptions["begin"] = { kind: "continue" }): Promise<BalsaNode> {

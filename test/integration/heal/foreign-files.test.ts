@@ -3,9 +3,10 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { snapshotsIn } from "../../support/kv/state-damage.ts";
 import { failureOf, until } from "../../support/until.ts";
-import { cleansUp, cleanUp, temporaryDirectory } from "../../unit/storage/state/support.ts";
+import { cleansUp, cleanUp } from "../../unit/storage/state/support.ts";
 
 async function start(data: string, snapshotLogBytes = 2 ** 26): Promise<BalsaNode> {
   const node = await startNode({ id: "n1", data, begin: { kind: "bootstrap" }, tickMs: 20, snapshotLogBytes });
@@ -16,7 +17,7 @@ async function start(data: string, snapshotLogBytes = 2 ** 26): Promise<BalsaNod
 
 /** A stopped cluster of one node, whose key `owner` holds `owner`. With `hasSnapshot`, that write is in a snapshot. */
 async function directoryOf(owner: string, hasSnapshot = false): Promise<string> {
-  const data = await temporaryDirectory();
+  const data = temporaryDirectory();
   const node = await start(data, hasSnapshot ? 4096 : undefined);
   await node.client.put("owner", owner);
   if (hasSnapshot) {

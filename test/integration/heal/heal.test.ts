@@ -1,9 +1,9 @@
-import { cp, mkdtemp, readdir, rm, truncate } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { cp, readdir, rm, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { startCluster, startNode } from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 /** A node must be silent for ten election timeouts before it is added again. */
@@ -28,7 +28,7 @@ describe("a node that has lost its log", function () {
     await cluster.client.put("a", "1");
     const lost = cluster.node("n3");
     await lost.crash();
-    const copy = await mkdtemp(join(tmpdir(), "balsa-copy-"));
+    const copy = temporaryDirectory();
     await cp(lost.data, copy, { recursive: true });
     // If `witness.json` remained, the node would keep its state.
     for (const name of ["log", "witness.json"]) await rm(join(lost.data, name), { recursive: true });
@@ -63,7 +63,6 @@ describe("a node that has lost its log", function () {
     for (const name of ["log", "witness.json"]) await rm(join(copy, name), { recursive: true });
     const old = startNode({ ...fast, id: "n3", data: copy, begin: { kind: "continue" } });
     expect(String(await failureOf(old))).to.match(/^StartError: .*is n3 in its cluster by now/);
-    await rm(copy, { recursive: true });
   });
 
   it("keeps its state and its membership, gets only what it lacks, and votes only when all others have responded", async () => {
@@ -102,7 +101,7 @@ describe("a node that has lost its log", function () {
   });
 
   it("keeps a damaged state that is ahead of an old copy of its log, and does not start without those writes", async () => {
-    const root = await mkdtemp(join(tmpdir(), "balsa-ahead-"));
+    const root = temporaryDirectory();
     const [data, old] = [join(root, "data"), join(root, "old")];
     const options = { ...fast, id: "n1", data, begin: { kind: "bootstrap" } } as const;
     for (const value of ["small", "large".repeat(2_000)]) {
@@ -122,11 +121,10 @@ describe("a node that has lost its log", function () {
     const value = await rebuilt.client.getText("a").catch(String);
     await rebuilt.close();
     expect(value).to.equal("large".repeat(2_000));
-    await rm(root, { recursive: true });
   });
 
   it("fails with an explanation when a resync is impossible or not allowed", async () => {
-    const data = await mkdtemp(join(tmpdir(), "balsa-alone-"));
+    const data = temporaryDirectory();
     const options = { ...fast, id: "n1", data, begin: { kind: "bootstrap" } } as const;
     const node = await startNode(options);
     await node.ready();
@@ -137,6 +135,5 @@ describe("a node that has lost its log", function () {
     expect(String(await failureOf(startNode({ ...options, heal: false })))).to.match(
       /^StartError: .*Without --no-heal/,
     );
-    await rm(data, { recursive: true });
   });
 });

@@ -1,12 +1,12 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { cp, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, afterEach, before, beforeEach, describe, it } from "mocha";
+import { before, beforeEach, describe, it } from "mocha";
 import { Stage, type StagedNode } from "../../../scripts/stage/stage.ts";
 import { startNode } from "../../../src/index.ts";
 import { findLostIdentity } from "../../../src/storage/log/lost-identity.ts";
 import { eventually } from "../../support/cluster/poll.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("a directory whose identity.json is lost", () => {
@@ -15,7 +15,7 @@ describe("a directory whose identity.json is lost", () => {
   let identity = "";
 
   before(async () => {
-    intact = await mkdtemp(join(tmpdir(), "balsa-identity-"));
+    intact = temporaryDirectory();
     const node = await startNode({ id: "n7", data: intact, begin: { kind: "bootstrap" } });
     await node.ready();
     await node.client.put("a", "1");
@@ -23,15 +23,9 @@ describe("a directory whose identity.json is lost", () => {
     identity = await readFile(join(intact, "identity.json"), "utf8");
   });
 
-  after(() => rm(intact, { recursive: true, force: true }));
-
   beforeEach(async () => {
-    data = await mkdtemp(join(tmpdir(), "balsa-identity-"));
+    data = temporaryDirectory();
     await cp(intact, data, { recursive: true });
-  });
-
-  afterEach(async () => {
-    await rm(data, { recursive: true, force: true });
   });
 
   const damages: Readonly<Record<string, () => string | null>> = {

@@ -8,6 +8,7 @@ import { findRecord, flipInPlace } from "../../../scripts/torture/running-damage
 import { type BalsaNode, type Cluster, startCluster } from "../../../src/index.ts";
 import { configurationKey } from "../../../src/kv/rows/keys.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import {
   flipped,
   harmSnapshot,
@@ -18,7 +19,7 @@ import {
   untilMirrored,
 } from "../../support/kv/state-damage.ts";
 import { failureOf, until } from "../../support/until.ts";
-import { cleansUp, cleanUp, temporaryDirectory } from "../../unit/storage/state/support.ts";
+import { cleansUp, cleanUp } from "../../unit/storage/state/support.ts";
 
 const value = "the value of the damaged key";
 const stopped = /the state is damaged, and the next start rebuilds it/;
@@ -139,7 +140,7 @@ describe("damage to the state of a running node", function () {
     await hideRows(node.data, "l");
     expect((await fetch(`${node.httpUrl}/lease/${id}`).catch(() => undefined))?.status).not.to.be.oneOf([200, 404]);
     expect(String(await failureOf(node.closed))).to.match(stopped);
-    const saved = await callCli(["snapshot", "save", join(await temporaryDirectory(), "a"), "--data", node.data]);
+    const saved = await callCli(["snapshot", "save", join(temporaryDirectory(), "a"), "--data", node.data]);
     expect(String(saved.stdout)).to.contain("leases=1");
     expect((await fetch(`${(await restart(logged)).httpUrl}/lease/${id}`)).status).to.equal(200);
     expect(logged.lines.join("\n")).to.contain("is rebuilt from snapshot and log: a row differs from its mirror");
@@ -167,7 +168,7 @@ describe("damage to the state of a running node", function () {
       /differs from its mirror.*delete DIR\/state\/\*\/DAMAGED/,
     );
     for await (const path of glob(join(node.data, "state/*/DAMAGED"))) await rm(path);
-    const saved = await callCli(["snapshot", "save", join(await temporaryDirectory(), "a"), "--data", node.data]);
+    const saved = await callCli(["snapshot", "save", join(temporaryDirectory(), "a"), "--data", node.data]);
     expect(saved.code, saved.stderr).to.equal(0);
   });
 
@@ -211,7 +212,7 @@ describe("damage to the state of a running node", function () {
     const other = await addBySnapshot(logged);
     await other.client.getText("z");
     await other.close();
-    const [state, oldState] = [join(other.data, "state"), join(await temporaryDirectory(), "state")];
+    const [state, oldState] = [join(other.data, "state"), join(temporaryDirectory(), "state")];
     await cp(state, oldState, { recursive: true });
     const node = await restart(logged, "n2");
     await node.client.put("only in the log", "1");
@@ -239,7 +240,7 @@ describe("damage to the state of a running node", function () {
     expect(String((await callCli(["doctor", "--data", node.data])).stdout)).to.match(advice);
     expect((await callCli(["recover", "--yes", "--data", node.data])).stderr).to.match(advice);
 
-    const folder = await temporaryDirectory();
+    const folder = temporaryDirectory();
     expect((await callCli(["snapshot", "save", join(folder, "a"), "--data", node.data])).code).to.equal(0);
     const restored = await callCli([
       "snapshot",
@@ -273,7 +274,7 @@ describe("damage to the state of a running node", function () {
     expect([examined.code, String(examined.stdout)]).to.satisfy(
       ([code, text]: [number, string]) => code === 1 && text.includes("do not add up"),
     );
-    const saved = await callCli(["snapshot", "save", join(await temporaryDirectory(), "a"), "--data", node.data]);
+    const saved = await callCli(["snapshot", "save", join(temporaryDirectory(), "a"), "--data", node.data]);
     expect(saved.code, saved.stderr).to.equal(0);
   });
 });
@@ -311,7 +312,7 @@ describe("a snapshot that holds the damage of an earlier release", function () {
     const node = await restart(logged);
     await expectToWork(logged, node);
 
-    const folder = await temporaryDirectory();
+    const folder = temporaryDirectory();
     const [file, data] = [join(folder, "backup"), join(folder, "data")];
     expect((await callCli(["snapshot", "save", file, "--endpoints", node.httpUrl])).code).to.equal(0);
     const restored = await callCli(["snapshot", "restore", file, "--data", data, "--id", "n1"]);

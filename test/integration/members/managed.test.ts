@@ -1,5 +1,3 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -10,6 +8,7 @@ import { recover } from "../../../src/cluster/offline/recover.ts";
 import type { RunningNode } from "../../../src/cluster/running-node.ts";
 import { singleNodeEnvironment, startNodeIn } from "../../../src/cluster/start-node-in.ts";
 import type { FoundingVoter, Policy } from "../../../src/raft/types.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 const clusterId = "c".repeat(32);
@@ -20,14 +19,13 @@ describe("a managed cluster", function () {
   let root = "";
   const running = new Map<string, RunningNode>();
 
-  beforeEach(async () => {
-    root = await mkdtemp(join(tmpdir(), "balsa-managed-"));
+  beforeEach(() => {
+    root = temporaryDirectory();
   });
 
   afterEach(async () => {
     await Promise.all([...running.values()].map((node) => node.crash()));
     running.clear();
-    await rm(root, { recursive: true, force: true });
   });
 
   async function place(nodeId: string): Promise<FoundingVoter> {

@@ -1,13 +1,12 @@
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePorts } from "../../../scripts/stage/ports.ts";
 import { type BalsaNode, type StartOptions, startNode } from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 const ids = ["n1", "n2", "n3"] as const;
@@ -18,12 +17,11 @@ describe("nodes that have all moved at once", function () {
   let nodes: BalsaNode[] = [];
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-moved-"));
+    directory = temporaryDirectory();
   });
 
   afterEach(async () => {
     await Promise.all(nodes.map((node) => node.crash()));
-    rmSync(directory, { recursive: true, force: true });
   });
 
   async function start(at: number, options: StartOptions): Promise<BalsaNode> {

@@ -1,17 +1,15 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { startCluster, startNode } from "../../../src/index.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("a node that was replaced but keeps running", function () {
   this.timeout(60_000);
 
   it("acknowledges nothing for its replacement, which keeps its own log through restarts", async () => {
-    const data = await mkdtemp(join(tmpdir(), "balsa-replaced-"));
+    const data = temporaryDirectory();
     await using cluster = await startCluster();
     await cluster.transfer("n1");
     const { client, httpUrl: url } = cluster.node("n1");
@@ -40,12 +38,11 @@ describe("a node that was replaced but keeps running", function () {
     await again.client.put("a", "3");
     expect(await again.client.getText("a")).to.equal("3");
     await again.close();
-    await rm(data, { recursive: true });
   });
 
   it("stops by itself, and says why", async () => {
     const fast = { tickMs: 20, electionTimeoutTicks: 6 };
-    const data = await mkdtemp(join(tmpdir(), "balsa-replaced-"));
+    const data = temporaryDirectory();
     await using cluster = await startCluster(fast);
     const old = cluster.node("n3");
     const { client, httpUrl: url } = cluster.node("n1");
@@ -56,6 +53,5 @@ describe("a node that was replaced but keeps running", function () {
     expect(String(await failureOf(old.closed))).to.match(/^StartError: another data directory is n3 in its cluster/);
     expect(await next.client.getText("a")).to.equal("1");
     await next.close();
-    await rm(data, { recursive: true });
   });
 });

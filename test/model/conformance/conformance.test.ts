@@ -1,9 +1,9 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { skip } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { formats } from "./formats.ts";
 import { type Outcome, runFolder, summaryOf } from "./run-folder.ts";
 import { divergences, sentBeforeWrite } from "./transcript/divergence.ts";
@@ -41,10 +41,7 @@ describe("conformance with published test cases", () => {
 describe("the conformance runner", () => {
   let folder = "";
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "balsa-conformance-"));
-  });
-  afterEach(() => {
-    rmSync(folder, { recursive: true });
+    folder = temporaryDirectory();
   });
 
   function run(...lines: readonly string[]): Outcome {

@@ -1,10 +1,10 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, lstatSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, lstatSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { buildOf } from "../../../scripts/stage/build.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 const lock = JSON.stringify({ name: "other", version: "1.0.0", lockfileVersion: 3, packages: {} });
 
@@ -27,7 +27,7 @@ describe("another build to compare with", () => {
   }
 
   beforeEach(() => {
-    root = mkdtempSync(join(tmpdir(), "balsa-build-"));
+    root = temporaryDirectory();
     directory = join(root, "elsewhere");
     mkdirSync(join(root, "node_modules"));
     writeFileSync(join(root, "node_modules/mark"), "");
@@ -37,8 +37,6 @@ describe("another build to compare with", () => {
     commit("one");
     commit("two");
   });
-
-  afterEach(() => rmSync(root, { recursive: true, force: true }));
 
   it("is built from a revision with the installed packages, and touches nothing else", async () => {
     const { name, binary } = await buildOf("HEAD~1", { root, directory });

@@ -3,7 +3,7 @@
  * Checks what the guides say about `Retry-After`, batches, outbox tables and large entries of keyv.
  */
 
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { keyvStore } from "balsa/keyv";
 import { memoryCluster } from "balsa/testing";
 import { expect } from "chai";
@@ -21,7 +21,7 @@ describe("the guide to queues", () => {
   for (const [title, name] of Object.entries(examples)) {
     it(title, async () => {
       // The example asserts its own results.
-      const program = fileURLToPath(new URL(`../examples/guides/${name}`, import.meta.url));
+      const program = join(import.meta.dirname, `../examples/guides/${name}`);
       expect(await new Child(process.execPath, [program]).finish()).to.deep.equal({ code: 0, stdout: "", stderr: "" });
     }).timeout(60_000);
   }

@@ -1,20 +1,16 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { startCluster } from "../../../src/index.ts";
 import { expectToPrint, shellBlocksOf } from "../../support/docs/shell-blocks.ts";
 import { skipOnWindows } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("the guide to configuration", () => {
   let cwd: string;
 
-  before(async () => {
-    cwd = await mkdtemp(join(tmpdir(), "balsa-guide-"));
+  before(() => {
+    cwd = temporaryDirectory();
   });
-
-  after(() => rm(cwd, { recursive: true, force: true }));
 
   it("shows what its commands print", async function () {
     skipOnWindows(this, "POSIX shell");

@@ -3,13 +3,11 @@
  * Runs docs/examples/documents.mjs: on a cluster in memory, and as an app that is killed.
  */
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type MemoryCluster, memoryCluster } from "balsa/testing";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { Child } from "../../../scripts/stage/child.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 const example = new URL("../../../docs/examples/documents.mjs", import.meta.url).href;
 const library = import.meta.resolve("balsa");
@@ -85,7 +83,7 @@ describe("the example of a run of several steps", () => {
   });
 
   it("pays and bills each page once through a kill -9 between the payment and the job's end", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "balsa-documents-"));
+    const directory = temporaryDirectory();
     const run = (callModel: string, rest: string) => {
       const program = `import { setTimeout as sleep } from "node:timers/promises";
         import { auto } from ${JSON.stringify(library)};
@@ -97,26 +95,22 @@ describe("the example of a run of several steps", () => {
         ${rest}`;
       return new Child(process.execPath, ["--input-type=module", "-e", program], { cwd: directory, timeoutMs: 55_000 });
     };
-    try {
-      const killed = await run(
-        `(page) => (page === "a" ? pay(page) : new Promise(() => {}))`,
-        `client.transact = () => process.kill(process.pid, "SIGKILL");
-        await app.start("may", "acme", ["a", "b", "c", "d"]);`,
-      ).finish();
-      expect(killed).to.include({ stdout: "paid a\n", stderr: "" });
-      const { stdout, stderr } = await run(
-        "pay",
-        `const reach = async (state) => { while ((await client.getJson("runs/may")).state !== state) await sleep(20); };
-        await reach("review");
-        await app.approve("may");
-        await reach("published");
-        console.log("billed", await client.getJson("usage/acme"));
-        process.exit(0);`,
-      ).finish();
-      const lines = ["paid b", "paid c", "paid d", JSON.stringify("A\nB\nC\nD"), "billed 40"];
-      expect(stdout.trim().split("\n"), stderr).to.have.members(lines);
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+    const killed = await run(
+      `(page) => (page === "a" ? pay(page) : new Promise(() => {}))`,
+      `client.transact = () => process.kill(process.pid, "SIGKILL");
+      await app.start("may", "acme", ["a", "b", "c", "d"]);`,
+    ).finish();
+    expect(killed).to.include({ stdout: "paid a\n", stderr: "" });
+    const { stdout, stderr } = await run(
+      "pay",
+      `const reach = async (state) => { while ((await client.getJson("runs/may")).state !== state) await sleep(20); };
+      await reach("review");
+      await app.approve("may");
+      await reach("published");
+      console.log("billed", await client.getJson("usage/acme"));
+      process.exit(0);`,
+    ).finish();
+    const lines = ["paid b", "paid c", "paid d", JSON.stringify("A\nB\nC\nD"), "billed 40"];
+    expect(stdout.trim().split("\n"), stderr).to.have.members(lines);
   }).timeout(120_000);
 });

@@ -4,13 +4,12 @@
  * `npm run install-check` tries the other package managers.
  */
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, type Context, describe, it } from "mocha";
+import { before, type Context, describe, it } from "mocha";
 import { withoutScripts } from "../../../scripts/install/methods.ts";
 import { checkTypes, Skipped, tryInstall } from "../../../scripts/install/project.ts";
 import { packBuild, type Source } from "../../../scripts/install/source.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { followTutorial } from "./tutorial.ts";
 
 async function unlessSkipped(test: Context, work: Promise<void>): Promise<void> {
@@ -28,13 +27,9 @@ describe("the installed package", function () {
   let source: Source;
 
   before(async () => {
-    const directory = await mkdtemp(join(tmpdir(), "balsa-installed-"));
+    const directory = temporaryDirectory();
     source = { directory, tarball: join(directory, "balsa.tgz"), gitUrl: "" };
     await packBuild(source.tarball);
-  });
-
-  after(async () => {
-    await rm(source.directory, { recursive: true });
   });
 
   it("runs a node without install scripts", async function () {

@@ -4,13 +4,13 @@
  * unreachable.
  */
 
-import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdtemp, readdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { expect } from "chai";
 import { build } from "esbuild";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { run } from "../../../scripts/stage/child.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { asInstalled, installPacked } from "./install-packed.ts";
 
 /** Prints the names that each entry exports, after checking that `require` and `import` share one copy. */
@@ -88,7 +88,7 @@ describe("a CommonJS project", function () {
   let names: string;
 
   before(async function () {
-    cwd = await mkdtemp(join(tmpdir(), "balsa-jest-"));
+    cwd = temporaryDirectory();
     const peers = [
       "@aws-sdk/client-s3",
       "@openfeature/server-sdk",
@@ -111,8 +111,6 @@ describe("a CommonJS project", function () {
     names = (await run(process.execPath, ["list-exports.js"], { cwd })).stdout;
     await writeFile(join(cwd, "names.json"), names);
   });
-
-  after(() => rm(cwd, { recursive: true, force: true }));
 
   it("gets one copy from Node.js, whether it imports or requires", () => {
     expect(JSON.parse(names)).to.have.property("balsa/nestjs").that.includes("BalsaModule");

@@ -4,12 +4,12 @@
  * internals, which minor releases change. Skipped if the registry is unreachable.
  */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { run } from "../../../scripts/stage/child.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { installPacked } from "./install-packed.ts";
 
 const versions = [
@@ -101,11 +101,9 @@ describe("BalsaModule", function () {
   this.timeout(300_000);
   let cwd: string;
 
-  beforeEach(async () => {
-    cwd = await mkdtemp(join(tmpdir(), "balsa-nestjs-"));
+  beforeEach(() => {
+    cwd = temporaryDirectory();
   });
-
-  afterEach(() => rm(cwd, { recursive: true, force: true }));
 
   for (const { nest, schedule, metadata } of versions) {
     it(`claims ticks, awaits a run before the providers close, and closes last or at a rejected start, in NestJS ${nest}`, async function () {

@@ -3,14 +3,14 @@
  * Vite's development server reloads an app that uses the packed package. Skipped if the registry is unreachable.
  */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { install, Skipped } from "../../../scripts/install/project.ts";
 import { packBuild } from "../../../scripts/install/source.ts";
 import { Child } from "../../../scripts/stage/child.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { until } from "../../support/until.ts";
 
 const edits = 20;
@@ -104,7 +104,7 @@ describe("Vite's development server", function () {
   let url = "";
 
   before(async function () {
-    app = await mkdtemp(join(tmpdir(), "balsa-vite-"));
+    app = temporaryDirectory();
     await writeFile(join(app, "package.json"), JSON.stringify({ private: true, type: "module" }));
     await packBuild(join(app, "balsa.tgz"));
     try {
@@ -119,7 +119,6 @@ describe("Vite's development server", function () {
   after(async () => {
     child?.process.kill("SIGKILL");
     await child?.exited;
-    await rm(app, { recursive: true, force: true });
   });
 
   async function reportWhen(what: string, isReady: (report: Report) => boolean, action = "report"): Promise<Report> {

@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -11,6 +10,7 @@ import { installTools, partsOf } from "../../../scripts/explore/steps.ts";
 import { choose, experiments } from "../../../scripts/prove/main.ts";
 import { positionOf, releases } from "../../../scripts/release/releases.ts";
 import { seededTests } from "../../../scripts/test-suites.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 const tools = installTools("tools");
 const prove = (name: string): string => `npm run prove -- ${name}`;
@@ -215,16 +215,12 @@ describe("an interrupted search before a release", () => {
   });
 
   it("reads the progress that it has written", async () => {
-    const folder = mkdtempSync(join(tmpdir(), "balsa-progress-"));
-    try {
-      const path = join(folder, "progress.json");
-      expect(readProgress(path)).to.equal(undefined);
-      for (const progress of (await continueAt(fresh)).saves.slice(0, 2)) {
-        writeProgress(path, progress);
-        expect(readProgress(path)).to.deep.equal(progress);
-      }
-    } finally {
-      rmSync(folder, { recursive: true });
+    const folder = temporaryDirectory();
+    const path = join(folder, "progress.json");
+    expect(readProgress(path)).to.equal(undefined);
+    for (const progress of (await continueAt(fresh)).saves.slice(0, 2)) {
+      writeProgress(path, progress);
+      expect(readProgress(path)).to.deep.equal(progress);
     }
   });
 });
@@ -251,16 +247,12 @@ describe("the test files that draw cases", () => {
       "draw.ts": "fast-check",
       "plain.ts": "chai",
     };
-    const folder = mkdtempSync(join(tmpdir(), "balsa-seeded-"));
-    try {
-      for (const [name, imported] of Object.entries(sources)) {
-        mkdirSync(dirname(join(folder, name)), { recursive: true });
-        writeFileSync(join(folder, name), `import {\n  it,\n} from ${JSON.stringify(imported)};\n`);
-      }
-      expect(seededTests(folder)).to.deep.equal([join(folder, "a.test.ts"), join(folder, "b/b.test.ts")]);
-    } finally {
-      rmSync(folder, { recursive: true });
+    const folder = temporaryDirectory();
+    for (const [name, imported] of Object.entries(sources)) {
+      mkdirSync(dirname(join(folder, name)), { recursive: true });
+      writeFileSync(join(folder, name), `import {\n  it,\n} from ${JSON.stringify(imported)};\n`);
     }
+    expect(seededTests(folder)).to.deep.equal([join(folder, "a.test.ts"), join(folder, "b/b.test.ts")]);
   });
 
   it("include the simulator's, and none of the package's, which pack the build or use fixed ports", () => {

@@ -3,23 +3,21 @@
  * The lists of public names and of releases.
  */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { parseReleases } from "../../../scripts/release/releases.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { changelogFile, compareWithList, exportsOf, listFile, publicNames, updateList } from "./names.ts";
 
 describe("the public names", () => {
   let directory: string;
 
   before(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-names-"));
+    directory = temporaryDirectory();
   });
-
-  after(() => rmSync(directory, { recursive: true, force: true }));
 
   function write(name: string, ...lines: readonly string[]): URL {
     const file = pathToFileURL(join(directory, name));

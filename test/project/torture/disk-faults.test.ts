@@ -1,11 +1,10 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { buildDiskFaults } from "../../../scripts/torture/abilities.ts";
 import { DiskFaults, type Faults } from "../../../scripts/torture/disk-faults.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 /** Writes and syncs a file three times, and prints the results. */
 const program = `
@@ -24,7 +23,7 @@ describe("disk faults", () => {
   let faults: DiskFaults;
 
   before(function () {
-    directory = mkdtempSync(join(tmpdir(), "balsa-faults-"));
+    directory = temporaryDirectory();
     const library = join(directory, "faults.so");
     try {
       buildDiskFaults(library);
@@ -34,8 +33,6 @@ describe("disk faults", () => {
     }
     faults = new DiskFaults(library, join(directory, "faults"));
   });
-
-  after(() => rmSync(directory, { recursive: true }));
 
   function outcomesWith(requested: Faults, source = program): string {
     faults.set(requested);

@@ -1,10 +1,10 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { FairPicker, Random } from "../../../scripts/stage/random.ts";
 import { fileGroups, harmFile, removeFolders } from "../../../scripts/torture/file-damages.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 const names = ["identity.json", "log/1.segment", "log/2.segment", "state/CURRENT"];
 const content = Buffer.alloc(20_000, "0123456789");
@@ -15,14 +15,12 @@ describe("damages to the files of a directory", () => {
   let steps: FairPicker;
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-torture-"));
+    directory = temporaryDirectory();
     random = new Random(1);
     steps = new FairPicker();
     for (const folder of ["log", "state"]) mkdirSync(join(directory, folder));
     for (const name of names) writeFileSync(join(directory, name), content);
   });
-
-  afterEach(() => rmSync(directory, { recursive: true }));
 
   const changed = (): readonly string[] =>
     names.filter((name) => {

@@ -61,9 +61,7 @@ export function queueStage(): QueueStage {
       return { runs, task: stage.work(run, options, client) };
     },
     dead: async () => {
-      const items: DeadItem<unknown>[] = [];
-      for await (const item of stage.queue.dead()) items.push(item);
-      return items;
+      return await Array.fromAsync(stage.queue.dead());
     },
     settle: () => stage.cluster.advance(0),
   } as QueueStage;

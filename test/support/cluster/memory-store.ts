@@ -22,8 +22,7 @@ export class MemoryStore implements BackupStore {
   }
 
   async write(name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const parts: Uint8Array[] = [];
-    for await (const chunk of chunks) parts.push(chunk);
+    const parts = await Array.fromAsync(chunks);
     this.files.set(name, Buffer.concat(parts));
   }
 

@@ -26,9 +26,7 @@ describe("keyvStore with keyv 6", () => {
   }
 
   async function entriesOf(keyv: Keyv): Promise<unknown[]> {
-    const entries: unknown[] = [];
-    for await (const entry of keyv.iterator()) entries.push(entry);
-    return entries;
+    return await Array.fromAsync(keyv.iterator());
   }
 
   it("keeps the namespaces of one store apart, also when it iterates and clears", async () => {

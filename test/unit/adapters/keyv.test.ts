@@ -24,9 +24,7 @@ describe("keyvStore", () => {
   }
 
   async function entriesOf(keyv: Keyv): Promise<unknown[]> {
-    const entries: unknown[] = [];
-    for await (const entry of keyv.iterator?.(undefined) ?? []) entries.push(entry);
-    return entries;
+    return await Array.fromAsync(keyv.iterator?.(undefined) ?? []);
   }
 
   it("finds its entries after other code has tested for its properties", async () => {

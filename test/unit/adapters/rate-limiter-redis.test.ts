@@ -3,8 +3,6 @@
  * Compares `RateLimiterBalsa` with `RateLimiterRedis`, which needs `redis-server`.
  */
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { Redis } from "ioredis";
@@ -17,6 +15,7 @@ import { RateLimiterBalsa } from "../../../src/adapters/rate-limiter-flexible.ts
 import { memoryCluster } from "../../../src/testing/index.ts";
 import { skip } from "../../support/host/platform.ts";
 import { testSeed } from "../../support/host/seed.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { untilTrue } from "../../support/until.ts";
 
 /** Redis's clock cannot be stopped. So times are compared in units of this many seconds, which outlast a test. */
@@ -71,7 +70,7 @@ describe("RateLimiterBalsa and RateLimiterRedis", () => {
   before(async function () {
     const found = await findRedis();
     if ("problem" in found) skip(this, found.problem);
-    directory = await mkdtemp(join(tmpdir(), "balsa-redis-"));
+    directory = temporaryDirectory();
     path = join(directory, "socket");
     server = new Child("redis-server", ["--port", "0", "--unixsocket", path, "--dir", directory, "--save", ""]);
     await untilTrue("Redis is ready", () => /ready to accept connections/i.test(String(server?.output("stdout"))));
@@ -80,7 +79,6 @@ describe("RateLimiterBalsa and RateLimiterRedis", () => {
   after(async () => {
     server?.process.kill("SIGKILL");
     await server?.exited;
-    if (directory !== undefined) await rm(directory, { recursive: true, force: true });
   });
 
   for (const [at, options] of variants.entries())

@@ -1,19 +1,17 @@
-import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readdir, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { emptyRecord } from "../../../src/auto/decide/types.ts";
 import { InstanceDirectory } from "../../../src/auto/directory.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("the directory of an instance", () => {
   let root: string;
 
-  beforeEach(async () => {
-    root = await mkdtemp(join(tmpdir(), "balsa-instance-"));
+  beforeEach(() => {
+    root = temporaryDirectory();
   });
-
-  afterEach(() => rm(root, { recursive: true, force: true }));
 
   async function create(...names: readonly string[]): Promise<void> {
     for (const name of names) await writeFile(join(root, name), name);

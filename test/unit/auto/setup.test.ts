@@ -1,14 +1,14 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { directoryStore } from "../../../src/auto/backups/destination.ts";
 import { completeSetup } from "../../../src/auto/setup/complete.ts";
 import { StartError } from "../../../src/base/errors/balsa-error.ts";
 import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
 import { knownVariables } from "../../../src/cli/args/variables.ts";
 import type { Variables } from "../../../src/cluster/options/variables.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("auto without peers", () => {
   const secret = newSecret();
@@ -22,11 +22,9 @@ describe("auto without peers", () => {
     return error.message;
   }
 
-  beforeEach(async () => {
-    cwd = await mkdtemp(join(tmpdir(), "balsa-setup-"));
+  beforeEach(() => {
+    cwd = temporaryDirectory();
   });
-
-  afterEach(() => rm(cwd, { recursive: true }));
 
   const variables = {
     BALSA_PEER: '"dns:shop:8091"\r',

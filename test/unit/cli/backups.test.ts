@@ -4,18 +4,18 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { formatMarker } from "../../../src/auto/backups/history/markers.ts";
 import { seriesOf } from "../../../src/auto/decide/backup-name.ts";
 import type { HistoryReport } from "../../../src/cli/backup/destination-report.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 const series = seriesOf("shop");
 const first = "a".repeat(32);
@@ -53,11 +53,9 @@ describe("balsa backups", () => {
     JSON.parse(String((await call("list", "--json", ...args)).stdout)) as HistoryReport;
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-destination-"));
+    directory = temporaryDirectory();
     add(...records, restored, late, newest);
   });
-
-  afterEach(() => rmSync(directory, { recursive: true }));
 
   it("knows that a parent has run, although only its origin marker is left", async () => {
     for (const file of [restored, late]) rmSync(join(directory, file));

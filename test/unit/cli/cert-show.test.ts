@@ -1,19 +1,19 @@
 import { X509Certificate } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/certificate-authority.ts";
 import { describeCertificate, showCertificates } from "../../../src/cli/admin/cert-show.ts";
 import { captureOutput } from "../../support/captured-output.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("balsa cert show", () => {
   let dir: string;
   let node: KeyPair;
 
   before(async () => {
-    dir = mkdtempSync(join(tmpdir(), "balsa-cert-show-"));
+    dir = temporaryDirectory();
     const ca = await createCa({ name: "Test CA" });
     node = await issueNode(ca, { id: "n1", hosts: ["n1.example", "fd00::1"], days: 200 });
     const files = {
@@ -26,8 +26,6 @@ describe("balsa cert show", () => {
     };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(dir, name), text);
   });
-
-  after(() => rmSync(dir, { recursive: true }));
 
   const show = (argument?: string, flags = {}) => captureOutput(() => showCertificates(argument, { dir, ...flags }));
 

@@ -10,14 +10,15 @@ import { describe, it } from "mocha";
 import { ChildCommand } from "../../../src/cli/data/foreground.ts";
 import { captureOutput } from "../../support/captured-output.ts";
 import { skipOnWindows } from "../../support/host/platform.ts";
-import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
+import { cleansUp } from "../storage/state/support.ts";
 
 describe("the child process of a command", () => {
   const options = { env: {}, stdin: new Uint8Array() };
   cleansUp();
 
   it("receives its arguments as text", async () => {
-    const file = join(await temporaryDirectory(), "arguments");
+    const file = join(temporaryDirectory(), "arguments");
     const words = ["a b", "c&d|e", '"', "%OS%", "$HOME", ""];
     const program = "fs.writeFileSync(process.argv[1], JSON.stringify(process.argv.slice(2))); process.exit(3)";
     expect(await new ChildCommand([process.execPath, "-e", program, file, ...words], options).exited).to.equal(3);
@@ -33,7 +34,7 @@ describe("the child process of a command", () => {
 
   it("points to the first line of a script with CRLF, also of one in the PATH", async function () {
     skipOnWindows(this, "#! lines");
-    const directory = await temporaryDirectory();
+    const directory = temporaryDirectory();
     writeFileSync(join(directory, "start"), "#!/bin/sh\r\ntrue\r\n", { mode: 0o755 });
     const causes = [
       [join(directory, "start"), /first line.*CRLF/],

@@ -1,13 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { readSettings } from "../../../src/cli/args/config-file.ts";
 import { UsageError } from "../../../src/cli/args/resolve.ts";
 import { clientSettings } from "../../../src/cli/args/settings.ts";
 import { transactionText } from "../../../src/cli/data/data-command.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 const json = '{\n  "endpoints": ["http://127.0.0.1:1"],\n  "data": "é"\n}\n';
 
@@ -31,10 +31,8 @@ function errorOf(content: string | Uint8Array): string {
 
 describe("a config file", () => {
   before(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-config-"));
+    directory = temporaryDirectory();
   });
-
-  after(() => rmSync(directory, { recursive: true, force: true }));
 
   const forms: readonly (readonly [how: string, content: string | Uint8Array])[] = [
     ["as it is", json],

@@ -3,24 +3,22 @@
  * What the binary sets up before it runs a command.
  */
 
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { Child } from "../../../scripts/stage/child.ts";
 import { binaryPath, packageVersion } from "../../../src/cluster/package-files.ts";
 import { skip, skipOnWindows } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("the start of the binary", () => {
   let home = "";
 
   beforeEach(function () {
     skipOnWindows(this, "owners and modes of files");
-    home = mkdtempSync(join(tmpdir(), "balsa-home-"));
+    home = temporaryDirectory();
   });
-
-  afterEach(() => rmSync(home, { recursive: true, force: true }));
 
   /** Runs `balsa --version` with only these variables, and returns the expression's value at its end. */
   async function valueAtExit(expression: string, env: NodeJS.ProcessEnv, args = ["--version"]): Promise<unknown> {

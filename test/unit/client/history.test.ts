@@ -5,9 +5,7 @@ import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts
 import { failureOf } from "../../support/until.ts";
 
 async function changesOf(client: BalsaClient, options: HistoryOptions): Promise<PastChange[]> {
-  const changes: PastChange[] = [];
-  for await (const change of historyOf(client, options)) changes.push(change);
-  return changes;
+  return await Array.fromAsync(historyOf(client, options));
 }
 
 describe("historyOf", () => {

@@ -7,7 +7,7 @@ import type { ServerResponse } from "node:http";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
-import type { Item, KeyHead } from "../../../src/client/api/item.ts";
+import type { KeyHead } from "../../../src/client/api/item.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { type FakeNode, problem, type Respond, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 
@@ -75,8 +75,7 @@ describe("a listing of the client", () => {
 
   it("streams a whole range", async () => {
     await begin((_, response) => stream(response, ["a", "b"], true));
-    const items: Item[] = [];
-    for await (const one of client.list({ prefix: "" })) items.push(one);
+    const items = await Array.fromAsync(client.list({ prefix: "" }));
     expect(items.map(nameOf)).to.deep.equal(["a", "b"]);
     expect(node.requests[0]?.headers.accept).to.equal("application/x-ndjson; end=true");
   });

@@ -29,8 +29,7 @@ describe("a backup of the client", () => {
   }
 
   async function textOf(snapshot: AsyncIterable<Uint8Array>): Promise<string> {
-    const pieces: Uint8Array[] = [];
-    for await (const piece of snapshot) pieces.push(piece);
+    const pieces = await Array.fromAsync(snapshot);
     return Buffer.concat(pieces).toString();
   }
 

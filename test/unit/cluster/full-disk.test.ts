@@ -6,7 +6,8 @@ import { ActorEndedError } from "../../../src/actors/runtime/threads.ts";
 import { isOutOfSpace, waitForSpace } from "../../../src/cluster/heal/full-disk.ts";
 import { newIncarnation, resolveLayout, writeIdentity } from "../../../src/storage/directory/data-directory.ts";
 import { tryLockDirectory } from "../../../src/storage/disk/system-lock.ts";
-import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
+import { cleansUp } from "../storage/state/support.ts";
 
 const ended = (name: string, message: string): ActorEndedError =>
   new ActorEndedError("log", { name, message, stack: "" });
@@ -21,7 +22,7 @@ describe("a node that stopped on a full disk", () => {
   });
 
   it("removes its unfinished snapshots before it waits, unless the directory is in use or not a node's", async () => {
-    const directory = await temporaryDirectory();
+    const directory = temporaryDirectory();
     const snapshots = join(directory, "snapshots");
     const names = ["1-1.snap", "2-1.received", "incoming-3-1", "making-4-1"];
     await mkdir(snapshots);
@@ -38,7 +39,7 @@ describe("a node that stopped on a full disk", () => {
   });
 
   it("restarts when there is space, and stops waiting when it is aborted", async () => {
-    const directory = await temporaryDirectory();
+    const directory = temporaryDirectory();
     const logged: string[] = [];
     const log = (message: string): void => void logged.push(message);
     await waitForSpace(directory, new AbortController().signal, log, 1);

@@ -14,8 +14,9 @@ import { copyLog } from "../../../src/storage/log/copy-log.ts";
 import { DiskLogFiles } from "../../../src/storage/log/disk-log-files.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { segmentName } from "../../../src/storage/log/segments/segment-set.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { idOf, ours } from "../auto/fixtures.ts";
-import { bytes, cleansUp, temporaryDirectory } from "../storage/state/support.ts";
+import { bytes, cleansUp } from "../storage/state/support.ts";
 
 const identity = { nodeId: "n1", clusterId: ours, incarnation: idOf(1), begin: { kind: "bootstrap" } } as const;
 let data = "";
@@ -65,7 +66,7 @@ function damage(path: string, where: number | string): void {
 }
 
 async function save(): Promise<{ keys: string; loss: string | null }> {
-  const path = join(await temporaryDirectory(), "backup");
+  const path = join(temporaryDirectory(), "backup");
   const { signal } = new AbortController();
   const { loss } = await saveOfflineBackup({ data, path, withTokens: false, signal, onBytes: () => undefined });
   let keys = "";
@@ -86,7 +87,7 @@ describe("the backup of a stopped node whose state lags by several segments", fu
 
   // The state has a to d in a table, and e in its journal. So it ends within the third of six segments.
   beforeEach(async () => {
-    data = await temporaryDirectory();
+    data = temporaryDirectory();
     await writeIdentity(await resolveLayout(data, null), identity);
     await acknowledge();
     await append(1, "abcd");
@@ -198,7 +199,7 @@ describe("the backup of a stopped node whose state lags by several segments", fu
   });
 
   it("shares only segments that a restarted node leaves unchanged", async () => {
-    const copy = await temporaryDirectory();
+    const copy = temporaryDirectory();
     await copyLog(join(data, "log"), join(copy, "log"));
     const shared = [1, 2, 3, 4, 5, 6].filter((number) => statSync(segment(number, copy)).nlink > 1);
     expect(shared).to.eql(process.platform === "win32" ? [] : [1, 2, 3, 4, 5]);

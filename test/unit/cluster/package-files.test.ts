@@ -6,8 +6,9 @@ import { describe, it } from "mocha";
 import type * as packageFiles from "../../../src/cluster/package-files.ts";
 import { consoleDirectory, type ThreadName, threadEntry } from "../../../src/cluster/package-files.ts";
 import type * as traced from "../../../src/cluster/traced-files.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
-import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
+import { cleansUp } from "../storage/state/support.ts";
 
 const bundles = new URL(".", import.meta.resolve("balsa"));
 const tracedUrl = import.meta.resolve("#traced-files");
@@ -16,7 +17,7 @@ const { tracedFiles } = (await import(`${bundles}package-files.js`)) as typeof p
 
 /** `threadEntry` for a package with these files in `dist`. */
 async function entryWith(...names: readonly string[]): Promise<string> {
-  const dist = join(await temporaryDirectory(), "dist");
+  const dist = join(temporaryDirectory(), "dist");
   await cp(bundles, join(dist, "src/bundle"), { recursive: true, filter: (path) => basename(path) !== "balsa.js" });
   await writeFile(join(dist, "package.json"), '{ "type": "module" }');
   for (const name of names) {

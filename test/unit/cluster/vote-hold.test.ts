@@ -1,12 +1,12 @@
 import { existsSync } from "node:fs";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { StorageError } from "../../../src/base/errors/balsa-error.ts";
 import { renewVoteHold } from "../../../src/cluster/host/vote-hold.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { untilTrue } from "../../support/until.ts";
 
 describe("the vote hold of a directory's earlier processes", () => {
@@ -14,13 +14,9 @@ describe("the vote hold of a directory's earlier processes", () => {
   let directory: string;
   let file: string;
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-vote-hold-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     file = join(directory, "vote-hold");
-  });
-
-  afterEach(async () => {
-    await rm(directory, { recursive: true, force: true });
   });
 
   it("is stored before it applies, and not at all without lease reads", async () => {

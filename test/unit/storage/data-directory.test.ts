@@ -1,8 +1,7 @@
-import { mkdir, mkdtemp, readdir, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { DamageError, StartError, StorageError } from "../../../src/base/errors/balsa-error.ts";
 import {
   explainOpenFailure,
@@ -18,6 +17,7 @@ import {
 } from "../../../src/storage/disk/files.ts";
 import { checksum } from "../../../src/storage/log/checksum.ts";
 import { skip, skipOnWindows, symbolicLinks } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { rejection } from "./log/fixtures.ts";
 
 /** An identity file for n1 with these fields replaced, and a matching checksum. */
@@ -32,11 +32,9 @@ describe("a data directory", () => {
   const n1 = { nodeId: "n1" };
   const begin = { kind: "join", url: "http://127.0.0.1:8091", learner: false } as const;
 
-  beforeEach(async () => {
-    root = await realpath(await mkdtemp(join(tmpdir(), "balsa-directory-")));
+  beforeEach(() => {
+    root = temporaryDirectory();
   });
-
-  afterEach(() => rm(root, { recursive: true, force: true }));
 
   async function claim(path: string): Promise<string> {
     const incarnation = newIncarnation();
@@ -220,7 +218,7 @@ describe("a database that does not open", () => {
 
 describe("durable files", () => {
   it("are replaced atomically, renamed and removed, and leave no temporary files", async () => {
-    const root = await mkdtemp(join(tmpdir(), "balsa-files-"));
+    const root = temporaryDirectory();
     const deep = join(root, "a", "b");
     await makeDirectoryDurably(deep);
     await makeDirectoryDurably(deep);
@@ -231,7 +229,6 @@ describe("durable files", () => {
     expect(await readdir(deep)).to.deep.equal([]);
     await removeDurably(join(root, "a"));
     expect(await readdir(root)).to.deep.equal(["y"]);
-    await rm(root, { recursive: true });
   });
 
   it("report path and cause on a disk error", async function () {

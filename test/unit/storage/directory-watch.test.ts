@@ -5,8 +5,9 @@ import { beforeEach, describe, it } from "mocha";
 import { DirectoryWatch } from "../../../src/storage/directory/directory-watch.ts";
 import { openLogDirectory } from "../../../src/storage/log/log-directory.ts";
 import { skipOnWindows } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
-import { cleansUp, cleanUp, temporaryDirectory } from "./state/support.ts";
+import { cleansUp, cleanUp } from "./state/support.ts";
 
 describe("the watch of a directory that is in use", () => {
   cleansUp();
@@ -15,7 +16,7 @@ describe("the watch of a directory that is in use", () => {
 
   beforeEach(async function () {
     skipOnWindows(this, "a rename of an open directory");
-    path = join(await temporaryDirectory(), "node");
+    path = join(temporaryDirectory(), "node");
     mkdirSync(path);
     descriptor = openSync(path, "r");
     cleanUp(async () => closeSync(descriptor));

@@ -1,21 +1,19 @@
 import { execFileSync } from "node:child_process";
-import { chmod, mkdir, mkdtemp, realpath, rm, stat, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { chmod, mkdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { Level } from "level";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { FileModes } from "../../../src/storage/state/file-modes.ts";
 import { skip, skipOnWindows } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 
 describe("the modes of LevelDB's files", () => {
   let parent = "";
 
-  beforeEach(async () => {
-    parent = await realpath(await mkdtemp(join(tmpdir(), "balsa-modes-")));
+  beforeEach(() => {
+    parent = temporaryDirectory();
   });
-
-  afterEach(() => rm(parent, { recursive: true }));
 
   async function modeAfter(modes: FileModes, file: string): Promise<number> {
     await writeFile(file, "");

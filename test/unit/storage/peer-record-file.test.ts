@@ -1,12 +1,12 @@
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import type { PeerRecords } from "../../../src/raft/rollback/record.ts";
 import { DirectoryWatch } from "../../../src/storage/directory/directory-watch.ts";
 import { PeerRecordFile } from "../../../src/storage/directory/peer-record-file.ts";
 import { skipOnWindows } from "../../support/host/platform.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { failureOf } from "../../support/until.ts";
 
 const record: PeerRecords = {
@@ -24,12 +24,10 @@ describe("witness.json", () => {
   let directory: string;
   let path: string;
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-witness-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     path = join(directory, "witness.json");
   });
-
-  afterEach(() => rm(directory, { recursive: true }));
 
   it("keeps what was written last", async () => {
     const file = new PeerRecordFile(path, "a");

@@ -14,6 +14,7 @@ import { inlineJobs, type SnapshotJobs } from "../../../src/storage/snapshot/job
 import { SnapshotDirectory } from "../../../src/storage/snapshot/snapshot-directory.ts";
 import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";
 import { type OpenedState, StateGenerations } from "../../../src/storage/state-generations.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
 import { flipped, type Harm, harmSnapshot, harmState, hidden } from "../../support/kv/state-damage.ts";
 import {
   apply,
@@ -25,7 +26,6 @@ import {
   owner,
   put,
   TestLevelHandles,
-  temporaryDirectory,
 } from "./state/support.ts";
 
 const caught = (error: unknown): unknown => error;
@@ -54,7 +54,7 @@ class Node {
 
   /** With `isBehind`, the state has lost all that it had applied. */
   static async create({ isBehind = false } = {}): Promise<Node> {
-    const root = await temporaryDirectory();
+    const root = temporaryDirectory();
     const directory = join(root, "state");
     const snapshots = await SnapshotDirectory.open(join(root, "snapshots"));
     const generations = new StateGenerations({ directory, owner }, snapshots, new TestLevelHandles(), inlineJobs);

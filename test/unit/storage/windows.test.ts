@@ -15,7 +15,8 @@ import { scopeOf } from "../../../src/auto/restart/system.ts";
 import { copyPart } from "../../../src/storage/disk/files.ts";
 import { tryLockDirectory } from "../../../src/storage/disk/system-lock.ts";
 import { simulateWindows } from "../../support/host/platform.ts";
-import { cleansUp, temporaryDirectory } from "./state/support.ts";
+import { temporaryDirectory } from "../../support/host/temporary.ts";
+import { cleansUp } from "./state/support.ts";
 
 describe("a data directory on Windows", () => {
   const { rename } = promises;
@@ -29,7 +30,7 @@ describe("a data directory on Windows", () => {
 
   // On other systems, the pipe's name is that of a Unix socket in the working directory.
   it("has one holder of its lock at a time", async () => {
-    const [path, otherPath] = [await temporaryDirectory(), await temporaryDirectory()];
+    const [path, otherPath] = [temporaryDirectory(), temporaryDirectory()];
     const abandonment = new AbortController();
     const first = await tryLockDirectory(path, { abandoned: abandonment.signal });
     const second = await tryLockDirectory(`${path}/.`);
@@ -42,7 +43,7 @@ describe("a data directory on Windows", () => {
   });
 
   it("is copied without LevelDB's lock file, which cannot be read", async () => {
-    const [from, to] = [await temporaryDirectory(), await temporaryDirectory()];
+    const [from, to] = [temporaryDirectory(), temporaryDirectory()];
     mkdirSync(join(from, "1"));
     for (const name of ["LOCK", "CURRENT"]) writeFileSync(join(from, "1", name), "");
     await copyPart(from, to);
@@ -56,7 +57,7 @@ describe("a data directory on Windows", () => {
   });
 
   it("gets its owner file once another program has closed the old one", async () => {
-    const directory = await InstanceDirectory.open(await temporaryDirectory());
+    const directory = await InstanceDirectory.open(temporaryDirectory());
     const owner = { name: "shop", expect: 1, url: "http://a:1", id: "a", httpAddr: "", raftAddr: "", endpoints: [] };
     const failures = [Object.assign(new Error("busy"), { code: "EPERM" })];
     promises.rename = (from, to) => (failures.length > 0 ? Promise.reject(failures.pop()) : rename(from, to));
@@ -66,11 +67,11 @@ describe("a data directory on Windows", () => {
   });
 
   it("has a scope for pids, which no other folder shares", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const scope = await scopeOf(path);
     expect(scope)
       .to.be.a("string")
       .and.equal(await scopeOf(path));
-    expect(await scopeOf(await temporaryDirectory())).not.to.equal(scope);
+    expect(await scopeOf(temporaryDirectory())).not.to.equal(scope);
   });
 });

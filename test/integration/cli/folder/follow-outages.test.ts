@@ -4,14 +4,13 @@
  */
 
 import { writeFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { secretCaPem } from "../../../../src/base/tls/secret-credentials.ts";
 import { type Cluster, startCluster, startNode } from "../../../../src/index.ts";
 import { skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { filesIn, starter } from "./running.ts";
 
 const secret = `balsa-secret-${"ab".repeat(32)}`;
@@ -26,7 +25,7 @@ describe("balsa follow, while its cluster fails", function () {
 
   before(async function () {
     skipOnWindows(this, symbolicLinks);
-    root = await mkdtemp(join(tmpdir(), "balsa-follow-"));
+    root = temporaryDirectory();
     cluster = await startCluster({ nodes: 3, secret });
     writeFileSync(join(root, "ca.crt"), await secretCaPem(secret));
     const { token } = await cluster.client.tokens.create("reader", { read: ["c/"] });
@@ -35,7 +34,6 @@ describe("balsa follow, while its cluster fails", function () {
 
   after(async () => {
     await cluster?.close();
-    await rm(root, { recursive: true, force: true });
   });
 
   it("exits 1 if its first read is denied, where exec exits 125", async () => {

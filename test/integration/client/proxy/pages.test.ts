@@ -3,8 +3,7 @@
  * Both transports, batches and bulk commands, behind a proxy that replaces a real node's responses by its own pages.
  */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, afterEach, before, describe, it } from "mocha";
@@ -14,6 +13,7 @@ import { failuresOfCalls } from "../../../support/client/checked-calls.ts";
 import { firstAttempts, pages, type Rule, startPageProxy, titleOf } from "../../../support/client/proxy-pages.ts";
 import { callCli } from "../../../support/cluster/call-cli.ts";
 import { runCli } from "../../../support/cluster/run-cli.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 /** The unit tests run the same calls with every page. */
 const samples = [{ status: 429 }, { status: 404, forwards: true }];
@@ -30,7 +30,7 @@ describe("a proxy's pages before a real node", () => {
     cluster = await startCluster({ nodes: 1 });
     url = (await cluster.leader()).httpUrl;
     direct = new BalsaClient({ endpoints: [url], timeoutMs });
-    directory = await mkdtemp(join(tmpdir(), "balsa-pages-"));
+    directory = temporaryDirectory();
   });
 
   afterEach(async () => {
@@ -40,7 +40,6 @@ describe("a proxy's pages before a real node", () => {
   after(async () => {
     direct.close();
     await cluster.close();
-    await rm(directory, { recursive: true });
   });
 
   async function endpointWith(rule: Rule): Promise<string> {

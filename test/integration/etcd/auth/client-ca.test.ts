@@ -3,10 +3,9 @@
  * `etcdClientCa`: the port for etcd's clients requires a certificate, which grants its calls and nothing else.
  */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { request } from "node:https";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, afterEach, before, describe, it } from "mocha";
@@ -14,6 +13,7 @@ import { type BalsaNode, type StartOptions, startCluster, startNode } from "../.
 import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../../support/certificates.ts";
 import { base64, callGrpc } from "../../../support/etcd/method-call.ts";
 import { etcdUrlOf } from "../../../support/etcd/node.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { failureOf, untilTrue } from "../../../support/until.ts";
 
 const [nodes, clients] = [makeCa("nodes"), makeCa("clients")];
@@ -140,27 +140,23 @@ describe("etcd's API with a client CA", function () {
   }
 
   it("rejects plain connections in mode both, warns of the open HTTP port, and follows a replaced file", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "balsa-client-ca-"));
-    try {
-      const [etcdClientCa, next] = [join(directory, "ca.crt"), makeCa("next")];
-      await writeFile(etcdClientCa, clients.cert);
-      const logged: string[] = [];
-      const tls = { cert: n1.cert, key: n1.key, mode: "both" } as const;
-      await using node = await startWith(n1, { tls, etcdClientCa, log: ({ message }) => void logged.push(message) });
-      expect(logged.join()).to.include("the HTTP port serves the same keys to every client");
-      const plain = await fetch(`${etcdUrlOf(node).replace("https:", "http:")}/version`);
-      expect(await plain.text()).to.include("accepts only TLS");
-      const session = open(node, apiserver);
-      expect(await putCode(session)).to.equal(0);
+    const directory = temporaryDirectory();
+    const [etcdClientCa, next] = [join(directory, "ca.crt"), makeCa("next")];
+    await writeFile(etcdClientCa, clients.cert);
+    const logged: string[] = [];
+    const tls = { cert: n1.cert, key: n1.key, mode: "both" } as const;
+    await using node = await startWith(n1, { tls, etcdClientCa, log: ({ message }) => void logged.push(message) });
+    expect(logged.join()).to.include("the HTTP port serves the same keys to every client");
+    const plain = await fetch(`${etcdUrlOf(node).replace("https:", "http:")}/version`);
+    expect(await plain.text()).to.include("accepts only TLS");
+    const session = open(node, apiserver);
+    expect(await putCode(session)).to.equal(0);
 
-      const closed = new Promise((resolve) => session.once("close", resolve));
-      await writeFile(etcdClientCa, next.cert);
-      await closed;
-      expect(await putCode(open(node, apiserver))).to.equal(1);
-      expect(await putCode(open(node, makeCertificate({ name: "app", issuer: next, usages })))).to.equal(0);
-    } finally {
-      await rm(directory, { recursive: true });
-    }
+    const closed = new Promise((resolve) => session.once("close", resolve));
+    await writeFile(etcdClientCa, next.cert);
+    await closed;
+    expect(await putCode(open(node, apiserver))).to.equal(1);
+    expect(await putCode(open(node, makeCertificate({ name: "app", issuer: next, usages })))).to.equal(0);
   });
 
   it("does not start with settings that would leave the port open", async () => {

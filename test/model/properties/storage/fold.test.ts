@@ -8,10 +8,11 @@ import { encodeValue } from "../../../../src/kv/rows/record.ts";
 import type { BackupLease } from "../../../../src/storage/backup/format.ts";
 import { scanBackup } from "../../../../src/storage/snapshot/backup-state.ts";
 import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { batchSizes, entries } from "../../../unit/kv/commands.ts";
 import { type Content, contentOf, Files, type Saved } from "../../../unit/storage/backup/chains.ts";
 import { openLevel, openMemory } from "../../../unit/storage/state/read-views.ts";
-import { apply, cleansUp, temporaryDirectory } from "../../../unit/storage/state/support.ts";
+import { apply, cleansUp } from "../../../unit/storage/state/support.ts";
 
 /** How many files each one reaches back beyond its predecessor, used cyclically. */
 const overlaps = fc.array(fc.nat(3), { minLength: 1, maxLength: 5 });
@@ -35,7 +36,7 @@ for (const [name, open, numRuns] of [
 
     it("equals a backup at the chain's end, and depends only on its inputs", async () => {
       const fresh = await open();
-      const files = new Files(await temporaryDirectory());
+      const files = new Files(temporaryDirectory());
       await fc.assert(
         fc.asyncProperty(entries, batchSizes, overlaps, fc.nat(4), async (log, sizes, reaches, baseAt) => {
           const { storage, view: openRows } = await fresh();

@@ -9,6 +9,7 @@ import { isInRange, isReadOnly } from "../../../../src/kv/transaction.ts";
 import { LevelRowView } from "../../../../src/storage/state/level-row-view.ts";
 import { LevelStateStorage, openStateDatabase } from "../../../../src/storage/state/level-state-storage.ts";
 import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { batchSizes, entries, range, readOnlyTransaction } from "../../../unit/kv/commands.ts";
 import { latin1Of, within } from "../../../unit/kv/model.ts";
 import { plain } from "../../../unit/kv/plain.ts";
@@ -25,7 +26,7 @@ import {
   recordOf,
   wanted,
 } from "../../../unit/storage/state/read-views.ts";
-import { apply, bytes, cleansUp, cleanUp, put, temporaryDirectory } from "../../../unit/storage/state/support.ts";
+import { apply, bytes, cleansUp, cleanUp, put } from "../../../unit/storage/state/support.ts";
 
 for (const [name, open] of [
   ["memory", openMemory],
@@ -321,7 +322,7 @@ describe("a read view whose database is closed during use", () => {
   cleansUp();
 
   it("reports that it is closed", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const handle = await openStateDatabase(path);
     cleanUp(() => handle.close());
     const storage = await LevelStateStorage.open(path);

@@ -7,7 +7,8 @@ import { DiskLogFiles } from "../../../../src/storage/log/disk-log-files.ts";
 import type { LogFiles } from "../../../../src/storage/log/log-files.ts";
 import type { LogHead, LogOperation } from "../../../../src/storage/log/log-storage.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
-import { command, makeTemporaryDirectory, removeDirectory, snapshotAt } from "../../../unit/storage/log/fixtures.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { command, removeDirectory, snapshotAt } from "../../../unit/storage/log/fixtures.ts";
 import { MemoryLogFiles } from "../../../unit/storage/log/memory-log-files.ts";
 
 /** So that a log of a few entries has several segments. */
@@ -276,7 +277,7 @@ describe("the log against an array model", () => {
 
   it("holds the same entries on a real disk", async () => {
     const property = fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
-      const directory = await makeTemporaryDirectory();
+      const directory = temporaryDirectory();
       try {
         await new Comparison(() => new DiskLogFiles(directory)).run(steps);
       } finally {

@@ -14,17 +14,10 @@ import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapsh
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
 import { SnapshotStoppedError, writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
 import { verifyState } from "../../../../src/storage/state/verify/verify.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { entries } from "../../../unit/kv/commands.ts";
-import {
-  apply,
-  cleansUp,
-  configurationEntry,
-  del,
-  metadataOf,
-  put,
-  temporaryDirectory,
-} from "../../../unit/storage/state/support.ts";
+import { apply, cleansUp, configurationEntry, del, metadataOf, put } from "../../../unit/storage/state/support.ts";
 
 interface SnapshotFixture {
   readonly directory: SnapshotDirectory;
@@ -45,7 +38,7 @@ async function makeState(keys: number): Promise<{ storage: MemoryStateStorage; m
 }
 
 async function makeSnapshot(keys = 100): Promise<SnapshotFixture> {
-  const directory = await SnapshotDirectory.open(await temporaryDirectory());
+  const directory = await SnapshotDirectory.open(temporaryDirectory());
   const { storage, meta } = await makeState(keys);
   const metadata = metadataOf(meta);
   const id = { index: meta.appliedIndex, term: meta.appliedTerm };
@@ -96,7 +89,7 @@ describe("a snapshot", () => {
   });
 
   it("taken anywhere in a log, and followed by the rest of it, equals the whole log: leases and sessions included", async () => {
-    const path = join(await temporaryDirectory(), "a.snap");
+    const path = join(temporaryDirectory(), "a.snap");
     await fc.assert(
       fc.asyncProperty(entries, fc.nat({ max: 100 }), async (log, percent) => {
         const replayed = new MemoryStateStorage();
@@ -116,7 +109,7 @@ describe("a snapshot", () => {
   });
 
   it("of an empty state can be restored", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const path = directory.temporaryPath({ index: 0, term: 0 });
     const rows = new MemoryStateStorage().snapshot();
     await writeSnapshot(path, { metadata: metadataOf(emptyMeta), meta: emptyMeta }, rows, inlineJobs, () => false);
@@ -150,7 +143,7 @@ describe("a snapshot", () => {
   });
 
   it("is aborted between blocks when the store stops", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const { storage, meta } = await makeState(3000);
     let requested = 0;
     const header = { metadata: metadataOf(meta), meta };
@@ -183,7 +176,7 @@ describe("an incoming snapshot", () => {
 
   it("is stored chunk by chunk, verified, and then given its final name", async () => {
     const made = await makeSnapshot();
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     expect(await receive(made, new IncomingSnapshot(directory, inlineJobs))).to.equal(true);
     const id = { index: made.meta.appliedIndex, term: made.meta.appliedTerm };
     expect(await readFile(directory.receivedPath(id))).to.deep.equal(await readFile(made.path));
@@ -193,7 +186,7 @@ describe("an incoming snapshot", () => {
 
   it("is rejected and removed if the complete file does not verify, and can be sent again", async () => {
     const made = await makeSnapshot();
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const incoming = new IncomingSnapshot(directory, inlineJobs);
     let chunks = 0;
     const flipped = await receive(made, incoming, (bytes) => {
@@ -209,7 +202,7 @@ describe("an incoming snapshot", () => {
 
   it("rejects a chunk that is out of order, or from another sender or snapshot", async () => {
     const made = await makeSnapshot();
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const incoming = new IncomingSnapshot(directory, inlineJobs);
     const first = { from: "n1", snapshot: made.metadata, offset: 0, bytes: new Uint8Array(10), last: false };
     expect(await incoming.store({ ...first, offset: 10 })).to.deep.equal({ offset: 0, accepted: false });
@@ -234,7 +227,7 @@ describe("an incoming snapshot", () => {
 
   it("replaces another one in flight, and leaves nothing of it", async () => {
     const made = await makeSnapshot();
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const incoming = new IncomingSnapshot(directory, inlineJobs);
     const other = { ...made.metadata, lastIncludedIndex: 1 };
     await incoming.store({ from: "n1", snapshot: other, offset: 0, bytes: new Uint8Array(10), last: false });
@@ -248,7 +241,7 @@ describe("an incoming snapshot", () => {
   it("resumes where it broke off if the same snapshot is sent again, but not for another one", async () => {
     const made = await makeSnapshot();
     const id = { index: made.meta.appliedIndex, term: made.meta.appliedTerm };
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const incoming = new IncomingSnapshot(directory, inlineJobs);
     const begin = async (bytesMax: number, from = "n1"): Promise<number> => {
       const chunk = await made.directory.readChunk(id, 0, bytesMax);
@@ -273,7 +266,7 @@ describe("an incoming snapshot", () => {
 
   it("is rejected if it is not the announced snapshot", async () => {
     const made = await makeSnapshot();
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     for (const change of [
       { lastIncludedIndex: made.metadata.lastIncludedIndex + 1 },
       { lastIncludedTerm: made.metadata.lastIncludedTerm + 1 },

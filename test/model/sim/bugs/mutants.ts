@@ -148,7 +148,7 @@ async function checkBaseline(copy: ProjectCopy, options: MutantOptions): Promise
 
 function runTests(copy: ProjectCopy, specs: readonly string[]): Promise<ScriptResult> {
   const patterns = specs.flatMap((spec) => ["--spec", `test/${spec}/**/*.test.ts`]);
-  const mocha = ["--no-config", "--timeout", "10000", "--bail", ...patterns];
+  const mocha = ["--timeout", "10000", "--bail", ...patterns];
   return copy.run("node_modules/mocha/bin/mocha.js", mocha, oneWallMsMax);
 }
 

@@ -187,7 +187,7 @@ function createBaselineCheck(out: PlantedOptions["out"]): BaselineCheck {
 
 async function passOthers(copy: ProjectCopy): Promise<boolean> {
   const mocha = "node_modules/mocha/bin/mocha.js";
-  const fast = ["--no-config", "--timeout", "20000", "--bail", "--spec", quickTests];
+  const fast = ["--timeout", "20000", "--bail", "--spec", quickTests];
   if ((await copy.run(mocha, fast, othersWallMsMax)).code !== 0) return false;
   const rest = ["--bail", "--spec", "test/**/*.test.ts", "--ignore", "test/model/sim/**", "--ignore", quickTests];
   return (await copy.run(mocha, rest, othersWallMsMax)).code === 0;

@@ -4,8 +4,7 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
@@ -15,6 +14,7 @@ import { freePortRange } from "../../../../scripts/stage/ports.ts";
 import { type Cluster, startCluster } from "../../../../src/index.ts";
 import { expectToPrint, shellBlocksOf } from "../../../support/docs/shell-blocks.ts";
 import { skip, skipOnWindows } from "../../../support/host/platform.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 import { exampleOf, type Fault, lockSource, needPython, PythonLock, page, ResponseProxy, root } from "./support.ts";
 
@@ -41,7 +41,7 @@ describe("the guide to other languages", function () {
   let cwd: string;
 
   before(async () => {
-    cwd = await mkdtemp(join(tmpdir(), "balsa-languages-"));
+    cwd = temporaryDirectory();
     await writeFile(join(cwd, "balsa_lock.py"), lockSource);
     cluster = await startCluster();
     urls = cluster.nodes.map(({ httpUrl }) => httpUrl) as typeof urls;
@@ -49,7 +49,6 @@ describe("the guide to other languages", function () {
 
   after(async () => {
     await cluster.close();
-    await rm(cwd, { recursive: true, force: true });
   });
 
   function atThisCluster(code: string): string {

@@ -3,8 +3,7 @@
  * Checks what the guide's Python lock prints when it cannot use a node with TLS and tokens.
  */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
@@ -12,6 +11,7 @@ import { Child } from "../../../../scripts/stage/child.ts";
 import { freePortRange } from "../../../../scripts/stage/ports.ts";
 import { type BalsaNode, startNode } from "../../../../src/index.ts";
 import { callCli } from "../../../support/cluster/call-cli.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { leakIn } from "../../../support/secrets.ts";
 import { lockSource, needPython } from "./support.ts";
 
@@ -43,7 +43,7 @@ describe("the errors of the guide's Python lock", function () {
 
   before(async function () {
     needPython(this);
-    cwd = await mkdtemp(join(tmpdir(), "balsa-lock-errors-"));
+    cwd = temporaryDirectory();
     const secret = String((await callCli(["secret"])).stdout).trim();
     await writeFile(join(cwd, "ca.crt"), (await callCli(["cert", "ca"], { env: { BALSA_SECRET: secret } })).stdout);
     await writeFile(join(cwd, "balsa_lock.py"), lockSource);
@@ -56,7 +56,6 @@ describe("the errors of the guide's Python lock", function () {
 
   after(async () => {
     await node?.close();
-    if (cwd !== undefined) await rm(cwd, { recursive: true, force: true });
   });
 
   /** Returns all that Python has printed, which must have no part of the token. */

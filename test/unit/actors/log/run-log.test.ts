@@ -1,5 +1,4 @@
-import { mkdtemp, readdir, realpath, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { MessageChannel } from "node:worker_threads";
 import { expect } from "chai";
@@ -19,6 +18,7 @@ import type { LogStorage } from "../../../../src/storage/log/log-storage.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
 import { DiskSlotFile } from "../../../../src/storage/log/watermark/slot-file.ts";
 import { startProcessTimer, Watermark } from "../../../../src/storage/log/watermark/watermark.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryLogFiles } from "../../storage/log/memory-log-files.ts";
 
 const identity = { nodeId: "n1", clusterId: "c1", incarnation: "ab".repeat(16) };
@@ -100,14 +100,13 @@ describe("the log actor on a disk", () => {
   let directory: string;
   let raft: Raft;
 
-  beforeEach(async () => {
-    directory = await realpath(await mkdtemp(join(tmpdir(), "balsa-actor-log-")));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     raft = new Raft(directory);
   });
 
-  afterEach(async () => {
+  afterEach(() => {
     raft.close();
-    await rm(directory, { recursive: true, force: true });
   });
 
   function watermark(): Watermark {

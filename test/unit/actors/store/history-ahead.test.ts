@@ -19,15 +19,9 @@ import { LevelStateView } from "../../../../src/storage/state/level-state-view.t
 import type { StateStorage } from "../../../../src/storage/state/state-storage.ts";
 import { verifyState } from "../../../../src/storage/state/verify/verify.ts";
 import { type OpenedState, StateGenerations } from "../../../../src/storage/state-generations.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
-import {
-  cleansUp,
-  cleanUp,
-  metadataOf,
-  owner,
-  TestLevelHandles,
-  temporaryDirectory,
-} from "../../storage/state/support.ts";
+import { cleansUp, cleanUp, metadataOf, owner, TestLevelHandles } from "../../storage/state/support.ts";
 import { described, rowsIn } from "../../storage/state/values/support.ts";
 import { applyMessage, bytes, command, configuration, origin } from "./support.ts";
 
@@ -70,7 +64,7 @@ class DiskStore {
   }
 
   static async filled(): Promise<DiskStore> {
-    const home = await temporaryDirectory();
+    const home = temporaryDirectory();
     const snapshots = await SnapshotDirectory.open(join(home, "snapshots"));
     const generations = new StateGenerations(
       { directory: join(home, "state"), owner },
@@ -186,7 +180,7 @@ describe("the history of a large command", () => {
     const { storage, path, meta } = store.opened;
     const state = await LevelStateView.open(path, new SharedCounters(createCounterMemory()));
     cleanUp(() => state.close());
-    const file = join(await temporaryDirectory(), "snapshot");
+    const file = join(temporaryDirectory(), "snapshot");
     const before = await replicatedRows(storage);
     for await (const { rows } of store.writesOf([deletion])) {
       const view = state.readView();

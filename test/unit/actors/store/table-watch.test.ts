@@ -8,8 +8,9 @@ import { DamageError } from "../../../../src/base/errors/balsa-error.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { skip } from "../../../support/host/platform.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { failureOf, untilTrue } from "../../../support/until.ts";
-import { bytes, cleansUp, cleanUp, temporaryDirectory } from "../../storage/state/support.ts";
+import { bytes, cleansUp, cleanUp } from "../../storage/state/support.ts";
 
 const minuteMs = 60_000;
 
@@ -22,7 +23,7 @@ async function writeTables(level: LevelStateStorage): Promise<void> {
 }
 
 async function setUp(listing?: (live: readonly string[]) => readonly string[]) {
-  const directory = await temporaryDirectory();
+  const directory = temporaryDirectory();
   const level = await LevelStateStorage.open(directory);
   cleanUp(() => level.close());
   await writeTables(level);

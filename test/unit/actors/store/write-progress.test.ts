@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync, utimesSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { utimesSync } from "node:fs";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { LastingWrites } from "../../../../src/actors/store/lasting-writes.ts";
 import { reportCompactionProgress, reportWriteProgress } from "../../../../src/actors/store/write-progress.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 describe("progress reports during the write of a large batch", () => {
   const fakeClock = fakeClocks();
@@ -25,7 +24,7 @@ describe("progress reports during the write of a large batch", () => {
   it("also come while a compaction changes the directory, and only then", () => {
     const clock = fakeClock();
     const counters = new SharedCounters(createCounterMemory());
-    const directory = mkdtempSync(join(tmpdir(), "balsa-signs-"));
+    const directory = temporaryDirectory();
     const stop = reportCompactionProgress(counters, directory);
     clock.tick(5_000);
     expect(counters.get("applySteps")).to.equal(0);
@@ -34,7 +33,6 @@ describe("progress reports during the write of a large batch", () => {
       clock.tick(5_000);
       expect(counters.get("applySteps")).to.equal(changes);
     }
-    rmSync(directory, { recursive: true });
     clock.tick(5_000);
     expect(counters.get("applySteps")).to.equal(2);
     stop();

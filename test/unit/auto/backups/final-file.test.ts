@@ -1,5 +1,3 @@
-import { mkdtemp, realpath, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { parseBackupName, tagOf } from "../../../../src/auto/decide/backup-name.ts";
@@ -10,6 +8,7 @@ import { withInlineLog } from "../../../../src/cluster/offline/inline-log.ts";
 import type { ConfigurationStep, Entry } from "../../../../src/raft/types.ts";
 import { resolveLayout, writeIdentity } from "../../../../src/storage/directory/data-directory.ts";
 import { encodeEntries } from "../../../../src/storage/format/entries.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { addressesOf, idOf, member, ours, recordOf } from "../fixtures.ts";
 import { series } from "./files.ts";
 
@@ -20,11 +19,9 @@ function added(kind: "addVoter" | "addLearner", n: number): ConfigurationStep {
 describe("the final backup of a stopped node", () => {
   let root: string;
 
-  beforeEach(async () => {
-    root = await realpath(await mkdtemp(join(tmpdir(), "balsa-final-")));
+  beforeEach(() => {
+    root = temporaryDirectory();
   });
-
-  afterEach(() => rm(root, { recursive: true, force: true }));
 
   /** For the node n1, which has applied none of these changes. */
   async function finalFileAfter(...steps: readonly ConfigurationStep[]): Promise<FinalFile> {

@@ -4,13 +4,13 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { appendFile, cp, mkdir, mkdtemp, readdir, rename, rm, utimes } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { appendFile, cp, mkdir, readdir, rename, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { type EndedProcess, LeaseFiles } from "../../../../src/auto/restart/lease-files.ts";
 import { hasEnded, isZombie } from "../../../../src/auto/restart/proof.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 describe("the proof that a process has ended", () => {
   it("needs the same scope, and a pid that is absent or a zombie", () => {
@@ -36,14 +36,12 @@ describe("LeaseFiles", () => {
     (await LeaseFiles.open(join(root, name))) ?? expect.fail("no scope");
 
   beforeEach(async () => {
-    root = await mkdtemp(join(tmpdir(), "balsa-leases-"));
+    root = temporaryDirectory();
     folder = join(root, "a", "auto", "leases");
     await mkdir(folder, { recursive: true });
     files = await open("a");
     files.add({ id: "12", ttlMs: 5, remainingMs: 5 }, "c");
   });
-
-  afterEach(() => rm(root, { recursive: true }));
 
   /** Gives this process's file to a process that has ended, and returns its name. */
   async function endProcess(): Promise<string> {

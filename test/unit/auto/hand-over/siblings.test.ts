@@ -1,19 +1,17 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { Siblings } from "../../../../src/auto/hand-over/siblings.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 describe("Siblings", () => {
   let root: string;
 
   beforeEach(() => {
-    root = mkdtempSync(join(tmpdir(), "balsa-siblings-"));
+    root = temporaryDirectory();
     mkdirSync(join(root, "auto"));
   });
-
-  afterEach(() => rmSync(root, { recursive: true }));
 
   it("waits only once for a silent sibling, and counts it again when it offers", async () => {
     const [owner, sibling] = [new Siblings(root), new Siblings(root)];

@@ -1,6 +1,3 @@
-import { mkdtemp, realpath, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { directoryStore } from "../../../../src/auto/backups/destination.ts";
@@ -10,6 +7,7 @@ import { tagOf } from "../../../../src/auto/decide/backup-name.ts";
 import { withKeepAlive } from "../../../../src/auto/hand-over/with-keep-alive.ts";
 import { resolveLayout, writeIdentity } from "../../../../src/storage/directory/data-directory.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { failureOf, untilTrue } from "../../../support/until.ts";
 import { clusterOf, series } from "../backups/files.ts";
 
@@ -19,10 +17,9 @@ describe("the keep-alive files of a node that stops", () => {
   let root: string;
 
   beforeEach(async () => {
-    root = await realpath(await mkdtemp(join(tmpdir(), "balsa-keep-alive-")));
+    root = temporaryDirectory();
     await writeIdentity(await resolveLayout(root, null), { ...identity, begin: { kind: "bootstrap" } });
   });
-  afterEach(() => rm(root, { recursive: true }));
 
   it("follow each other, also after a write that fails or hangs, and end with the work", async () => {
     const clock = useFakeClock();

@@ -1,24 +1,22 @@
-import { mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { captureOrigin, type Origin } from "../../../../src/auto/reload/origin.ts";
 import { Replacements } from "../../../../src/auto/reload/replacements.ts";
 import type { Claim, ClaimKind } from "../../../../src/client/support/claims.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 const require = createRequire(import.meta.url);
 
 describe("the origin of a registration", () => {
   let directory: string;
 
-  beforeEach(async () => {
-    directory = await realpath(await mkdtemp(join(tmpdir(), "balsa-origin-")));
+  beforeEach(() => {
+    directory = temporaryDirectory();
   });
-
-  afterEach(() => rm(directory, { recursive: true }));
 
   for (const kind of ["worker", "listener"] satisfies ClaimKind[]) {
     it(`replaces a ${kind} of an unchanged CommonJS module only when the module is loaded again`, async () => {

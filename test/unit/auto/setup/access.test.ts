@@ -1,14 +1,14 @@
-import { mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { InstanceDirectory } from "../../../../src/auto/directory.ts";
 import { withAccess } from "../../../../src/auto/setup/access.ts";
 import { completeSetup } from "../../../../src/auto/setup/complete.ts";
 import { tokenAdvice } from "../../../../src/base/http/private-node.ts";
 import { newSecret } from "../../../../src/base/tls/secret-credentials.ts";
 import type { Variables } from "../../../../src/cluster/options/variables.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { failureOf } from "../../../support/until.ts";
 
 describe("access to an app's node", () => {
@@ -17,11 +17,9 @@ describe("access to an app's node", () => {
   const production = { NODE_ENV: "production" };
   let data = "";
 
-  beforeEach(async () => {
-    data = await mkdtemp(join(tmpdir(), "balsa-access-"));
+  beforeEach(() => {
+    data = temporaryDirectory();
   });
-
-  afterEach(() => rm(data, { recursive: true }));
 
   async function accessOf(options: object, env: Variables = {}): Promise<string | undefined> {
     return withAccess(await completeSetup({ name: "shop", data, ...options }, env, data), env).access;

@@ -1,21 +1,19 @@
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { completeSetup } from "../../../../src/auto/setup/complete.ts";
 import { listProjectDirectories } from "../../../../src/auto/setup/project-directory.ts";
 import type { Variables } from "../../../../src/cluster/options/variables.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 describe("the directory of an instance that runs alone", () => {
   const test = { NODE_ENV: "test" };
   let cwd = "";
 
-  beforeEach(async () => {
-    cwd = await mkdtemp(join(tmpdir(), "balsa-project-"));
+  beforeEach(() => {
+    cwd = temporaryDirectory();
   });
-
-  afterEach(() => rm(cwd, { recursive: true }));
 
   /** Also creates the folder that a start creates. */
   async function use(env: Variables): Promise<string> {

@@ -1,10 +1,9 @@
 import { generateKeyPairSync } from "node:crypto";
-import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { StartError } from "../../../../src/base/errors/balsa-error.ts";
 import {
   type CredentialFiles,
@@ -14,6 +13,7 @@ import {
 } from "../../../../src/base/tls/credentials.ts";
 import { makeCa, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
 import { skipOnWindows } from "../../../support/host/platform.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 /** The usual form of credentials: one file each. */
 type Paths = Readonly<Record<"cert" | "key", string>> & { readonly ca?: string };
@@ -27,12 +27,8 @@ describe("credentials in files", () => {
   const node = makeNodeCertificate(authority, "n1");
   let directory = "";
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-tls-"));
-  });
-
-  afterEach(async () => {
-    await rm(directory, { recursive: true, force: true });
+  beforeEach(() => {
+    directory = temporaryDirectory();
   });
 
   async function file(name: string, content: string | Buffer): Promise<string> {

@@ -1,14 +1,14 @@
-import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { loggerOf } from "../../../../src/base/logger.ts";
 import type { Credentials } from "../../../../src/base/tls/credentials.ts";
 import { ReloadingCredentials } from "../../../../src/base/tls/reloading-credentials.ts";
 import { peerFaultOf } from "../../../../src/cluster/host/node-credentials.ts";
 import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../../support/certificates.ts";
 import { skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 const secondMs = 1_000;
 const dayMs = 86_400_000;
@@ -22,14 +22,10 @@ describe("credentials whose files are replaced", () => {
   let key: string;
   let logged: string[];
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-kept-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     [cert, key] = [join(directory, "node.pem"), join(directory, "node.key")];
     logged = [];
-  });
-
-  afterEach(async () => {
-    await rm(directory, { recursive: true, force: true });
   });
 
   async function save(path: string, content: string): Promise<void> {

@@ -1,21 +1,20 @@
 import { execFileSync } from "node:child_process";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { TokenFile } from "../../../../src/base/tls/token-file.ts";
 import { skipOnWindows } from "../../../support/host/platform.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 describe("a token file", () => {
   let directory: string;
   let path: string;
 
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "balsa-token-file-"));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     path = join(directory, "token");
   });
-  afterEach(() => rm(directory, { recursive: true }));
 
   it("returns the newest token, and the previous one while the file is missing or invalid", async () => {
     const file = TokenFile.of(path, "first");

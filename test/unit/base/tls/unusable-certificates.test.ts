@@ -1,6 +1,5 @@
 import { generateKeyPairSync } from "node:crypto";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -9,6 +8,7 @@ import { inspectCredentials } from "../../../../src/base/tls/credentials.ts";
 import { ReloadingCredentials } from "../../../../src/base/tls/reloading-credentials.ts";
 import type { TlsRole } from "../../../../src/base/tls/trial-handshake.ts";
 import { type CertificateSpec, makeCa, makeCertificate, type TestCertificate } from "../../../support/certificates.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 const issuer = makeCa();
 const both: readonly TlsRole[] = ["server", "client"];
@@ -51,25 +51,21 @@ describe("a certificate that cannot work", () => {
   });
 
   it("is loaded with a warning at the start, and never replaces one that works", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "balsa-unusable-"));
+    const directory = temporaryDirectory();
     const path = join(directory, "node.pem");
     const save = ({ cert, key }: TestCertificate): Promise<void> => writeFile(path, cert + key, { mode: 0o600 });
     const lines: string[] = [];
-    try {
-      await save(make(serverOnly));
-      const log = loggerOf(({ level, message }) => void lines.push(`${level} ${message}`));
-      const kept = await ReloadingCredentials.read({ cert: path, key: path }, log, undefined, both);
-      expect(lines.splice(0).join()).to.match(/^warn .*node\.pem: .*clientAuth/);
-      const working = make({});
-      await save(working);
-      expect(await kept.poll(Date.now())).to.equal(true);
-      await save(onCurve("secp256k1"));
-      await kept.poll(Date.now());
-      await kept.poll(Date.now() + 20_000);
-      expect(kept.newest.cert).to.equal(working.cert);
-      expect(lines.at(-1)).to.match(/^error replaced files cannot be used.*no TLS handshake succeeds/);
-    } finally {
-      await rm(directory, { recursive: true });
-    }
+    await save(make(serverOnly));
+    const log = loggerOf(({ level, message }) => void lines.push(`${level} ${message}`));
+    const kept = await ReloadingCredentials.read({ cert: path, key: path }, log, undefined, both);
+    expect(lines.splice(0).join()).to.match(/^warn .*node\.pem: .*clientAuth/);
+    const working = make({});
+    await save(working);
+    expect(await kept.poll(Date.now())).to.equal(true);
+    await save(onCurve("secp256k1"));
+    await kept.poll(Date.now());
+    await kept.poll(Date.now() + 20_000);
+    expect(kept.newest.cert).to.equal(working.cert);
+    expect(lines.at(-1)).to.match(/^error replaced files cannot be used.*no TLS handshake succeeds/);
   });
 });

@@ -4,18 +4,18 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import * as fc from "fast-check";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { type FileContent, filesOf, valueOfText } from "../../../../src/cli/folder/file-format.ts";
 import { FolderError } from "../../../../src/cli/folder/folder-error.ts";
 import { readDirectory } from "../../../../src/cli/folder/read-directory.ts";
 import { dotSkipOf, type Entry } from "../../../../src/cli/folder/skip.ts";
 import { writeDirectory } from "../../../../src/cli/folder/write-directory.ts";
 import { skip, skipOnWindows } from "../../../support/host/platform.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 const folder = Buffer.from(".app/");
 const quiet = { signal: new AbortController().signal, onFile: () => undefined, onSkip: () => undefined };
@@ -35,9 +35,8 @@ function failureText(work: Promise<unknown>): Promise<string> {
 
 describe("the files of a folder", () => {
   beforeEach(() => {
-    root = mkdtempSync(join(tmpdir(), "balsa-files-"));
+    root = temporaryDirectory();
   });
-  afterEach(() => rmSync(root, { recursive: true }));
 
   describe("round trip", testRoundTrip);
   describe("as apply reads them", testReading);

@@ -5,7 +5,8 @@ import { describe, it } from "mocha";
 import { Versions } from "../../../../src/cli/settings/versions.ts";
 import { durableWriteOf, fileCallsOf } from "../../../support/host/file-calls.ts";
 import { skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
-import { cleansUp, cleanUp, temporaryDirectory } from "../../storage/state/support.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { cleansUp, cleanUp } from "../../storage/state/support.ts";
 
 describe("a version of balsa follow", () => {
   cleansUp();
@@ -22,7 +23,7 @@ describe("a version of balsa follow", () => {
 
   it("is synced, and so is the name of the last good one, before the link moves", async function () {
     skipOnWindows(this, symbolicLinks);
-    const root = join(await temporaryDirectory(), "settings");
+    const root = join(temporaryDirectory(), "settings");
     const versions = await opened(root);
     const files = [{ name: "db/host", bytes: Buffer.from("a") }];
     const recorded = await fileCallsOf(root, () => versions.publish(files, 7, new AbortController().signal));
@@ -48,7 +49,7 @@ describe("a version of balsa follow", () => {
 
   it("is rolled back without a new inode", async function () {
     skipOnWindows(this, symbolicLinks);
-    const root = await temporaryDirectory();
+    const root = temporaryDirectory();
     const versions = await unconfirmed(root);
     const inodes = () => readdirSync(root).map((name) => lstatSync(join(root, name)).ino);
     const before = inodes();
@@ -60,7 +61,7 @@ describe("a version of balsa follow", () => {
 
   it("is rolled back at the next start, also without the prepared link", async function () {
     skipOnWindows(this, symbolicLinks);
-    const root = await temporaryDirectory();
+    const root = temporaryDirectory();
     (await unconfirmed(root)).close();
     rmSync(join(root, ".balsa-rollback"));
     await opened(root);
@@ -69,7 +70,7 @@ describe("a version of balsa follow", () => {
 
   it("is not rolled back by a follow that has lost the directory", async function () {
     skipOnWindows(this, symbolicLinks);
-    const root = join(await temporaryDirectory(), "settings");
+    const root = join(temporaryDirectory(), "settings");
     const former = await opened(root);
     rmSync(root, { recursive: true });
     const owner = await opened(root);
@@ -84,7 +85,7 @@ describe("a version of balsa follow", () => {
 
   it("has a readable name of the last good one, whatever the umask", async function () {
     skipOnWindows(this, symbolicLinks);
-    const root = await temporaryDirectory();
+    const root = temporaryDirectory();
     const versions = await opened(root);
     const umask = process.umask(0o777);
     await publish(versions, "1").finally(() => process.umask(umask));
@@ -93,7 +94,7 @@ describe("a version of balsa follow", () => {
 
   it("is in the directory that the system finds behind a link", async function () {
     skipOnWindows(this, symbolicLinks);
-    const parent = await temporaryDirectory();
+    const parent = temporaryDirectory();
     mkdirSync(join(parent, "far/away"), { recursive: true });
     symlinkSync("far/away", join(parent, "link"));
     const root = `${parent}/link/../settings`;

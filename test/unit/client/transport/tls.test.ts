@@ -4,10 +4,9 @@
  */
 
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { createServer as createSecureServer } from "node:https";
 import { type AddressInfo, createServer, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, before, describe, it } from "mocha";
@@ -17,6 +16,7 @@ import { backupBytes } from "../../../support/backup-bytes.ts";
 import { expiredPair } from "../../../support/client/expired-pair.ts";
 import { type FakeNode, type Respond, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 const respondWithValue: Respond = (_, response) => {
   response.writeHead(200, { etag: '"3"', "balsa-revision": "3" });
@@ -68,8 +68,7 @@ describe("a client of nodes with TLS", () => {
       expect(change).to.include({ kind: "put", revision: 4 });
       break;
     }
-    const chunks: Uint8Array[] = [];
-    for await (const chunk of await client.snapshot()) chunks.push(chunk);
+    const chunks = await Array.fromAsync(await client.snapshot());
     expect(Buffer.concat(chunks).toString()).to.equal(String(backupBytes([])));
     for (const { headers } of requests) expect(headers.authorization).to.equal("Bearer secret");
   });
@@ -180,7 +179,7 @@ describe("a client of nodes with TLS", () => {
   });
 
   it("trusts another CA once it is in the file, without a restart", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "balsa-client-"));
+    const directory = temporaryDirectory();
     const ca = join(directory, "ca.crt");
     await writeFile(ca, other.certificate);
     const { endpoint } = await start(respondWithValue, node);
@@ -191,19 +190,17 @@ describe("a client of nodes with TLS", () => {
     expect(await client.getText("a")).to.equal("value");
     await writeFile(ca, "half a fi");
     expect(await client.getText("a")).to.equal("value");
-    await rm(directory, { recursive: true });
   });
 
   it("reads files given by path, and names the one that is unusable", async () => {
     const { endpoint } = await start(respondWithValue, node);
-    const directory = await mkdtemp(join(tmpdir(), "balsa-client-"));
+    const directory = temporaryDirectory();
     const ca = join(directory, "ca.crt");
     const client = clientOf(endpoint, { tls: { ca } });
     const missing = await failureOf(client.get("a"));
     expect(missing.message).to.match(/in tls cannot be used: .*no such file.*ca\.crt/);
     await writeFile(ca, authority.certificate);
     expect(await client.getText("a"), "once it is there").to.equal("value");
-    await rm(directory, { recursive: true });
     const tls = { ca: authority.certificate, cert: node.certificate, key: other.key };
     const failure = await failureOf(clientOf(endpoint, { tls }).get("a"));
     expect(failure.message).to.match(/in tls cannot be used: .*key values mismatch/);

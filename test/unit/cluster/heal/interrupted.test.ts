@@ -1,5 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -9,6 +8,7 @@ import { joinOrReclaim, LostMember } from "../../../../src/cluster/heal/lost-mem
 import type { NodeCalls } from "../../../../src/cluster/join/node-calls.ts";
 import { findCluster } from "../../../../src/cluster/join/other-cluster.ts";
 import { completeOptions } from "../../../../src/cluster/options/start-options.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { failureOf } from "../../../support/until.ts";
 
 const own = { id: "n3", httpAddr: "127.0.0.1:1", raftAddr: "127.0.0.1:2", role: "voter" } as const;
@@ -94,19 +94,15 @@ describe("a resync while other nodes start and stop", () => {
 
   for (const isListed of [true, false]) {
     it(`waits for a leader to tell that a node without an identity is ${isListed ? "a" : "no"} member`, async () => {
-      const data = await mkdtemp(join(tmpdir(), "balsa-identity-"));
-      try {
-        await mkdir(join(data, "state"));
-        await writeFile(join(data, "identity.json"), "{");
-        const statuses = [{ leader: null, members: others }, isListed ? {} : { members: others }];
-        const { calls, signal } = dependenciesWith(() => ({ body: { ...usual, ...statuses.shift() } }));
-        const node = { id: "n3", data, http: own.httpAddr, raft: own.raftAddr, peers: ["http://n1"] };
-        const { options } = await completeOptions({ ...node, signal, log: () => undefined });
-        expect(await healIdentity(options, calls)).to.equal(isListed);
-        expect(statuses).to.deep.equal([]);
-      } finally {
-        await rm(data, { recursive: true });
-      }
+      const data = temporaryDirectory();
+      await mkdir(join(data, "state"));
+      await writeFile(join(data, "identity.json"), "{");
+      const statuses = [{ leader: null, members: others }, isListed ? {} : { members: others }];
+      const { calls, signal } = dependenciesWith(() => ({ body: { ...usual, ...statuses.shift() } }));
+      const node = { id: "n3", data, http: own.httpAddr, raft: own.raftAddr, peers: ["http://n1"] };
+      const { options } = await completeOptions({ ...node, signal, log: () => undefined });
+      expect(await healIdentity(options, calls)).to.equal(isListed);
+      expect(statuses).to.deep.equal([]);
     });
   }
 });

@@ -1,8 +1,8 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { problemOf } from "../../../support/server/client.ts";
 import { CacheCluster, type CacheNode } from "../cache/support.ts";
 
@@ -42,15 +42,11 @@ describe("http: a cache whose peers require tokens", () => {
   });
 
   it("reads the token file again when its token is rejected", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "balsa-peer-token-"));
-    try {
-      const node = await start("revoked", join(directory, "token"));
-      await writeFile(join(directory, "token"), "node\n");
-      expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("from the owner");
-      expect(warnings).to.deep.equal([]);
-    } finally {
-      await rm(directory, { recursive: true });
-    }
+    const directory = temporaryDirectory();
+    const node = await start("revoked", join(directory, "token"));
+    await writeFile(join(directory, "token"), "node\n");
+    expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("from the owner");
+    expect(warnings).to.deep.equal([]);
   });
 
   it("falls back to the node's token when the caller's is rejected", async () => {

@@ -1,17 +1,17 @@
 import { createHash } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { itemToWire } from "../../../../src/kv/result-fields.ts";
 import { type BackupBlock, BackupFormatError, readBackup } from "../../../../src/storage/backup/backup-file.ts";
 import { BackupEncoder, encodeBlock } from "../../../../src/storage/backup/chunks.ts";
 import { type BackupKey, blockKinds } from "../../../../src/storage/backup/format.ts";
 import { withTrailer } from "../../../../src/storage/backup/trailer.ts";
 import { withFormatVersion } from "../../../support/backup-bytes.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 const header = { clusterId: "c1", revision: 2 ** 40, time: "2026-01-02T03:04:05.678Z", appliedIndex: 2 ** 41 };
 
@@ -25,8 +25,7 @@ function backupOfValue(valueBytes: number): Buffer {
 }
 
 async function trailed(backup: Buffer): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of withTrailer(Readable.from([backup]))) chunks.push(chunk);
+  const chunks = await Array.fromAsync(withTrailer(Readable.from([backup])));
   return Buffer.concat(chunks);
 }
 
@@ -68,14 +67,12 @@ describe("a backup file", () => {
   let whole: Buffer = Buffer.alloc(0);
 
   before(() => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-backup-"));
+    directory = temporaryDirectory();
     path = join(directory, "backup");
     const encoder = new BackupEncoder();
     const pieces = [encoder.head(header), encoder.keys(first), encoder.keys(second), encoder.leases(leases)];
     whole = Buffer.concat([...pieces, encoder.end()]);
   });
-
-  after(() => rmSync(directory, { recursive: true, force: true }));
 
   async function errorOf(bytes: Uint8Array): Promise<string> {
     writeFileSync(path, bytes);

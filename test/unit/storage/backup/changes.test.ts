@@ -13,8 +13,9 @@ import { BackupEncoder } from "../../../../src/storage/backup/chunks.ts";
 import { verifyChanges } from "../../../../src/storage/backup/fold.ts";
 import { sortInSteps } from "../../../../src/storage/backup/sort-in-steps.ts";
 import { BackupFormatError, UnknownVersionError } from "../../../../src/storage/backup/source.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryView } from "../../../support/server/memory-view.ts";
-import { bytes, cleansUp, temporaryDirectory } from "../state/support.ts";
+import { bytes, cleansUp } from "../state/support.ts";
 import { clusterId, contentOf, Files, type Position, type Saved, source } from "./chains.ts";
 
 describe("change files", () => {
@@ -62,7 +63,7 @@ describe("change files", () => {
 
   beforeEach(async () => {
     state = new MemoryView();
-    files = new Files(await temporaryDirectory());
+    files = new Files(temporaryDirectory());
     put("old");
     put("unchanged");
     base = await files.backup(state.readView());

@@ -9,17 +9,8 @@ import type { LogStorage } from "../../../../src/storage/log/log-storage.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
 import { DiskSlotFile } from "../../../../src/storage/log/watermark/slot-file.ts";
 import { startProcessTimer, Watermark } from "../../../../src/storage/log/watermark/watermark.ts";
-import {
-  append,
-  appendsOf,
-  command,
-  commands,
-  makeTemporaryDirectory,
-  rejection,
-  removeDirectory,
-  snapshotAt,
-  vote,
-} from "./fixtures.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { append, appendsOf, command, commands, rejection, snapshotAt, vote } from "./fixtures.ts";
 import { MemoryLogFiles } from "./memory-log-files.ts";
 import { identity, MemorySlotFile } from "./watermark/fixtures.ts";
 
@@ -204,7 +195,7 @@ describe("the log with its watermark", () => {
   });
 
   it("detects on a real disk that its files are gone, and creates no new ones", async () => {
-    const directory = await makeTemporaryDirectory();
+    const directory = temporaryDirectory();
     const place = join(directory, "log");
     const make = () =>
       new DurableLog(
@@ -221,6 +212,5 @@ describe("the log with its watermark", () => {
       const error = await rejection(() => make().open());
       expect(error.message).to.contain("this log has lost acknowledged entries: it knows term 0, 1 was durable");
     }
-    await removeDirectory(directory);
   });
 });

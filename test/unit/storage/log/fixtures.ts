@@ -3,17 +3,11 @@
  * Fixtures for the log tests: entries, operations and directories.
  */
 
-import { mkdtemp, realpath, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rm } from "node:fs/promises";
 import type { HardState, SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
 import { entryTypes, type PackedEntry } from "../../../../src/storage/format/entries.ts";
 import type { LogOperation } from "../../../../src/storage/log/log-storage.ts";
-
-export async function makeTemporaryDirectory(): Promise<string> {
-  return realpath(await mkdtemp(join(tmpdir(), "balsa-log-")));
-}
 
 export function removeDirectory(path: string): Promise<void> {
   return rm(path, { recursive: true, force: true });

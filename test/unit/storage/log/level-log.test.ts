@@ -1,11 +1,12 @@
 import { join } from "node:path";
 import { expect } from "chai";
 import { Level } from "level";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { DamageError, StartError } from "../../../../src/base/errors/balsa-error.ts";
 import { destroyLevel, LevelLog } from "../../../../src/storage/log/level-log.ts";
 import type { LogOperation } from "../../../../src/storage/log/log-storage.ts";
-import { makeTemporaryDirectory, rejection, removeDirectory } from "./fixtures.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { rejection } from "./fixtures.ts";
 import { unpackReleased } from "./released.ts";
 
 /** The key prefix of the released log's live records. */
@@ -22,12 +23,10 @@ describe("a log in LevelDB", () => {
   let directory: string;
 
   beforeEach(async () => {
-    root = await makeTemporaryDirectory();
+    root = temporaryDirectory();
     directory = join(root, "log");
     await unpackReleased(root);
   });
-
-  afterEach(() => removeDirectory(root));
 
   async function change(work: (level: Level<Buffer, Buffer>) => Promise<void>): Promise<void> {
     const level = new Level<Buffer, Buffer>(directory, { keyEncoding: "buffer", valueEncoding: "buffer" });

@@ -1,7 +1,7 @@
 import { access, cp, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { beforeEach, describe, it } from "mocha";
 import { DamageError, StartError } from "../../../../src/base/errors/balsa-error.ts";
 import { openDataDirectory, writeIdentity } from "../../../../src/storage/directory/data-directory.ts";
 import { DurableLog } from "../../../../src/storage/log/durable-log.ts";
@@ -10,7 +10,8 @@ import type { LogContents } from "../../../../src/storage/log/log-storage.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
 import { DiskSlotFile } from "../../../../src/storage/log/watermark/slot-file.ts";
 import { startProcessTimer, Watermark } from "../../../../src/storage/log/watermark/watermark.ts";
-import { append, command, makeTemporaryDirectory, rejection, removeDirectory, texts } from "./fixtures.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { append, command, rejection, texts } from "./fixtures.ts";
 import { releasedContents, releasedIdentity, releasedTexts, unpackReleased } from "./released.ts";
 
 describe("the directory of a log", () => {
@@ -18,11 +19,9 @@ describe("the directory of a log", () => {
   let directory: string;
 
   beforeEach(async () => {
-    root = await makeTemporaryDirectory();
+    root = temporaryDirectory();
     directory = join(root, "log");
   });
-
-  afterEach(() => removeDirectory(root));
 
   interface Opened {
     readonly contents: LogContents;

@@ -5,12 +5,12 @@ import { DiskLogFiles } from "../../../../src/storage/log/disk-log-files.ts";
 import type { LogFiles } from "../../../../src/storage/log/log-files.ts";
 import type { LogStorage } from "../../../../src/storage/log/log-storage.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import {
   append,
   appendsOf,
   command,
   commands,
-  makeTemporaryDirectory,
   rejection,
   removeDirectory,
   snapshotAt,
@@ -28,7 +28,7 @@ interface Backend {
 }
 
 async function onDisk(): Promise<Backend> {
-  const directory = await makeTemporaryDirectory();
+  const directory = temporaryDirectory();
   return { files: () => new DiskLogFiles(directory), clear: () => removeDirectory(directory) };
 }
 

@@ -28,7 +28,8 @@ import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapshot.ts";
 import { backupKey, backupTime } from "../../../support/backup-bytes.ts";
 import { CoreNode, memberOf, optionsOf } from "../../../support/core-node.ts";
-import { cleansUp, temporaryDirectory } from "../state/support.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { cleansUp } from "../state/support.ts";
 
 const policy = { expect: 3, dropAfterMs: 60_000 } as const;
 const voters = ["a", "b", "c"].map((nodeId) => ({ ...memberOf(nodeId), nodeId, id: nodeId, round: 1 }));
@@ -114,8 +115,8 @@ describe("a new cluster starts with the same bytes as under 0.13", () => {
 
   for (const [what, content, version, alone, managed] of restores) {
     it(`in the snapshot from a backup with ${what}`, async () => {
-      const [single, root] = [await temporaryDirectory(), await temporaryDirectory()];
-      const file = join(await temporaryDirectory(), "backup");
+      const [single, root] = [temporaryDirectory(), temporaryDirectory()];
+      const file = join(temporaryDirectory(), "backup");
       await writeFile(file, backupOf(content));
       const scanned = await scanBackup(file, true, () => undefined, startMs);
       expect(scanned.clusterVersion).to.equal(version);
@@ -128,11 +129,11 @@ describe("a new cluster starts with the same bytes as under 0.13", () => {
   }
 
   it("in the snapshot from a backup with a batch, unless every founder supports cluster version 16", async () => {
-    const file = join(await temporaryDirectory(), "backup");
+    const file = join(temporaryDirectory(), "backup");
     await writeFile(file, backupOf({ key: backupKey("balsa/queue/q/batch/YQ/counts", "{}") }));
     const snapshots = [];
     for (const support of [{}, { clusterVersionMax: 16 }]) {
-      const root = await temporaryDirectory();
+      const root = temporaryDirectory();
       const founding = { clusterId, voters, clients: [], ...policy, ...support };
       await writeRestoredNode({ root, file, founding, nodeId: "a", startMs, secret: undefined });
       snapshots.push(await snapshotHash(root));
@@ -142,12 +143,12 @@ describe("a new cluster starts with the same bytes as under 0.13", () => {
   });
 
   it("in the snapshot from a backup with idempotency records, unless every founder supports cluster version 17", async () => {
-    const file = join(await temporaryDirectory(), "backup");
+    const file = join(temporaryDirectory(), "backup");
     const record = [Buffer.from("payment"), Buffer.alloc(16, 1), 7, encode([1, 7]), 2_000];
     await writeFile(file, backupOf({ idempotency: [encode([]), encode([record])] }));
     const snapshots = [];
     for (const clusterVersionMax of [16, 17]) {
-      const root = await temporaryDirectory();
+      const root = temporaryDirectory();
       const founding = { clusterId, voters, clients: [], ...policy, clusterVersionMax };
       await writeRestoredNode({ root, file, founding, nodeId: "a", startMs, secret: undefined });
       snapshots.push(await snapshotHash(root));

@@ -7,12 +7,13 @@ import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
 import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapshot.ts";
 import { writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { rejection } from "../log/fixtures.ts";
-import { apply, cleansUp, metadataOf, put, temporaryDirectory } from "../state/support.ts";
+import { apply, cleansUp, metadataOf, put } from "../state/support.ts";
 
 async function createSnapshot(): Promise<string> {
-  const path = join(await temporaryDirectory(), "2-1.snap");
+  const path = join(temporaryDirectory(), "2-1.snap");
   const storage = new MemoryStateStorage();
   const { meta } = await apply(storage, emptyMeta, [put("a", "1"), put("b", "2")]);
   await writeSnapshot(path, { metadata: metadataOf(meta), meta }, storage.snapshot(), inlineJobs, () => false);
@@ -25,7 +26,7 @@ describe("restoring a snapshot", () => {
   cleansUp();
 
   it("fails with the file's name if it is missing", async () => {
-    const path = join(await temporaryDirectory(), "1-1.snap");
+    const path = join(temporaryDirectory(), "1-1.snap");
     const error = await rejection(() => restoreSnapshot(path, ignored, inlineJobs));
     expect(error).to.be.instanceOf(StorageError);
     expect(error.message).to.equal(`cannot read the snapshot ${path}: ENOENT`);

@@ -21,10 +21,11 @@ import {
 import { resolveLayout } from "../../../../src/storage/directory/data-directory.ts";
 import { scanBackup } from "../../../../src/storage/snapshot/backup-state.ts";
 import { restoredResult } from "../../../../src/storage/snapshot/restored-result.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { type Applied, MemoryView } from "../../../support/server/memory-view.ts";
 import { failureOf } from "../../../support/until.ts";
 import { clusterId, Files } from "../backup/chains.ts";
-import { bytes, cleansUp, temporaryDirectory } from "../state/support.ts";
+import { bytes, cleansUp } from "../state/support.ts";
 
 const minute = 60_000;
 const requestHash = new Uint8Array(16);
@@ -47,7 +48,7 @@ function setToken(state: MemoryView, name: string, document: string): void {
 }
 
 async function restore(path: string): Promise<MemoryView> {
-  const directory = await resolveLayout(await temporaryDirectory(), null);
+  const directory = await resolveLayout(temporaryDirectory(), null);
   const identity = { nodeId: "a", clusterId: "d".repeat(32), incarnation: "a", begin: { kind: "bootstrap" } } as const;
   await fillFromBackup(directory, await scanBackup(path, true, () => undefined), identity);
   const [name = ""] = await readdir(directory.snapshotDirectory);
@@ -69,7 +70,7 @@ describe("the idempotency records of a backup", () => {
 
   beforeEach(async () => {
     old = new MemoryView();
-    files = new Files(await temporaryDirectory());
+    files = new Files(temporaryDirectory());
   });
 
   it("give a repeat its outcome at the raised revision, also after a second restore", async () => {

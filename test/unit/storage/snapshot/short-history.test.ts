@@ -17,15 +17,16 @@ import type { StateStorage } from "../../../../src/storage/state/state-storage.t
 import { localValueCells } from "../../../../src/storage/state/values/pins.ts";
 import { ValueStorage } from "../../../../src/storage/state/values/value-storage.ts";
 import { verifyState } from "../../../../src/storage/state/verify/verify.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { decodeChunk } from "../../../support/kv/decoded-chunk.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
-import { apply, cleansUp, cleanUp, del, metadataOf, put, temporaryDirectory } from "../state/support.ts";
+import { apply, cleansUp, cleanUp, del, metadataOf, put } from "../state/support.ts";
 
 const changesPerBatch = 40;
 
 /** Puts small, indexed and large values to 23 keys, and deletes some. Each batch also deletes a key for good. */
 async function agedState(batches: number): Promise<{ storage: ValueStorage; meta: StateMeta }> {
-  const path = await temporaryDirectory();
+  const path = temporaryDirectory();
   const storage = await ValueStorage.open(await LevelStateStorage.open(path), path, localValueCells());
   cleanUp(() => storage.close());
   let meta = emptyMeta;
@@ -55,7 +56,7 @@ async function copyOf(
   storage: StateStorage,
   meta: StateMeta,
 ): Promise<{ copy: MemoryStateStorage; meta: StateMeta; rowsRead: number }> {
-  const path = join(await temporaryDirectory(), "a.snap");
+  const path = join(temporaryDirectory(), "a.snap");
   const snapshot = storage.snapshot();
   let rowsRead = 0;
   const next = async (): Promise<readonly Row[]> => {

@@ -5,13 +5,14 @@ import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
 import { skipOnWindows, symbolicLinks } from "../../../support/host/platform.ts";
-import { cleansUp, temporaryDirectory } from "../state/support.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { cleansUp } from "../state/support.ts";
 
 describe("the snapshot directory", () => {
   cleansUp();
 
   it("removes unfinished files, and keeps the newest two", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     await writeFile(join(path, "making-4-1"), "half");
     await writeFile(join(path, "incoming-4-1"), "half");
     const directory = await SnapshotDirectory.open(path);
@@ -27,7 +28,7 @@ describe("the snapshot directory", () => {
   });
 
   it("keeps the one that the log names, and its own beside any number of received ones", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const make = async (index: number): Promise<void> => {
       await writeFile(directory.temporaryPath({ index, term: 1 }), "own");
       await directory.adopt(directory.temporaryPath({ index, term: 1 }), { index, term: 1 });
@@ -50,7 +51,7 @@ describe("the snapshot directory", () => {
   });
 
   it("removes what an earlier process received once the core starts, unless it was received again", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     for (const index of [5, 6, 7]) await writeFile(join(path, `${index}-1.received`), "old");
     const directory = await SnapshotDirectory.open(path);
     expect(await readdir(path)).to.have.length(3);
@@ -62,7 +63,7 @@ describe("the snapshot directory", () => {
   });
 
   it("removes what was received once its own snapshot is as new, and nothing newer", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     for (const index of [4, 5, 6]) {
       await writeFile(directory.incomingPath({ index, term: 1 }), "a leader's");
       await directory.receive(directory.incomingPath({ index, term: 1 }), { index, term: 1 });
@@ -73,7 +74,7 @@ describe("the snapshot directory", () => {
   });
 
   it("removes the snapshots before the log's start, unless they are the last ones", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     for (const index of [10, 20, 30]) await writeFile(directory.pathOf({ index, term: 1 }), "x".repeat(index));
     await directory.removeBelow(31);
     expect(await directory.sizes()).to.deep.equal([30, 20, 10]);
@@ -84,7 +85,7 @@ describe("the snapshot directory", () => {
   });
 
   it("lists its files by index, then by term, the newest first", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const ids = [
       [3, 1],
       [20, 2],
@@ -104,7 +105,7 @@ describe("the snapshot directory", () => {
   });
 
   it("removes its own snapshot once a leader's has replaced it", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const make = async (index: number): Promise<void> => {
       await writeFile(directory.temporaryPath({ index, term: 1 }), "own");
       await directory.adopt(directory.temporaryPath({ index, term: 1 }), { index, term: 1 });
@@ -120,7 +121,7 @@ describe("the snapshot directory", () => {
   });
 
   it("keeps the last four received snapshots, each counted once, and no obsolete ones", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const receive = async (index: number): Promise<void> => {
       await writeFile(directory.incomingPath({ index, term: 1 }), "a leader's");
       await directory.receive(directory.incomingPath({ index, term: 1 }), { index, term: 1 });
@@ -138,7 +139,7 @@ describe("the snapshot directory", () => {
 
   it("fails with the file's name where it cannot be read", async function () {
     skipOnWindows(this, symbolicLinks);
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const id = { index: 3, term: 1 };
     const loop = directory.pathOf(id);
     await symlink(loop, loop);
@@ -148,7 +149,7 @@ describe("the snapshot directory", () => {
   });
 
   it("reads chunks by offset, and reports the end of the file", async () => {
-    const directory = await SnapshotDirectory.open(await temporaryDirectory());
+    const directory = await SnapshotDirectory.open(temporaryDirectory());
     const id = { index: 3, term: 1 };
     await writeFile(directory.pathOf(id), "0123456789");
     const text = async (offset: number, bytesMax: number): Promise<unknown> => {

@@ -12,9 +12,10 @@ import { blocksInFlightMax, inlineJobs, type SnapshotJobs } from "../../../../sr
 import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapshot.ts";
 import { snapshotFitsIn, writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
 import type { StateSnapshot } from "../../../../src/storage/state/state-storage.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { rejection } from "../log/fixtures.ts";
-import { cleansUp, metadataOf, temporaryDirectory } from "../state/support.ts";
+import { cleansUp, metadataOf } from "../state/support.ts";
 
 const header = { metadata: metadataOf(emptyMeta), meta: emptyMeta };
 const isStopped = (): boolean => false;
@@ -36,7 +37,7 @@ describe("writing a snapshot file", () => {
   cleansUp();
 
   it("can be measured to the byte, without reading far beyond the limit", async () => {
-    const bytes = await writeSnapshot(join(await temporaryDirectory(), "a"), header, pieces(9), inlineJobs, isStopped);
+    const bytes = await writeSnapshot(join(temporaryDirectory(), "a"), header, pieces(9), inlineJobs, isStopped);
     const fitsIn = (bytesMax: number, rows = pieces(9)) =>
       snapshotFitsIn(bytesMax, header, rows, inlineJobs, isStopped);
     const large = pieces(20, blockBytesTarget);
@@ -49,7 +50,7 @@ describe("writing a snapshot file", () => {
   });
 
   it("deflates a few blocks at once, reusing earlier buffers, and writes them in order", async () => {
-    const path = join(await temporaryDirectory(), "making");
+    const path = join(temporaryDirectory(), "making");
     let inPool = 0;
     let mostInPool = 0;
     const memory = new Set<ArrayBufferLike>();
@@ -77,7 +78,7 @@ describe("writing a snapshot file", () => {
   });
 
   it("verifies every byte of the file", async () => {
-    const path = join(await temporaryDirectory(), "whole");
+    const path = join(temporaryDirectory(), "whole");
     await writeSnapshot(path, header, pieces(2), inlineJobs, isStopped);
     const whole = await readFile(path);
     for (let position = 0; position < whole.byteLength; position += 1) {
@@ -89,7 +90,7 @@ describe("writing a snapshot file", () => {
   });
 
   it("writes no block for rows that snapshots exclude", async () => {
-    const directory = await temporaryDirectory();
+    const directory = temporaryDirectory();
     const empty = await writeSnapshot(join(directory, "a"), header, pieces(0), inlineJobs, isStopped);
     const uncarried = new MemoryStateStorage();
     await uncarried.write([{ key: Uint8Array.of(rowPrefixes.batch), value: Uint8Array.of(1) }]);
@@ -99,7 +100,7 @@ describe("writing a snapshot file", () => {
   });
 
   it("fails once when blocks fail, with the reason, and leaves nothing behind in the pool", async () => {
-    const path = join(await temporaryDirectory(), "making");
+    const path = join(temporaryDirectory(), "making");
     let begun = 0;
     let ended = 0;
     const jobs: SnapshotJobs = {
@@ -119,7 +120,7 @@ describe("writing a snapshot file", () => {
   });
 
   it("handles a block's failure at once while the next rows are read, or the thread would exit", async () => {
-    const path = join(await temporaryDirectory(), "making");
+    const path = join(temporaryDirectory(), "making");
     const rows = pieces(2, blockBytesTarget);
     const slow: Pick<StateSnapshot, "next"> = {
       next: async () => {
@@ -142,14 +143,14 @@ describe("writing a snapshot file", () => {
   });
 
   it("fails with a readable error if the file cannot be written", async () => {
-    const path = join(await temporaryDirectory(), "missing", "making");
+    const path = join(temporaryDirectory(), "missing", "making");
     const error = await rejection(() => writeSnapshot(path, header, pieces(1), inlineJobs, isStopped));
     expect(error).to.be.instanceOf(StorageError);
     expect(error.message).to.equal(`cannot write the snapshot ${path}: ENOENT`);
   });
 
   it("fails with the error of the state that it reads", async () => {
-    const path = join(await temporaryDirectory(), "making");
+    const path = join(temporaryDirectory(), "making");
     const rows = { ...pieces(0), next: () => Promise.reject(new StorageError("cannot read the state")) };
     const error = await rejection(() => writeSnapshot(path, header, rows, inlineJobs, isStopped));
     expect(error.message).to.equal("cannot read the state");

@@ -18,6 +18,7 @@ import { openStateDatabase } from "../../../../src/storage/state/level-state-sto
 import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts";
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { type OpenedGeneration, StateGenerations } from "../../../../src/storage/state-generations.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { command, compact, Rows, runToCompletion } from "../../kv/support.ts";
 import { allChanges, changeOf, fill, modelOf, recordOf, wanted } from "./read-views.ts";
@@ -32,7 +33,6 @@ import {
   owner,
   put,
   TestLevelHandles,
-  temporaryDirectory,
 } from "./support.ts";
 
 const large = (letter: string): string => letter.repeat(1000);
@@ -163,11 +163,11 @@ describe("a history that changes its format", () => {
   }
 
   it("loses nothing in a crash before or after any write, with trims in between", async () => {
-    let home = await temporaryDirectory();
+    let home = temporaryDirectory();
     let opened: OpenedGeneration = (await start(home)).opened;
     // A copy of an open directory is what `kill -9` leaves.
     const crash = async (): Promise<OpenedGeneration> => {
-      const copy = await temporaryDirectory();
+      const copy = temporaryDirectory();
       await copyPart(home, copy);
       home = copy;
       return (await start(home)).opened;
@@ -193,7 +193,7 @@ describe("a history that changes its format", () => {
   });
 
   it("travels in a snapshot with both formats, and continues from it", async () => {
-    const { snapshots, generations, opened } = await start(await temporaryDirectory());
+    const { snapshots, generations, opened } = await start(temporaryDirectory());
     const meta = await fill(opened.storage, log.slice(0, 7), [1]);
     const id = { index: meta.appliedIndex, term: meta.appliedTerm };
     const rows = opened.storage.snapshot();

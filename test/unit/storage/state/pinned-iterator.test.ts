@@ -1,6 +1,3 @@
-import { mkdtemp, realpath, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { metaKey } from "../../../../src/kv/rows/keys.ts";
@@ -12,6 +9,7 @@ import {
 } from "../../../../src/storage/state/level-state-storage.ts";
 import { readRow } from "../../../../src/storage/state/read/point-reads.ts";
 import type { Row, RowCursor } from "../../../../src/storage/state/state-storage.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 
 describe("rows that are overwritten during a long scan", function () {
   this.timeout(60_000);
@@ -28,7 +26,7 @@ describe("rows that are overwritten during a long scan", function () {
     ]);
 
   beforeEach(async () => {
-    directory = await realpath(await mkdtemp(join(tmpdir(), "balsa-pinned-")));
+    directory = temporaryDirectory();
     database = await openStateDatabase(directory);
     storage = new LevelStateStorage(database);
     await writeRound(0);
@@ -36,7 +34,6 @@ describe("rows that are overwritten during a long scan", function () {
 
   afterEach(async () => {
     await storage.close();
-    await rm(directory, { recursive: true });
   });
 
   /** If a merge keeps only one version of each row, no later merge can reorder versions. */

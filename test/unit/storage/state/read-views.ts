@@ -17,11 +17,12 @@ import {
   type StateDatabase,
 } from "../../../../src/storage/state/level-state-storage.ts";
 import type { RowCursor, RowView, StateStorage } from "../../../../src/storage/state/state-storage.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { authorizeNaively } from "../../kv/commands.ts";
 import { latin1Of, Model, type ModelChange, type ModelRecord } from "../../kv/model.ts";
 import { plain } from "../../kv/plain.ts";
-import { apply, cleanUp, temporaryDirectory } from "./support.ts";
+import { apply, cleanUp } from "./support.ts";
 
 export interface StateFixture {
   readonly storage: StateStorage;
@@ -66,7 +67,7 @@ export class CountingRowView implements RowView {
 
 /** LevelDB: one database for all runs of a property, emptied in between. */
 export async function openLevel(): Promise<() => Promise<StateFixture>> {
-  const path = await temporaryDirectory();
+  const path = temporaryDirectory();
   const reader: StateDatabase = await openStateDatabase(path);
   const storage = await LevelStateStorage.open(path);
   cleanUp(async () => {

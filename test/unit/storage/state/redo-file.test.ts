@@ -4,7 +4,8 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { fitsRedo, type RedoBatch, RedoFile, redoBytesMax } from "../../../../src/storage/state/redo-file.ts";
-import { bytes, cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { bytes, cleansUp, cleanUp } from "./support.ts";
 
 const batch: RedoBatch = {
   number: 2 ** 40,
@@ -26,7 +27,7 @@ describe("the redo file", () => {
   cleansUp();
 
   it("gives another handle the batch that was saved last, even a shorter one", async () => {
-    const directory = await temporaryDirectory();
+    const directory = temporaryDirectory();
     const [writer, reader] = [fileIn(directory), fileIn(directory)];
     expect(reader.load()).to.equal(null);
     writer.save(batch);
@@ -41,14 +42,14 @@ describe("the redo file", () => {
     const rowsOf = (valueBytes: number) => [{ key: bytes("k"), value: new Uint8Array(valueBytes).fill(7) }];
     expect(fitsRedo(rowsOf(redoBytesMax - 9), redoBytesMax)).to.equal(true);
     expect(fitsRedo(rowsOf(redoBytesMax - 8), redoBytesMax)).to.equal(false);
-    const file = fileIn(await temporaryDirectory());
+    const file = fileIn(temporaryDirectory());
     const largest = { number: 1, afterIndex: 0, rows: rowsOf(redoBytesMax - 9) };
     file.save(largest);
     expect(file.load()).to.deep.equal(largest);
   });
 
   it("returns no batch if any byte is changed, or its end is missing", async () => {
-    const directory = await temporaryDirectory();
+    const directory = temporaryDirectory();
     const [file, path] = [fileIn(directory), join(directory, "redo")];
     file.save(batch);
     const whole = await readFile(path);
@@ -64,7 +65,7 @@ describe("the redo file", () => {
   });
 
   it("reports its name when it cannot be written or read", async () => {
-    const directory = await temporaryDirectory();
+    const directory = temporaryDirectory();
     await mkdir(join(directory, "redo"));
     expect(() => fileIn(directory).save(batch)).to.throw(StorageError, /cannot write the state in .*redo: EISDIR/);
     expect(() => fileIn(directory).load()).to.throw(StorageError, /cannot read the state in .*redo: EISDIR/);

@@ -10,23 +10,13 @@ import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-dir
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { type RedoBatch, RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { StateGenerations } from "../../../../src/storage/state-generations.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { runToCompletion } from "../../kv/support.ts";
-import {
-  apply,
-  batchOptions,
-  bytes,
-  cleansUp,
-  cleanUp,
-  del,
-  owner,
-  put,
-  TestLevelHandles,
-  temporaryDirectory,
-} from "./support.ts";
+import { apply, batchOptions, bytes, cleansUp, cleanUp, del, owner, put, TestLevelHandles } from "./support.ts";
 
 /** A state with `a` and `b`. A batch that changes one and deletes the other exists only in its redo file. */
 async function withPendingBatch(changes: Partial<RedoBatch> = {}) {
-  const home = await temporaryDirectory();
+  const home = temporaryDirectory();
   const snapshots = await SnapshotDirectory.open(join(home, "snapshots"));
   const generations = new StateGenerations(
     { directory: join(home, "state"), owner },

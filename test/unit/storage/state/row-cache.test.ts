@@ -13,8 +13,9 @@ import type { RowChange, RowChanges } from "../../../../src/kv/rows/row.ts";
 import { RowCache, type RowCacheLimits } from "../../../../src/storage/state/cache/row-cache.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import { collectGarbage } from "../../../support/garbage.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
-import { bytes, cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
+import { bytes, cleansUp, cleanUp } from "./support.ts";
 
 const limits: RowCacheLimits = {
   filterBytesMax: 1024 * 1024,
@@ -290,7 +291,7 @@ describe("the row cache", () => {
   });
 
   it("scans the keys that an earlier process left in LevelDB", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const before = await LevelStateStorage.open(path);
     const written = Array.from({ length: 10_000 }, (_, at) => change(keyOf(`key-${at}`), String(at)));
     await before.write(written);

@@ -2,7 +2,8 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import type { ScatteredScan } from "../../../../src/storage/state/scattered-rows.ts";
-import { cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { cleansUp, cleanUp } from "./support.ts";
 
 /** Sorts by group, then by position. */
 function key(group: number, position: number): Uint8Array {
@@ -18,7 +19,7 @@ describe("scans of scattered rows", () => {
 
   /** Groups of 0, 1, 2, 3 and 2 000 rows in turn. */
   async function opened(): Promise<LevelStateStorage> {
-    const storage = await LevelStateStorage.open(await temporaryDirectory());
+    const storage = await LevelStateStorage.open(temporaryDirectory());
     cleanUp(() => storage.close());
     const sizes = Array.from({ length: 50 }, (_, group) => sizeOf(group));
     const rows = sizes.flatMap((size, group) => Array.from({ length: size }, (_, position) => key(group, position)));

@@ -6,7 +6,8 @@ import { compareBytes, currentKey, historyKey } from "../../../../src/kv/rows/ke
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import { between, type ReclaimLimits, SpaceReclaimer } from "../../../../src/storage/state/space-reclaimer.ts";
 import { bytesIn } from "../../../support/directory-bytes.ts";
-import { bytes, cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { bytes, cleansUp, cleanUp } from "./support.ts";
 
 const mebi = 1024 * 1024;
 const bounds: ReclaimLimits = { bytesMin: mebi, stepBytesMax: 4 * mebi, busyBytesMin: 8 * mebi };
@@ -63,7 +64,7 @@ describe("the space of dropped history", () => {
   }
 
   it("is reclaimed in an idle store, in steps, without losing a live row", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const storage = await opened(path);
     await fill(storage, chunkKey);
     await drop(storage, chunkKey);
@@ -79,7 +80,7 @@ describe("the space of dropped history", () => {
   });
 
   it("is reclaimed once the snapshot that still sees it is closed", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const storage = await opened(path);
     await fill(storage, chunkKey);
     const snapshot = storage.snapshot();
@@ -96,7 +97,7 @@ describe("the space of dropped history", () => {
   });
 
   it("is left to LevelDB under heavy writes", async () => {
-    const storage = await opened(await temporaryDirectory());
+    const storage = await opened(temporaryDirectory());
     const space = new SpaceReclaimer(storage, chunks + 1, bounds);
     await fill(storage, chunkKey);
     await drop(storage, chunkKey);
@@ -109,7 +110,7 @@ describe("the space of deleted keys", () => {
   cleansUp();
 
   it("is reclaimed after a restart, if the remaining rows are much smaller than their tables", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const storage = await LevelStateStorage.open(path);
     await fill(storage, userKey);
     await drop(storage, userKey);
@@ -129,7 +130,7 @@ describe("the space of deleted keys", () => {
   });
 
   it("is reclaimed with their rows once they were most of the data, and not before", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const storage = await LevelStateStorage.open(path);
     cleanUp(() => storage.close());
     await fill(storage, userKey);
@@ -151,7 +152,7 @@ describe("the space of overwritten values", () => {
   cleansUp();
 
   it("is reclaimed on a small disk once enough has been written, and only once", async () => {
-    const storage = await LevelStateStorage.open(await temporaryDirectory());
+    const storage = await LevelStateStorage.open(temporaryDirectory());
     cleanUp(() => storage.close());
     const space = new SpaceReclaimer(storage, 0, { ...bounds, busyBytesMin: Infinity, changedShare: 1 / 16 });
     const diskBytes = () => storage.diskBytes(userKey(0), userKey(chunks + 1));

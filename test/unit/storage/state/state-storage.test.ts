@@ -4,11 +4,12 @@ import { adoptLatch, TerminationLatch } from "../../../../src/base/async/termina
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { LevelStateStorage, openStateDatabase } from "../../../../src/storage/state/level-state-storage.ts";
 import { type Row, type StateStorage, snapshotStepBytes } from "../../../../src/storage/state/state-storage.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
-import { bytes, cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
+import { bytes, cleansUp, cleanUp } from "./support.ts";
 
 async function openLevel(): Promise<StateStorage> {
-  const storage = await LevelStateStorage.open(await temporaryDirectory());
+  const storage = await LevelStateStorage.open(temporaryDirectory());
   cleanUp(() => storage.close());
   return storage;
 }
@@ -139,7 +140,7 @@ describe("the state storage in LevelDB", () => {
   cleansUp();
 
   it("keeps its rows after reopening", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const first = await LevelStateStorage.open(path);
     await first.write([row("b", "1")]);
     await first.close();
@@ -152,7 +153,7 @@ describe("the state storage in LevelDB", () => {
   async function openWatched(
     write: (sync: boolean | undefined, go: () => Promise<void>) => Promise<void>,
   ): Promise<LevelStateStorage> {
-    const database = await openStateDatabase(await temporaryDirectory());
+    const database = await openStateDatabase(temporaryDirectory());
     const makeBatch = database.batch.bind(database);
     const watched = (): ReturnType<typeof makeBatch> => {
       const batch = makeBatch();
@@ -195,7 +196,7 @@ describe("the state storage in LevelDB", () => {
   });
 
   it("cannot be terminated while LevelDB copies an array of rows, which would write a part of them", async () => {
-    const database = await openStateDatabase(await temporaryDirectory());
+    const database = await openStateDatabase(temporaryDirectory());
     const storage = new LevelStateStorage(database);
     cleanUp(() => storage.close());
     const latch = new TerminationLatch();
@@ -207,7 +208,7 @@ describe("the state storage in LevelDB", () => {
   });
 
   it("fails with a StorageError when it cannot write, and writes nothing afterwards", async () => {
-    const storage = await LevelStateStorage.open(await temporaryDirectory());
+    const storage = await LevelStateStorage.open(temporaryDirectory());
     await storage.close();
     for (let attempt = 0; attempt < 2; attempt++)
       expect(await storage.write([row("b", "1")]).catch((error: unknown) => error)).to.be.instanceOf(Error);

@@ -8,8 +8,9 @@ import { emptyMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { RowStateView } from "../../../../src/storage/state/read/row-state-view.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
-import { apply, bytes, cleansUp, cleanUp, del, put, temporaryDirectory } from "./support.ts";
+import { apply, bytes, cleansUp, cleanUp, del, put } from "./support.ts";
 
 class Cells {
   revisionApplied = 0;
@@ -216,7 +217,7 @@ describe("the view of the state in LevelDB", () => {
   cleansUp();
 
   it("reads through its own handle what the store writes through another", async () => {
-    const path = await temporaryDirectory();
+    const path = temporaryDirectory();
     const storage = await LevelStateStorage.open(path);
     cleanUp(() => storage.close());
     const cells = new SharedCounters(createCounterMemory());

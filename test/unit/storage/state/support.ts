@@ -1,11 +1,8 @@
 /**
  * @module
- * Temporary directories, a stand-in for the main thread's LevelDB handles, and helpers that apply entries to a state.
+ * A test's clean-up, a stand-in for the main thread's LevelDB handles, and helpers that apply entries to a state.
  */
 
-import { mkdtemp, realpath, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { afterEach } from "mocha";
 import { decode, encode } from "../../../../src/base/cbor/codec.ts";
@@ -33,18 +30,11 @@ export function cleanUp(work: () => Promise<unknown>): void {
   cleanups.push(work);
 }
 
-/** Call inside a `describe` whose tests use `cleanUp` or `temporaryDirectory`. */
+/** Call inside a `describe` whose tests use `cleanUp`. */
 export function cleansUp(): void {
   afterEach(async () => {
     for (let work = cleanups.pop(); work !== undefined; work = cleanups.pop()) await work();
   });
-}
-
-/** A real path under the system's temporary directory, removed after the test. */
-export async function temporaryDirectory(): Promise<string> {
-  const path = await realpath(await mkdtemp(join(tmpdir(), "balsa-state-")));
-  cleanUp(() => rm(path, { recursive: true, force: true }));
-  return path;
 }
 
 /** Holds the first handle of each path, as the main thread does. */

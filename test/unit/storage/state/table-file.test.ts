@@ -6,11 +6,12 @@ import { describe, it } from "mocha";
 import { createRandom, drawBelow } from "../../../../src/raft/random.ts";
 import { stateDatabaseOptions } from "../../../../src/storage/state/generation.ts";
 import { inspectTable } from "../../../../src/storage/state/verify/table-file.ts";
-import { bytes, cleansUp, temporaryDirectory } from "./support.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { bytes, cleansUp } from "./support.ts";
 
 /** A table of several blocks, written by LevelDB. */
 async function tableOf(rows: number): Promise<string> {
-  const path = await temporaryDirectory();
+  const path = temporaryDirectory();
   const open = async (): Promise<Level<Uint8Array, Uint8Array>> => {
     const database = new Level<Uint8Array, Uint8Array>(path, { ...stateDatabaseOptions });
     await database.open();

@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { beforeEach } from "mocha";
 import { fileCallsOf } from "../../../support/host/file-calls.ts";
 import { skipOnWindows } from "../../../support/host/platform.ts";
-import { cleansUp, temporaryDirectory } from "../state/support.ts";
+import { temporaryDirectory } from "../../../support/host/temporary.ts";
+import { cleansUp } from "../state/support.ts";
 
 export interface RecordedDirectory {
   readonly at: (name?: string) => string;
@@ -20,7 +21,7 @@ export function recordedDirectory(): RecordedDirectory {
   cleansUp();
   beforeEach(async function () {
     skipOnWindows(this, "sync of directories");
-    root = await temporaryDirectory();
+    root = temporaryDirectory();
   });
   return { at: (name = "") => join(root, name), callsOf: (call) => fileCallsOf(root, call) };
 }

@@ -1,11 +1,11 @@
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { type IncomingMessage } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { readBackup } from "../../../../../src/storage/backup/backup-file.ts";
+import { temporaryDirectory } from "../../../../support/host/temporary.ts";
 import { problemOf, sendRequest } from "../../../../support/server/client.ts";
 import { describeEachMode, startRequest } from "../../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
@@ -17,13 +17,12 @@ describeEachMode("http: GET /snapshot", () => {
   let directory = "";
 
   beforeEach(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-snapshot-"));
+    directory = temporaryDirectory();
     node = await FakeNode.start();
   });
 
   afterEach(async () => {
     await node.stop();
-    rmSync(directory, { recursive: true, force: true });
     expect(node.failures).to.deep.equal([]);
   });
 

@@ -5,10 +5,9 @@
 
 import dns from "node:dns";
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { mock } from "node:test";
@@ -21,6 +20,7 @@ import { openDestination } from "../../../../../src/auto/backups/destination.ts"
 import { usesPathStyle } from "../../../../../src/auto/backups/s3/url-store.ts";
 import { collect } from "../../../../support/streams.ts";
 import { until } from "../../../../support/until.ts";
+import { temporaryDirectory } from "../../../../support/host/temporary.ts";
 
 describe("a bucket's URL", () => {
   const { signal } = new AbortController();
@@ -99,16 +99,12 @@ describe("a bucket's URL", () => {
 
   it("has the bucket in the path if the SDK's config file names an endpoint without TLS", () =>
     withServer(async (_, requests) => {
-      const directory = await mkdtemp(join(tmpdir(), "balsa-aws-"));
-      try {
-        const AWS_CONFIG_FILE = join(directory, "config");
-        await writeFile(AWS_CONFIG_FILE, `[default]\nendpoint_url = ${process.env["AWS_ENDPOINT_URL_S3"]}\n`);
-        Object.assign(process.env, { AWS_CONFIG_FILE, AWS_ENDPOINT_URL_S3: "", AWS_ENDPOINT_URL: "" });
-        expect(await collect(openDestination("s3://acme/shop").list(signal))).to.deep.equal(["a"]);
-        expect(requests[0]?.url).to.match(/^\/acme\/\?/);
-      } finally {
-        await rm(directory, { recursive: true });
-      }
+      const directory = temporaryDirectory();
+      const AWS_CONFIG_FILE = join(directory, "config");
+      await writeFile(AWS_CONFIG_FILE, `[default]\nendpoint_url = ${process.env["AWS_ENDPOINT_URL_S3"]}\n`);
+      Object.assign(process.env, { AWS_CONFIG_FILE, AWS_ENDPOINT_URL_S3: "", AWS_ENDPOINT_URL: "" });
+      expect(await collect(openDestination("s3://acme/shop").list(signal))).to.deep.equal(["a"]);
+      expect(requests[0]?.url).to.match(/^\/acme\/\?/);
     }));
 
   it("takes a large upload at the endpoint's last address while DNS fails", () =>

@@ -16,9 +16,7 @@ describe("the details of a queue's items", () => {
   const both = { stacks: true, startTimes: true };
 
   async function list(state: ListedState, options?: object): Promise<ListedItem<unknown>[]> {
-    const items: ListedItem<unknown>[] = [];
-    for await (const item of stage.cluster.client.queue("q").list(state, options)) items.push(item);
-    return items;
+    return await Array.fromAsync(stage.cluster.client.queue("q").list(state, options));
   }
 
   function importArchive(): never {

@@ -30,9 +30,7 @@ describe("the lines of a queue", () => {
   }
 
   async function listed(state: ListedState): Promise<unknown[]> {
-    const items = [];
-    for await (const item of queue().list(state)) items.push(item);
-    return items;
+    return await Array.fromAsync(queue().list(state));
   }
 
   for (const [how, options] of Object.entries({ "a take": {}, "a transaction": { keep: "1s" } })) {

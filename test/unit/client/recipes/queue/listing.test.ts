@@ -18,9 +18,7 @@ describe("the listings of a work queue", () => {
   const inMs = (ms: number): Date => new Date(stage.cluster.now.getTime() + ms);
 
   async function list(state: ListedState, from = queue(), options = {}): Promise<ListedItem<unknown>[]> {
-    const items: ListedItem<unknown>[] = [];
-    for await (const item of from.list(state, options)) items.push(item);
-    return items;
+    return await Array.fromAsync(from.list(state, options));
   }
 
   /** Compares each listing with the ids, with its count, and with `get`. */

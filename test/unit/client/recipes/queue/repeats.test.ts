@@ -35,9 +35,7 @@ describe("a queue's repeats", () => {
   }
 
   async function listed(): Promise<unknown[]> {
-    const repeats = [];
-    for await (const repeat of queue().repeats()) repeats.push(repeat);
-    return repeats;
+    return await Array.fromAsync(queue().repeats());
   }
 
   async function requestsDuring(work: () => Promise<unknown>): Promise<string[]> {

@@ -1,12 +1,12 @@
 import { existsSync, readdirSync, readlinkSync } from "node:fs";
-import { mkdir, mkdtemp, readdir, readFile, realpath, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { DamageError, StorageError } from "../../../../../src/base/errors/balsa-error.ts";
 import { DiskSlotFile } from "../../../../../src/storage/log/watermark/slot-file.ts";
 import { skip, skipOnWindows } from "../../../../support/host/platform.ts";
+import { temporaryDirectory } from "../../../../support/host/temporary.ts";
 import { rejection } from "../fixtures.ts";
 
 const openFiles = "/proc/self/fd";
@@ -28,15 +28,14 @@ describe("the watermark file", () => {
   let path: string;
   let file: DiskSlotFile;
 
-  beforeEach(async () => {
-    directory = await realpath(await mkdtemp(join(tmpdir(), "balsa-slot-file-")));
+  beforeEach(() => {
+    directory = temporaryDirectory();
     path = join(directory, "watermark");
     file = new DiskSlotFile(path);
   });
 
-  afterEach(async () => {
+  afterEach(() => {
     file.close();
-    await rm(directory, { recursive: true, force: true });
   });
 
   it("is absent at first, and then holds what is written to it", async () => {

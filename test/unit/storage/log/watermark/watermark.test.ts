@@ -1,5 +1,3 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -7,6 +5,7 @@ import { DamageError, StorageError } from "../../../../../src/base/errors/balsa-
 import { type Mark, slotBytes } from "../../../../../src/storage/log/watermark/mark.ts";
 import { DiskSlotFile } from "../../../../../src/storage/log/watermark/slot-file.ts";
 import { startProcessTimer, Watermark } from "../../../../../src/storage/log/watermark/watermark.ts";
+import { temporaryDirectory } from "../../../../support/host/temporary.ts";
 import { rejection } from "../fixtures.ts";
 import { identity, MemorySlotFile } from "./fixtures.ts";
 
@@ -268,7 +267,7 @@ describe("the watermark", () => {
   });
 
   it("behaves the same on a real disk", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "balsa-watermark-"));
+    const directory = temporaryDirectory();
     const path = join(directory, "watermark");
     const options = { identity, syncIntervalMs, onFailure: () => {}, startTimer: startProcessTimer };
     const watermark = new Watermark(new DiskSlotFile(path), options);
@@ -283,6 +282,5 @@ describe("the watermark", () => {
     expect(await other.open()).to.deep.equal(mark(6));
     await other.close();
     await watermark.close();
-    await rm(directory, { recursive: true });
   });
 });

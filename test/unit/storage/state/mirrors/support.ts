@@ -10,7 +10,8 @@ import {
   type StateDatabase,
 } from "../../../../../src/storage/state/level-state-storage.ts";
 import type { Row, RowCursor, RowRange } from "../../../../../src/storage/state/state-storage.ts";
-import { bytes, cleanUp, temporaryDirectory } from "../support.ts";
+import { temporaryDirectory } from "../../../../support/host/temporary.ts";
+import { bytes, cleanUp } from "../support.ts";
 
 export const everything: Pick<RowRange, "from" | "to"> = { from: new Uint8Array(0), to: Uint8Array.of(255) };
 export const unlimited: Pick<RowRange, "rowsMax" | "bytesMax"> = {
@@ -33,7 +34,7 @@ export interface State {
 }
 
 export async function openState(): Promise<State> {
-  const path = await temporaryDirectory();
+  const path = temporaryDirectory();
   const database = await openStateDatabase(path);
   cleanUp(() => database.close());
   const storage = await LevelStateStorage.open(path);

@@ -28,21 +28,11 @@ import { ownerRange } from "../../../../../src/storage/state/values/stub.ts";
 import { valueFilePath } from "../../../../../src/storage/state/values/value-files.ts";
 import { StateGenerations } from "../../../../../src/storage/state-generations.ts";
 import { withoutDescriptors } from "../../../../support/host/descriptors.ts";
+import { temporaryDirectory } from "../../../../support/host/temporary.ts";
 import { untilTrue } from "../../../../support/until.ts";
 import { command } from "../../../kv/support.ts";
 import { CountingRowView } from "../read-views.ts";
-import {
-  apply,
-  bytes,
-  cleansUp,
-  cleanUp,
-  del,
-  metadataOf,
-  owner,
-  put,
-  TestLevelHandles,
-  temporaryDirectory,
-} from "../support.ts";
+import { apply, bytes, cleansUp, cleanUp, del, metadataOf, owner, put, TestLevelHandles } from "../support.ts";
 import { described, fileBytes, rowsIn, strictLimits, unlimited, ValueState } from "./support.ts";
 
 const whole = (letter: string): string => letter.repeat(fileBytes);
@@ -168,7 +158,7 @@ describe("a large value", () => {
     ["cut off", (path: string) => truncate(path, 100)],
   ] as const)
     it(`is restored from the snapshot if its file is ${what}`, async () => {
-      const home = await temporaryDirectory();
+      const home = temporaryDirectory();
       const snapshots = await SnapshotDirectory.open(join(home, "snapshots"));
       const place = { directory: join(home, "state"), owner };
       const generations = new StateGenerations(place, snapshots, new TestLevelHandles(), inlineJobs);

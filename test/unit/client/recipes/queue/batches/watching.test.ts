@@ -22,9 +22,7 @@ describe("watchBatch", () => {
   const processHolds = () => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
 
   async function collect(id = "b", signal?: AbortSignal): Promise<BatchProgress[]> {
-    const seen: BatchProgress[] = [];
-    for await (const progress of client.queue("q").watchBatch(id, { signal })) seen.push(progress);
-    return seen;
+    return await Array.fromAsync(client.queue("q").watchBatch(id, { signal }));
   }
 
   beforeEach(async () => {
