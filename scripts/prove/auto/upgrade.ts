@@ -6,7 +6,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { BalsaClient } from "../../../src/client/index.ts";
-import { clusterVersionMin } from "../../../src/storage/format/cluster-version.ts";
 import { canRoll, releases } from "../../release/releases.ts";
 import { entryUrl } from "../../stage/build.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
@@ -19,7 +18,7 @@ import { lostAmong } from "./writer.ts";
 
 const giveUpMs = 60_000;
 const writesBeside = 50;
-const lastRejected = releases.findLast(({ clusterVersion }) => clusterVersion < clusterVersionMin);
+const lastRejected = releases.findLast((release) => !canRoll(release));
 
 export async function autoUpgradeChecks(stage: Stage, { release, directory }: OldBuild): Promise<readonly Check[]> {
   if (!canRoll(release) && release !== lastRejected) return [];
@@ -50,7 +49,7 @@ function waitBeside(stage: Stage, entry: string, destination: Destination): Prom
     await Promise.all(old.map(({ ready }) => ready));
     const current = [1, 2, 3].map(() => deployment.start(behaviour));
     const hasLogged = ({ name }: { readonly name: string }): boolean =>
-      new RegExp(`${name}: error .* is too old .* by way of Balsa 0\\.13`).test(readFileSync(logPath, "utf8"));
+      new RegExp(`${name}: error .* is too old .* by way of Balsa 0\\.14`).test(readFileSync(logPath, "utf8"));
     await eventually(giveUpMs, () => current.every(hasLogged));
     const writes = acknowledged.length + writesBeside;
     const areServing = await eventually(giveUpMs, () => acknowledged.length >= writes);

@@ -16,7 +16,7 @@ import { LargeOverwrites } from "./large-overwrites.ts";
 const writers = 4;
 const entriesUnderLoad = 200;
 const giveUpMs = 60_000;
-const advice = /by way of Balsa 0\.13/;
+const advice = /by way of Balsa 0\.14/;
 
 export async function restartChecks(stage: Stage, old: OldBuild): Promise<readonly Check[]> {
   const nodes = await startAll(await stage.createNodes(3), old.binary);
@@ -31,10 +31,13 @@ export async function restartChecks(stage: Stage, old: OldBuild): Promise<readon
     await awaitWrites(nodes);
     await Promise.all(nodes.map((node) => node.stop()));
     await Promise.all(present.map((node) => node.start()));
-    const checks = [await writeCheck(present, "while one node is absent")];
-    if (old.release.clusterVersion < clusterVersionMin) checks.push(...(await rejectionChecks(old, absent, present)));
+    const checks = [await writeCheck(present, "while one node is absent", clusterVersionMin)];
+    checks.push(...(await rejectionChecks(old, absent, present)));
     await absent.start();
-    checks.push(await writeCheck(nodes, "once all have started"));
+    await eventually(giveUpMs, async () =>
+      (await Promise.all(nodes.map(versionAt))).every((version) => version === clusterVersionMax),
+    );
+    checks.push(await writeCheck(nodes, "once all have started", clusterVersionMax));
     await large.write();
     await awaitWrites(nodes);
     checks.push(...(await lossChecks(nodes, await load.stop())), ...(await large.checks()));
@@ -52,15 +55,18 @@ async function awaitWrites(nodes: readonly StagedNode[]): Promise<void> {
     throw new Error("the cluster commits no writes");
 }
 
-async function writeCheck(nodes: readonly StagedNode[], when: string): Promise<Check> {
+async function versionAt({ url }: StagedNode): Promise<number> {
+  return ((await (await fetch(`${url}/status`)).json()) as { readonly level: number }).level;
+}
+
+async function writeCheck(nodes: readonly StagedNode[], when: string, version: number): Promise<Check> {
   await leaderOf(nodes);
   const outcomes: string[] = [];
-  for (const { id, url } of nodes) {
-    const { status } = await fetch(`${url}/key/written-at`, { method: "PUT", body: id });
-    const { level } = (await (await fetch(`${url}/status`)).json()) as { readonly level: number };
-    outcomes.push(`${status} at ${level}`);
+  for (const node of nodes) {
+    const { status } = await fetch(`${node.url}/key/written-at`, { method: "PUT", body: node.id });
+    outcomes.push(`${status} at ${await versionAt(node)}`);
   }
-  const wanted = nodes.map(() => `204 at ${clusterVersionMax}`);
+  const wanted = nodes.map(() => `204 at ${version}`);
   return same(`a write at each node, and the cluster version, ${when}`, wanted.join(", "), outcomes.join(", "));
 }
 

@@ -27,7 +27,6 @@ import {
   type InstanceRecord,
   type InstanceStatus,
   identityOf,
-  impliedClusterVersionMax,
   type Participant,
   type Promised,
   type Situation,
@@ -118,7 +117,7 @@ function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: 
     clients: all.filter((each) => !voters.includes(each)).map(({ id, round }) => ({ id, round })),
     expect: options.expect,
     dropAfterMs: options.dropAfterMs,
-    ...(clusterVersionMax > impliedClusterVersionMax && { clusterVersionMax }),
+    clusterVersionMax,
     // A replacement passes its checks only with the final backups of a majority.
     lineage: foundedLineage(situation, plan && replaces !== undefined ? { ...plan, isComplete: true } : plan),
     ...(replaces && { replaces }),

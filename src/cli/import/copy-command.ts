@@ -4,7 +4,7 @@
  */
 
 import { isError } from "../../base/errors/caught.ts";
-import { internalsOf } from "../../client/internals.ts";
+import { transactionWidth } from "../../client/api/transaction.ts";
 import { claimStdin, isStdin } from "../args/file-name.ts";
 import type { Flags } from "../args/resolve.ts";
 import { printFields } from "../backup/backup-print.ts";
@@ -51,7 +51,7 @@ export async function runImport(file: string | undefined, folder: string | undef
       if (process.stdin.isTTY) printNotice("reading lines of JSON from stdin until its end (Ctrl-D)");
       progress.text = "";
     }
-    const loader = new KeyLoader(client, undefined, () => internalsOf(client).link.cluster.transactionWidth);
+    const loader = new KeyLoader(client, undefined, transactionWidth);
     const order = new QueueOrder(client, loader, new ValueCheck());
     const position = { line: 0 };
     let skipped = 0;

@@ -9,7 +9,7 @@ import type { Condition } from "../../client/api/put.ts";
 import type { Compare, Operation } from "../../client/api/transaction.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 
-/** Keys per transaction, by default. Every cluster allows this many, even with conditions and a `ttl` each. */
+/** Keys per transaction, by default. A transaction allows this many, even with conditions and a `ttl` each. */
 const defaultKeysMax = 100;
 /** Bytes per transaction. JSON escaping can multiply this by six, which still fits every node's body limit. */
 const bytesMax = 128 * 1024;
@@ -39,7 +39,7 @@ export type ConflictResolver<Change> = (changes: readonly Change[]) => Promise<r
 export class KeyLoader<Change extends KeyChange = LoadedKey> {
   readonly #client: Pick<BalsaClient, "put" | "txn">;
   readonly #resolve: ConflictResolver<Change>;
-  readonly #keysMax: () => number;
+  readonly #keysMax: number;
   #batch = new Map<string, Change>();
   #bytes = 0;
   /** The number of keys stored so far. */
@@ -49,11 +49,11 @@ export class KeyLoader<Change extends KeyChange = LoadedKey> {
   /** The keys that were left because other clients changed them before each attempt. */
   readonly contended: Uint8Array[] = [];
 
-  /** Only changes with a condition need `resolve`. `keysMax` is read for each key, since an upgrade raises it. */
+  /** Only changes with a condition need `resolve`. */
   constructor(
     client: Pick<BalsaClient, "put" | "txn">,
     resolve: ConflictResolver<Change> = (changes) => Promise.resolve(changes),
-    keysMax: () => number = () => defaultKeysMax,
+    keysMax: number = defaultKeysMax,
   ) {
     this.#client = client;
     this.#resolve = resolve;
@@ -64,7 +64,7 @@ export class KeyLoader<Change extends KeyChange = LoadedKey> {
   async add(change: Change): Promise<void> {
     const bytes = sizeOf(change);
     const name = keyName(change.key);
-    if (this.#batch.size >= this.#keysMax() || this.#bytes + bytes > bytesMax || this.#batch.has(name))
+    if (this.#batch.size >= this.#keysMax || this.#bytes + bytes > bytesMax || this.#batch.has(name))
       await this.flush();
     if (bytes > bytesMax) return await this.#store([change]);
     this.#batch.set(name, change);

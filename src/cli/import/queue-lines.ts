@@ -42,7 +42,7 @@ interface Line {
   last: number;
 }
 
-/** Each takes up to two of a transaction's 128 operations. */
+/** Deletions per transaction. Each takes up to two operations. */
 const deletionsMax = 50;
 
 /**

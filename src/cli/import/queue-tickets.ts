@@ -27,7 +27,6 @@ type KeyValue = Pick<LoadedKey, "key" | "value">;
 export class TicketCheck {
   readonly #client: BalsaClient;
   #queue: QueueCheck | undefined;
-  #hasCheckedVersion = false;
   #hasCheckedRates = false;
 
   constructor(client: BalsaClient) {
@@ -42,9 +41,7 @@ export class TicketCheck {
     const name = key.slice(prefix.length);
     const isTracked = isGroupOrBatchKey(key);
     if (!isTracked && !name.startsWith(itemFolder) && !name.startsWith(deadFolder)) return;
-    if (isTracked && !this.#hasCheckedVersion) await this.#checkVersion(prefix);
-    if (!this.#hasCheckedRates && hasGroupRate(key, item.value))
-      await this.#checkVersion(prefix, groupRateClusterVersion);
+    if (!this.#hasCheckedRates && hasGroupRate(key, item.value)) await this.#checkRates(prefix);
     this.#queue ??= await QueueCheck.read(this.#client, prefix);
     if (isTracked) this.#queue.addTracked(name, item.value);
     else this.#queue.addOther(name);
@@ -57,17 +54,16 @@ export class TicketCheck {
     queue?.end();
   }
 
-  /** A node rejects `track` below the version for groups, even in a branch that cannot run. */
-  async #checkVersion(queue: string, clusterVersion?: number): Promise<void> {
-    const put = { key: `${queue}${ticketFolder}-`, value: "{}", track: true, clusterVersion };
+  /** A node rejects this put below the version for rates, even in a branch that cannot run. */
+  async #checkRates(queue: string): Promise<void> {
+    const put = { key: `${queue}${ticketFolder}-`, value: "{}", track: true, clusterVersion: groupRateClusterVersion };
     try {
       await this.#client.txn({ else: [{ put }] });
     } catch (cause) {
       if (!(cause instanceof BalsaError) || cause.code !== "ROUTE_NOT_FOUND") throw cause;
       throw new BalsaError(cause.code, `${queue} has keys of groups or batches: ${cause.message}`);
     }
-    this.#hasCheckedVersion = true;
-    this.#hasCheckedRates = clusterVersion !== undefined;
+    this.#hasCheckedRates = true;
   }
 }
 

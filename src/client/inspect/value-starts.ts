@@ -28,7 +28,7 @@ export function textOfStart({ bytes, size }: ValueStart): string | undefined {
   return undefined;
 }
 
-/** Below cluster version 16, a transaction has 128 operations at most. */
+/** Keys per transaction. */
 const batchKeysMax = 100;
 
 /** Remembers the values of its last call, so a list that is polled transfers only those that have changed. */

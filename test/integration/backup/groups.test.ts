@@ -5,10 +5,7 @@
 
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
@@ -91,17 +88,13 @@ describe("the groups and batches of a queue", () => {
   const restoreArgs = (url = node.httpUrl): string[] => ["snapshot", "restore", path("backup"), "--into", url];
   const importArgs = (url = node.httpUrl): string[] => ["import", path("export"), "--endpoints", url];
 
-  async function expectFailures(url: string, reason: string): Promise<void> {
-    for (const args of [importArgs(url), [...restoreArgs(url), "--overwrite"]]) {
-      const { code, stderr } = await callCli(args);
-      expect([code, stderr.includes(reason)], stderr).to.deep.equal([1, true]);
-    }
-  }
-
   /** Neither command changes a key. */
   async function expectRejection({ client, httpUrl }: BalsaNode, reason: string): Promise<void> {
     const { revision } = await client.keysPage({ prefix: "" });
-    await expectFailures(httpUrl, reason);
+    for (const args of [importArgs(httpUrl), [...restoreArgs(httpUrl), "--overwrite"]]) {
+      const { code, stderr } = await callCli(args);
+      expect([code, stderr.includes(reason)], stderr).to.deep.equal([1, true]);
+    }
     expect(await client.keysPage({ prefix: "" })).to.include({ revision });
   }
 
@@ -187,7 +180,7 @@ describe("the groups and batches of a queue", () => {
     expect(await collect(node.client.keys({ prefix: "" }))).to.have.length(1);
   });
 
-  it("are not loaded into a cluster that a silent member holds at version 15", async () => {
+  it("are not loaded with a rate into a cluster that a silent member holds at version 16", async () => {
     const options = { id: "n1", data: path("held") };
     const incarnation = "1".repeat(32);
     const identity = { nodeId: "n1", clusterId: "c".repeat(32), incarnation, begin: { kind: "bootstrap" } } as const;
@@ -204,24 +197,16 @@ describe("the groups and batches of a queue", () => {
     await writeIdentity(layout, identity);
     await using held = await startNode(options);
     await held.ready();
-    await expectRejection(held, "start or remove those that are down. Under auto");
-  });
-
-  it("are not loaded into a node of 0.13", async () => {
-    const bodies: Promise<string>[] = [];
-    // It responds as a node of 0.13 does to a tracked put.
-    const earlier = createServer((request, response) => {
-      bodies.push(text(request));
-      const detail = 'else[0].put has the field "track", which is unknown';
-      response.writeHead(400, { "content-type": "application/problem+json" });
-      response.end(JSON.stringify({ code: "BAD_REQUEST", status: 400, outcome: "not-applied", detail }));
-    });
-    await once(earlier.listen(0, "127.0.0.1"), "listening");
-    try {
-      await expectFailures(`http://127.0.0.1:${(earlier.address() as AddressInfo).port}`, "need cluster version 16");
-    } finally {
-      earlier.close().closeAllConnections();
-    }
-    expect((await Promise.all(bodies)).map((body) => body.includes('"track":true'))).to.deep.equal([true, true]);
+    writeFileSync(path("rated"), backupBytes([backupKey("balsa/queue/q/group/YQ", '{"rateMax":1,"ratePerMs":1}')]));
+    const { code, stderr } = await callCli([
+      "snapshot",
+      "restore",
+      path("rated"),
+      "--into",
+      held.httpUrl,
+      "--overwrite",
+    ]);
+    expect([code, stderr.includes("start or remove those that are down. Under auto")], stderr).to.deep.equal([1, true]);
+    expect(await held.client.count({ prefix: "balsa/queue/" })).to.equal(0);
   });
 });

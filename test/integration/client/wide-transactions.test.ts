@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import type { Operation } from "../../../src/client/index.ts";
-import { internalsOf } from "../../../src/client/internals.ts";
 import { startCluster } from "../../../src/index.ts";
 
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
@@ -19,7 +18,7 @@ describe("transactions in a new cluster", () => {
   const rejectionOf = (then: readonly Operation[]): Promise<unknown> =>
     cluster.client.txn({ then }).catch((cause: unknown) => cause);
 
-  it("have 1024 operations and compares, and the client learns that", async () => {
+  it("have 1024 operations and compares", async () => {
     const { client } = cluster;
     const keys = numbers(1024).map((at) => `widest/${at}`);
     const { succeeded, results } = await client.txn({
@@ -27,7 +26,6 @@ describe("transactions in a new cluster", () => {
       then: keys.map((key) => ({ put: { key, value: key, expires: "1h" } })),
     });
     expect([succeeded, results?.length]).to.deep.equal([true, 1024]);
-    expect(internalsOf(client).link.cluster.transactionWidth).to.equal(1024);
     const read = await client.txn({ then: keys.map((key) => ({ get: { key } })) });
     expect(read.results?.filter((result) => "get" in result && result.get !== null)).to.have.length(1024);
   });

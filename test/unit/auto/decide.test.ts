@@ -56,18 +56,21 @@ describe("an empty instance", () => {
 
   it("proposes a founding if it has the lowest id", () => {
     const lineage = { line: 1, generation: 1, origin: { parent: null, knownGeneration: 0 } };
-    expect(written(at(1, both)).stage).to.deep.equal({ ...promised, founding: { ...founding, lineage } });
+    expect(written(at(1, both)).stage).to.deep.equal({
+      ...promised,
+      founding: { ...founding, clusterVersionMax: 16, lineage },
+    });
     expect(reason(at(2, [peer(1), peer(3)]))).to.include("about to propose");
   });
 
-  it("proposes a cluster version above 15 only if every participant supports it, and stores it", () => {
-    const later = { clusterVersionMax: 16 };
+  it("proposes the highest cluster version that every participant supports, and stores it", () => {
+    const later = { clusterVersionMax: 18 };
     const process = { ...at(1, []).process, ...later };
     const versions = [peer(3, later), peer(3)].map((third) => {
       const { stage } = parseRecord(formatRecord(written(at(1, [peer(2, later), third], { process }))));
       return (stage as Promised).founding.clusterVersionMax;
     });
-    expect(versions).to.deep.equal([16, undefined]);
+    expect(versions).to.deep.equal([18, 16]);
   });
 
   it("makes five of seven instances voters", () => {

@@ -31,7 +31,7 @@ export const voter: NodeView = {
   id: "n",
   heldSlots: 5,
   voters: [],
-  clusterVersion: 15,
+  clusterVersion: 16,
   isCaughtUp: true,
   isAccepted: true,
 };
@@ -48,7 +48,7 @@ export const recordOf = (n: number, stage: Stage = { kind: "empty" }): InstanceR
 });
 
 export function processOf(n: number): ProcessView {
-  return { processId: idOf(n), mode: "staying", startedAtMs: 1_000, readyAtMs: null, clusterVersionMax: 15 };
+  return { processId: idOf(n), mode: "staying", startedAtMs: 1_000, readyAtMs: null, clusterVersionMax: 16 };
 }
 
 export function peer(n: number, changes: Partial<InstanceStatus> = {}): { address: string; status: InstanceStatus } {

@@ -54,7 +54,7 @@ describe("the polls of an instance", () => {
   });
 
   it("count an instance that is too old as a failure, and keep its record", async () => {
-    const addresses = [await serve({ ...status, clusterVersionMax: 14 })];
+    const addresses = [await serve({ ...status, clusterVersionMax: 15 })];
     await polls.refresh(addresses);
     const outdated = emptyRecord(status.name, status.id);
     expect(pollsOf(polls.book, addresses)).to.eql([

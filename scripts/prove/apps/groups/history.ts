@@ -285,7 +285,7 @@ export class History {
       if (!finished.delete(batch) && !this.#endsWithoutItem(batch)) this.#fail(kind, batchIdOf(batch));
     }
     for (const batch of finished) this.#fail(kind, batchIdOf(batch));
-    // A worker of 0.13 sees no `job.batch`, so the stored counts are checked too.
+    // A worker gets `job.batch` from these stored counts.
     for (const json of folderOf(this.#changes, `${importsPrefix}index/waiting/`).puts.values()) {
       const { id, own } = JSON.parse(json) as { id: string; own?: Counts };
       this.#checkCounts(this.#lastSteps.get(id) ?? -1, own);

@@ -4,8 +4,7 @@
  * leader may be about to raise the version. So such a request is rejected for good only after a barrier and a delay.
  */
 
-import { groupsClusterVersion } from "../../../kv/limits.ts";
-import { type Requirement, requirementOf, wideTransactions } from "../../../kv/requirement.ts";
+import { type Requirement, requirementOf } from "../../../kv/requirement.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import { clusterVersionMax } from "../../../storage/format/cluster-version.ts";
 import type { IngressContext } from "../context.ts";
@@ -90,12 +89,10 @@ function requirementOfRequest(request: IngressRequest): Requirement | undefined 
   return requirementOf(request.operation.transaction);
 }
 
-function rejectionOf(requirement: Requirement): Rejection {
-  const { feature, version } = requirement;
-  const release = version > groupsClusterVersion ? "0.15" : "0.14";
+function rejectionOf({ feature, version }: Requirement): Rejection {
   return rejection(
-    requirement === wideTransactions ? "BAD_REQUEST" : "ROUTE_NOT_FOUND",
-    `${feature} need cluster version ${version}: upgrade every member to Balsa ${release} or later, and start or ` +
+    "ROUTE_NOT_FOUND",
+    `${feature} need cluster version ${version}: upgrade every member to Balsa 0.15 or later, and start or ` +
       "remove those that are down. Under auto, this holds for every address in the list of peers",
   );
 }

@@ -145,8 +145,7 @@ A transaction that writes has the overdue keys of its ranges deleted first, exce
 are more than 2048, it gets 503 \`OVERLOADED\` until the leader has caught up.
 
 A transaction has at most 1024 operations, 1024 compares and 128 puts with a \`ttl\`, in all its branches
-and up to 16 levels of nested transactions. Its response has at most 16 MiB and 10 000 keys. The header
-\`Balsa-Cluster-Version\` has the cluster version: below 16, all three limits are 128.
+and up to 16 levels of nested transactions. Its response has at most 16 MiB and 10 000 keys.
 
 A read-only transaction writes no log entry, and takes \`level\`, \`max-age\` and \`Balsa-Min-Revision\`, but
 not \`revision\`.`,

@@ -6,9 +6,10 @@
 
 import { type IngressRequest, type Rejection, rejection } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
+import { comparesMax, operationsMax } from "../../../../src/kv/limits.ts";
 import { leasesUsed } from "../../../../src/kv/permission.ts";
 import { isWideLeaseId } from "../../../../src/kv/rows/lease-id.ts";
-import { isWide, sizeOf, type TransactionOperation, wholeRange } from "../../../../src/kv/transaction.ts";
+import { sizeOf, type TransactionOperation, wholeRange } from "../../../../src/kv/transaction.ts";
 import { clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
 import type { SimulatedProcess } from "./process.ts";
 
@@ -29,7 +30,8 @@ export function oldIngressRejection({ raft, ingress }: SimulatedProcess, request
 function versionOf(operation: Operation | TransactionOperation): number {
   switch (operation.kind) {
     case "txn": {
-      if (isWide(sizeOf(operation.transaction))) return 16;
+      const { operations, compares } = sizeOf(operation.transaction);
+      if (operations > operationsMax || compares > comparesMax) return 16;
       const { success, failure } = operation.transaction;
       return Math.max("now" in operation ? 15 : 1, ...[...success, ...failure].map(versionOf));
     }

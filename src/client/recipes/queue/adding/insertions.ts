@@ -3,8 +3,7 @@
  * Packs new items into transactions.
  */
 
-import type { Operation } from "../../../api/transaction.ts";
-import { narrowWidth } from "../../../call/known-cluster.ts";
+import { type Operation, transactionWidth } from "../../../api/transaction.ts";
 import type { QueueLayout } from "../layout.ts";
 import { type NewItem, putIfNew, putItem } from "./new-item.ts";
 
@@ -23,6 +22,8 @@ type Limits = Readonly<Record<"items" | "count" | "size", number>>;
 /** More items in one transaction would delay other clients' writes. A larger item is sent alone. */
 const runMax = { items: 146, size: 128 * 1024 };
 const flightMax: Limits = { items: 2 * runMax.items, count: Number.POSITIVE_INFINITY, size: 4 * runMax.size };
+/** Up to this many puts, `putAll` saves too little. */
+const fewPutsMax = 128;
 
 export function insertionOf(layout: QueueLayout, item: NewItem): Insertion {
   const operations = item.settings.id === undefined ? putItem(layout, item) : [putIfNew(layout, item)];
@@ -48,12 +49,9 @@ function measure(operations: readonly Operation[], total: { count: number; size:
   }
 }
 
-/**
- * The keys and values of many plain puts, for `putAll`, which costs every node less than a transaction. Undefined for
- * operations that fit a narrow transaction, since only the response to a transaction shows that the cluster allows more.
- */
+/** The keys and values of many plain puts, for `putAll`, which costs every node less than a transaction. */
 export function pairsOf(operations: readonly Operation[]): Record<string, string> | undefined {
-  if (operations.length <= narrowWidth) return undefined;
+  if (operations.length <= fewPutsMax) return undefined;
   const pairs: Record<string, string> = {};
   for (const operation of operations) {
     if (!("put" in operation) || Object.keys(operation.put).length > 2) return undefined;
@@ -64,28 +62,25 @@ export function pairsOf(operations: readonly Operation[]): Record<string, string
   return pairs;
 }
 
-/**
- * Splits items, in order, into runs that fit a transaction of this width, and have no id twice. A function is called
- * anew for each run, since a response may show that the cluster allows more.
- */
-export function runsOf<I extends Insertion>(insertions: Iterable<I>, width: number | (() => number)): Generator<I[]> {
-  return split(insertions, () => ({ ...runMax, count: typeof width === "number" ? width : width() }));
+/** Splits items, in order, into runs that have at most `width` operations, and no id twice. */
+export function runsOf<I extends Insertion>(insertions: Iterable<I>, width: number = transactionWidth): Generator<I[]> {
+  return split(insertions, { ...runMax, count: width });
 }
 
 /** Splits items, in order, into those that may be in flight together. */
 export function flightsOf(insertions: Iterable<Insertion>): Generator<Insertion[]> {
-  return split(insertions, () => flightMax);
+  return split(insertions, flightMax);
 }
 
-function* split<I extends Insertion>(insertions: Iterable<I>, limitsOf: () => Limits): Generator<I[]> {
+function* split<I extends Insertion>(insertions: Iterable<I>, max: Limits): Generator<I[]> {
   const run = new Map<string, I>();
-  let [max, count, size] = [limitsOf(), 0, 0];
+  let [count, size] = [0, 0];
   for (const insertion of insertions) {
     const isFull = run.size === max.items || count + insertion.count > max.count || size + insertion.size > max.size;
     if (run.size > 0 && (isFull || run.has(insertion.item.id))) {
       yield [...run.values()];
       run.clear();
-      [max, count, size] = [limitsOf(), 0, 0];
+      [count, size] = [0, 0];
     }
     run.set(insertion.item.id, insertion);
     count += insertion.count;

@@ -7,7 +7,13 @@
 import { bytesOf } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { groupRateClusterVersion } from "../../../../base/queue-format.ts";
-import type { Compare, Operation, Transaction, TransactionResult } from "../../../api/transaction.ts";
+import {
+  type Compare,
+  type Operation,
+  type Transaction,
+  type TransactionResult,
+  transactionWidth,
+} from "../../../api/transaction.ts";
 import { badRequest, withoutCall } from "../../../support/call-error.ts";
 import { hasCode } from "../../../support/thrown.ts";
 import { endAfter, type TraceFields } from "../../../tasks/tracer.ts";
@@ -136,9 +142,9 @@ class BatchAdder {
   }
 
   #stepOf(compares: readonly Compare[], first: readonly Operation[], from: Cursor): Step {
-    const { layout, runtime } = this.#context;
+    const { layout } = this.#context;
     const { keys, items } = this.#batch;
-    const width = runtime.link.cluster.transactionWidth - first.length - 1;
+    const width = transactionWidth - first.length - 1;
     const [run = []] = runsOf(insertionsOf(layout, this.#itemsFrom(from)), width);
     const to = { token: from.token, added: from.added + run.length };
     const key = keys.added;

@@ -14,7 +14,6 @@ import { isLastAttempt, writtenAt } from "../layout.ts";
 import { listRunning, type QueueContext, recover } from "../orphans.ts";
 import { cancelItems } from "./cancel-items.ts";
 import { type BatchKeys, type BatchRecord, batchKeysOf, batchRecordOf } from "./record.ts";
-import { checkClusterVersion } from "./stored.ts";
 import { readBatchIds } from "./tickets.ts";
 
 type Check = (record: BatchRecord) => void;
@@ -41,11 +40,10 @@ export async function cancelBatch(context: QueueContext, id: string, check?: Che
  * than this call reads it.
  */
 async function stopAdders(
-  context: QueueContext,
+  { client }: QueueContext,
   keys: BatchKeys,
   check?: Check,
 ): Promise<{ token: string; revision: number }> {
-  const { client } = context;
   for (;;) {
     const stored = await client.getItem(keys.counts);
     const record = batchRecordOf(stored?.value);
@@ -57,7 +55,6 @@ async function stopAdders(
     });
     if (succeeded) return { token: record.token, revision };
   }
-  await checkClusterVersion(context, keys);
   throw new BalsaError("KEY_NOT_FOUND", "the queue has no batch with this id");
 }
 

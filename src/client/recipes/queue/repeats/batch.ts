@@ -26,7 +26,7 @@ export interface BatchContext extends FullQueueContext {
 
 type Head = Pick<DueRepeat, "entry" | "rule" | "progress">;
 
-/** Repeats per transaction. A step is up to nine operations, and a transaction has 128 at most. */
+/** Repeats per transaction. A step is up to nine operations. */
 export const batchRepeatsMax = 14;
 /** Concurrent batches: half of the requests that the tasks of a client share. */
 export const batchesInFlightMax = 4;

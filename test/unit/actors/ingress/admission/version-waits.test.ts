@@ -3,7 +3,6 @@ import { describe, it } from "mocha";
 import type { Effects } from "../../../../../src/actors/ingress/outbox.ts";
 import type { IngressRequest } from "../../../../../src/actors/ingress/request.ts";
 import type { IngressInput } from "../../../../../src/actors/ingress/step.ts";
-import { wideTransactions } from "../../../../../src/kv/requirement.ts";
 import type { Transaction } from "../../../../../src/kv/transaction.ts";
 import { version1ConfigurationOf } from "../../../../support/core-node.ts";
 import { leadership, proposals, raft, responsesOf, Stepper, sequencesOf } from "../../../../support/server/stepper.ts";
@@ -18,15 +17,22 @@ function write(parts: Partial<Transaction>): IngressRequest {
   return { kind: "write", operation: { kind: "txn", transaction: { ...empty, ...parts } }, redirect: false };
 }
 
-const tracked = write({ failure: [{ kind: "txn", transaction: { ...empty, success: [{ ...put, track: true }] } }] });
+const later = write({
+  failure: [{ kind: "txn", transaction: { ...empty, success: [{ ...put, clusterVersion: 18 }] } }],
+});
+const widest = write({
+  compares: Array(1024).fill(compare),
+  success: [{ ...put, track: true }],
+  failure: Array(1023).fill(get),
+});
 
 function ledAt(level: number, term = 1): IngressInput {
   return raft({ ...leadership(term, "n2"), configuration: { ...version1ConfigurationOf(["n1", "n2"]), level } });
 }
 
-function start(): Stepper {
-  const stepper = new Stepper({ clusterVersionMin: 15, pendingBytesMax: 10_000 });
-  stepper.step({ kind: "viewOpened", generation: 1 }, ledAt(15));
+function start(level = 16): Stepper {
+  const stepper = new Stepper({ clusterVersionMin: 16, pendingBytesMax: 100_000 });
+  stepper.step({ kind: "viewOpened", generation: 1 }, ledAt(level));
   return stepper;
 }
 
@@ -39,54 +45,44 @@ function catchUp(stepper: Stepper, effects: Effects): Effects {
 }
 
 describe("ingress at cluster version 15", () => {
-  for (const [what, request, code] of [
-    ["a tracked put in a nested branch", tracked, "ROUTE_NOT_FOUND"],
-    ["129 operations", write({ success: [put], failure: Array(128).fill(get) }), "BAD_REQUEST"],
-    ["129 compares", write({ compares: Array(129).fill(compare), success: [put] }), "BAD_REQUEST"],
-    [
-      "a wide read",
-      { kind: "read", stale: true, minRevision: 0, redirect: false, requirement: wideTransactions },
-      "BAD_REQUEST",
-    ],
+  it("holds a wide transaction with a group like any write, and proposes it at version 16", () => {
+    const stepper = start(15);
+    const waited = [stepper.step(stepper.request(widest, 60_000)), stepper.tickAt(30_000)];
+    expect(waited.flatMap((effects) => [...proposals(effects), ...effects.responses])).to.deep.equal([]);
+    expect(proposals(stepper.step(ledAt(16))).map(sequencesOf)).to.deep.equal([[1]]);
+  });
+});
+
+describe("ingress at cluster version 16", () => {
+  const requirement = { version: 18, feature: "tests" };
+  for (const [what, request] of [
+    ["a put in a nested branch", later],
+    ["a read", { kind: "read", stale: true, minRevision: 0, redirect: false, requirement }],
   ] as const) {
-    it(`rejects ${what} two seconds after it has caught up, and never proposes it`, () => {
+    it(`rejects ${what} that needs version 18 two seconds after it has caught up, and never proposes it`, () => {
       const stepper = start();
       const held = stepper.step(stepper.request(request, 60_000));
       stepper.nowMs = 300;
       const waited = [held, catchUp(stepper, held), stepper.tickAt(2_299)];
       expect(waited.flatMap((effects) => [...proposals(effects), ...effects.responses])).to.deep.equal([]);
       const outcome = stepper.tickAt(2_300).responses[0]?.outcome;
-      expect(outcome).to.include({ code });
-      expect(outcome).to.have.property("detail").that.includes("upgrade every member to Balsa 0.14");
-      expect(stepper.step(ledAt(16))).to.deep.include({ toRaft: [], responses: [] });
+      expect(outcome).to.include({ code: "ROUTE_NOT_FOUND" });
+      expect(outcome).to.have.property("detail").that.includes("version 18: upgrade every member to Balsa 0.15");
+      expect(stepper.step(ledAt(18))).to.deep.include({ toRaft: [], responses: [] });
     });
   }
 
-  it("proposes 128 operations and compares at once, also beside a held write", () => {
+  it("proposes 1024 operations and compares at once, also beside a held write", () => {
     const stepper = start();
-    const widest = write({ compares: Array(128).fill(compare), success: [put], failure: Array(127).fill(get) });
-    expect(proposals(stepper.step(stepper.request(tracked), stepper.request(widest))).map(sequencesOf)).to.eql([[1]]);
+    expect(proposals(stepper.step(stepper.request(later), stepper.request(widest))).map(sequencesOf)).to.eql([[1]]);
   });
 
   it("proposes held writes once the version is raised, before and after their barrier", () => {
     const stepper = start();
-    catchUp(stepper, stepper.step(stepper.request(tracked, 60_000)));
-    stepper.step(stepper.request(tracked, 60_000));
-    expect(proposals(stepper.step(ledAt(16))).map(sequencesOf)).to.deep.equal([[1, 2]]);
-    expect(stepper.tickAt(5_000).responses).to.deep.equal([]);
-  });
-
-  it("holds each write until its own version, and names the release that has it", () => {
-    const stepper = start();
-    const later = write({ success: [{ ...put, track: true, clusterVersion: 18 }] });
     catchUp(stepper, stepper.step(stepper.request(later, 60_000)));
-    stepper.step(stepper.request(tracked, 60_000));
-    expect(proposals(stepper.step(ledAt(17))).map(sequencesOf)).to.deep.equal([[1]]);
-    const outcome = stepper.tickAt(2_000).responses[0]?.outcome;
-    expect(outcome).to.include({ code: "ROUTE_NOT_FOUND" });
-    expect(outcome).to.have.property("detail").that.includes("version 18: upgrade every member to Balsa 0.15");
-    expect(proposals(stepper.step(stepper.request(later, 60_000)))).to.deep.equal([]);
-    expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[2]]);
+    stepper.step(stepper.request(later, 60_000));
+    expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[1, 2]]);
+    expect(stepper.tickAt(5_000).responses).to.deep.equal([]);
   });
 
   it("holds a ticket with a rate until version 18, even if its put names no version", () => {
@@ -108,7 +104,7 @@ describe("ingress at cluster version 15", () => {
 
   it("advises a retry if it may only be behind", () => {
     const stepper = start();
-    stepper.step(stepper.request(tracked, 10_000));
+    stepper.step(stepper.request(later, 10_000));
     expect(stepper.tickAt(9_999).responses).to.deep.equal([]);
     expect(responsesOf(stepper.tickAt(10_000))).to.deep.equal(["1 NO_LEADER"]);
   });
@@ -117,21 +113,21 @@ describe("ingress at cluster version 15", () => {
     const stepper = start();
     const outcomes = [0, 2_000].flatMap((nowMs) => {
       stepper.nowMs = nowMs;
-      catchUp(stepper, stepper.step(stepper.request(tracked, 500)));
+      catchUp(stepper, stepper.step(stepper.request(later, 500)));
       return responsesOf(stepper.tickAt(nowMs + 500));
     });
-    catchUp(stepper, stepper.step(stepper.request(tracked, 500)));
-    stepper.step(ledAt(15, 2));
+    catchUp(stepper, stepper.step(stepper.request(later, 500)));
+    stepper.step(ledAt(16, 2));
     outcomes.push(...responsesOf(stepper.tickAt(3_000)));
     expect(outcomes).to.deep.equal(["1 NO_LEADER", "2 ROUTE_NOT_FOUND", "3 NO_LEADER"]);
   });
 
   it("forgets a held write whose client has gone", () => {
     const stepper = start();
-    const held = stepper.step(stepper.request(tracked));
+    const held = stepper.step(stepper.request(later));
     stepper.step(stepper.cancel(1));
     catchUp(stepper, held);
-    expect(proposals(stepper.step(ledAt(16)))).to.deep.equal([]);
+    expect(proposals(stepper.step(ledAt(18)))).to.deep.equal([]);
     expect(stepper.ingress.pending).to.equal(0);
   });
 });

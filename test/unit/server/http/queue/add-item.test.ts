@@ -52,12 +52,12 @@ describe("http: adding an item to a queue", () => {
     expect([statuses, await client.queue("jobs").count("waiting")]).to.deep.equal([[400, 400, 200, 200], 2]);
   });
 
-  it("takes uniqueFor at version 15, and adds nothing of a call that has a group", async () => {
-    node.configuration = { ...node.configuration, level: 15 };
+  it("takes uniqueFor at version 16, and adds nothing of a call that has a rate", async () => {
+    node.configuration = { ...node.configuration, level: 16 };
     node.sendLeadership();
     await add("?id=a&uniqueFor=1h", "job");
     const plain = Array.from({ length: 200 }, (_, value) => ({ value, id: `${value}`, uniqueFor: "1h" }));
-    const grouped = { value: 0, group: { id: "a", concurrency: 1 } };
+    const grouped = { value: 0, group: { id: "a", concurrency: 1, rate: { max: 1, per: "1s" } } };
     const failure = await failureOf(client.queue("jobs").addMany([...plain, grouped]));
     expect(failure).to.include({ code: "ROUTE_NOT_FOUND", outcome: "not-applied" });
     expect(String(failure)).to.include("upgrade");

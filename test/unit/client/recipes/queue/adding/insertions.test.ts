@@ -8,9 +8,9 @@ describe("the transactions of addMany", () => {
   const widest = (at: number) => ({ value: at, id: `${at}`, delay: "1h", uniqueFor: "1h", ...inGroup("a", 1) });
   const transactions = (): number => stage.requests.filter((request) => request.startsWith("POST /txn")).length;
 
-  it("are narrow until a response has named the cluster's version, and then as wide as it allows", async () => {
-    await stage.queue.addMany(Array.from({ length: 16 + 2 * 128 }, (_, at) => widest(at)));
-    expect([transactions(), await stage.queue.count("delayed")]).to.deep.equal([3, 272]);
+  it("are as wide as a node allows", async () => {
+    await stage.queue.addMany(Array.from({ length: 2 * 128 }, (_, at) => widest(at)));
+    expect([transactions(), await stage.queue.count("delayed")]).to.deep.equal([2, 256]);
   });
 
   it("give way to putAll for many plain items, which keep their order and count once after a lost response", async () => {

@@ -5,53 +5,40 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { MemoryTransport } from "../../../../../../src/testing/memory-transport.ts";
 import { queueStage } from "../../../../../support/client/queue-stage.ts";
-
-/** Lets the node reject a parameter of `GET /count`, as release 0.13 does. The stage undoes it after the test. */
-function rejectParameter(name: string): void {
-  const send = Reflect.get(MemoryTransport.prototype, "request");
-  MemoryTransport.prototype.request = function (request) {
-    return send.call(this, { ...request, path: request.path.replace(`&${name}=`, "&unknown=") });
-  };
-}
 
 describe("the requests of a work queue", () => {
   const stage = queueStage();
   const add = (count: number, options = {}) =>
     stage.queue.addMany(Array.from({ length: count }, (_, value) => ({ value, ...options })));
 
-  for (const isOld of [false, true])
-    it(`count delayed items ${isOld ? "by their keys at a node of 0.13" : "at the node"}, and no others`, async () => {
-      if (isOld) rejectParameter("suffix");
-      await add(150, { delay: "1h" });
-      await add(2, { delay: "1s", priority: -1 });
-      await add(3, { orderingKey: "line" });
-      await add(4, { priority: -1 });
-      const name = `${String(stage.cluster.now.getTime() + 86_400_000).padStart(15, "0")}-00000001-${"a".repeat(24)}`;
-      await stage.cluster.client.putJson(`balsa/queue/q/index/waiting/${name}`, { id: name, attempts: 0 });
-      stage.requests.length = 0;
-      expect(await stage.queue.count("delayed")).to.equal(152);
-      expect(stage.requests.some((request) => /^GET \/keys.*waiting/.test(request))).to.equal(isOld);
-      await stage.cluster.advance("1s");
-      expect(await stage.queue.count("delayed")).to.equal(150);
-    });
+  it("count delayed items at the node, and no others", async () => {
+    await add(150, { delay: "1h" });
+    await add(2, { delay: "1s", priority: -1 });
+    await add(3, { orderingKey: "line" });
+    await add(4, { priority: -1 });
+    const name = `${String(stage.cluster.now.getTime() + 86_400_000).padStart(15, "0")}-00000001-${"a".repeat(24)}`;
+    await stage.cluster.client.putJson(`balsa/queue/q/index/waiting/${name}`, { id: name, attempts: 0 });
+    stage.requests.length = 0;
+    expect(await stage.queue.count("delayed")).to.equal(152);
+    expect(stage.requests.some((request) => /^GET \/keys.*waiting/.test(request))).to.equal(false);
+    await stage.cluster.advance("1s");
+    expect(await stage.queue.count("delayed")).to.equal(150);
+  });
 
-  for (const isOld of [false, true])
-    it(`get all counts ${isOld ? "one by one from a node of 0.13" : "at once"}, with a token for their folders`, async () => {
-      if (isOld) rejectParameter("folders");
-      await add(7);
-      const { runs } = stage.hold({ concurrency: 2, attempts: 1 });
-      await stage.settle();
-      runs[0]?.fail(new Error("no"));
-      await stage.settle();
-      const read = ["running/", "held/", "index/waiting/", "plan/", "dead/"].map((each) => `balsa/queue/q/${each}`);
-      const { token } = await stage.cluster.client.tokens.create("counter", { read });
-      const queue = stage.cluster.connect({ token }).queue("q");
-      stage.requests.length = 0;
-      expect(await queue.counts()).to.deep.equal({ waiting: 4, running: 2, dead: 1 });
-      expect(stage.requests).to.have.length(isOld ? 6 : 1);
-    });
+  it("get all counts at once, with a token for their folders", async () => {
+    await add(7);
+    const { runs } = stage.hold({ concurrency: 2, attempts: 1 });
+    await stage.settle();
+    runs[0]?.fail(new Error("no"));
+    await stage.settle();
+    const read = ["running/", "held/", "index/waiting/", "plan/", "dead/"].map((each) => `balsa/queue/q/${each}`);
+    const { token } = await stage.cluster.client.tokens.create("counter", { read });
+    const queue = stage.cluster.connect({ token }).queue("q");
+    stage.requests.length = 0;
+    expect(await queue.counts()).to.deep.equal({ waiting: 4, running: 2, dead: 1 });
+    expect(stage.requests).to.have.length(1);
+  });
 
   async function readsOfListing(count: number): Promise<number> {
     stage.requests.length = 0;
