@@ -7,7 +7,8 @@ import { bytesOf } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { nearest } from "../../base/errors/nearest.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import { loadQueue, loadStack, retryAll } from "../../client/inspect/queues.ts";
+import { loadItem } from "../../client/inspect/item.ts";
+import { loadQueue, retryAll } from "../../client/inspect/queues.ts";
 import { loadNamed, type Named, namedOf, nameRoots, type Reader } from "../../client/inspect/scan.ts";
 import type { Queue } from "../../client/recipes/queue/queue-types.ts";
 import type { ClearedState } from "../../client/recipes/queue/removal.ts";
@@ -173,7 +174,7 @@ async function showQueue({ reader, named, queue, flags }: Target): Promise<numbe
 async function showItem({ reader, named, queue, flags }: Target, id: string): Promise<number> {
   const item = await queue.get(id);
   if (item === undefined) printNotice(`the item ${JSON.stringify(id)} does not exist`);
-  else printItem(flags, id, item, item.error === undefined ? undefined : await loadStack(reader, named, id));
+  else printItem(flags, id, item, item.error === undefined ? undefined : (await loadItem(reader, named, id))?.stack);
   return item === undefined ? 1 : 0;
 }
 

@@ -12,7 +12,6 @@ import { readBatchIds } from "../recipes/queue/batches/tickets.ts";
 import {
   deadOf,
   finishedAtOf,
-  isLastAttempt,
   type OwnOptions,
   parsePlan,
   QueueLayout,
@@ -22,12 +21,12 @@ import {
 } from "../recipes/queue/layout.ts";
 import type { WaitingKey } from "../recipes/queue/listing/waiting-keys.ts";
 import { groupIn, orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
-import { type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
+import { type Orphan, type QueueCounts, silenceError, stateOfOrphan } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
 import { afterPrefix } from "./key-bytes.ts";
 import { queueFigures } from "./queue-figures.ts";
-import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";
+import { loadEach, type Named, type PageRequest, type Reader, type RowPage } from "./scan.ts";
 import type { ValueStart, ValueStarts } from "./value-starts.ts";
 
 export interface Count {
@@ -162,9 +161,9 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
       return { ...item, ...namesIn(item.own), ...owner, key: textOf(key), fence };
     }),
     abandoned: orphans
-      .filter((orphan) => isLastAttempt(orphan.running))
+      .filter((orphan) => stateOfOrphan(orphan) === "dead")
       .map(({ running: { id, own } }) => ({ id, error: silenceError, ...namesIn(own) })),
-    unqueued: [...pending, ...orphans.filter((orphan) => !isLastAttempt(orphan.running)).map(rowOfOrphan)],
+    unqueued: [...pending, ...orphans.filter((orphan) => stateOfOrphan(orphan) === "waiting").map(rowOfOrphan)],
   };
 }
 
@@ -305,16 +304,6 @@ export function rowOfWaiting(layout: QueueLayout, { key, waiting }: WaitingKey):
   const text = typeof error === "string" ? error : undefined;
   const row = { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
   return { ...row, ...namesIn(own), isBehind: key.startsWith(layout.behind) || undefined };
-}
-
-/** The stack of the last attempt at a dead or waiting item. Releases 0.3 and 0.4, and a crash, leave none. */
-export async function loadStack(reader: Reader, { prefix }: Named, id: string): Promise<string | undefined> {
-  const layout = new QueueLayout(prefix);
-  const [dead, pointer] = await readKeys(reader, [layout.dead + id, layout.pointers + id]);
-  const position = dead === undefined && pointer !== undefined ? utf8Of(pointer.value) : undefined;
-  const [waiting] = position === undefined ? [] : await readKeys(reader, [layout.waiting + position]);
-  const record = dead === undefined ? waiting && waitingOf(waiting.value) : deadOf(dead.value);
-  return typeof record?.stack === "string" ? record.stack : undefined;
 }
 
 /**

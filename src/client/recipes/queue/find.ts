@@ -14,7 +14,6 @@ import { batchIdIn, mayBeInBatch, ticketFieldsOf } from "./batches/tickets.ts";
 import {
   deadOf,
   exists,
-  isLastAttempt,
   type Plan,
   parsePlan,
   type QueueLayout,
@@ -31,6 +30,7 @@ import {
   recover,
   type StoredRecord,
   silenceError,
+  stateOfOrphan,
 } from "./orphans.ts";
 
 export interface QueueItem<T> {
@@ -217,7 +217,7 @@ export function clear(layout: QueueLayout, id: string, found: Found | undefined)
 /** The state that users see. An orphan has the state that its recovery gives it, and a pending value waits. */
 export function stateOf({ found, pending }: View): QueueItem<unknown>["state"] | undefined {
   if (pending !== undefined && found?.state !== "running") return "waiting";
-  if (found?.state === "orphan") return isLastAttempt(found.slot.running) ? "dead" : "waiting";
+  if (found?.state === "orphan") return stateOfOrphan(found.slot);
   return found?.state === "stray" ? undefined : found?.state;
 }
 
@@ -259,9 +259,8 @@ function itemOfFound<T>(found: Exclude<Found, { state: "stray" }>, value: T): Qu
       };
     case "orphan": {
       const { running } = found.slot;
-      const state = isLastAttempt(running) ? "dead" : "waiting";
       return {
-        state,
+        state: stateOfOrphan(found.slot),
         value,
         attempts: running.attempt,
         error: silenceError,

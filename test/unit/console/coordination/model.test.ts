@@ -16,7 +16,6 @@ import {
   loadDead,
   loadDone,
   loadQueue,
-  loadStack,
   loadWaiting,
   retryAll,
 } from "../../../../src/client/inspect/queues.ts";
@@ -192,11 +191,11 @@ describe("the console's Coordination view", () => {
     await stage.queue.add(1, { id: "a" });
     stage.work((_, { attempt }) => Promise.reject(new Error(`attempt ${attempt}`)), { attempts: 2 });
     await stage.settle();
-    assert.match((await loadStack(reader(), named, "a")) ?? "", /^Error: attempt 1\n +at /);
+    assert.match((await loadItem(reader(), named, "a"))?.stack ?? "", /^Error: attempt 1\n +at /);
     await stage.cluster.advance("5s");
-    assert.match((await loadStack(reader(), named, "a")) ?? "", /^Error: attempt 2\n +at /);
+    assert.match((await loadItem(reader(), named, "a"))?.stack ?? "", /^Error: attempt 2\n +at /);
     await stage.cluster.client.put(`${named.prefix}dead/a`, '{"error":"no","attempts":2}');
-    assert.equal(await loadStack(reader(), named, "a"), undefined);
+    assert.equal((await loadItem(reader(), named, "a"))?.stack, undefined);
   });
 
   describe("schedules", () => {
