@@ -18,9 +18,9 @@ import { s3ConfigOf, s3VariablesOf } from "../../../../../scripts/stage/s3-serve
 import { checkBackups } from "../../../../../src/auto/backups/check-options.ts";
 import { openDestination } from "../../../../../src/auto/backups/destination.ts";
 import { usesPathStyle } from "../../../../../src/auto/backups/s3/url-store.ts";
+import { temporaryDirectory } from "../../../../support/host/temporary.ts";
 import { collect } from "../../../../support/streams.ts";
 import { until } from "../../../../support/until.ts";
-import { temporaryDirectory } from "../../../../support/host/temporary.ts";
 
 describe("a bucket's URL", () => {
   const { signal } = new AbortController();
