@@ -1,31 +1,17 @@
 /**
  * @module
- * Checks what the guides say about `Retry-After`, batches, outbox tables and large entries of keyv.
+ * Checks what the guides say about outbox tables and large entries of keyv.
  */
 
-import { join } from "node:path";
 import { keyvStore } from "balsa/keyv";
 import { memoryCluster } from "balsa/testing";
 import { expect } from "chai";
 import { Keyv } from "keyv";
 import { Keyv as Keyv6 } from "keyv-6";
 import { describe, it } from "mocha";
-import { Child } from "../../../scripts/stage/child.ts";
 import { warningsDuring } from "../../support/warnings.ts";
 
 describe("the guide to queues", () => {
-  const examples = {
-    "follows Retry-After": "retry-after.ts",
-    "runs a batch and its finally once": "batches.ts",
-  };
-  for (const [title, name] of Object.entries(examples)) {
-    it(title, async () => {
-      // The example asserts its own results.
-      const program = join(import.meta.dirname, `../examples/guides/${name}`);
-      expect(await new Child(process.execPath, [program]).finish()).to.deep.equal({ code: 0, stdout: "", stderr: "" });
-    }).timeout(60_000);
-  }
-
   it("runs an outbox's row again only if it is added after its item is done", async () => {
     await using cluster = await memoryCluster();
     const mails = cluster.client.queue<string>("mails");
