@@ -5,9 +5,9 @@
 
 import type { ClientRateLimitInfo, Store } from "express-rate-limit";
 import type { Duration } from "../base/json/duration.ts";
-import { durationMsOf } from "../client/check/value.ts";
+import { parseDurationOption } from "../client/check/value.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { type AdapterOptions, adapterPrefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
 import { BalsaSyncedRateLimitStore } from "./rate-limit/synced-store.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
@@ -59,7 +59,7 @@ const syncMsMin = 10;
  * app.use(rateLimit({ windowMs: 60_000, limit: 600, store: rateLimitStore(client, { syncEvery: "100ms" }) }));
  */
 export function rateLimitStore(client: StoreClient, options?: RateLimitOptions): RateLimitStore {
-  const prefix = prefixOf(client, options, {
+  const prefix = adapterPrefixOf(client, options, {
     adapter: "rateLimitStore",
     prefix: "rate-limits/",
     others: ["syncEvery", "timeoutMs"],
@@ -67,6 +67,6 @@ export function rateLimitStore(client: StoreClient, options?: RateLimitOptions):
   const timeoutMs = checkTimeout(options?.timeoutMs);
   const windows = { prefix, separatesLimits: options?.prefix === undefined };
   if (options?.syncEvery === undefined) return new BalsaRateLimitStore(client, windows, { timeoutMs });
-  const intervalMs = durationMsOf("rateLimitStore: syncEvery", options.syncEvery, syncMsMin);
+  const intervalMs = parseDurationOption("rateLimitStore: syncEvery", options.syncEvery, syncMsMin);
   return new BalsaSyncedRateLimitStore(client, windows, { intervalMs, timeoutMs });
 }

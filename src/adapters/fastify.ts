@@ -10,7 +10,7 @@ import { formatValue } from "../base/errors/format-value.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { badRequest } from "../client/support/call-error.ts";
-import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { type AdapterOptions, adapterPrefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
 import { labelOf } from "./rate-limit/limit-label.ts";
 import { Registration } from "./rate-limit/registration.ts";
@@ -86,7 +86,7 @@ export function rateLimitStore(
 ): new (
   settings: object,
 ) => RateLimitStore {
-  const prefix = prefixOf(client, options, {
+  const prefix = adapterPrefixOf(client, options, {
     adapter: "rateLimitStore",
     prefix: "rate-limits/",
     others: ["timeoutMs"],

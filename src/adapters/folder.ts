@@ -19,15 +19,15 @@ const slash = "/".charCodeAt(0);
  * Turns any text into a part of a key that has no `/` and at most 1024 bytes. Different texts give different parts.
  * Most stay readable: only `%`, `/`, `.` and `..` are escaped. Long or ill-formed text is replaced by its hash.
  */
-export function segmentOf(text: string): string {
+export function encodeKeySegment(text: string): string {
   if (typeof text !== "string") throw badRequest(`the key is ${formatValue(text)}, and has to be a string`);
   const escaped = text.replace(/[%/]|^\.(?=\.?$)/g, (found) => `%${found.charCodeAt(0).toString(16).toUpperCase()}`);
   if (bytesOf(escaped).length <= segmentBytesMax && !/\p{Surrogate}/u.test(text)) return escaped;
-  return `%%${hashOf(text)}`;
+  return `%%${hashText(text)}`;
 }
 
 /** In hexadecimal. UTF-16 keeps texts with different lone surrogates apart. */
-export function hashOf(text: string): string {
+export function hashText(text: string): string {
   return createHash("sha256").update(text, "utf16le").digest("hex");
 }
 

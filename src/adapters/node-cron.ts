@@ -14,7 +14,7 @@ import { internalsOf } from "../client/internals.ts";
 import { isTooFarAhead } from "../client/recipes/schedule/cluster-time.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, runCall } from "../client/support/call-error.ts";
-import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { type AdapterOptions, adapterPrefixOf } from "./prefix.ts";
 import { claimTick } from "./tick-claim.ts";
 
 const clockCheckMs = 5_000;
@@ -46,7 +46,7 @@ export interface RunCoordinator {
  */
 export function runCoordinator(client: StoreClient, options?: AdapterOptions): RunCoordinator {
   checkArguments(arguments, 2, "runCoordinator(client, options)");
-  const prefix = prefixOf(client, options, { adapter: "runCoordinator", prefix: cronPrefix });
+  const prefix = adapterPrefixOf(client, options, { adapter: "runCoordinator", prefix: cronPrefix });
   const link = internalsOf(client).link;
 
   return {

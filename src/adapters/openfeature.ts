@@ -22,7 +22,7 @@ import type { ClusterLink } from "../client/call/cluster-link.ts";
 import { internalsOf } from "../client/internals.ts";
 import type { FollowedMap } from "../client/recipes/follow.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { type AdapterOptions, adapterPrefixOf } from "./prefix.ts";
 
 /** A provider of OpenFeature with its life cycle and events. */
 export interface FlagProvider extends Provider {
@@ -49,7 +49,7 @@ const unusedEvent = "PROVIDER_RECONCILING" as ProviderEvents;
  * const isOn = await OpenFeature.getClient().getBooleanValue("new-checkout", false);
  */
 export function flagProvider(client: StoreClient, options?: AdapterOptions): FlagProvider {
-  return new BalsaFlagProvider(client, prefixOf(client, options, { adapter: "flagProvider", prefix: "flags/" }));
+  return new BalsaFlagProvider(client, adapterPrefixOf(client, options, { adapter: "flagProvider", prefix: "flags/" }));
 }
 
 class BalsaFlagProvider implements FlagProvider {

@@ -25,7 +25,7 @@ const prefixBytesMax = 1024;
  * Returns the prefix of the options, or the default. `others` names the adapter's further options. Throws
  * `BAD_REQUEST`, with the adapter's name.
  */
-export function prefixOf(
+export function adapterPrefixOf(
   client: unknown,
   options: AdapterOptions | undefined,
   defaults: {

@@ -13,7 +13,7 @@ import { numeric } from "../client/check/value.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { badRequest } from "../client/support/call-error.ts";
-import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { type AdapterOptions, adapterPrefixOf } from "./prefix.ts";
 import { withPrivateKeys } from "./private-keys.ts";
 import { checkTimeout } from "./rate-limit/timeout.ts";
 import { type Counter, WindowCounters } from "./rate-limit/window-counters.ts";
@@ -72,7 +72,7 @@ export class RateLimiterBalsa extends AbstractStore {
   constructor(options: RateLimiterBalsaOptions) {
     const { storeClient, timeoutMs } = { ...options };
     const defaults = { adapter, prefix: "rate-limiter/", clientName: "storeClient", ...optionNames };
-    const folder = prefixOf(storeClient, options, defaults);
+    const folder = adapterPrefixOf(storeClient, options, defaults);
     const numbers = numberNames.map((name) => [name, numeric<unknown>(Reflect.get(options, name))] as const);
     super({ ...options, ...Object.fromEntries(numbers) });
     this.#prefix = folder;

@@ -7,20 +7,20 @@
 import { drainShared, type RunInContext } from "../base/async/context.ts";
 import { BalsaError } from "../base/errors/balsa-error.ts";
 import { detachedOf } from "../client/internals.ts";
-import type { Entry } from "./entries.ts";
+import type { NamedEntry } from "./entries.ts";
 
 /** Returns the new entry, or `current` to leave it. It may be called again after a conflict. */
-export type Change<Value> = (current: Entry<Value>) => Entry<Value>;
+export type EntryUpdate<Value> = (current: NamedEntry<Value>) => NamedEntry<Value>;
 
 export interface UpdaterStore<Value> {
-  read(name: string): Promise<(Entry<Value> & { readonly modRevision: number }) | undefined>;
-  write(entry: Entry<Value>, condition: { readonly modRevision: number }): Promise<void>;
+  read(name: string): Promise<(NamedEntry<Value> & { readonly modRevision: number }) | undefined>;
+  write(entry: NamedEntry<Value>, condition: { readonly modRevision: number }): Promise<void>;
   now(): number;
 }
 
 interface Update<Value> {
-  readonly isExpected: (current: Entry<Value>) => boolean;
-  readonly change: Change<Value>;
+  readonly isExpected: (current: NamedEntry<Value>) => boolean;
+  readonly change: EntryUpdate<Value>;
   readonly resolve: (isApplied: boolean) => void;
   readonly reject: (cause: unknown) => void;
 }
@@ -68,7 +68,7 @@ export class Updater<Value> {
     const applied = new Set<Update<Value>>();
     const stored = await this.#store.read(name);
     if (stored === undefined) return applied;
-    let current: Entry<Value> = stored;
+    let current: NamedEntry<Value> = stored;
     for (const update of batch) {
       if (!update.isExpected(current)) continue;
       current = update.change(current);
@@ -81,7 +81,7 @@ export class Updater<Value> {
     return applied;
   }
 
-  async #write(entry: Entry<Value>, modRevision: number): Promise<void> {
+  async #write(entry: NamedEntry<Value>, modRevision: number): Promise<void> {
     try {
       await this.#store.write(entry, { modRevision });
     } catch (cause) {

@@ -8,7 +8,7 @@ import { NodeAgents } from "../base/tls/node-agents.ts";
 import { BalsaClient } from "../client/balsa-client.ts";
 import type { CallHooks } from "../client/call/call.ts";
 import { Batcher } from "../client/transport/batcher.ts";
-import { closeIdle, NodeTransport, send } from "../client/transport/node-transport.ts";
+import { closeIdle, NodeTransport, sendOverHttp } from "../client/transport/node-transport.ts";
 import type { Transport } from "../client/transport/transport.ts";
 import type { LocalPort } from "../cluster/host/local-port.ts";
 import { LocalTransport } from "../cluster/host/local-transport.ts";
@@ -48,7 +48,7 @@ async function certificateTransport(options: NodeOptions): Promise<Transport> {
   const credentials = await NodeCredentials.read({ ...options, log: () => undefined }, { admitsAnyNode: true });
   credentials.watch(() => undefined);
   const agents = new NodeAgents((port) => credentials.of(port), { keepAlive: true });
-  const batcher = new Batcher((request) => send(request, agents.agent));
+  const batcher = new Batcher((request) => sendOverHttp(request, agents.agent));
   return {
     protocols: ["https:"],
     request: (request) => batcher.request(request),

@@ -31,7 +31,7 @@ const peersExample = '["10.0.0.1:8091", "10.0.0.2:8091", "10.0.0.3:8091"], "dns:
 const readMsMax = 10_000;
 
 /** Throws a StartError for an invalid `peers` option. */
-export function peerSourceOf(peers: unknown): PeerSource {
+export function parsePeerSource(peers: unknown): PeerSource {
   if (typeof peers === "function") return { kind: "function", read: () => peers() };
   // The command line passes `--peer dns:host:port` as a list.
   const [only]: unknown[] = Array.isArray(peers) ? (peers.length === 1 ? peers : []) : [peers];

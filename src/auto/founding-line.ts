@@ -6,15 +6,15 @@
 import { isLoopback, parseAddress } from "../base/address/address.ts";
 import { type LogLine } from "../base/logger.ts";
 import { parseBackupName } from "./decide/backup-name.ts";
-import type { Founding, Restore } from "./decide/types.ts";
-import type { Restored } from "./offline/thread.ts";
+import type { FoundingProposal, Restore } from "./decide/types.ts";
+import type { RestoreSummary } from "./offline/thread.ts";
 
 const emptyClusterWarning =
   "It starts empty, because no listed instance knows a cluster. If this is not the first deploy, the earlier data is " +
   "not here. `found: false` forbids this";
 
 export function foundingLine(
-  { clusterId, voters, lineage, replaces }: Founding,
+  { clusterId, voters, lineage, replaces }: FoundingProposal,
   nodeId: string,
 ): Pick<LogLine, "level" | "message"> {
   const text = `founding the cluster ${clusterId} as ${nodeId}, one of ${voters.length} voters`;
@@ -49,7 +49,7 @@ export function restoredLine(
 }
 
 /** The warnings that follow that line. A final backup has all tokens, so it can lose none. */
-export function restoreWarnings(backup: string, { tokens, hasOtherSecret }: Restored): string[] {
+export function restoreWarnings(backup: string, { tokens, hasOtherSecret }: RestoreSummary): string[] {
   const warnings: string[] = [];
   if (tokens === 0 && parseBackupName(backup)?.final === null)
     warnings.push(

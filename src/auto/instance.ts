@@ -40,15 +40,15 @@ import { toPortable } from "./hand-over/portable.ts";
 import { type ExitPlan } from "./hand-over/run-hand-over.ts";
 import { type Siblings } from "./hand-over/siblings.ts";
 import { withKeepAlive } from "./hand-over/with-keep-alive.ts";
-import { awaitsSnapshot, failureOf, findNode, HostedNode, type NodeHost, progressOf } from "./hosted-node.ts";
+import { awaitsSnapshot, findNode, HostedNode, type NodeHost, readNodeProgress, taskFailureOf } from "./hosted-node.ts";
 import { listReadMs } from "./loop/act.ts";
 import { finalMarkers } from "./loop/backups.ts";
 import { mayVote, slowestBackupMs } from "./loop/closing.ts";
-import type { Announcement, Effect, FinishedTask, Input, Task } from "./loop/effects.ts";
+import type { Announcement, FinishedTask, LoopEffect, LoopInput, LoopTask } from "./loop/effects.ts";
 import { stepExit } from "./loop/exiting.ts";
 import { type LeaveOutcome } from "./loop/leaving.ts";
 import { observationPauseMsOf } from "./loop/resting.ts";
-import { type Context, type LoopState, newLoop } from "./loop/state.ts";
+import { type LoopContext, type LoopState, newLoop } from "./loop/state.ts";
 import { stepLoop } from "./loop/step.ts";
 import {
   currentPolls,
@@ -344,13 +344,13 @@ export class Instance {
     });
   }
 
-  #context(): Context {
+  #context(): LoopContext {
     const counters = this.#shippingNode?.counters;
     return {
       nowMs: realClock.monotonic(),
       wallMs: Date.now(),
       unusedId: randomBytes(16).toString("hex"),
-      progress: counters ? progressOf(counters) : null,
+      progress: counters ? readNodeProgress(counters) : null,
       awaitsSnapshot: counters !== undefined && awaitsSnapshot(counters),
     };
   }
@@ -361,7 +361,7 @@ export class Instance {
     try {
       this.#step({ kind: "tick" });
     } catch (cause) {
-      this.#step({ kind: "failed", failure: failureOf(cause) });
+      this.#step({ kind: "failed", failure: taskFailureOf(cause) });
     }
     const pauseMs = state.dueAtMs - realClock.monotonic();
     if (pauseMs <= 0 || state.phase === "ended") return;
@@ -371,7 +371,7 @@ export class Instance {
     await sleep(pauseMs, undefined, { background: isTestRunner() || state.task !== null, until: woken });
   }
 
-  #step(input: Input): void {
+  #step(input: LoopInput): void {
     // A failure may come from another directory's files. The runner then ends the instance, before a retry is logged.
     if (input.kind === "nodeStopped" || input.kind === "failed") this.#config.directoryWatch.isReplaced();
     const context = this.#context();
@@ -379,13 +379,13 @@ export class Instance {
     if (this.#state.dueAtMs <= context.nowMs) this.#wake();
   }
 
-  #perform(effect: Effect): void {
+  #perform(effect: LoopEffect): void {
     const { list, siblings, onReady } = this.#config;
     switch (effect.kind) {
       case "task":
         return void this.#run(effect.task)
           .then((task) => this.#step({ kind: "finished", task }))
-          .catch((cause: unknown) => this.#step({ kind: "failed", failure: failureOf(cause) }));
+          .catch((cause: unknown) => this.#step({ kind: "failed", failure: taskFailureOf(cause) }));
       case "log":
         return this.#log[effect.level](effect.message);
       case "readList":
@@ -418,7 +418,7 @@ export class Instance {
     this.#server.listenAlsoAt(this.#otherFamily.ips);
   }
 
-  async #run(task: Task): Promise<FinishedTask> {
+  async #run(task: LoopTask): Promise<FinishedTask> {
     const { directory, directoryWatch, options } = this.#config;
     directoryWatch.requireSame();
     const createsDirectory = task.kind === "startNode" || task.kind === "prepareFounding";

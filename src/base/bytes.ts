@@ -34,7 +34,7 @@ function shortAsciiOf(text: string): Uint8Array | undefined {
 }
 
 /** The length of a text as UTF-8. */
-export function byteLengthOf(text: string): number {
+export function utf8Length(text: string): number {
   return printableAscii.test(text) ? text.length : bytesOf(text).length;
 }
 
@@ -53,7 +53,7 @@ export function textOf(bytes: Uint8Array): string {
 }
 
 /** Undefined if the bytes are not UTF-8. */
-export function utf8Of(bytes: Uint8Array): string | undefined {
+export function decodeUtf8(bytes: Uint8Array): string | undefined {
   try {
     return decoder.decode(bytes);
   } catch {

@@ -17,7 +17,7 @@ export interface GroupRecord {
 const recordBytesMax = 32 * 1024;
 
 /** Undefined for a value that no queue wrote. */
-export function groupRecordOf(value: Uint8Array): GroupRecord | undefined {
+export function parseGroupRecord(value: Uint8Array): GroupRecord | undefined {
   const { concurrency, places, running, rateMax: max, ratePerMs: perMs, parked } = parseSmallJson(value) ?? {};
   if (typeof concurrency !== "number" || typeof places !== "number" || typeof running !== "number") return undefined;
   const record = { concurrency, places, running, isParked: parked === true };

@@ -130,7 +130,7 @@ export function positionOfId(id: string): string | undefined {
 }
 
 /** The part of a plain position before `unique`. Undefined if `position` has no such part. */
-export function timeAndSequenceOf(position: string): string | undefined {
+export function parseTimeAndSequence(position: string): string | undefined {
   return /\d{15}-\w{8}-/.exec(position)?.[0];
 }
 
@@ -160,7 +160,7 @@ export function isParked(position: string): boolean {
 }
 
 /** The cluster time for which a parked position waits. It checks nothing. */
-export function windowEndOf(parked: string): number {
+export function parseWindowEnd(parked: string): number {
   return Number(parked.slice(-parkedSuffix.length - timeDigits, -parkedSuffix.length));
 }
 
@@ -185,13 +185,13 @@ export function startOfNextPriority(position: string): string {
 }
 
 /** The time at the start of a position, as a take reads it. NaN if no number is there, as in a lane. */
-export function leadingTimeOf(position: string): number {
+export function parseLeadingTime(position: string): number {
   return Number(position.slice(0, timeDigits));
 }
 
 /** The time by which a position is ordered within its lane; 0 if it has none. */
-export function timeOf(position: string): number {
-  return leadingTimeOf(position.replace(/^[+~]\d{3}-/, "")) || 0;
+export function parsePositionTime(position: string): number {
+  return parseLeadingTime(position.replace(/^[+~]\d{3}-/, "")) || 0;
 }
 
 export function isDelayed(position: string): boolean {
@@ -234,7 +234,7 @@ export interface LineKey {
 }
 
 /** Parses the name of a line's own key, or of the waiting key of an item behind its front. Otherwise undefined. */
-export function lineKeyOf(name: string): LineKey | undefined {
+export function parseLineKey(name: string): LineKey | undefined {
   const start = [lineFolder, waitingFolder + behindPrefix].find((prefix) => name.startsWith(prefix));
   if (start === undefined) return undefined;
   const [, line, since, number] = /^([\w-]+)(?:\.(\d+)\.(\d+)-delayed)?$/.exec(name.slice(start.length)) ?? [];

@@ -31,7 +31,7 @@ import { addDestinationCommands } from "./backup/destination-program.ts";
 import type { Shell } from "./completion/completion.ts";
 import { addCacheCommands } from "./data/cache-program.ts";
 import { dataCommands } from "./data/data-program.ts";
-import { type CommandTable, type Run, runCommands } from "./data/run-program.ts";
+import { type CommandTable, type Invocation, runCommands } from "./data/run-program.ts";
 import { folderCommands } from "./folder/folder-program.ts";
 import { exitIfOutputStalls } from "./io/full-pipes.ts";
 import { reportOutputErrors, writeOut } from "./io/stdout.ts";
@@ -111,7 +111,7 @@ export async function run(argv: readonly string[], ownVariables: readonly string
   reportOutputErrors();
   keepSecretsOffStderr();
   try {
-    const run: Run = { code: 0, ownVariables };
+    const run: Invocation = { code: 0, ownVariables };
     const program = makeProgram(run, argv[0]);
     const { args, command } = arrange(program, argv);
     run.command = command;
@@ -178,7 +178,7 @@ const clientCommands: CommandTable = {
 };
 
 /** If `firstWord` names a command, the program has only that one: building all would slow each start. */
-export function makeProgram(run: Run, firstWord = ""): Command {
+export function makeProgram(run: Invocation, firstWord = ""): Command {
   const program = new Command("balsa")
     .description("A replicated key-value store. See docs/reference/http.md for the HTTP API.")
     .version(packageVersion(), "-V, --version", "print the version; also -v and version")
@@ -191,7 +191,7 @@ export function makeProgram(run: Run, firstWord = ""): Command {
   return program;
 }
 
-function addAllCommands(program: Command, run: Run): void {
+function addAllCommands(program: Command, run: Invocation): void {
   program.commandsGroup("Nodes:");
   for (const add of Object.values(nodeCommands)) add(program, run);
   program.commandsGroup("Data and members of a running cluster:");
@@ -201,7 +201,7 @@ function addAllCommands(program: Command, run: Run): void {
   program.addHelpText("after", generalHelp);
 }
 
-function addServe(program: Command, run: Run): void {
+function addServe(program: Command, run: Invocation): void {
   const serve = program.command("serve").description("run one node in the foreground");
   serve.addHelpText("after", serveHelp);
   addSettings(serve, serveSettings).action(async (flags: Flags) => {
@@ -210,7 +210,7 @@ function addServe(program: Command, run: Run): void {
   });
 }
 
-function addCluster(program: Command, run: Run): void {
+function addCluster(program: Command, run: Invocation): void {
   const cluster = program.command("cluster").description("run several nodes as processes on this machine");
   addSettings(cluster, clusterSettings).action(async (flags: Flags) => {
     const { cluster } = await import("./serve/cluster.ts");
@@ -218,7 +218,7 @@ function addCluster(program: Command, run: Run): void {
   });
 }
 
-function addDoctor(program: Command, run: Run): void {
+function addDoctor(program: Command, run: Invocation): void {
   const doctor = program.command("doctor").description("report what is wrong with a node's directory, and what to do");
   addSettings(doctor.addOption(outputOption()), doctorSettings)
     .addHelpText("after", doctorHelp)
@@ -228,7 +228,7 @@ function addDoctor(program: Command, run: Run): void {
     });
 }
 
-function addRecover(program: Command, run: Run): void {
+function addRecover(program: Command, run: Invocation): void {
   const recover = program.command("recover").description("continue with one node after a majority is permanently lost");
   addSettings(recover.addOption(yesOption("do not ask before a new cluster begins")).addOption(outputOption()), [
     ...restoreSettings,
@@ -262,7 +262,7 @@ function adviseAfterErrors(command: Command, path = command.name()): void {
   for (const subcommand of command.commands) adviseAfterErrors(subcommand, `${path} ${subcommand.name()}`);
 }
 
-function addMemberCommands(program: Command, run: Run): void {
+function addMemberCommands(program: Command, run: Invocation): void {
   const member = program.command("member").description("list and change the members of a cluster");
   const add = (usage: string, description: string, options: readonly Option[] = []): void => {
     const command = member.command(usage).description(description);

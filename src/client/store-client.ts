@@ -17,7 +17,7 @@ import { type CallHooks, type CallOptions, once, read } from "./call/call.ts";
 import type { Caller } from "./call/caller.ts";
 import { ClusterLink, expectJson, jsonBody, type Platform } from "./call/cluster-link.ts";
 import { createCaller } from "./call/member-follower.ts";
-import { successOf } from "./call/response.ts";
+import { parseSuccess } from "./call/response.ts";
 import { checkArguments, warnOfCallback } from "./check/arguments.ts";
 import { checkCallOptions, checkSnapshotOptions } from "./check/call-options.ts";
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
@@ -62,7 +62,7 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
       const bytes = body === undefined ? {} : { body: jsonBody(body) };
       // A membership change waits until a node has caught up.
       const policy = { retryPolicy: isRead ? read : once, waits: !isRead };
-      return successOf(await link.call({ method, path, ...bytes, ...policy, signal, timeoutMs }));
+      return parseSuccess(await link.call({ method, path, ...bytes, ...policy, signal, timeoutMs }));
     };
     this.members = new Members(sendRequest);
     this.tokens = new Tokens(sendRequest);

@@ -5,11 +5,11 @@
 
 import type {
   Addresses,
-  Identity,
   IngressConfig,
   LogConfig,
   RaftConfig,
   StoreConfig,
+  StoredIdentity,
 } from "../actors/protocol/config.ts";
 import type { ThreadsOptions } from "../actors/runtime/threads.ts";
 import { originUrl } from "../base/cache/group-rules.ts";
@@ -30,7 +30,7 @@ export interface NodeConfig {
   readonly addresses: Addresses;
   readonly directory: DataDirectory;
   readonly directoryWatch: DirectoryWatch;
-  readonly identity: Identity;
+  readonly identity: StoredIdentity;
   readonly begin: NodeOrigin;
   readonly origin: number;
   readonly seed: number;

@@ -4,10 +4,10 @@
  */
 
 import { randomBytes, randomInt } from "node:crypto";
-import type { Addresses, Identity } from "../actors/protocol/config.ts";
+import type { Addresses, StoredIdentity } from "../actors/protocol/config.ts";
 import type { IngressToMain, MainToIngress } from "../actors/protocol/main-ingress.ts";
 import { smallGrowth, usualGrowth } from "../actors/runtime/buffer-collection.ts";
-import type { Channel } from "../actors/runtime/channel.ts";
+import type { ActorChannel } from "../actors/runtime/channel.ts";
 import type { ActorName, InstanceReport, LinkCuts, ListenerName } from "../actors/runtime/context.ts";
 import { watchEventLoop } from "../actors/runtime/loop-delay.ts";
 import { SharedCounters } from "../actors/runtime/shared-counters.ts";
@@ -30,7 +30,7 @@ import { removeSetAside, resetDirectory } from "./heal/set-aside.ts";
 import { isMemoryScarce } from "./host/container-memory.ts";
 import { isDivergence, isLoss, LostBootstrapNodeError } from "./host/end-cause.ts";
 import { giveHeadroomOnDemand, mayGiveHeadroom } from "./host/heap-headroom.ts";
-import { LevelHandles } from "./host/level-handles.ts";
+import { MainLevelHandles } from "./host/level-handles.ts";
 import { LocalAccess, makeLocalClient } from "./host/local-access.ts";
 import { LocalPort } from "./host/local-port.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
@@ -39,11 +39,11 @@ import { isTestRunner } from "./host/process.ts";
 import { catchUpOf, logSlowStart } from "./host/start-log.ts";
 import { removeDirectory } from "./host/temporary-directory.ts";
 import { type AnnounceDependencies, announce, discoverMembers, type NodeLocation } from "./join/announce.ts";
-import type { JsonResponse, Method } from "./join/http-exchange.ts";
+import type { CallMethod, JsonResponse } from "./join/http-exchange.ts";
 import { warnOfIgnoredJoin } from "./join/ignored-join.ts";
 import { join, seedUrlsOf } from "./join/join.ts";
 import { ManagedMember, type ManagedOptions, type MemberContact } from "./join/managed-member.ts";
-import { type CallLimits, type NodeCalls, type NodeEndpoint, readinessPauseMs } from "./join/node-calls.ts";
+import { type NodeCallOptions, type NodeCalls, type NodeEndpoint, readinessPauseMs } from "./join/node-calls.ts";
 import { yieldToOlderCluster } from "./join/other-cluster.ts";
 import { watchForReplacement } from "./join/replaced.ts";
 import { localAddress, localUrl, withPorts } from "./options/addresses.ts";
@@ -78,16 +78,16 @@ export class RunningNode implements BalsaNode {
   readonly #begin: NodeOrigin;
   readonly #directory: DataDirectory;
   readonly #directoryWatch: DirectoryWatch;
-  readonly #identity: Identity;
+  readonly #identity: StoredIdentity;
   readonly #credentials: NodeCredentials;
   readonly #calls: NodeCalls;
-  readonly #levelHandles: LevelHandles;
+  readonly #levelHandles: MainLevelHandles;
   readonly #localAccess: LocalAccess;
   readonly #threads: Threads;
   readonly #cancellation = new AbortController();
   readonly #loopTimer: NodeJS.Timeout;
   readonly #endHeadroom: (() => void) | undefined;
-  #channel: Promise<Channel<IngressToMain, MainToIngress>> | undefined;
+  #channel: Promise<ActorChannel<IngressToMain, MainToIngress>> | undefined;
   #endStartLog: (() => void) | undefined;
   #client: BalsaClient | null = null;
   #joining: Promise<void> = Promise.resolve();
@@ -103,7 +103,7 @@ export class RunningNode implements BalsaNode {
     this.data = options.data;
     this.#isTemporary = isTemporary;
     this.#localAccess = new LocalAccess(localToken, config.directoryWatch);
-    this.#levelHandles = new LevelHandles(config.containerBytes);
+    this.#levelHandles = new MainLevelHandles(config.containerBytes);
     this.#options = options;
     this.#addresses = addresses;
     this.#begin = begin;
@@ -181,7 +181,7 @@ export class RunningNode implements BalsaNode {
   }
 
   /** Sends an HTTP request to this node with its local token. */
-  request(method: Method, path: string, body: unknown, limits: CallLimits): Promise<JsonResponse> {
+  request(method: CallMethod, path: string, body: unknown, limits: NodeCallOptions): Promise<JsonResponse> {
     return this.#calls.request(method, localAddress(this.#addresses.httpListen), path, body, limits);
   }
 
@@ -317,12 +317,12 @@ export class RunningNode implements BalsaNode {
   }
 
   /** Opens the channel to ingress, once the program needs it. */
-  #connect(): Promise<Channel<IngressToMain, MainToIngress>> {
+  #connect(): Promise<ActorChannel<IngressToMain, MainToIngress>> {
     this.#channel ??= this.#openChannel();
     return this.#channel;
   }
 
-  async #openChannel(): Promise<Channel<IngressToMain, MainToIngress>> {
+  async #openChannel(): Promise<ActorChannel<IngressToMain, MainToIngress>> {
     const loader = new ProgramLoader(this.#options.caches ?? {}, this.#options);
     const onMessage = (message: IngressToMain): void => {
       if (message.kind === "loadValue") void loader.handleLoad(message).then((result) => channel.send([result]));

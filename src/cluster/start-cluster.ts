@@ -22,7 +22,7 @@ import type { FindPort } from "./host/local-transport.ts";
 import { removeDirectory, temporaryDirectory } from "./host/temporary-directory.ts";
 import { NodeLinks } from "./node-links.ts";
 import { etcdListenOf, followingAddress } from "./options/addresses.ts";
-import { checkGroups, checkId, checkLink } from "./options/check-arguments.ts";
+import { checkGroups, checkLink, checkNodeId } from "./options/check-arguments.ts";
 import { checkClusterOptions } from "./options/check-options.ts";
 import type { Cluster, ClusterOptions } from "./options/cluster-options.ts";
 import { describeValue } from "./options/expectation.ts";
@@ -121,7 +121,7 @@ class RunningCluster implements Cluster {
 
   node(id: string): BalsaNode {
     checkArguments(arguments, 1, "node(id)");
-    checkId(id);
+    checkNodeId(id);
     const node = this.#nodes.get(id);
     if (node === undefined)
       throw new RangeError(`the cluster has no node ${id}: it has ${[...this.#nodes.keys()].join(", ")}`);

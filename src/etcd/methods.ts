@@ -5,7 +5,7 @@
 
 import type { Call } from "../server/service/auth/access.ts";
 import type { EtcdContext } from "./context.ts";
-import type { Page, Rpc, RpcStream } from "./rpc.ts";
+import type { PlainGet, Rpc, RpcStream } from "./rpc.ts";
 import type { MessageName } from "./schema/table.ts";
 import type { Decoded, Encodable } from "./schema/types.ts";
 
@@ -13,7 +13,7 @@ import type { Decoded, Encodable } from "./schema/types.ts";
 type Kind = "unary" | "anonymous" | "serverStream" | "bidiStream";
 
 /** The gRPC path is `/SERVICE/NAME`. The JSON paths are below `/v3/`. */
-export type Method = readonly [
+export type EtcdMethod = readonly [
   service: keyof typeof services,
   kind: Kind,
   request: MessageName,
@@ -92,7 +92,7 @@ export type Handlers = {
   readonly [Name in MethodName]?: HandlerByKind<Name>[(typeof methods)[Name][1]];
 } & {
   /** For GET. The request is not authenticated. */
-  readonly [Path in PagePath]?: (context: EtcdContext, page: Page, query: URLSearchParams) => void;
+  readonly [Path in PagePath]?: (context: EtcdContext, page: PlainGet, query: URLSearchParams) => void;
 };
 
 export const pagePaths = ["/version", "/health", "/livez", "/readyz"] as const;

@@ -58,7 +58,7 @@ export interface RpcStream<Request, Response> extends RpcBase {
 }
 
 /** A GET request outside the gateway, such as `/health`. */
-export interface Page extends RpcBase {
+export interface PlainGet extends RpcBase {
   /** A string is sent as plain text, and an object as JSON. */
   respond(status: number, body: string | object): void;
 }

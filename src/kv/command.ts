@@ -22,7 +22,7 @@ export type Condition =
   /** The key exists (If-Match: *). */
   | { readonly kind: "present" };
 
-export interface KeyValue {
+export interface KeyValuePair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
@@ -68,7 +68,7 @@ export type Operation =
     }
   | { readonly kind: "delete"; readonly key: Uint8Array; readonly condition: Condition }
   /** Atomic, in one revision. No key may appear twice. */
-  | { readonly kind: "putAll"; readonly pairs: readonly KeyValue[] }
+  | { readonly kind: "putAll"; readonly pairs: readonly KeyValuePair[] }
   /** All keys in the range, in one revision. Keys that changed after `modRevisionMax` stay: since cluster version 14. */
   | { readonly kind: "deleteRange"; readonly range: KeyRange; readonly modRevisionMax?: number | undefined }
   /** `now`, since cluster version 15, is the proposer's wall clock. It dates the items that reach the front of a line. */

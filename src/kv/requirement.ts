@@ -8,7 +8,7 @@
 
 import { groupRateClusterVersion } from "../base/queue-format.ts";
 import { countComparesClusterVersion } from "./limits.ts";
-import { ticketOf } from "./queue/tickets.ts";
+import { parseTicket } from "./queue/tickets.ts";
 import type { Transaction } from "./transaction.ts";
 
 export interface Requirement {
@@ -26,7 +26,7 @@ export function requirementOf({ compares, success, failure }: Transaction): Requ
   for (const operation of success.concat(failure)) {
     if (operation.kind === "txn") highest = higherOf(highest, requirementOf(operation.transaction));
     if (operation.kind !== "put") continue;
-    if (operation.track && ticketOf(operation)?.rateMax !== undefined) highest = higherOf(highest, groupRates);
+    if (operation.track && parseTicket(operation)?.rateMax !== undefined) highest = higherOf(highest, groupRates);
     const version = operation.clusterVersion;
     if (version !== undefined) highest = higherOf(highest, { version, feature: "the options of this call" });
   }

@@ -4,9 +4,9 @@
  * All hits of a key are one value, which changes by compare-and-set. docs/reference/formats.md describes the layout.
  */
 
-import type { Entry } from "../adapters/entries.ts";
-import { segmentOf } from "../adapters/folder.ts";
-import { type AdapterOptions, prefixOf } from "../adapters/prefix.ts";
+import type { NamedEntry } from "../adapters/entries.ts";
+import { encodeKeySegment } from "../adapters/folder.ts";
+import { type AdapterOptions, adapterPrefixOf } from "../adapters/prefix.ts";
 import { withPrivateKeys } from "../adapters/private-keys.ts";
 import { checkTimeout } from "../adapters/rate-limit/timeout.ts";
 import { Updater } from "../adapters/updater.ts";
@@ -75,7 +75,7 @@ const durationMsMax = 100 * 365 * 86_400_000;
  */
 export function throttlerStorage(client: StoreClient, options?: ThrottlerStorageOptions): ThrottlerStorage {
   checkArguments(arguments, 2, "throttlerStorage(client, options)");
-  const prefix = prefixOf(client, options, {
+  const prefix = adapterPrefixOf(client, options, {
     adapter: "throttlerStorage",
     prefix: "throttler/",
     others: ["timeoutMs", "passOnError"],
@@ -108,13 +108,13 @@ export function throttlerStorage(client: StoreClient, options?: ThrottlerStorage
         blockMs: Math.min(numberOf("blockDuration", blockDuration), durationMsMax),
       };
       let record: ThrottlerRecord | undefined;
-      const change = (current: Entry<Usage>): Entry<Usage> => {
+      const change = (current: NamedEntry<Usage>): NamedEntry<Usage> => {
         const counted = count(current.value, rule, clock.now());
         record = counted.record;
         return counted.usage === current.value ? current : { name: current.name, value: counted.usage };
       };
       const update = { isExpected: () => true, change };
-      const storedKey = prefix + segmentOf(key);
+      const storedKey = prefix + encodeKeySegment(key);
       try {
         await withPrivateKeys("throttlerStorage", prefix, () => updater.update(storedKey, update));
         return record as ThrottlerRecord;

@@ -43,12 +43,12 @@ export interface RaftState {
   leaderId: NodeId | null;
   /** The votes of the current campaign, by voter. */
   readonly votes: Map<NodeId, boolean>;
-  readonly timers: Timers;
+  readonly timers: RaftTimers;
 
   // Membership changes (§6).
   /** The applied configuration. A change takes effect when its entry is applied. */
   configuration: Configuration;
-  readonly membership: Membership;
+  readonly membership: MembershipState;
 
   // Log compaction (§7).
   /** The newest durable snapshot. */
@@ -67,12 +67,12 @@ export interface RaftState {
   // Clients (§8).
   readonly reads: Reads;
   /** Null without leases. */
-  readonly lease: Lease | null;
+  readonly lease: ReadLease | null;
   readonly forwarded: ForwardedId[];
   readonly receivedForwards: ReceivedForwards;
 
   // Extensions beyond the paper.
-  leadership: Leadership;
+  leadership: LeaderState;
   /** What this follower has acknowledged in the current term. */
   acknowledged: Acknowledged;
   readonly disk: Disk;
@@ -86,7 +86,7 @@ export interface RaftState {
   readonly outbox: Outbox;
 }
 
-export interface Timers {
+export interface RaftTimers {
   /** Ticks since the leader was heard or the campaign started; on a leader, since the last quorum check. */
   electionElapsedTicks: number;
   /** In (electionTimeoutTicks, 2 × electionTimeoutTicks), or less for an early timeout. */
@@ -101,8 +101,8 @@ export interface Timers {
   recordsTime: boolean;
 }
 
-/** What membership changes need besides the configuration. Unlike `Leadership`, it outlasts a term. */
-export interface Membership {
+/** What membership changes need besides the configuration. Unlike `LeaderState`, it outlasts a term. */
+export interface MembershipState {
   /** Whether any configuration applied by this process included this node. */
   wasMember: boolean;
   /** The `appliedIndex` in the last removal notice. 0: no notice, or a leader was heard since. */
@@ -117,7 +117,7 @@ export interface Membership {
 }
 
 /** A leader's state for leadership transfer, membership changes and flow control. Reset with each change of term. */
-export interface Leadership {
+export interface LeaderState {
   transferee: NodeId | null;
   /** No membership change is appended before this index is applied. */
   pendingConfigurationIndex: LogIndex;
@@ -141,7 +141,7 @@ export interface Disk {
 }
 
 /** A write that the disk has not acknowledged. */
-export interface PendingWrite {
+export interface UnackedWrite {
   readonly writeId: WriteId;
   readonly term: Term;
   readonly lastIndex: LogIndex;
@@ -165,7 +165,7 @@ export interface Writes {
   /** The hard state of the last append, used to detect changes. */
   emittedHardState: HardState;
   durableTerm: Term;
-  pending: PendingWrite[];
+  pending: UnackedWrite[];
   held: HeldMessage[];
 }
 
@@ -305,7 +305,7 @@ interface LeaseRound {
   readonly sentAtMs: number;
 }
 
-export interface Lease {
+export interface ReadLease {
   /** As of the last `clock`; null before the first. */
   nowMs: number | null;
   /** This node withholds its vote until then. Infinite until the first `clock` input sets it. */
@@ -358,7 +358,7 @@ export function createOutbox(): Outbox {
   };
 }
 
-export function noLeadership(): Leadership {
+export function noLeadership(): LeaderState {
   return {
     transferee: null,
     pendingConfigurationIndex: 0,

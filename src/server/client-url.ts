@@ -4,7 +4,7 @@
  * if it does not. The first entry also moves an empty store to revision 1, where etcd's clients expect it.
  */
 
-import { type Outcome, type ReadinessCheck, Ticket } from "../actors/ingress/request.ts";
+import { type ReadinessCheck, type RequestOutcome, Ticket } from "../actors/ingress/request.ts";
 import type { MetadataChange } from "../kv/metadata.ts";
 import type { Backend } from "./service/backend.ts";
 import { CallbackTicket } from "./service/dispatcher.ts";
@@ -71,7 +71,7 @@ export class ClientUrlPublisher {
     this.#write(ticket, { name: Buffer.from(this.#nodeId), value, expected: "any" });
   }
 
-  #onOutcome(outcome: Outcome): void {
+  #onOutcome(outcome: RequestOutcome): void {
     if (this.#isStopped) return;
     if (outcome.kind === "applied") this.#dropFormerMembers();
     const rejection = rejectionOf(outcome);
@@ -104,7 +104,7 @@ export class ClientUrlPublisher {
 }
 
 /** Why the cluster does not take the entry; null if it did, or if no leader was reached. */
-function rejectionOf(outcome: Outcome): string | null {
+function rejectionOf(outcome: RequestOutcome): string | null {
   if (outcome.kind === "applied") return outcome.result.kind === "metadataRejected" ? "the list is full" : null;
   const isLasting = outcome.kind === "refused" && outcome.code === "STORAGE_FULL";
   return isLasting ? outcome.detail : null;

@@ -9,11 +9,11 @@ import type { KeyRange } from "../kv/rows/keys.ts";
 import type { StateView } from "../kv/state-view.ts";
 import { RangeCounts } from "./service/ranges/counts.ts";
 import { type Family, gauge } from "./status/family.ts";
-import { waitBriefly, waitMsMax } from "./status/scrape-wait.ts";
+import { scrapeWaitMsMax, waitBriefly } from "./status/scrape-wait.ts";
 
 const allKeys: KeyRange = { from: new Uint8Array(0), to: null };
 /**
- * After a count of over `waitMsMax`, scrapes get its result for this many times as long. So slow counts run for under
+ * After a count of over `scrapeWaitMsMax`, scrapes get its result for this many times as long. So slow counts run for under
  * 5 % of the time.
  */
 const restFactor = 20;
@@ -47,7 +47,7 @@ export class KeyCount {
       this.#keys = await this.#counts.count({ view, pause }, allKeys, view.revision);
     } finally {
       const tookMs = this.#clock.monotonic() - startedMs;
-      this.#nextAtMs = tookMs < waitMsMax ? 0 : startedMs + tookMs + restFactor * tookMs;
+      this.#nextAtMs = tookMs < scrapeWaitMsMax ? 0 : startedMs + tookMs + restFactor * tookMs;
       await view.close();
     }
   }

@@ -8,7 +8,13 @@
 
 import { ingressDefaults } from "../actors/ingress/context.ts";
 import { createIngress, type Ingress, type IngressInput } from "../actors/ingress/step.ts";
-import { createLogActor, type LogActor, type LogInput, logActorOptions, step } from "../actors/log/log-actor.ts";
+import {
+  createLogActor,
+  type LogActor,
+  type LogInput,
+  logActorOptions,
+  stepLogActor,
+} from "../actors/log/log-actor.ts";
 import type { LogToRaft, RaftToLog } from "../actors/protocol/raft-log.ts";
 import type { RaftActorInput } from "../actors/raft/input.ts";
 import { publishCounters } from "../actors/raft/report/publish.ts";
@@ -268,7 +274,7 @@ class MemoryLog {
   receive(messages: readonly RaftToLog[]): void {
     const inputs: LogInput[] = messages.map((message) => ({ kind: "received", message }));
     while (inputs.length > 0) {
-      const { replies, reads, write, savePeerRecords } = step(this.#actor, inputs.splice(0));
+      const { replies, reads, write, savePeerRecords } = stepLogActor(this.#actor, inputs.splice(0));
       this.#toRaft(replies);
       for (const { from, to } of reads) {
         const entries = this.#entries.slice(from - this.#firstIndex, to - this.#firstIndex);

@@ -9,7 +9,7 @@ import type { ServerClock } from "../base/async/server-clock.ts";
 import { parseHeaderLines } from "../client/transport/complete-response.ts";
 import { TransportError, type TransportRequest, type TransportResponse } from "../client/transport/transport.ts";
 import type { StreamableResponse } from "../server/http/exchange/message.ts";
-import type { BufferedRequest } from "../server/http/fast-path/request.ts";
+import type { FastPathRequest } from "../server/http/fast-path/request.ts";
 import { UnconnectedSocket } from "../server/listener/unconnected-socket.ts";
 import { memoryAddress } from "./config.ts";
 
@@ -17,7 +17,7 @@ import { memoryAddress } from "./config.ts";
 export class MemoryConnection extends EventEmitter implements StreamableResponse {
   readonly #response = Promise.withResolvers<TransportResponse>();
   readonly socket: Socket;
-  readonly request: BufferedRequest;
+  readonly request: FastPathRequest;
   /** Resolves one event-loop iteration after the head is written, so watches get a change before its writer continues. */
   readonly response: Promise<TransportResponse> = this.#response.promise;
   readonly shouldKeepAlive = true;

@@ -48,14 +48,14 @@ export class MemoryRows implements ReadableRows, RowReader {
   }
 
   async read({ from, to, order = "asc", rowsMax, bytesMax }: RowRange): Promise<readonly Row[]> {
-    return take(rowsOf(this.#root, { from, to, order }), rowsMax, bytesMax);
+    return takeRows(rowsOf(this.#root, { from, to, order }), rowsMax, bytesMax);
   }
 
   /** Has no limit on bytes, since the rows are in memory already. */
   async readScattered(scans: readonly ScatteredScan[]): Promise<readonly ScannedRows[]> {
     return scans.map(({ scan, rowsMax }) => {
       const remaining = rowsOf(this.#root, scan);
-      const rows = take(remaining, rowsMax, Number.POSITIVE_INFINITY);
+      const rows = takeRows(remaining, rowsMax, Number.POSITIVE_INFINITY);
       return { rows, complete: remaining.next().done === true };
     });
   }
@@ -66,7 +66,7 @@ export class MemoryRows implements ReadableRows, RowReader {
       get: (key) => find(root, keyName(key)),
       scan: (scan) => {
         const remaining = rowsOf(root, scan);
-        return { next: async (rowsMax) => take(remaining, rowsMax, cursorBytes), close: async () => undefined };
+        return { next: async (rowsMax) => takeRows(remaining, rowsMax, cursorBytes), close: async () => undefined };
       },
       close: async () => undefined,
     };
@@ -132,7 +132,7 @@ function* rowsOf(tree: Tree, scan: Scan): Generator<Row, void, void> {
 }
 
 /** Takes at least one row, if there is any. */
-export function take(remaining: Iterator<Row, void, void>, rowsMax: number, bytesMax: number): readonly Row[] {
+export function takeRows(remaining: Iterator<Row, void, void>, rowsMax: number, bytesMax: number): readonly Row[] {
   const rows: Row[] = [];
   let bytes = 0;
   do {

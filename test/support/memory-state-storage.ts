@@ -12,7 +12,7 @@ import {
   type StateStorage,
   snapshotStepBytes,
 } from "../../src/storage/state/state-storage.ts";
-import { MemoryRows, take } from "../../src/testing/memory-rows.ts";
+import { MemoryRows, takeRows } from "../../src/testing/memory-rows.ts";
 
 /** No kind of row has the prefix 255. */
 const allRows = { from: new Uint8Array(0), to: Uint8Array.of(255), order: "asc" } as const;
@@ -39,7 +39,7 @@ export class MemoryStateStorage implements StateStorage {
 
   snapshot(): StateSnapshot {
     const remaining = this.#rows.scan(allRows);
-    return { ...this.#rows.view(), next: async () => take(remaining, Number.POSITIVE_INFINITY, snapshotStepBytes) };
+    return { ...this.#rows.view(), next: async () => takeRows(remaining, Number.POSITIVE_INFINITY, snapshotStepBytes) };
   }
 
   view(): RowView {

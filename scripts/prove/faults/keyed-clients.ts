@@ -7,7 +7,7 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { Agent } from "node:http";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { WriteSession } from "../../../src/client/call/request-ids.ts";
+import { NumberedWrites } from "../../../src/client/call/request-ids.ts";
 import { type CallResponse, call, wasNotApplied } from "../../stage/http-call.ts";
 
 /** The operation that increments a counter. */
@@ -67,9 +67,9 @@ function newIdempotencyKey(): Promise<RequestId> {
 
 /** Numbers the writes of one session. `open` returns the session's id, and is called once. */
 export function sessionRequestIds(open: () => Promise<string>): NextRequestId {
-  let opening: Promise<WriteSession> | undefined;
+  let opening: Promise<NumberedWrites> | undefined;
   return async () => {
-    opening ??= open().then((id) => new WriteSession(id));
+    opening ??= open().then((id) => new NumberedWrites(id));
     const session = await opening;
     const number = session.assign();
     return {

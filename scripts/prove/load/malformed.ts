@@ -5,7 +5,7 @@
 
 import { connect, type Socket } from "node:net";
 import { parseFrame } from "../../../src/actors/transport/incoming-link.ts";
-import { encodeFrame, FrameReader } from "../../../src/actors/transport/wire/frame.ts";
+import { encodeFrame, PeerFrameReader } from "../../../src/actors/transport/wire/frame.ts";
 import {
   encodeHandshake,
   type Handshake,
@@ -133,7 +133,7 @@ function messages(from: string, to: string): readonly Message[] {
 
 async function shakeHands(socket: Socket, hello: Handshake): Promise<boolean> {
   return await new Promise((resolve) => {
-    const reader = new FrameReader(4096);
+    const reader = new PeerFrameReader(4096);
     const onData = (chunk: Buffer): void => {
       const [response] = reader.push(chunk);
       if (response === undefined) return;

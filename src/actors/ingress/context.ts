@@ -12,7 +12,7 @@ import type {
   SpaceChanged,
   StateMismatch,
 } from "../protocol/ingress-raft.ts";
-import type { Outbox } from "./outbox.ts";
+import type { IngressOutbox } from "./outbox.ts";
 import type { Waits } from "./waits.ts";
 import type { GroupCommitLimits } from "./writes/group-commit.ts";
 
@@ -68,7 +68,7 @@ export interface NodeView {
 export interface IngressContext {
   readonly limits: IngressLimits;
   readonly node: NodeView;
-  readonly out: Outbox;
+  readonly out: IngressOutbox;
   readonly waits: Waits;
 }
 

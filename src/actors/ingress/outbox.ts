@@ -7,12 +7,12 @@ import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { ChunkRow } from "../../kv/rows/history.ts";
 import type { IngressToRaft } from "../protocol/ingress-raft.ts";
 import type { IngressToStore } from "../protocol/store-ingress.ts";
-import { type Milestones, type Outcome, rejection, type Ticket } from "./request.ts";
+import { type Milestones, type RequestOutcome, rejection, type Ticket } from "./request.ts";
 import type { Waits } from "./waits.ts";
 
 export interface TicketResponse {
   readonly ticket: Ticket;
-  readonly outcome: Outcome;
+  readonly outcome: RequestOutcome;
   /** Null for a request that was never sent to raft, or whose stages are not timed. */
   readonly milestones: Milestones | null;
 }
@@ -23,7 +23,7 @@ export interface OpenView {
   readonly path: string;
 }
 
-export interface Effects {
+export interface IngressEffects {
   readonly responses: readonly TicketResponse[];
   /** Sent as one frame, in this order. */
   readonly toRaft: readonly IngressToRaft[];
@@ -33,10 +33,10 @@ export interface Effects {
   readonly changes: ChunkRow | undefined;
 }
 
-const readable: Outcome = { kind: "readable" };
+const readable: RequestOutcome = { kind: "readable" };
 
 /** Responding to a request also removes it from `Waits`. */
-export class Outbox {
+export class IngressOutbox {
   readonly #waits: Waits;
   responses: TicketResponse[] = [];
   toRaft: IngressToRaft[] = [];
@@ -55,7 +55,7 @@ export class Outbox {
     return ++this.#lastProposalId;
   }
 
-  respond(ticket: Ticket, outcome: Outcome, milestones: Milestones | null = null): void {
+  respond(ticket: Ticket, outcome: RequestOutcome, milestones: Milestones | null = null): void {
     this.#waits.end(ticket);
     this.responses.push({ ticket, outcome, milestones });
   }
@@ -68,8 +68,8 @@ export class Outbox {
     this.respond(ticket, rejection(code, detail), milestones);
   }
 
-  drain(): Effects {
-    const effects: Effects = {
+  drain(): IngressEffects {
+    const effects: IngressEffects = {
       responses: this.responses,
       toRaft: this.toRaft,
       toStore: this.toStore,

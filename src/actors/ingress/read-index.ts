@@ -12,7 +12,7 @@ import { seeSymptom } from "../../base/errors/symptoms.ts";
 import type { ReadGranted, ReadRejected } from "../protocol/ingress-raft.ts";
 import type { IngressContext } from "./context.ts";
 import { type Milestones, shuttingDown, Ticket } from "./request.ts";
-import type { Holder, Wait } from "./waits.ts";
+import type { Wait, WaitHolder } from "./waits.ts";
 
 /** Maximum rounds of each kind in flight. With two, reads that arrive during one round need not wait for its end. */
 const roundsMax = 2;
@@ -50,7 +50,7 @@ interface Round extends Milestones {
   decidedAtMs: number;
 }
 
-export class ConfirmedReads implements Holder {
+export class ConfirmedReads implements WaitHolder {
   readonly #context: IngressContext;
   readonly #rounds = new IdMap<Round>();
   readonly #linearizable: ReadQueue = { requestKind: "readIndex", waiting: [], inFlight: 0 };

@@ -11,13 +11,13 @@ import type { Ticket } from "./request.ts";
 export interface Wait {
   readonly ticket: Ticket;
   readonly deadlineMs: number;
-  readonly holder: Holder;
+  readonly holder: WaitHolder;
 }
 
 /**
  * A component of the actor in which requests wait. Its callbacks receive its own waits, already removed from the table.
  */
-export interface Holder {
+export interface WaitHolder {
   /** The client has disconnected. */
   onCancelled(wait: Wait): void;
   /** The deadline has passed, and the holder must respond. `stopping`: it is the node's shutdown deadline. */
@@ -48,7 +48,7 @@ export class Waits {
   }
 
   /** Returns the holder's waits in arrival order. Scans the whole table. */
-  heldBy(holder: Holder): readonly Wait[] {
+  heldBy(holder: WaitHolder): readonly Wait[] {
     return this.#waits.filter((wait) => wait.holder === holder).sort(byArrival);
   }
 

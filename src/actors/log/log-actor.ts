@@ -111,7 +111,7 @@ export function createLogActor(
 }
 
 /** Applies the inputs to `actor`, and returns the effects. */
-export function step(actor: LogActor, inputs: readonly LogInput[]): LogEffects {
+export function stepLogActor(actor: LogActor, inputs: readonly LogInput[]): LogEffects {
   const replies: LogToRaft[] = [];
   for (const input of inputs) {
     if (actor.hasFailed) return noEffects;

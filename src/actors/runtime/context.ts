@@ -6,8 +6,8 @@
 import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
-import type { TlsPort } from "../../base/tls/mode.ts";
-import type { Channel } from "./channel.ts";
+import type { TlsPortName } from "../../base/tls/mode.ts";
+import type { ActorChannel } from "./channel.ts";
 import type { ActorName, LinkCuts } from "./public-types.ts";
 import type { SharedCounters } from "./shared-counters.ts";
 
@@ -48,7 +48,7 @@ export interface ActorContext<Config> {
    * Opens the data channel to that actor, or from ingress to main. Each call creates a new object, so call it once per
    * peer.
    */
-  channel<Received, Sent>(peer: ActorName | "main"): Channel<Received, Sent>;
+  channel<Received, Sent>(peer: ActorName | "main"): ActorChannel<Received, Sent>;
   readonly supervisor: Supervisor;
   /** Frees dead buffers. Channels call it for each frame, so only long work without frames must call it. */
   readonly onWork?: (() => void) | undefined;
@@ -94,7 +94,7 @@ export interface RunningActor {
    * Replaces the TLS credentials of a port: one that the actor listens on, or the peer port if the actor calls other
    * nodes.
    */
-  setCredentials?(port: TlsPort, credentials: Credentials): void;
+  setCredentials?(port: TlsPortName, credentials: Credentials): void;
   /** Raft actor only. Supplies the addresses of peers that cannot advertise them in a handshake. */
   expectPeers?(peers: readonly PeerAddress[]): void;
   /** Ingress and raft only. Replaces what the node knows about the instance of `auto` that runs it. */

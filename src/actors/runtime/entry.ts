@@ -7,19 +7,19 @@ import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { expose, type Remote } from "comlink";
 import { adoptLatch, TerminationLatch } from "../../base/async/termination-latch.ts";
 import { watchBuffers } from "./buffer-collection.ts";
-import { Channel, type MessageForms, plainForms } from "./channel.ts";
+import { ActorChannel, type MessageForms, plainForms } from "./channel.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
 import { endpointOf, remoteOf } from "./endpoint.ts";
 import { canCollect, collectWhenIdle } from "./idle-collection.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { SharedCounters } from "./shared-counters.ts";
 import {
-  failureOf,
   type PolledCall,
   type SupervisorControl,
   type ThreadControl,
   type ThreadData,
   type ThreadFailed,
+  threadFailureOf,
 } from "./thread.ts";
 
 /** Runs the actor of this thread until main stops it or it fails. A worker entry calls it once. */
@@ -62,8 +62,8 @@ function contextOf<Config>(
     supervisor,
     fail,
     onWork: onFrame,
-    channel<Received, Sent>(peer: ActorName | "main"): Channel<Received, Sent> {
-      return new Channel<Received, Sent>(portTo(data, peer), counters, { own: data.name, peer }, forms, onFrame);
+    channel<Received, Sent>(peer: ActorName | "main"): ActorChannel<Received, Sent> {
+      return new ActorChannel<Received, Sent>(portTo(data, peer), counters, { own: data.name, peer }, forms, onFrame);
     },
   };
 }
@@ -132,7 +132,7 @@ function portTo(data: ThreadData, peer: string): MessagePort {
 /** Reports the failure and exits. No pending message of this thread is sent afterwards. */
 function endThread(data: ThreadData, cause: unknown, isUncaught: boolean): never {
   for (const port of Object.values(data.channels)) port.close();
-  const last: ThreadFailed = { kind: "failed", isUncaught, failure: failureOf(cause) };
+  const last: ThreadFailed = { kind: "failed", isUncaught, failure: threadFailureOf(cause) };
   parentPort?.postMessage(last);
   process.exit(1);
 }

@@ -9,7 +9,7 @@ import { codeOf, isError } from "../../base/errors/caught.ts";
 import { isObject } from "../../base/json/object.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
-import type { TlsPort } from "../../base/tls/mode.ts";
+import type { TlsPortName } from "../../base/tls/mode.ts";
 import type { BufferGrowth } from "./buffer-collection.ts";
 import type {
   ActorName,
@@ -53,7 +53,7 @@ export interface ThreadControl {
   /** In effect when it resolves. */
   setCuts(cuts: LinkCuts): Promise<void>;
   setAddresses(advertised: AdvertisedAddresses): Promise<void>;
-  setCredentials(port: TlsPort, credentials: Credentials): Promise<void>;
+  setCredentials(port: TlsPortName, credentials: Credentials): Promise<void>;
   expectPeers(peers: readonly PeerAddress[]): Promise<void>;
   setInstance(report: InstanceReport): Promise<void>;
   readChanges(request: ChangesRequest): Promise<ChangesResult>;
@@ -77,7 +77,7 @@ export interface SupervisorControl {
 }
 
 /** An error as plain data, which can cross threads. */
-export interface Failure {
+export interface ThreadFailure {
   readonly name: string;
   readonly message: string;
   readonly stack: string;
@@ -90,10 +90,10 @@ export interface ThreadFailed {
   readonly kind: "failed";
   /** No code of the actor has caught the error, so it may come from a preload. */
   readonly isUncaught: boolean;
-  readonly failure: Failure;
+  readonly failure: ThreadFailure;
 }
 
-export function failureOf(cause: unknown): Failure {
+export function threadFailureOf(cause: unknown): ThreadFailure {
   if (!isError(cause)) return { name: "Error", message: String(cause), stack: "" };
   return { name: cause.name, message: messageWithCause(cause), stack: cause.stack ?? "", code: codeOf(cause) };
 }

@@ -18,9 +18,9 @@ import type { ChangesRequest, ChangesResult } from "../../base/changes-request.t
 import { shareLookups } from "../../base/dns/lookup.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
-import type { TlsPort } from "../../base/tls/mode.ts";
+import type { TlsPortName } from "../../base/tls/mode.ts";
 import type { BufferGrowth } from "./buffer-collection.ts";
-import type { Channel } from "./channel.ts";
+import type { ActorChannel } from "./channel.ts";
 import {
   type ActorName,
   type AdvertisedAddresses,
@@ -37,13 +37,13 @@ import { threadOptions, withPreloads } from "./preloads.ts";
 import { createCounterMemory, SharedCounters } from "./shared-counters.ts";
 import { registerThread, terminateThread, terminateThreadsNow } from "./terminate.ts";
 import {
-  type Failure,
-  failureOf,
   isThreadFailed,
   type PolledCall,
   type SupervisorControl,
   type ThreadControl,
   type ThreadData,
+  type ThreadFailure,
+  threadFailureOf,
   whileAlive,
 } from "./thread.ts";
 
@@ -72,10 +72,10 @@ export interface ThreadsOptions {
 /** An actor ended without being stopped. */
 export class ActorEndedError extends Error {
   readonly actor: ActorName;
-  readonly failure: Failure;
+  readonly failure: ThreadFailure;
   readonly code: string | undefined;
 
-  constructor(actor: ActorName, failure: Failure) {
+  constructor(actor: ActorName, failure: ThreadFailure) {
     super(`the ${actor} actor ended: ${failure.message}`);
     this.name = "ActorEndedError";
     this.actor = actor;
@@ -135,10 +135,10 @@ export class Threads {
   async channelToIngress<Received, Sent>(
     onMessage: (message: Received) => void,
     onClose: () => void,
-  ): Promise<Channel<Received, Sent>> {
+  ): Promise<ActorChannel<Received, Sent>> {
     // Imported lazily: it loads cbor-x, and most nodes have no such channel. Messages wait in the port meanwhile.
-    const { Channel } = await import("./channel.ts");
-    const channel = new Channel<Received, Sent>(this.#ingressPort, new SharedCounters(this.counterMemory), {
+    const { ActorChannel } = await import("./channel.ts");
+    const channel = new ActorChannel<Received, Sent>(this.#ingressPort, new SharedCounters(this.counterMemory), {
       own: "main",
       peer: "ingress",
     });
@@ -226,7 +226,7 @@ export class Threads {
   }
 
   /** Sets the credentials for new connections, after their files were replaced. */
-  async setCredentials(port: TlsPort, credentials: Credentials): Promise<void> {
+  async setCredentials(port: TlsPortName, credentials: Credentials): Promise<void> {
     for (const name of port === "http" ? (["ingress"] as const) : (["raft", "ingress"] as const)) {
       await this.#callActor(name, (control) => control.setCredentials(port, credentials));
     }
@@ -339,13 +339,16 @@ export class Threads {
     void started.then(() => {
       hasStarted = true;
     });
-    let failure: Failure | undefined;
-    const unexplained = (cause: Failure): Failure => ({ ...cause, message: withPreloads(cause.message, inherited) });
+    let failure: ThreadFailure | undefined;
+    const unexplained = (cause: ThreadFailure): ThreadFailure => ({
+      ...cause,
+      message: withPreloads(cause.message, inherited),
+    });
     worker.on("message", (message: unknown) => {
       if (isThreadFailed(message)) failure = message.isUncaught ? unexplained(message.failure) : message.failure;
     });
     worker.on("error", (error) => {
-      failure ??= unexplained(failureOf(error));
+      failure ??= unexplained(threadFailureOf(error));
     });
     const exited = new Promise<void>((resolve) => {
       worker.on("exit", (exitCode) => {

@@ -8,14 +8,14 @@ import type { FreeSpace } from "../../raft/types.ts";
 import {
   classifyFreeSpace,
   type DiskSpace,
-  diskSpaceOf,
+  measureDiskSpace,
   type Reserve,
   reserveOf,
   type StateSize,
 } from "../../storage/disk/disk-space.ts";
 import { deferredBytesOf, logAllowanceOf } from "../../storage/disk/log-allowance.ts";
 import { spareBytesOf } from "../../storage/disk/spare-space.ts";
-import { snapshotCostOf } from "../../storage/snapshot/cost.ts";
+import { estimateSnapshotCost } from "../../storage/snapshot/cost.ts";
 import { freedBytesMin } from "../protocol/raft-store.ts";
 import type { Supervisor } from "../runtime/context.ts";
 import type { SharedCounters } from "../runtime/shared-counters.ts";
@@ -49,7 +49,7 @@ export interface SpaceWatchHandlers {
 export class SpaceWatch {
   readonly #paths: readonly string[];
   readonly #context: SpaceWatchContext;
-  readonly #spaceOf: typeof diskSpaceOf;
+  readonly #spaceOf: typeof measureDiskSpace;
   #handlers: SpaceWatchHandlers | null = null;
   #timer: NodeJS.Timeout | undefined;
   #freeSpace: FreeSpace = "ample";
@@ -62,7 +62,11 @@ export class SpaceWatch {
   #waiting: (() => void)[] = [];
 
   /** `paths`: parts of the data directory, which may be on different disks. */
-  constructor(paths: readonly string[], context: SpaceWatchContext, spaceOf: typeof diskSpaceOf = diskSpaceOf) {
+  constructor(
+    paths: readonly string[],
+    context: SpaceWatchContext,
+    spaceOf: typeof measureDiskSpace = measureDiskSpace,
+  ) {
     this.#paths = paths;
     this.#context = context;
     this.#spaceOf = spaceOf;
@@ -161,7 +165,7 @@ export class SpaceWatch {
     const reserve = reserveOf(tightest.totalBytes, size, deferredBytesOf(stored));
     counters.set("diskReserveBytes", reserve.reserveBytes);
     counters.set("logAllowanceBytes", logAllowanceOf(stored, tightest.availableBytes - reserve.reserveBytes));
-    counters.set("snapshotCost", snapshotCostOf(stored));
+    counters.set("snapshotCost", estimateSnapshotCost(stored));
     counters.set("largestSnapshotBytes", size.largestSnapshotBytes ?? 0);
     this.#setFreeSpace(classifyFreeSpace(tightest, reserve, this.#freeSpace), tightest, reserve);
     if (this.#freeSpace !== "ample") this.#handlers?.onShort?.();

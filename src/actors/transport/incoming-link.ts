@@ -7,9 +7,9 @@ import type { Socket } from "node:net";
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
 import type { PeerContact } from "../../raft/input.ts";
 import type { NodeId } from "../../raft/types.ts";
-import { listOf } from "../../storage/format/field.ts";
-import type { LinkContext, Sender } from "./link-context.ts";
-import { FrameReader } from "./wire/frame.ts";
+import { parseListField } from "../../storage/format/field.ts";
+import type { LinkContext, PeerProcess } from "./link-context.ts";
+import { PeerFrameReader } from "./wire/frame.ts";
 import type { LinkLimits } from "./wire/limits.ts";
 import { type PeerMessage, parsePeerMessage } from "./wire/message-parser.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
@@ -25,17 +25,17 @@ export function parseFrame(
   context: { readonly limits: LinkLimits; readonly localNode: { readonly nodeId: NodeId } },
 ): readonly PeerMessage[] {
   const link = { from, to: context.localNode.nodeId };
-  const wires = listOf(decodeUntrusted(frame, context.limits.codec), "frame");
+  const wires = parseListField(decodeUntrusted(frame, context.limits.codec), "frame");
   return wires.map((wire) => parsePeerMessage(wire, link, context.limits));
 }
 
 export class IncomingLink {
-  readonly sender: Sender;
+  readonly sender: PeerProcess;
   /** The address that the peer advertised in its handshake. */
   readonly raftAddr: string;
   readonly #socket: Socket;
   readonly #context: LinkContext;
-  readonly #reader: FrameReader;
+  readonly #reader: PeerFrameReader;
   #receivedAtMs: number = performance.now();
   /** When bytes last arrived; null before the first. Unlike `#receivedAtMs`, no pause or cut advances it. */
   #arrivedAtMs: number | null = null;
@@ -47,7 +47,7 @@ export class IncomingLink {
 
   /** `onClosed` is called once, whichever side closes the connection. */
   constructor(
-    { sender, raftAddr }: { readonly sender: Sender; readonly raftAddr: string },
+    { sender, raftAddr }: { readonly sender: PeerProcess; readonly raftAddr: string },
     socket: Socket,
     context: LinkContext,
     onClosed: (link: IncomingLink) => void,
@@ -56,7 +56,7 @@ export class IncomingLink {
     this.raftAddr = raftAddr;
     this.#socket = socket;
     this.#context = context;
-    this.#reader = new FrameReader(context.limits.frameBytesMax);
+    this.#reader = new PeerFrameReader(context.limits.frameBytesMax);
     let reason = "it closed the connection";
     socket.on("error", (error) => {
       reason = error.message;

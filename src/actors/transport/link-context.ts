@@ -6,7 +6,7 @@
 import type { NodeId, Term } from "../../raft/types.ts";
 import type { PeerTls } from "./peer-tls.ts";
 import type { ThrottledLog } from "./throttled-log.ts";
-import type { Handshake, LocalNode, Purpose } from "./wire/handshake.ts";
+import type { Handshake, HandshakeNode, Purpose } from "./wire/handshake.ts";
 import type { LinkLimits } from "./wire/limits.ts";
 import type { PeerMessage } from "./wire/message-parser.ts";
 import type { Receipt } from "./wire/receipt.ts";
@@ -21,7 +21,7 @@ export interface LinkCounters {
 }
 
 /** A peer's process, as its handshake identified it. */
-export interface Sender {
+export interface PeerProcess {
   readonly nodeId: NodeId;
   /** The incarnation of its data directory. */
   readonly incarnation: string;
@@ -31,7 +31,7 @@ export interface Sender {
 
 export interface LinkContext {
   readonly limits: LinkLimits;
-  readonly localNode: LocalNode;
+  readonly localNode: HandshakeNode;
   readonly tls: PeerTls;
   readonly log: ThrottledLog;
   readonly counters: LinkCounters;
@@ -44,7 +44,7 @@ export interface LinkContext {
   isCutFrom(peer: NodeId): boolean;
   /** Whether either direction is cut. TCP needs both, so no connection is then made, and no disconnect is noticed. */
   isCut(peer: NodeId): boolean;
-  deliver(from: Sender, messages: readonly PeerMessage[]): void;
+  deliver(from: PeerProcess, messages: readonly PeerMessage[]): void;
   /** Called for each ping from the peer, which shows that it is up. */
   onPing(from: NodeId): void;
   /** Called at intervals while a partial frame from the peer grows and counts as contact. */

@@ -7,10 +7,10 @@
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import type { InstallSnapshotRequest, Message } from "../../raft/message.ts";
-import { booleanOf, byteArrayOf, tupleOf, uintOf } from "../../storage/format/field.ts";
+import { parseBooleanField, parseByteArray, parseTuple, parseUint } from "../../storage/format/field.ts";
 import { parseFrame } from "./incoming-link.ts";
 import type { LinkContext } from "./link-context.ts";
-import { encodeFrame, encodeFrames } from "./wire/frame.ts";
+import { encodeFrame, encodePeerFrames } from "./wire/frame.ts";
 import { messageToWire } from "./wire/message-writer.ts";
 
 export interface SnapshotChunkFrame {
@@ -32,7 +32,7 @@ export function encodeSnapshotHeader(message: Message): Uint8Array {
 
 /** Throws `PeerProtocolError` (`frameTooLarge`) when the chunk does not fit into a frame. */
 export function encodeSnapshotChunk(chunk: SnapshotChunkFrame, frameBytesMax: number): readonly Uint8Array[] {
-  return encodeFrames([[chunk.offset, chunk.bytes, chunk.last]], frameBytesMax);
+  return encodePeerFrames([[chunk.offset, chunk.bytes, chunk.last]], frameBytesMax);
 }
 
 export function encodeSnapshotAck({ offset, accepted }: SnapshotAck): Uint8Array {
@@ -53,13 +53,17 @@ export function parseSnapshotHeader(
 }
 
 export function parseSnapshotChunk(frame: Uint8Array, context: Pick<LinkContext, "limits">): SnapshotChunkFrame {
-  const [item] = tupleOf(decodeUntrusted(frame, context.limits.codec), 1, "frame");
-  const [offset, bytes, last] = tupleOf(item, 3, "chunk");
-  return { offset: uintOf(offset, "offset"), bytes: byteArrayOf(bytes, "bytes"), last: booleanOf(last, "last") };
+  const [item] = parseTuple(decodeUntrusted(frame, context.limits.codec), 1, "frame");
+  const [offset, bytes, last] = parseTuple(item, 3, "chunk");
+  return {
+    offset: parseUint(offset, "offset"),
+    bytes: parseByteArray(bytes, "bytes"),
+    last: parseBooleanField(last, "last"),
+  };
 }
 
 export function parseSnapshotAck(frame: Uint8Array, context: Pick<LinkContext, "limits">): SnapshotAck {
-  const [item] = tupleOf(decodeUntrusted(frame, context.limits.codec), 1, "frame");
-  const [offset, accepted] = tupleOf(item, 2, "ack");
-  return { offset: uintOf(offset, "offset"), accepted: booleanOf(accepted, "accepted") };
+  const [item] = parseTuple(decodeUntrusted(frame, context.limits.codec), 1, "frame");
+  const [offset, accepted] = parseTuple(item, 2, "ack");
+  return { offset: parseUint(offset, "offset"), accepted: parseBooleanField(accepted, "accepted") };
 }

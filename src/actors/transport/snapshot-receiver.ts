@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { InstallSnapshotRequest } from "../../raft/message.ts";
 import type { NodeId } from "../../raft/types.ts";
-import type { LinkContext, Sender } from "./link-context.ts";
+import type { LinkContext, PeerProcess } from "./link-context.ts";
 import {
   encodeSnapshotAck,
   parseSnapshotChunk,
@@ -15,7 +15,7 @@ import {
   type SnapshotAck,
   type SnapshotChunkFrame,
 } from "./snapshot-frame.ts";
-import { FrameReader } from "./wire/frame.ts";
+import { PeerFrameReader } from "./wire/frame.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
 /** Stores a chunk. For the last one, it resolves once the whole snapshot is verified and durable. */
@@ -28,11 +28,11 @@ export type OnSnapshotChunk = (
 ) => Promise<SnapshotAck>;
 
 export class SnapshotReceiver {
-  readonly sender: Sender;
+  readonly sender: PeerProcess;
   readonly #socket: Socket;
   readonly #context: LinkContext;
   readonly #onChunk: OnSnapshotChunk;
-  readonly #reader: FrameReader;
+  readonly #reader: PeerFrameReader;
   #message: InstallSnapshotRequest | null = null;
   /** Set while a chunk is being stored. The sender must wait for its acknowledgement. */
   #busy = false;
@@ -40,7 +40,7 @@ export class SnapshotReceiver {
   #reportedAtMs: number = performance.now();
 
   constructor(
-    sender: Sender,
+    sender: PeerProcess,
     socket: Socket,
     context: LinkContext,
     onChunk: OnSnapshotChunk,
@@ -50,7 +50,7 @@ export class SnapshotReceiver {
     this.#socket = socket;
     this.#context = context;
     this.#onChunk = onChunk;
-    this.#reader = new FrameReader(context.limits.frameBytesMax);
+    this.#reader = new PeerFrameReader(context.limits.frameBytesMax);
     socket.on("error", () => undefined);
     socket.on("data", (chunk: Buffer) => this.#onBytes(chunk));
     socket.once("close", () => onClosed(this));

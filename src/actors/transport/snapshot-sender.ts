@@ -12,7 +12,7 @@ import type { NodeId } from "../../raft/types.ts";
 import { dial } from "./dial.ts";
 import type { LinkContext } from "./link-context.ts";
 import { encodeSnapshotChunk, encodeSnapshotHeader, parseSnapshotAck, type SnapshotAck } from "./snapshot-frame.ts";
-import { FrameReader } from "./wire/frame.ts";
+import { PeerFrameReader } from "./wire/frame.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
 export interface SnapshotPart {
@@ -40,7 +40,7 @@ class TransferError extends Error {}
  * Sends one snapshot. Resolves with whether the peer has received and verified all of it. Peer failures, network
  * failures and an abort resolve it with false.
  */
-export async function sendSnapshot(
+export async function streamSnapshot(
   peer: NodeId,
   address: Address,
   message: Message,
@@ -72,7 +72,7 @@ function logFailure(peer: NodeId, reason: string, { log }: LinkContext): void {
 class Transfer {
   readonly #socket: Socket;
   readonly #context: LinkContext;
-  readonly #reader: FrameReader;
+  readonly #reader: PeerFrameReader;
   readonly #controller: TransferController;
   /** Not a promise: each race with a pending promise would keep its chunk until the transfer ends. */
   readonly #ending = new AbortController();
@@ -84,7 +84,7 @@ class Transfer {
     this.#socket = socket;
     this.#context = context;
     this.#controller = controller;
-    this.#reader = new FrameReader(context.limits.handshakeBytesMax);
+    this.#reader = new PeerFrameReader(context.limits.handshakeBytesMax);
     socket.on("error", (error) => this.#end(error.message));
     socket.on("close", () => this.#end("the peer closed the connection"));
     socket.on("data", (chunk: Buffer) => this.#onBytes(chunk));

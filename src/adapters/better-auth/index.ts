@@ -13,10 +13,10 @@ import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
 import { badRequest, withoutCall } from "../../client/support/call-error.ts";
 import { Combiner } from "../combiner.ts";
-import { hashOf } from "../folder.ts";
-import { type AdapterOptions, prefixOf } from "../prefix.ts";
+import { hashText } from "../folder.ts";
+import { type AdapterOptions, adapterPrefixOf } from "../prefix.ts";
 import { withPrivateKeys } from "../private-keys.ts";
-import { endOf, expiryOf, WindowCounters } from "../rate-limit/window-counters.ts";
+import { expiryOf, WindowCounters, windowEndFrom } from "../rate-limit/window-counters.ts";
 import { isConflict } from "../updater.ts";
 
 /** Fits Better Auth's interface of the same name. Each `ttl` is in seconds. */
@@ -43,17 +43,17 @@ const adapter = "secondaryStorage";
  * const auth = betterAuth({ database, session, secondaryStorage: secondaryStorage(client) });
  */
 export function secondaryStorage(client: StoreClient, options?: AdapterOptions): SecondaryStorage {
-  const prefix = prefixOf(client, options, { adapter, prefix: "better-auth/" });
+  const prefix = adapterPrefixOf(client, options, { adapter, prefix: "better-auth/" });
   const clock = clockOf(client);
   const reads = new Combiner<KeyValue | undefined>(clock);
   const counters = new WindowCounters(client, {});
 
   const withKey = <T>(name: string, work: (key: string) => Promise<T>): Promise<T> =>
-    withPrivateKeys(adapter, prefix, () => work(prefix + hashOf(checkText("key", name))));
+    withPrivateKeys(adapter, prefix, () => work(prefix + hashText(checkText("key", name))));
 
   const read = async (key: string): Promise<KeyValue | undefined> => {
     const { result } = await reads.join(key, () => client.get(key));
-    return result !== undefined && endOf(result.expires) > clock.now() ? result : undefined;
+    return result !== undefined && windowEndFrom(result.expires) > clock.now() ? result : undefined;
   };
 
   const take = async (key: string): Promise<KeyValue | undefined> => {

@@ -11,7 +11,7 @@ import { runCallSync } from "../../client/support/call-error.ts";
 import type { Tracer } from "../../client/tasks/tracer.ts";
 import { checkClient } from "../prefix.ts";
 import { Operations } from "./operation.ts";
-import { spanContextOf } from "./trace-fields.ts";
+import { parseSpanContext } from "./trace-fields.ts";
 
 /**
  * Traces the client's queues and schedules with the global tracer provider, also those that run already. Returns a
@@ -60,7 +60,7 @@ function createTracer(): Tracer {
       operations.start(() => {
         const details = { "messaging.message.id": id, "messaging.balsa.message.attempt": attempt };
         const attributes = { ...messagingAttributes("process", queue), ...details };
-        const producer = spanContextOf(own);
+        const producer = parseSpanContext(own);
         const links = producer === undefined ? [] : [{ context: producer }];
         const parent = producer === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, producer);
         return tracer().startSpan(`process ${queue}`, { kind: SpanKind.CONSUMER, attributes, links }, parent);

@@ -9,7 +9,7 @@ import { isError } from "../../base/errors/caught.ts";
 import { warn } from "../../base/warn.ts";
 import { describeFailure, describeStack } from "../../client/support/thrown.ts";
 import type { TracedOperation } from "../../client/tasks/tracer.ts";
-import { fieldsOf } from "./trace-fields.ts";
+import { encodeSpanContext } from "./trace-fields.ts";
 
 /** Starts the operations of one call of `instrument`, and warns of the first error of the SDK. */
 export class Operations {
@@ -19,7 +19,7 @@ export class Operations {
     const span = this.#guard(startSpan);
     if (span === undefined) return undefined;
     return {
-      fields: () => this.#guard(() => fieldsOf(span.spanContext())),
+      fields: () => this.#guard(() => encodeSpanContext(span.spanContext())),
       run: (callback) => this.#run(span, callback),
       postpone: (until) =>
         void this.#guard(() => span.setAttribute("messaging.balsa.message.postponed_until", until.toISOString())),

@@ -7,11 +7,11 @@ import { counterIn } from "../../client/api/item.ts";
 import { incrementCall } from "../../client/api/put.ts";
 import { isNotApplied } from "../../client/call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../../client/call/cluster-link.ts";
-import { hasCode } from "../../client/call/response.ts";
+import { respondedWith } from "../../client/call/response.ts";
 import { internalsOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
 import { keyPath } from "../../client/support/bytes.ts";
-import type { Count, LocalCounts } from "./local-counts.ts";
+import type { LocalCount, LocalCounts } from "./local-counts.ts";
 
 /** A quarter of the calls that a client sends at a time. */
 const writesAtOnce = 32;
@@ -54,17 +54,17 @@ export class CountWriter {
       background: true,
       ...this.#options,
     });
-    if (!hasCode(response, "KEY_NOT_FOUND")) expectStatus(response, 200);
+    if (!respondedWith(response, "KEY_NOT_FOUND")) expectStatus(response, 200);
   }
 
-  async #delete(counts: LocalCounts, count: Count): Promise<void> {
+  async #delete(counts: LocalCounts, count: LocalCount): Promise<void> {
     const { revision } = await this.#client.delete(counts.window.prefix + count.name, this.#options);
     count.isReset = false;
     count.observe(0, revision);
     counts.addUnsent(count, 0);
   }
 
-  async #increment(counts: LocalCounts, count: Count): Promise<void> {
+  async #increment(counts: LocalCounts, count: LocalCount): Promise<void> {
     const { prefix, expires } = counts.window;
     // After a reset by another process, there may be nothing to take back.
     const by = Math.max(count.unsent, -Math.max(0, count.shared));

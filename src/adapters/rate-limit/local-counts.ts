@@ -9,7 +9,7 @@ import type { Window } from "./windows.ts";
 /** Beyond this number of counts, the lower half moves into a sketch. */
 export const countsMax = 32_768;
 
-export class Count {
+export class LocalCount {
   readonly name: string;
   /** The hits in this process. They hold the limit here even if they never reach the cluster. */
   own: number;
@@ -42,9 +42,9 @@ export class Count {
 
 export class LocalCounts {
   readonly window: Window;
-  readonly #counts = new Map<string, Count>();
+  readonly #counts = new Map<string, LocalCount>();
   /** The counts that may have something to send. */
-  readonly #pending = new Set<Count>();
+  readonly #pending = new Set<LocalCount>();
   /** The totals of evicted counts. Created on the first eviction. */
   #evicted: Sketch | undefined;
 
@@ -73,7 +73,7 @@ export class LocalCounts {
   }
 
   /** Does nothing if the count has been reset or evicted meanwhile. */
-  addUnsent(count: Count, hits: number): void {
+  addUnsent(count: LocalCount, hits: number): void {
     if (this.#counts.get(count.name) !== count) return;
     count.unsent += hits;
     if (count.unsent !== 0 || count.isReset) this.#pending.add(count);
@@ -83,7 +83,7 @@ export class LocalCounts {
   /** Replaces the count, so that the outcome of a write in flight does not affect it. */
   reset(name: string): void {
     this.#pending.delete(this.#countOf(name));
-    const count = new Count(name, 0);
+    const count = new LocalCount(name, 0);
     count.isReset = true;
     this.#counts.set(name, count);
     this.#pending.add(count);
@@ -97,17 +97,17 @@ export class LocalCounts {
   }
 
   /** Resets come first, and then the counts that differ most from the cluster's: a flood does not delay a hot key. */
-  mostUrgent(limit: number): readonly Count[] {
+  mostUrgent(limit: number): readonly LocalCount[] {
     return [...this.#pending]
       .sort((a, b) => Number(b.isReset) - Number(a.isReset) || Math.abs(b.unsent) - Math.abs(a.unsent))
       .slice(0, limit);
   }
 
-  #countOf(name: string): Count {
+  #countOf(name: string): LocalCount {
     let count = this.#counts.get(name);
     if (count === undefined) {
       if (this.#counts.size >= countsMax) this.#evictLowerHalf();
-      count = new Count(name, this.#evicted?.estimate(name) ?? 0);
+      count = new LocalCount(name, this.#evicted?.estimate(name) ?? 0);
       this.#counts.set(name, count);
     }
     return count;

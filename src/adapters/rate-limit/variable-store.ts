@@ -10,7 +10,7 @@ import { textOf } from "../../base/bytes.ts";
 import type { CallOptions } from "../../client/call/call.ts";
 import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
-import type { Entry } from "../entries.ts";
+import type { NamedEntry } from "../entries.ts";
 import { withPrivateKeys } from "../private-keys.ts";
 import { Updater } from "../updater.ts";
 import { joinWindow, type Sharing, type Usage, type WindowRequest } from "./join-window.ts";
@@ -50,7 +50,7 @@ export class VariableWindowStore {
     // A slow read must not move the end of a countdown.
     const request = { windowMs, endsAt: this.#clock.now() + windowMs, sharing };
     let usage: Usage = { windowMs, hits: 0, resetAt: 0 };
-    const change = (current: Entry<Windows>): Entry<Windows> => {
+    const change = (current: NamedEntry<Windows>): NamedEntry<Windows> => {
       const added = addHits(current.value, request, by, this.#clock.now());
       // The updater may call this again, and returns nothing. The last call counts.
       usage = added.usage;
@@ -64,7 +64,7 @@ export class VariableWindowStore {
     return { totalHits: usage.hits, resetTime: new Date(usage.resetAt) };
   }
 
-  async #read(name: string): Promise<Entry<Windows> & { readonly modRevision: number }> {
+  async #read(name: string): Promise<NamedEntry<Windows> & { readonly modRevision: number }> {
     const item = await this.#client.get(name, this.#options);
     if (item === undefined) return { name, value: [], modRevision: 0 };
     return { name, value: JSON.parse(textOf(item.value)) as Windows, modRevision: item.modRevision };

@@ -95,12 +95,12 @@ export class WindowCounters {
     if (item === undefined) return undefined;
     const count = Number(textOf(item.value));
     if (!Number.isInteger(count)) throw badRequest(`the value of ${formatValue(key)} is not a count`);
-    return { count, end: endOf(item.expires), modRevision: item.modRevision };
+    return { count, end: windowEndFrom(item.expires), modRevision: item.modRevision };
   }
 }
 
 /** The end of the window that a key's `expires` records. */
-export function endOf(expires: Date | undefined): number {
+export function windowEndFrom(expires: Date | undefined): number {
   return (expires?.getTime() ?? Number.POSITIVE_INFINITY) - graceMs;
 }
 

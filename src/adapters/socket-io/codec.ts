@@ -6,7 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { isAnyArrayBuffer, isDate } from "node:util/types";
-import { type Message, types } from "./message.ts";
+import { type AdapterMessage, types } from "./message.ts";
 
 type Path = readonly (string | number)[];
 
@@ -16,12 +16,12 @@ interface Extras {
   readonly typed?: [path: Path, type: string, text?: string][] | undefined;
 }
 
-export interface Envelope extends Extras {
-  readonly message: Message;
+export interface MessageEnvelope extends Extras {
+  readonly message: AdapterMessage;
 }
 
 /** With the default parser, the types would change nothing, and only bring a message closer to its limit. */
-export function encodeMessage(message: Message, hasCustomParser: boolean): string {
+export function encodeAdapterMessage(message: AdapterMessage, hasCustomParser: boolean): string {
   // Only the arguments of clients pass through the app's parser.
   const isParsed = message.type === types.broadcast || message.type === types.clientAck;
   const extras: Extras = { binaries: [], typed: isParsed && hasCustomParser ? [] : undefined };
@@ -30,19 +30,19 @@ export function encodeMessage(message: Message, hasCustomParser: boolean): strin
 }
 
 /** About the bytes that a value adds to a message. */
-export function encodedBytesOf(value: object): number {
+export function estimateEncodedBytes(value: object): number {
   const extras: Extras = { binaries: [] };
   return Buffer.byteLength(JSON.stringify([extract(value, [], extras), extras.binaries]));
 }
 
 /** Puts the extras back into the envelope's message. Binary data becomes Buffers. */
-export function decodeMessage({ message, binaries, typed = [] }: Envelope): Message {
+export function decodeAdapterMessage({ message, binaries, typed = [] }: MessageEnvelope): AdapterMessage {
   for (const [path, base64] of binaries) replaceAt(message, path, () => Buffer.from(base64, "base64"));
   for (const [path, type, text] of typed) replaceAt(message, path, (found) => restore(found, type, text));
   return message;
 }
 
-function replaceAt(message: Message, path: Path, replace: (found: unknown) => unknown): void {
+function replaceAt(message: AdapterMessage, path: Path, replace: (found: unknown) => unknown): void {
   let holder: object = message;
   for (const name of path.slice(0, -1)) {
     if (!Object.hasOwn(holder, name)) throw new Error("a message has a value for a field that it lacks");

@@ -13,10 +13,10 @@ import { internalsOf } from "../../client/internals.ts";
 import { type ChannelOptions, channelKeyOf, isDurableIn } from "../../client/recipes/channel/channel.ts";
 import { badRequest } from "../../client/support/call-error.ts";
 import { describeStack } from "../../client/support/thrown.ts";
-import { type AdapterOptions as PrefixOptions, prefixOf } from "../prefix.ts";
+import { adapterPrefixOf, type AdapterOptions as PrefixOptions } from "../prefix.ts";
 import { Bus, label } from "./bus.ts";
-import { Group } from "./group.ts";
-import { type Request, type Selection, types } from "./message.ts";
+import { NamespaceGroup } from "./group.ts";
+import { type Request, type SocketSelection, types } from "./message.ts";
 import { Registry } from "./registry.ts";
 import { SocketListSender } from "./socket-list.ts";
 
@@ -36,7 +36,11 @@ export interface AdapterOptions extends PrefixOptions, ChannelOptions {}
  * io.adapter(createAdapter(client, { durable: false }));
  */
 export function createAdapter(client: BalsaClient, options?: AdapterOptions): (namespace: Namespace) => Adapter {
-  const prefix = prefixOf(client, options, { adapter: "createAdapter", prefix: "socket.io/", others: ["durable"] });
+  const prefix = adapterPrefixOf(client, options, {
+    adapter: "createAdapter",
+    prefix: "socket.io/",
+    others: ["durable"],
+  });
   // The package does not export its version. This method came with 2.5.0.
   if (!("restoreSession" in Adapter.prototype))
     throw badRequest("createAdapter needs socket.io-adapter 2.5 or later, which comes with Socket.IO 4.6 or later");
@@ -78,7 +82,7 @@ interface Shared {
 class BalsaAdapter extends Adapter {
   readonly #namespace: ServerNamespace;
   readonly #shared: Shared;
-  readonly #group: Group;
+  readonly #group: NamespaceGroup;
 
   constructor(namespace: ServerNamespace, shared: Shared) {
     super(namespace);
@@ -92,7 +96,7 @@ class BalsaAdapter extends Adapter {
     this.#shared = shared;
     const hasCustomParser = server.opts?.parser !== undefined;
     const onRequest = (request: Request): void => this.#onRequest(request);
-    this.#group = new Group({ ...shared, name, main, hasCustomParser, onRequest });
+    this.#group = new NamespaceGroup({ ...shared, name, main, hasCustomParser, onRequest });
   }
 
   override close(): Promise<void> {
@@ -245,10 +249,10 @@ function isShared({ flags }: BroadcastOptions): boolean {
   return flags?.local !== true;
 }
 
-function plain({ rooms, except = new Set(), flags = {} }: BroadcastOptions): Selection {
+function plain({ rooms, except = new Set(), flags = {} }: BroadcastOptions): SocketSelection {
   return { rooms: [...rooms], except: [...except], flags };
 }
 
-function optionsOf({ rooms, except, flags }: Selection): BroadcastOptions {
+function optionsOf({ rooms, except, flags }: SocketSelection): BroadcastOptions {
   return { rooms: new Set(rooms), except: new Set(except), flags };
 }

@@ -27,7 +27,7 @@ type Types = typeof types;
 export const anonymous = "emitter";
 
 /** Selects sockets. */
-export interface Selection {
+export interface SocketSelection {
   readonly rooms: readonly Room[];
   readonly except: readonly Room[];
   readonly flags: BroadcastFlags;
@@ -50,10 +50,10 @@ export interface Heartbeat {
 export type Presence = Heartbeat | { readonly type: Types["announcement"] } | { readonly type: Types["close"] };
 
 export type Request =
-  | Body<"broadcast", { packet: unknown; opts: Selection; requestId?: string }>
-  | Body<"join" | "leave", { rooms: Room[]; opts: Selection }>
-  | Body<"disconnect", { close: boolean; opts: Selection }>
-  | Body<"fetch", { opts: Selection; requestId: string }>
+  | Body<"broadcast", { packet: unknown; opts: SocketSelection; requestId?: string }>
+  | Body<"join" | "leave", { rooms: Room[]; opts: SocketSelection }>
+  | Body<"disconnect", { close: boolean; opts: SocketSelection }>
+  | Body<"fetch", { opts: SocketSelection; requestId: string }>
   | Body<"serverEmit", { packet: unknown[]; requestId?: string }>;
 
 export type Response =
@@ -62,16 +62,16 @@ export type Response =
   | Body<"serverAck" | "clientAck", { requestId: string; packet: unknown }>
   | Body<"clientCount", { requestId: string; clientCount: number }>;
 
-export interface Sender {
+export interface MessageOrigin {
   /** Identifies one namespace of one server. */
   readonly uid: string;
   readonly nsp: string;
 }
 
-export type Message = Sender & (Presence | Request | Response);
+export type AdapterMessage = MessageOrigin & (Presence | Request | Response);
 
 const responseTypes: readonly number[] = [types.sockets, types.serverAck, types.clientCount, types.clientAck];
 
-export function isResponse(message: Message): message is Sender & Response {
+export function isResponse(message: AdapterMessage): message is MessageOrigin & Response {
   return responseTypes.includes(message.type);
 }

@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { type ClockTimer, systemClock } from "../../base/async/clock.ts";
 import { setResponseTimer } from "../../base/async/response-timer.ts";
-import { anonymous, type Request, type Response, type Sender, types } from "./message.ts";
+import { anonymous, type MessageOrigin, type Request, type Response, types } from "./message.ts";
 
 const defaultTimeoutMs = 5_000;
 /** Outlasts the key of a crashed server in the registry, so that its successor's first questions succeed. */
@@ -15,7 +15,7 @@ const discoveryTimeoutMs = 20_000;
 export interface QuestionOptions {
   request(requestId: string): Request;
   /** Returns whether the response completes those of its sender. */
-  onResponse(response: Sender & Response): boolean;
+  onResponse(response: MessageOrigin & Response): boolean;
   /** Default: 5 s after the discovery, which each part of a list of sockets renews. */
   readonly timeoutMs?: number | undefined;
 }
@@ -74,7 +74,7 @@ export class Question {
     this.#settle(cause);
   }
 
-  onResponse(response: Sender & Response): void {
+  onResponse(response: MessageOrigin & Response): void {
     const part = response.type === types.sockets ? response.data : undefined;
     if (part?.error !== undefined) return this.fail(new Error(`a server cannot send its sockets: ${part.error}`));
     if (part?.from !== undefined) this.#renewTimer();

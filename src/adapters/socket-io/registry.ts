@@ -13,7 +13,7 @@ const ttlMs = 10_000;
 /** The most keys that a transaction returns. */
 const serversMax = 10_000;
 
-export interface Registration extends Task {
+export interface ServerRegistration extends Task {
   /** Resolves when the key is first written, or on `stop`. */
   readonly written: Promise<void>;
 }
@@ -27,7 +27,7 @@ export class Registry {
     this.#prefix = `${prefix}servers/`;
   }
 
-  register(uid: string, onError: (cause: unknown) => void): Registration {
+  register(uid: string, onError: (cause: unknown) => void): ServerRegistration {
     const key = `${this.#prefix}${uid}`;
     const { promise: written, resolve: markWritten } = Promise.withResolvers<void>();
     const task = this.#runtime.start(label, { onError }, async (context) => {

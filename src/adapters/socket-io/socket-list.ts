@@ -4,13 +4,13 @@
  */
 
 import { messageOf } from "../../base/errors/caught.ts";
-import { encodedBytesOf } from "./codec.ts";
-import type { Group } from "./group.ts";
+import { estimateEncodedBytes } from "./codec.ts";
+import type { NamespaceGroup } from "./group.ts";
 import { anonymous, types } from "./message.ts";
 
 const partBytesMax = 500 * 2 ** 10;
 
-export interface LocalSocket {
+export interface ServerSocket {
   readonly id: string;
   readonly handshake: { readonly sessionStore?: unknown };
   readonly rooms: ReadonlySet<string>;
@@ -22,7 +22,7 @@ export class SocketListSender {
   #lastPart: Promise<unknown> = Promise.resolve();
 
   /** If a part fails, the last one is never sent: no server takes an incomplete list for complete. */
-  async send(group: Group, requestId: string, local: readonly LocalSocket[]): Promise<void> {
+  async send(group: NamespaceGroup, requestId: string, local: readonly ServerSocket[]): Promise<void> {
     const send = (data: { sockets: unknown[]; from?: string; error?: string }, uid?: string): Promise<void> =>
       group.send({ type: types.sockets, data: { requestId, ...data } }, uid);
     try {
@@ -30,7 +30,7 @@ export class SocketListSender {
       let bytes = 0;
       for (const socket of local) {
         const details = detailsOf(socket);
-        const addedBytes = encodedBytesOf(details);
+        const addedBytes = estimateEncodedBytes(details);
         if (bytes > 0 && bytes + addedBytes > partBytesMax) {
           const part = { sockets, from: group.uid };
           await this.#inTurn(() => send(part, anonymous));
@@ -54,7 +54,7 @@ export class SocketListSender {
   }
 }
 
-function detailsOf({ id, handshake, rooms, data }: LocalSocket): object {
+function detailsOf({ id, handshake, rooms, data }: ServerSocket): object {
   // The store of express-session has cycles.
   const { sessionStore: _, ...rest } = handshake;
   return { id, handshake: rest, rooms: [...rooms], data };

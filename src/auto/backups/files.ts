@@ -4,10 +4,10 @@
  * records their results. Callers state what they need in every step, so a failed request is simply needed again.
  */
 
-import { parseBackupName, tagOf } from "../decide/backup-name.ts";
+import { parseBackupName, shortHash } from "../decide/backup-name.ts";
 import { isAboutChanges } from "./changes/names.ts";
 import { type Assessment, assess } from "./history/assess.ts";
-import type { Listing } from "./history/listing.ts";
+import type { BackupListing } from "./history/listing.ts";
 import { estimateSpanMs } from "./history/recent-states.ts";
 import type { BackupsConfig, BackupsContext, BackupsState, BackupsStep, FileRequest, FilesState } from "./state.ts";
 
@@ -38,7 +38,7 @@ export function ensureListedAfter(
   return false;
 }
 
-export function onListed(files: FilesState, { names, ...listing }: Listing, nowMs: number): void {
+export function onListed(files: FilesState, { names, ...listing }: BackupListing, nowMs: number): void {
   files.listedFromMs = files.listingSinceMs ?? nowMs;
   files.listedAtMs = nowMs;
   files.firstListedAtMs ??= nowMs;
@@ -48,7 +48,7 @@ export function onListed(files: FilesState, { names, ...listing }: Listing, nowM
   for (const name of names) files.names.add(name);
   files.assessed = null;
   onListEnded(files, null, nowMs);
-  for (const [name, change] of files.changes) applyChange(files, name, change);
+  for (const [name, change] of files.changes) recordFileChange(files, name, change);
   files.seenAtMs = new Map([...files.names].map((name) => [name, files.seenAtMs.get(name) ?? nowMs]));
   for (const [name, { kind, isInFlight }] of files.attempts)
     if (!isInFlight && isListed(files, name) === (kind === "mark")) files.attempts.delete(name);
@@ -65,7 +65,7 @@ export function isListed({ listing, names }: FilesState, name: string): boolean 
 }
 
 /** Records a file that this instance has written or deleted. */
-export function applyChange(files: FilesState, name: string, change: "added" | "removed"): void {
+export function recordFileChange(files: FilesState, name: string, change: "added" | "removed"): void {
   const { listing } = files;
   if (files.listingSinceMs !== null) files.changes.set(name, change);
   if (listing === null) return;
@@ -126,7 +126,7 @@ export function onAttemptEnded({ state, effects, nowMs }: BackupsStep, name: str
   if (failure === null) {
     files.attempts.delete(name);
     if (name.endsWith(".balsa")) files.freedAtMs = nowMs;
-    return applyChange(files, name, attempt.kind === "mark" ? "added" : "removed");
+    return recordFileChange(files, name, attempt.kind === "mark" ? "added" : "removed");
   }
   attempt.isInFlight = false;
   attempt.failure = failure;
@@ -158,7 +158,7 @@ export function deniedKeepAlive(step: BackupsStep): string | undefined {
 }
 
 function ownDeletions({ state, node }: BackupsStep): [string, FileRequest][] {
-  const own = `.${node?.clusterId}.${tagOf(node?.id ?? "")}.`;
+  const own = `.${node?.clusterId}.${shortHash(node?.id ?? "")}.`;
   return [...state.files.attempts].filter(([name, { kind }]) => kind === "delete" && name.includes(own));
 }
 

@@ -12,7 +12,7 @@ import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
 import { BalsaClient } from "../../client/balsa-client.ts";
-import { send } from "../../client/transport/node-transport.ts";
+import { sendOverHttp } from "../../client/transport/node-transport.ts";
 import { type Series } from "../decide/backup-name.ts";
 import { InstanceDirectory } from "../directory.ts";
 import { locationOf, openDestination } from "./destination.ts";
@@ -82,7 +82,11 @@ async function saveOnce(interim: InterimBackup, store: BackupStore, signal: Abor
   const agent = url.startsWith("https:") ? new Agent({ rejectUnauthorized: false }) : new PlainAgent();
   const client = new BalsaClient(
     { endpoints: [url], token: localToken },
-    { protocols: ["http:", "https:"], request: (request) => send(request, agent), close: () => agent.destroy() },
+    {
+      protocols: ["http:", "https:"],
+      request: (request) => sendOverHttp(request, agent),
+      close: () => agent.destroy(),
+    },
   );
   const readTerm = async (): Promise<number> => Number((await client.status(new URL(url), { signal }))["term"]);
   try {

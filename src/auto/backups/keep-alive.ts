@@ -4,7 +4,7 @@
  * change. Pruning deletes the previous one.
  */
 
-import { type Series, tagOf } from "../decide/backup-name.ts";
+import { type Series, shortHash } from "../decide/backup-name.ts";
 import { deniedKeepAlive, ensureMarkers, isListed, undeletedMax } from "./files.ts";
 import { formatMarker } from "./history/markers.ts";
 import { lockedWarning } from "./messages.ts";
@@ -26,7 +26,7 @@ export function stoppingKeepAliveName(
   { clusterId, nodeId }: { readonly clusterId: string; readonly nodeId: string },
   wallMs: number,
 ): string {
-  return formatMarker(series, { kind: "alive", clusterId, node: tagOf(nodeId), count: Math.floor(wallMs / 1_000) });
+  return formatMarker(series, { kind: "alive", clusterId, node: shortHash(nodeId), count: Math.floor(wallMs / 1_000) });
 }
 
 /** Whether a keep-alive file with this count is from a node that stops. As a time in milliseconds, it would be before 1974. */
@@ -46,7 +46,12 @@ export function ensureKeepAlive(step: BackupsStep, sinceMs: number): boolean {
   for (const failed of pending.filter((one) => !saving.pendingAlive.includes(one))) files.attempts.delete(failed.name);
   if (saving.pendingAlive.length >= inFlightMax) return false;
   const count = Math.floor(situation.wallMs);
-  const name = formatMarker(config.series, { kind: "alive", clusterId: node.clusterId, node: tagOf(node.id), count });
+  const name = formatMarker(config.series, {
+    kind: "alive",
+    clusterId: node.clusterId,
+    node: shortHash(node.id),
+    count,
+  });
   saving.pendingAlive.push({ name, atMs: nowMs });
   ensureMarkers(step, [name]);
   return false;

@@ -12,7 +12,7 @@ import type { BackupStore } from "./options.ts";
 import type { SavedBackup } from "./state.ts";
 
 /** A running node, in this thread or over HTTP. */
-export interface BackupSource {
+export interface BackedUpNode {
   readonly client: Pick<BalsaClient, "snapshot">;
   readonly readTerm: () => Promise<number>;
 }
@@ -25,7 +25,7 @@ export interface PeriodicBackup extends Pick<BackupFacts, "line" | "generation">
 
 /** Null if an election has come between. */
 export async function savePeriodicBackup(
-  { client, readTerm }: BackupSource,
+  { client, readTerm }: BackedUpNode,
   store: BackupStore,
   { series, line, generation, tokens, signal }: PeriodicBackup,
 ): Promise<SavedBackup | null> {

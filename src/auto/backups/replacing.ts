@@ -15,9 +15,9 @@
  * is rejected.
  */
 
-import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
+import { type NamedBackup, shortHash } from "../decide/backup-name.ts";
 import { isClaimAbandoned } from "../decide/late-deploy.ts";
-import { type Claim, comparePositions, type LogEnd, type LogPosition } from "../decide/types.ts";
+import { comparePositions, type LogEnd, type LogPosition, type ReplacementClaim } from "../decide/types.ts";
 import { describeFiles } from "./changes/fold-messages.ts";
 import { changesBeyond } from "./changes/fold-plan.ts";
 import { ensureListedAfter, ensureMarkers, isListed, prune } from "./files.ts";
@@ -43,7 +43,7 @@ export interface Replaced {
   readonly clusterId: string;
   /** The logs of the listed instances, the latest first. They must have stopped before the result is used. */
   readonly logs: readonly LogEnd[];
-  readonly claim: Claim | undefined;
+  readonly claim: ReplacementClaim | undefined;
 }
 
 /** Conditions 3 and 4. Returns the condition that is missing as a text. */
@@ -62,8 +62,8 @@ export function planReplacement(
   const [log] = logs;
   // At the same position, a final backup has the exact voters. A periodic backup names none.
   const isLogLatest = log !== undefined && (comparePositions(log, backup) || Number(backup.final === null)) > 0;
-  const voters = isLogLatest ? log.voters.map(tagOf) : (backup.final?.voters ?? []);
-  const stopped = [...stoppedVoters(history, cluster), ...logs.map(({ nodeId }) => tagOf(nodeId))];
+  const voters = isLogLatest ? log.voters.map(shortHash) : (backup.final?.voters ?? []);
+  const stopped = [...stoppedVoters(history, cluster), ...logs.map(({ nodeId }) => shortHash(nodeId))];
   if (!isMajority(stopped, voters))
     return `no majority of the last voters is listed or has a current final backup in ${location}, so writes could be lost`;
   const end = isLogLatest ? log : backup;
@@ -81,7 +81,7 @@ function describeRival(
   { files }: BackupsState,
   { history, conflict }: Assessment,
   clusterId: string,
-  claim: Claim | undefined,
+  claim: ReplacementClaim | undefined,
 ): string | null {
   if (conflict !== null) return "an open conflict between two clusters";
   const ownRank = history.clusters.get(clusterId)?.rank ?? 0;
@@ -98,7 +98,7 @@ function describeRival(
 }
 
 /** Whether the claim's origin marker names the position that the replacement starts from. */
-export function startsAt({ lineage }: Claim, { end }: Replacement): boolean {
+export function startsAt({ lineage }: ReplacementClaim, { end }: Replacement): boolean {
   const parent = lineage.origin?.parent ?? null;
   return parent !== null && comparePositions(parent, end) === 0;
 }
@@ -107,7 +107,7 @@ export function startsAt({ lineage }: Claim, { end }: Replacement): boolean {
  * Writes the claim's origin marker and lists, and then writes its `.started` and lists. Returns whether both listings
  * have arrived. It has no time limit. Call it in each step, after `planReplacement` has accepted the latest listing.
  */
-export function ensureClaimed(step: BackupsStep, { history }: Assessment, claim: Claim): boolean {
+export function ensureClaimed(step: BackupsStep, { history }: Assessment, claim: ReplacementClaim): boolean {
   const { state, nowMs } = step;
   if (state.claimed?.clusterId !== claim.clusterId) state.claimed = { clusterId: claim.clusterId, markedAtMs: {} };
   const { markedAtMs } = state.claimed;

@@ -18,7 +18,7 @@ import { foundingToCheck } from "../decide/founding.ts";
 import { isClaimAbandoned, replacedClusterId } from "../decide/late-deploy.ts";
 import { quietMsMin, restorePlan } from "../decide/restore.ts";
 import { obstacleInList, peersOf } from "../decide/survey.ts";
-import type { BackupView, DestinationView, Founding } from "../decide/types.ts";
+import type { BackupView, DestinationView, FoundingProposal } from "../decide/types.ts";
 import { unrestoredError } from "./changes/fold-messages.ts";
 import { changesBeyond } from "./changes/fold-plan.ts";
 import { cancelFold, chainBeforeFounding, ensureFolded, foldObstacle } from "./changes/folding.ts";
@@ -197,7 +197,7 @@ export function onFetched({ state, nowMs }: BackupsStep, name: string, failure: 
 /** Each founding writes its origin marker before it lists the destination. So if two run at once, at least one sees the other. */
 function checkFounding(
   step: BackupsStep,
-  { clusterId, lineage }: Founding,
+  { clusterId, lineage }: FoundingProposal,
   assessment: Assessment,
   replacement: Replacement | string | null,
 ): void {

@@ -6,13 +6,12 @@
  */
 
 import { seeSymptom } from "../../base/errors/symptoms.ts";
-import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
+import { type NamedBackup, shortHash } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
 import { comparePositions } from "../decide/types.ts";
 import { foldLacked, pendingFold } from "./changes/folding.ts";
 import { expiredChanges } from "./changes/pruning.ts";
 import {
-  applyChange,
   assessmentOf,
   deniedKeepAlive,
   ensureListedAfter,
@@ -21,6 +20,7 @@ import {
   measure,
   noteSize,
   prune,
+  recordFileChange,
   savesEachMinute,
 } from "./files.ts";
 import type { Assessment, MemberAssessment } from "./history/assess.ts";
@@ -155,7 +155,7 @@ function ageMsOf({ state, situation, nowMs }: BackupsStep, { name, timeMs }: Nam
 function isNeeded(step: BackupsStep, voter: VoterView, member: MemberAssessment): boolean {
   const { state, node, nowMs } = step;
   const latest = latestPeriodic(member.cluster);
-  const final = member.cluster.backups.find((backup) => backup.final?.node === tagOf(node?.id ?? ""));
+  const final = member.cluster.backups.find((backup) => backup.final?.node === shortHash(node?.id ?? ""));
   const isReached =
     final !== undefined && comparePositions(final, { term: voter.term, index: voter.appliedIndex }) <= 0;
   const isBehind =
@@ -237,7 +237,7 @@ export function onSaved(step: BackupsStep, { backup, failure }: Extract<BackupsI
   if (saving.isForBridge) saving.bridgedAtMs = atMs;
   noteDuration(step, nowMs - atMs);
   if (saving.isForInterval) saving.intervalAtMs = atMs;
-  applyChange(files, backup.name, "added");
+  recordFileChange(files, backup.name, "added");
   noteSize(files, backup.name, backup.bytes);
   const message = `a backup of revision ${backup.revision} was written to ${config.location} as ${backup.name}`;
   effects.push({ kind: "log", level: "info", message });

@@ -23,7 +23,7 @@ const stallMsMax = 2 * 60_000;
 /** A store may take all chunks first, and upload them afterwards. */
 const uploadStallMsMax = 15 * 60_000;
 
-export interface WatchOptions {
+export interface WatchedStoreOptions {
   readonly warn: (message: string) => void;
   /** Whether a stalled call fails, so that its caller tries again. */
   readonly hasTimeLimits: boolean;
@@ -37,7 +37,7 @@ export interface WatchOptions {
 
 export function watchedStore(
   store: BackupStore,
-  { warn, hasTimeLimits, stallMs = stallMsMax, uploadStallMs = uploadStallMsMax, onListed }: WatchOptions,
+  { warn, hasTimeLimits, stallMs = stallMsMax, uploadStallMs = uploadStallMsMax, onListed }: WatchedStoreOptions,
 ): BackupStore {
   const watch = (action: string, signal: AbortSignal, limitMs = stallMs): WatchedCall =>
     new WatchedCall(signal, hasTimeLimits ? limitMs : null, () =>
@@ -64,7 +64,7 @@ export function watchedStore(
  * No node runs during a recovery, so even a directory gets time limits. After a slow upload, a bucket's store would
  * repeat a silent one only beyond the limit, and the recovery would lose the change files. So its pace is reset.
  */
-export function recoveryStore(store: PacedStore, warn: WatchOptions["warn"], uploadBytes: number): BackupStore {
+export function recoveryStore(store: PacedStore, warn: WatchedStoreOptions["warn"], uploadBytes: number): BackupStore {
   store[resetPace]?.();
   const limits = { stallMs: recoverySilenceMsMax, uploadStallMs: recoveryUploadMsMax(uploadBytes) };
   return watchedStore(store, { warn, hasTimeLimits: true, ...limits });
@@ -76,7 +76,7 @@ export function recoveryStore(store: PacedStore, warn: WatchOptions["warn"], upl
  */
 function withCheckedListings(
   store: BackupStore,
-  warn: WatchOptions["warn"],
+  warn: WatchedStoreOptions["warn"],
   onListed: (hidesFile: boolean) => void,
 ): BackupStore {
   /** By extension, because kinds sort apart, and a store may hide only a range of names. */

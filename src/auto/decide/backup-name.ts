@@ -37,7 +37,7 @@ const pattern =
   /^[\w-]+\.(\d{1,15})\.(\d{1,15})\.([0-9a-f]{32})\.(\d{1,16})\.(\d{1,16})\.(\d{8}T\d{9}Z)(?:\.final-([0-9a-f]{8})-((?:[0-9a-f]{8})+))?\.balsa$/;
 
 /** A short stand-in for a text of any length. */
-export function tagOf(text: string): string {
+export function shortHash(text: string): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 8);
 }
 
@@ -46,7 +46,7 @@ export function tagOf(text: string): string {
  * An instance that runs alone has a series of its own, which no instance with peers restores.
  */
 export function seriesOf(name: string, isAlone = false): Series {
-  return `${name.replaceAll(/[^A-Za-z0-9]+/g, "_").slice(0, 32)}-${tagOf(name)}${isAlone ? "-alone" : ""}` as Series;
+  return `${name.replaceAll(/[^A-Za-z0-9]+/g, "_").slice(0, 32)}-${shortHash(name)}${isAlone ? "-alone" : ""}` as Series;
 }
 
 export function formatBackupName(series: Series, facts: BackupFacts): string {

@@ -5,7 +5,7 @@
  */
 
 import { addressOf, describePolls, type HostingPeer, processesOf } from "./survey.ts";
-import type { Action, NodeView, Situation } from "./types.ts";
+import type { HostedNodeView, InstanceAction, Situation } from "./types.ts";
 
 /** How long two copies wait for the other voters to accept one of them. */
 const acceptanceMs = 5_000;
@@ -17,7 +17,7 @@ export function twinOf(situation: Situation): HostingPeer | undefined {
 }
 
 /** Null if the node may run as usual. */
-export function decideAboutTwin(situation: Situation, node: NodeView): Action | null {
+export function decideAboutTwin(situation: Situation, node: HostedNodeView): InstanceAction | null {
   const twin = twinOf(situation);
   const isOnlyVoter = node.state === "voter" && node.voters.length === 1;
   if (twin === undefined) {

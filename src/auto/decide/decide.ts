@@ -6,7 +6,7 @@
 import { votersMax } from "../../raft/members/policy.ts";
 import { decideAboutTwin } from "./copies.ts";
 import { holdsNoData, isForgotten } from "./forgetting.ts";
-import { decideEmpty, decidePromised, write } from "./founding.ts";
+import { decideEmpty, decidePromised, writeStage } from "./founding.ts";
 import { arrivalIn, expectsRecovery, newVoterMark, outageMsMin } from "./late-deploy.ts";
 import { awaitedResilience } from "./resilience.ts";
 import { recoveredLineage } from "./restore.ts";
@@ -21,18 +21,18 @@ import {
   peersOf,
 } from "./survey.ts";
 import {
-  type Action,
   type Expect,
+  type HostedNodeView,
+  type InstanceAction,
   type InstanceStatus,
   identityOf,
-  type NodeView,
-  type Settled,
+  type SettledStage,
   type Situation,
 } from "./types.ts";
 
-type SettledPeer = InstanceStatus & { readonly stage: Settled };
+type SettledPeer = InstanceStatus & { readonly stage: SettledStage };
 
-export function decide(situation: Situation): Action {
+export function decide(situation: Situation): InstanceAction {
   const { options, record, node } = situation;
   const { stage } = record;
   if (record.name !== options.name) {
@@ -46,7 +46,7 @@ export function decide(situation: Situation): Action {
 }
 
 /** Before the action, records that a newcomer has seen a leader, or is about to be ready. */
-function withArrival(situation: Situation, action: Action): Action {
+function withArrival(situation: Situation, action: InstanceAction): InstanceAction {
   const { record, lastArrival } = situation;
   if (record.stage.kind !== "settled" || action.kind === "write") return action;
   const { arrival, joinedAtMs, ...stage } = record.stage;
@@ -54,14 +54,14 @@ function withArrival(situation: Situation, action: Action): Action {
   if (arrival === undefined) {
     // The voters may stop while `joinedAtMs` is written, so that the instance never becomes ready.
     const isLate = joinedAtMs !== undefined && lastArrival !== undefined && !isReady && !knowsLeader(situation);
-    return isLate ? write(record, { ...stage, arrival: lastArrival }) : action;
+    return isLate ? writeStage(record, { ...stage, arrival: lastArrival }) : action;
   }
-  if (isReady) return write(record, { ...stage, joinedAtMs: situation.wallMs });
+  if (isReady) return writeStage(record, { ...stage, joinedAtMs: situation.wallMs });
   const hasFoundLeader = arrival === "withoutLeader" && arrivalIn(situation, stage.clusterId).arrival === "withLeader";
-  return hasFoundLeader ? write(record, { ...stage, arrival: "withLeader" }) : action;
+  return hasFoundLeader ? writeStage(record, { ...stage, arrival: "withLeader" }) : action;
 }
 
-function decideWithoutCluster(situation: Situation): Action {
+function decideWithoutCluster(situation: Situation): InstanceAction {
   const peers = currentPeers(situation);
   const [first] = peers;
   if (first === undefined) return followOutdated(situation) ?? decideEmpty(situation);
@@ -76,7 +76,7 @@ function decideWithoutCluster(situation: Situation): Action {
 }
 
 /** The instance cannot join the cluster of an outdated peer. It records it, so that it founds no empty one in its place. */
-function followOutdated(situation: Situation): Action | null {
+function followOutdated(situation: Situation): InstanceAction | null {
   for (const { stage } of outdatedPeers(situation)) {
     if (stage.kind !== "settled" || isForgotten(situation, stage.clusterId)) continue;
     return stage.expect === situation.options.expect ? follow(situation, stage) : rejectExpect(stage.expect, situation);
@@ -85,7 +85,7 @@ function followOutdated(situation: Situation): Action | null {
 }
 
 /** What the instance shows to its peers. */
-export function statusOf(situation: Situation): InstanceStatus {
+export function instanceStatusOf(situation: Situation): InstanceStatus {
   const { record, outage } = situation;
   const { name, id, round, stage, forgot, replacing } = record;
   const node = shownNode(situation);
@@ -107,7 +107,7 @@ export function statusOf(situation: Situation): InstanceStatus {
 }
 
 /** A closing voter shows its slot as free, so that instances without a node prepare to take it. */
-function shownNode({ node, process, record: { stage } }: Situation): NodeView | null {
+function shownNode({ node, process, record: { stage } }: Situation): HostedNodeView | null {
   if (stage.kind === "settled" && stage.stop !== undefined) return null;
   if (node?.state !== "voter" || process.mode !== "closing") return node;
   return { ...node, toleratesLoss: false, freeSlots: Math.max(1, node.freeSlots) };
@@ -126,7 +126,7 @@ export function alarmOf(situation: Situation): string | null {
   );
 }
 
-function decideWithNode(situation: Situation, node: NodeView): Action {
+function decideWithNode(situation: Situation, node: HostedNodeView): InstanceAction {
   const { record, options } = situation;
   const { stage } = record;
   if (stage.kind !== "settled" || stage.clusterId !== node.clusterId) {
@@ -135,7 +135,7 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
     const { clusterId } = node;
     const { claim, ...unclaimed } = record;
     const claimed = claim?.clusterId === clusterId ? claim.lineage : undefined;
-    return write(claimed === undefined ? record : unclaimed, {
+    return writeStage(claimed === undefined ? record : unclaimed, {
       kind: "settled",
       clusterId,
       expect: options.expect,
@@ -146,13 +146,13 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
       ...(claimed && { isFirstStart: true }),
     });
   }
-  if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });
+  if (!stage.hadNode) return writeStage(record, { ...stage, founding: null, hadNode: true });
   if (node.state === "dropped" || node.state === "noFreeSlot") return { kind: "retire" };
   const aboutTwin = decideAboutTwin(situation, node);
   if (aboutTwin !== null) return aboutTwin;
   if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation, stage) };
   const { isFirstStart, ...started } = stage;
-  if (isFirstStart) return write(record, started);
+  if (isFirstStart) return writeStage(record, started);
   // With fewer voters, a standby is about to be promoted.
   const hasItsRole = node.state === "voter" || (node.isCaughtUp && node.voters.length === votersMax);
   return {
@@ -161,9 +161,9 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
   };
 }
 
-function decideWithoutNode(situation: Situation, stage: Settled): Action {
+function decideWithoutNode(situation: Situation, stage: SettledStage): InstanceAction {
   const { record } = situation;
-  if (stage.hadNode) return write({ ...record, round: record.round + 1 }, withoutNode(stage));
+  if (stage.hadNode) return writeStage({ ...record, round: record.round + 1 }, withoutNode(stage));
   const successor = currentPeers(situation).find((peer) => peer.stage.replaces === stage.clusterId);
   const hasLeader = entryPoints(situation, stage.clusterId).some(({ node }) => node.hasLeader);
   if (successor !== undefined && !hasLeader) return follow(situation, successor.stage);
@@ -185,19 +185,19 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
   return { kind: "client", addresses, waitsFor };
 }
 
-function follow(situation: Situation, followed: Settled): Action {
+function follow(situation: Situation, followed: SettledStage): InstanceAction {
   const { replacing: _replacing, ...record } = situation.record;
   const { forgot, ...remembering } = record;
   const { arrival: _arrival, joinedAtMs: _joinedAtMs, ...stage } = withoutNode(followed);
   const arrival = arrivalIn(situation, stage.clusterId);
-  return write(forgot === stage.clusterId ? remembering : record, { ...stage, founding: null, ...arrival });
+  return writeStage(forgot === stage.clusterId ? remembering : record, { ...stage, founding: null, ...arrival });
 }
 
-function withoutNode({ stop: _stop, isFirstStart: _isFirstStart, ...stage }: Settled): Settled {
+function withoutNode({ stop: _stop, isFirstStart: _isFirstStart, ...stage }: SettledStage): SettledStage {
   return { ...stage, hadNode: false };
 }
 
-function describeNoLeader(situation: Situation, stage: Settled): string {
+function describeNoLeader(situation: Situation, stage: SettledStage): string {
   const voter = entryPoints(situation, stage.clusterId).find(({ node }) => node.hasLeader);
   if (voter !== undefined)
     return `${describePolls(situation)}; ${addressOf(situation, voter)} has a leader, but this node has none yet`;
@@ -220,7 +220,7 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
 }
 
 /** Whether a majority of the voters probably runs, so that an election is enough. */
-function showsMajority(situation: Situation, { clusterId }: Settled): boolean {
+function showsMajority(situation: Situation, { clusterId }: SettledStage): boolean {
   const { options, polls, node } = situation;
   const isVoter = (peer: InstanceStatus): boolean => peer.node?.clusterId === clusterId && peer.node.state === "voter";
   // A founder has no node until it has restored the backup, which can take minutes.
@@ -231,7 +231,7 @@ function showsMajority(situation: Situation, { clusterId }: Settled): boolean {
   return (others.length + 1) * 2 > Math.min(Math.max(options.expect, polls.length), votersMax);
 }
 
-function rejectExpect(expect: Expect, { options }: Situation): Action {
+function rejectExpect(expect: Expect, { options }: Situation): InstanceAction {
   const message = `the cluster "${options.name}" was created with expect ${expect}, not ${options.expect}`;
   return { kind: "reject", message };
 }

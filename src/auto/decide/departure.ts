@@ -7,7 +7,7 @@
 
 import { type ObservedMember } from "../../cluster/join/observation.ts";
 import { latestStatus } from "./survey.ts";
-import type { Expect, InstanceStatus, NodeView, Poll } from "./types.ts";
+import type { Expect, HostedNodeView, InstanceStatus, Poll } from "./types.ts";
 
 export interface DepartingNode {
   readonly name: string;
@@ -22,7 +22,7 @@ export interface DepartingNode {
 }
 
 /** The cluster as the closing node sees it. */
-export interface MemberView extends Pick<NodeView, "state" | "hasLeader" | "clusterVersion"> {
+export interface DepartureView extends Pick<HostedNodeView, "state" | "hasLeader" | "clusterVersion"> {
   readonly members: readonly Pick<ObservedMember, "id" | "httpAddr" | "role" | "healthy" | "leaving">[];
 }
 
@@ -54,7 +54,7 @@ export class Departure {
   }
 
   /** Null while the removal can still come. `polls` are those of the other instances. */
-  obstacle(view: MemberView, polls: readonly Poll[]): RemovalObstacle | null {
+  obstacle(view: DepartureView, polls: readonly Poll[]): RemovalObstacle | null {
     const { expect, nodeId, electionTimeoutMs } = this.#node;
     if (view.state === "dropped" || view.state === "noFreeSlot") return null;
     const voters = view.members.filter(({ role }) => role === "voter");
@@ -74,7 +74,7 @@ export class Departure {
   }
 
   /** Whether an instance that could take this node's vote runs, or may be starting. */
-  expectsSuccessor(view: MemberView, polls: readonly Poll[]): boolean {
+  expectsSuccessor(view: DepartureView, polls: readonly Poll[]): boolean {
     for (const poll of polls)
       if ("status" in poll && this.#canSucceed(poll.status, view)) this.#successors.add(poll.address);
     if (view.members.some(({ role, healthy, leaving }) => role === "learner" && healthy && !leaving)) return true;
@@ -83,7 +83,7 @@ export class Departure {
   }
 
   /** Whether a successor is expected, apart from instances that were ready and have stopped together with all others. */
-  justifiesLongWait(view: MemberView, polls: readonly Poll[]): boolean {
+  justifiesLongWait(view: DepartureView, polls: readonly Poll[]): boolean {
     const wasSilent = new Set(silencesIn(this.#node.polls).map(({ address }) => address));
     const isRelevant = (poll: Poll): boolean =>
       "status" in poll || wasSilent.has(poll.address) || (poll.last?.readyAtMs ?? null) === null;
@@ -91,13 +91,13 @@ export class Departure {
   }
 
   /** Whether a stopping peer waits for jobs that could not commit without this node's vote. Only with `grace`. */
-  isNeededByJobs(view: MemberView, polls: readonly Poll[]): boolean {
+  isNeededByJobs(view: DepartureView, polls: readonly Poll[]): boolean {
     if (!this.#hasGrace || view.state !== "voter") return false;
     return this.#peersIn(polls).some(({ isDraining }) => isDraining) && !this.#leavesMajority(view, polls);
   }
 
   /** Whether this node stops as a voter while a listed newcomer that could take its vote starts or copies the data. */
-  abandonsNewcomer(view: MemberView, polls: readonly Poll[]): boolean {
+  abandonsNewcomer(view: DepartureView, polls: readonly Poll[]): boolean {
     const isOnItsWay = (poll: Poll): boolean => {
       // A newcomer that lacks processor time may have missed the last poll, or all of them.
       const peer = latestStatus(poll);
@@ -110,14 +110,14 @@ export class Departure {
   }
 
   /** Whether stopping as a voter leaves instances that stay or start without a majority. */
-  strandsOthers(view: MemberView, polls: readonly Poll[]): boolean {
+  strandsOthers(view: DepartureView, polls: readonly Poll[]): boolean {
     if (view.state !== "voter" || this.#leavesMajority(view, polls)) return false;
     const isNew = (poll: Silence): boolean => poll.last === undefined && !isMemberAt(poll, view);
     return this.#peersIn(polls).some(({ mode }) => mode !== "closing") || silencesIn(polls).some(isNew);
   }
 
   /** Whether a successor may be starting at a silent address. The more is at stake, the less evidence it takes. */
-  #mayStart(poll: Silence, view: MemberView, polls: readonly Poll[]): boolean {
+  #mayStart(poll: Silence, view: DepartureView, polls: readonly Poll[]): boolean {
     const { usesDns } = this.#node;
     const { address, last } = poll;
     if (poll.outdated !== undefined) return false;
@@ -137,14 +137,14 @@ export class Departure {
   }
 
   /** A peer that shows a vote which this node does not know of counts too, until the two views agree. */
-  #canSucceed(peer: InstanceStatus, { clusterVersion, members }: MemberView): boolean {
+  #canSucceed(peer: InstanceStatus, { clusterVersion, members }: DepartureView): boolean {
     const { mode, node, httpAddr, clusterVersionMax } = peer;
     const votes = node?.state === "voter" && members.some((one) => one.role === "voter" && one.httpAddr === httpAddr);
     return this.#isOurs(peer) && mode === "staying" && clusterVersionMax >= clusterVersion && !votes;
   }
 
   /** Whether the voters that stay are a majority. */
-  #leavesMajority({ members }: MemberView, polls: readonly Poll[]): boolean {
+  #leavesMajority({ members }: DepartureView, polls: readonly Poll[]): boolean {
     const voters = members.filter(({ role }) => role === "voter");
     const staying = voters.filter(({ id, httpAddr, healthy, leaving }) => {
       const poll = polls.find((each) => (latestStatus(each)?.httpAddr ?? each.address) === httpAddr);
@@ -173,6 +173,6 @@ function silencesIn(polls: readonly Poll[]): Silence[] {
   return polls.filter((poll) => "failure" in poll);
 }
 
-function isMemberAt({ address, last }: Silence, { members }: MemberView): boolean {
+function isMemberAt({ address, last }: Silence, { members }: DepartureView): boolean {
   return members.some(({ httpAddr }) => httpAddr === (last?.httpAddr ?? address));
 }

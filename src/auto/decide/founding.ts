@@ -21,9 +21,9 @@ import {
   peersOf,
 } from "./survey.ts";
 import {
-  type Action,
   connectionRefused,
-  type Founding,
+  type FoundingProposal,
+  type InstanceAction,
   type InstanceRecord,
   type InstanceStatus,
   identityOf,
@@ -50,7 +50,7 @@ function timeoutMs(attempt: number): number {
 }
 
 /** For an empty instance whose peers know no cluster. */
-export function decideEmpty(situation: Situation): Action {
+export function decideEmpty(situation: Situation): InstanceAction {
   const { record } = situation;
   const peers = peersOf(situation);
   const candidates = candidatesOf(situation);
@@ -99,7 +99,7 @@ function delayBy(peer: InstanceStatus, candidates: readonly Participant[]): stri
   return isCurrent ? null : "has not noticed yet that the last founding failed";
 }
 
-function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: RestorePlan | null): Founding {
+function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: RestorePlan | null): FoundingProposal {
   const { options, record, unusedId } = situation;
   const all = [{ ...options, ...record }, ...peers.toSorted(byId)];
   const voters = plan === null ? all.slice(0, votersMax) : all.filter(({ id }) => plan.holders.includes(id));
@@ -125,7 +125,7 @@ function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: 
 }
 
 /** For an instance that has promised a founding. */
-export function decidePromised(situation: Situation, own: Promised): Action {
+export function decidePromised(situation: Situation, own: Promised): InstanceAction {
   const { record } = situation;
   const { founding } = own;
   const peers = peersOf(situation);
@@ -146,20 +146,21 @@ export function decidePromised(situation: Situation, own: Promised): Action {
   const awaitsCheck = voters.some((voter) => voter.id !== record.id && isAboutToCheck({ id: voter.id, stage: voter }));
   const isWaiting = position < 0 || (awaitsCheck && voters.every(({ ballot }) => ballot === 0));
   const next = isWaiting ? null : nextPaxosState(own, voters, situation);
-  return next === null ? { kind: "wait", reason: describeWait(situation, founding, voters) } : write(record, next);
+  return next === null ? { kind: "wait", reason: describeWait(situation, founding, voters) } : writeStage(record, next);
 }
 
 /** With `restore`, the proposer votes only once its origin marker is written, and nothing else has changed. */
-function voteOnceChecked({ record, destination }: Situation, own: Promised): Action {
+function voteOnceChecked({ record, destination }: Situation, own: Promised): InstanceAction {
   const needsCheck = destination !== undefined && own.founding.lineage?.restore !== undefined;
   const outcome = destination?.check?.clusterId === own.founding.clusterId ? destination.check.outcome : null;
-  if (!needsCheck || outcome === "confirmed") return write(record, { ...own, vote: { ballot: 0, outcome: "found" } });
+  if (!needsCheck || outcome === "confirmed")
+    return writeStage(record, { ...own, vote: { ballot: 0, outcome: "found" } });
   if (outcome === "withdrawn") return nextRound(record);
   return { kind: "wait", reason: `this instance records the new cluster among the backups in ${destination.location}` };
 }
 
 /** The founding that this instance has proposed with `restore`, once all have promised it and until it votes. */
-export function foundingToCheck(situation: Situation): Founding | null {
+export function foundingToCheck(situation: Situation): FoundingProposal | null {
   const { id, stage } = situation.record;
   if (stage.kind !== "promised" || !isAboutToCheck({ id, stage })) return null;
   const { founding } = stage;
@@ -171,7 +172,7 @@ function isAboutToCheck({ id, stage }: Pick<InstanceRecord, "id" | "stage">): bo
   return positionOf(stage.founding, id) === 0 && stage.ballot === 0 && stage.vote === null;
 }
 
-function promisesOf(situation: Situation, { clusterId }: Founding): (Promised & { readonly id: string })[] {
+function promisesOf(situation: Situation, { clusterId }: FoundingProposal): (Promised & { readonly id: string })[] {
   return [situation.record, ...peersOf(situation)].flatMap(({ id, stage }) =>
     stage.kind === "promised" && stage.founding.clusterId === clusterId ? [{ ...stage, id }] : [],
   );
@@ -181,14 +182,14 @@ function promisesOf(situation: Situation, { clusterId }: Founding): (Promised & 
  * Whether a settled voter should delay its node. An instance does not respond while its node starts, so a voter that
  * has not seen the outcome yet would start its own only afterwards.
  */
-export function awaitsOtherVoters(situation: Situation, founding: Founding): boolean {
+export function awaitsOtherVoters(situation: Situation, founding: FoundingProposal): boolean {
   const isUninformed = ({ id, stage }: InstanceStatus): boolean =>
     stage.kind === "promised" && positionOf(founding, id) >= 0;
   return situation.recordAgeMs < outcomeShownMs && peersOf(situation).some(isUninformed);
 }
 
 /** The outcome, if a peer has acted on it, or can never promise. */
-function outcomeShownBy(peers: readonly InstanceStatus[], founding: Founding): Vote["outcome"] | null {
+function outcomeShownBy(peers: readonly InstanceStatus[], founding: FoundingProposal): Vote["outcome"] | null {
   const { clusterId } = founding;
   if (peers.some(({ stage }) => stage.kind === "settled" && stage.clusterId === clusterId)) return "found";
   const hasLeft = (peer: InstanceStatus): boolean => {
@@ -202,7 +203,7 @@ function outcomeShownBy(peers: readonly InstanceStatus[], founding: Founding): V
 }
 
 /** The outcome for which a majority of the voters has voted in one ballot. */
-function chosenOutcome(voters: readonly Promised[], founding: Founding): Vote["outcome"] | null {
+function chosenOutcome(voters: readonly Promised[], founding: FoundingProposal): Vote["outcome"] | null {
   const votes = votesOf(voters);
   const isChosen = ({ ballot }: Vote): boolean =>
     votes.filter((vote) => vote.ballot === ballot).length >= majorityOf(founding);
@@ -231,7 +232,7 @@ function nextPaxosState(own: Promised, voters: readonly Promised[], situation: S
   return { ...own, ballot: (attempts + 1) * size + position };
 }
 
-function describeWait(situation: Situation, founding: Founding, voters: readonly Promised[]): string {
+function describeWait(situation: Situation, founding: FoundingProposal, voters: readonly Promised[]): string {
   const state = `${describePolls(situation)}; a founding is in progress`;
   if (voters.length >= majorityOf(founding) || situation.recordAgeMs < timeoutMs(1)) return state;
   const addresses = founding.voters.map(({ httpAddr }) => httpAddr).join(", ");
@@ -240,43 +241,50 @@ function describeWait(situation: Situation, founding: Founding, voters: readonly
   return `${advice}. Only if too few of their disks are left, restart this instance on an empty directory: it holds no data yet`;
 }
 
-function promise(record: InstanceRecord, founding: Founding): Action {
+function promise(record: InstanceRecord, founding: FoundingProposal): InstanceAction {
   const { clusterId, lineage, replaces } = founding;
   // Each participant records the claim, so that it is withdrawn even if the proposer is lost.
   const claim = replaces !== undefined && lineage !== undefined && { claim: { clusterId, lineage } };
-  return write({ ...record, ...claim }, { kind: "promised", founding, ballot: 0, vote: null });
+  return writeStage({ ...record, ...claim }, { kind: "promised", founding, ballot: 0, vote: null });
 }
 
-function settle({ claim: _claim, replacing: _replacing, ...record }: InstanceRecord, founding: Founding): Action {
+function settle(
+  { claim: _claim, replacing: _replacing, ...record }: InstanceRecord,
+  founding: FoundingProposal,
+): InstanceAction {
   const { clusterId, expect, lineage, replaces = null } = founding;
   const toStore = positionOf(founding, record.id) >= 0 ? founding : null;
   const stage = { kind: "settled", clusterId, expect, replaces, founding: toStore, hadNode: false } as const;
-  return write(record, { ...stage, ...(lineage && { lineage }), ...(replaces && toStore && { isFirstStart: true }) });
+  return writeStage(record, {
+    ...stage,
+    ...(lineage && { lineage }),
+    ...(replaces && toStore && { isFirstStart: true }),
+  });
 }
 
 /** Leaves or declines every founding that names the current round. */
-function nextRound(record: InstanceRecord): Action {
-  return write({ ...record, round: record.round + 1 }, { kind: "empty" });
+function nextRound(record: InstanceRecord): InstanceAction {
+  return writeStage({ ...record, round: record.round + 1 }, { kind: "empty" });
 }
 
-export function write(record: InstanceRecord, stage: InstanceRecord["stage"]): Action {
+export function writeStage(record: InstanceRecord, stage: InstanceRecord["stage"]): InstanceAction {
   return { kind: "write", record: { ...record, stage } };
 }
 
-function participantsOf({ voters, clients }: Founding): Participant[] {
+function participantsOf({ voters, clients }: FoundingProposal): Participant[] {
   return [...voters, ...clients];
 }
 
-function roundIn(founding: Founding, instance: Participant): number | undefined {
+function roundIn(founding: FoundingProposal, instance: Participant): number | undefined {
   return participantsOf(founding).find(({ id }) => id === instance.id)?.round;
 }
 
 /** The instance's position among the voters, or -1. */
-function positionOf({ voters }: Founding, instanceId: string): number {
+function positionOf({ voters }: FoundingProposal, instanceId: string): number {
   return voters.findIndex(({ id }) => id === instanceId);
 }
 
-function majorityOf({ voters }: Founding): number {
+function majorityOf({ voters }: FoundingProposal): number {
   return Math.floor(voters.length / 2) + 1;
 }
 
@@ -295,7 +303,7 @@ export function needsNode({ record, polls }: Situation): boolean {
   return polls.every((poll) => !("isPending" in poll)) && statuses.every(({ stage }) => stage.kind !== "settled");
 }
 
-export function delayFounding(action: Action, situation: Situation): Action {
+export function delayFounding(action: InstanceAction, situation: Situation): InstanceAction {
   const isDelayed = action.kind === "found" && awaitsOtherVoters(situation, action.founding);
   return isDelayed ? { kind: "wait", reason: "the other voters have not seen the outcome of the founding" } : action;
 }

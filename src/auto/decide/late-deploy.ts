@@ -16,7 +16,7 @@
 import { holdsNoData } from "./forgetting.ts";
 import { byLatestLog, hasStoppedFor, logEndOf } from "./recovery.ts";
 import { byId, nodesOf, processesOf } from "./survey.ts";
-import type { InstanceRecord, InstanceStatus, LogEnd, Settled, Situation } from "./types.ts";
+import type { InstanceRecord, InstanceStatus, LogEnd, SettledStage, Situation } from "./types.ts";
 
 /** How long every listed instance must have been without a leader. */
 export const outageMsMin = 30_000;
@@ -39,7 +39,7 @@ export function replacedClusterId(situation: Situation): string | undefined {
 }
 
 /** The `arrival` of an instance that settles in a peer's cluster. */
-export function arrivalIn(situation: Situation, clusterId: string): Pick<Settled, "arrival"> {
+export function arrivalIn(situation: Situation, clusterId: string): Pick<SettledStage, "arrival"> {
   const { stage, forgot, replacing } = situation.record;
   const isNew = stage.kind === "settled" ? stage.arrival !== undefined : forgot === replacing;
   if (!isNew || situation.backups === undefined || situation.process.readyAtMs !== null) return {};

@@ -10,7 +10,7 @@ import { type Poll } from "./types.ts";
 export interface Poller {
   readonly hasNode: boolean;
   /** Whether the instance is not ready yet, or sees a slot for itself. */
-  readonly isSeeking: boolean;
+  readonly needsSlot: boolean;
 }
 
 /** The time between two rounds among `count` instances. `usualMs` is the shortest for an instance that is not eager. */
@@ -19,11 +19,11 @@ export function pollPauseMs(count: number, isEager: boolean, usualMs: number): n
 }
 
 /** Selects the peers that each round polls, given the `polls` of this cluster's nodes. The others take turns. */
-export function urgentPolls(polls: readonly Poll[], { hasNode, isSeeking }: Poller): (poll: Poll) => boolean {
+export function urgentPolls(polls: readonly Poll[], { hasNode, needsSlot }: Poller): (poll: Poll) => boolean {
   const leading = polls.flatMap((poll) =>
     "status" in poll && poll.status.node?.hasLeader === true ? [poll.status] : [],
   );
-  const mayJoin = isSeeking || leading.some(({ node }) => node !== null && node.freeSlots > 0);
+  const mayJoin = needsSlot || leading.some(({ node }) => node !== null && node.freeSlots > 0);
   // Instances without a node matter only to find a cluster, and to agree on who takes a free slot.
   if (leading.length === 0 || (!hasNode && mayJoin)) return () => true;
   const voters = leading.filter(({ node, mode }) => node?.state === "voter" && mode === "staying");

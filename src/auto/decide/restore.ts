@@ -6,7 +6,15 @@
 
 import { votersMax } from "../../raft/members/policy.ts";
 import { compareProgress, type NamedBackup, parseBackupName, rankBackups } from "./backup-name.ts";
-import type { Founding, InstanceStatus, Lineage, LogPosition, Origin, Parent, Situation } from "./types.ts";
+import type {
+  ClusterOrigin,
+  FoundingProposal,
+  InstanceStatus,
+  Lineage,
+  LogPosition,
+  Parent,
+  Situation,
+} from "./types.ts";
 
 /** For how long a destination must not change before a founding that lacks the final backups of a majority. */
 export const quietMsMin = 30_000;
@@ -75,7 +83,7 @@ function describeQuietWait({ options, destination }: Situation): string {
 }
 
 /** Whether the proposal starts from a backup at least as advanced as all that this instance sees, and can load it. */
-export function acceptsOrigin(situation: Situation, { voters, lineage }: Founding): boolean {
+export function acceptsOrigin(situation: Situation, { voters, lineage }: FoundingProposal): boolean {
   const { backups, record } = situation;
   const name = lineage?.restore?.backup ?? null;
   if (backups === undefined) return name === null;
@@ -120,7 +128,7 @@ export function replacementLineage({ destination, wallMs }: Situation, backup: N
 }
 
 /** The content of the cluster's origin marker. Release 0.4 has stored enough for it only in a founding with `restore`. */
-export function originOf({ origin, restore, generation }: Lineage): Origin | undefined {
+export function originOf({ origin, restore, generation }: Lineage): ClusterOrigin | undefined {
   if (origin !== undefined || restore === undefined) return origin;
   const backup = parseBackupName(restore.backup ?? "");
   return { parent: backup && parentAt(backup, restore.isComplete, false), knownGeneration: generation - 1 };

@@ -4,7 +4,7 @@
  */
 
 import { obstacleToRestore } from "./restore.ts";
-import type { InstanceRecord, InstanceStatus, NodeView, Participant, Poll, Situation } from "./types.ts";
+import type { HostedNodeView, InstanceRecord, InstanceStatus, Participant, Poll, Situation } from "./types.ts";
 
 /** How long a list that can change must be unchanged before a founding. */
 export const listStableMs = 2_000;
@@ -15,7 +15,7 @@ export const restartMs = { responding: 60_000, silent: 300_000 } as const;
 /** A message names at most this many peers. */
 const namedMax = 3;
 
-export type HostingPeer = InstanceStatus & { readonly node: NodeView };
+export type HostingPeer = InstanceStatus & { readonly node: HostedNodeView };
 
 /** The other instances of this name that respond. One that is listed under several addresses counts once. */
 export function peersOf({ polls, record }: Situation): InstanceStatus[] {

@@ -5,7 +5,7 @@
  */
 
 import { type LogLine, loggerOf } from "../../base/logger.ts";
-import { type PortTls, type TlsPort } from "../../base/tls/mode.ts";
+import { type PortTls, type TlsPortName } from "../../base/tls/mode.ts";
 import { ManagedMember, type MemberContact } from "../../cluster/join/managed-member.ts";
 import { NodeCalls } from "../../cluster/join/node-calls.ts";
 import { unobserved } from "../../cluster/join/observation.ts";
@@ -35,7 +35,7 @@ export interface ExitPlan {
   readonly pollToken: string | undefined;
   /** Set if the thread can read the list again. */
   readonly dns: DnsSource | undefined;
-  readonly tls: Readonly<Record<TlsPort, PortTls>>;
+  readonly tls: Readonly<Record<TlsPortName, PortTls>>;
   readonly nodeToken: string | undefined;
   readonly nodeTokenFile: string | undefined;
   readonly root: string;
@@ -44,7 +44,7 @@ export interface ExitPlan {
 export async function runHandOver(plan: ExitPlan, write: (line: LogLine) => void): Promise<LeaveOutcome> {
   const { contact, tls, own } = plan;
   const interim = plan.interim && fromPortable(plan.interim);
-  const credentials = { of: (port: TlsPort): PortTls => tls[port] };
+  const credentials = { of: (port: TlsPortName): PortTls => tls[port] };
   const addresses = plan.polls.map(({ address }) => address);
   const list = new PeerList(plan.dns ?? { kind: "list", addresses }, addresses);
   const polls = new Polls(credentials, () => undefined, plan.polls, plan.pollToken);

@@ -13,17 +13,17 @@ import { delayFounding, needsNode } from "../decide/founding.ts";
 import { urgentPolls } from "../decide/polling.ts";
 import { areVotersClosing, slotReservedMs } from "../decide/slots.ts";
 import { knowsLeader, listStableMs } from "../decide/survey.ts";
-import { type Action, type Situation } from "../decide/types.ts";
+import { type InstanceAction, type Situation } from "../decide/types.ts";
 import { versionError } from "../decide/versions.ts";
 import { foundingLine } from "../founding-line.ts";
-import { announce } from "./announce.ts";
+import { announceState } from "./announce.ts";
 import { awaitedBackup, checkStart, onStartLogEnd, recordedNode } from "./backups.ts";
 import { stableMsOf } from "./list.ts";
 import { joiningNode, type NodeState } from "./node.ts";
 import { slotDelayMs, startRound } from "./poll-book.ts";
 import { nextRecoveryStep, performRecovery } from "./recovery.ts";
 import { decisionPauseMsOf, isQuiet, pauseMsOf, restingPollMs } from "./resting.ts";
-import { enqueue, log, type Step } from "./state.ts";
+import { enqueue, type LoopStep, log } from "./state.ts";
 import { hasFailedAsStandby, nodePolls, situationOf, twoClustersAlarmOf } from "./views.ts";
 import { isLineDue } from "./wait-log.ts";
 
@@ -33,10 +33,10 @@ const haltShownMs = 3_000;
 /** The pause between two steps of the check before a start. A response of the store ends it. */
 const startCheckMs = 25;
 
-type Doable = Exclude<Action, { kind: "reject" }>;
+type Doable = Exclude<InstanceAction, { kind: "reject" }>;
 
 /** Unless the instance waits, the next decision is due at once. */
-export function act(step: Step): void {
+export function act(step: LoopStep): void {
   const { state, effects, nowMs } = step;
   const { node, config, record } = state;
   if (record.stage.kind === "settled") state.lastArrival = record.stage.arrival ?? state.lastArrival;
@@ -63,7 +63,7 @@ export function act(step: Step): void {
 }
 
 /** Returns null if the node starts or is about to, and otherwise what the instance does instead. */
-function startNode(step: Step, node: NodeState, decided: Doable, situation: Situation): Doable | null {
+function startNode(step: LoopStep, node: NodeState, decided: Doable, situation: Situation): Doable | null {
   // A recovered node's cluster needs its lineage before its first write. A new node is recorded once it exists on disk.
   if (node.creation === null && recordedNode(step.state) === null && decided.kind === "write") {
     enqueue(step, { kind: "writeRecord", record: decided.record });
@@ -82,7 +82,7 @@ function startNode(step: Step, node: NodeState, decided: Doable, situation: Situ
 }
 
 /** Stops the node, and sets its files aside. */
-export function retire(step: Step): void {
+export function retire(step: LoopStep): void {
   const { state } = step;
   const observed = state.node?.observation.state;
   const isDisposable = state.node?.isStandby === true && (observed === "dropped" || state.node.isNew);
@@ -91,19 +91,19 @@ export function retire(step: Step): void {
   enqueue(step, { kind: "stopNode" }, { kind: "retireNode", fate });
 }
 
-export function giveUpStandby(step: Step, reason: string): void {
+export function giveUpStandby(step: LoopStep, reason: string): void {
   if (hasFailedAsStandby(step.state, step.nowMs)) return;
   step.state.atMs.standbyFailed = step.nowMs;
   log(step, "warn", `this instance holds no copy of the data, and goes on as a client: ${reason}`);
 }
 
-export function startLeaving({ state: { node }, effects }: Step): void {
+export function startLeaving({ state: { node }, effects }: LoopStep): void {
   if (node === null) return;
   node.isLeaving = true;
   if (node.isRunning) effects.push({ kind: "startLeaving" });
 }
 
-function nextAction(step: Step, situation: Situation): Action {
+function nextAction(step: LoopStep, situation: Situation): InstanceAction {
   const { halt, isReady } = step.state;
   if (halt === null) return delayJoin(step, delayFounding(decide(situation), situation), situation);
   const isShown = step.nowMs - halt.atMs >= haltShownMs || twinOf(situation)?.mode !== "staying";
@@ -114,7 +114,7 @@ function nextAction(step: Step, situation: Situation): Action {
  * Among more instances than slots, delays a join while peers are silent, so that clients start no threads. A ready
  * client also leaves a standby's slot to a newcomer that it has not seen yet. Voters that all close cannot wait for that.
  */
-function delayJoin({ state, nowMs }: Step, action: Action, situation: Situation): Action {
+function delayJoin({ state, nowMs }: LoopStep, action: InstanceAction, situation: Situation): InstanceAction {
   const { polls } = situation;
   state.slotSeenAtMs = action.kind === "join" ? (state.slotSeenAtMs ?? nowMs) : null;
   if (action.kind !== "join" || polls.length <= votersMax) return action;
@@ -125,7 +125,7 @@ function delayJoin({ state, nowMs }: Step, action: Action, situation: Situation)
   return { kind: "client", addresses: action.addresses, waitsFor };
 }
 
-function perform(step: Step, action: Doable): void {
+function perform(step: LoopStep, action: Doable): void {
   const { state, nowMs } = step;
   switch (action.kind) {
     case "write":
@@ -149,13 +149,13 @@ function perform(step: Step, action: Doable): void {
     case "wait":
     case "run":
       if (action.kind === "client") state.memberAddresses = action.addresses;
-      announce(step, action.kind === "wait" ? action.reason : (action.waitsFor ?? awaitedBackup(step)));
+      announceState(step, action.kind === "wait" ? action.reason : (action.waitsFor ?? awaitedBackup(step)));
       state.dueAtMs = nowMs + decisionPauseMsOf(state, nowMs);
   }
 }
 
 /** Logs alarms, and has a standby leave whose disk fills. */
-function watch(step: Step, situation: Situation): void {
+function watch(step: LoopStep, situation: Situation): void {
   const { logs, node } = step.state;
   const alarm = twoClustersAlarmOf(step.state, situation);
   if (isLineDue(logs.alarm, alarm, step.nowMs)) log(step, "error", `alarm: ${alarm}. ${seeSymptom.alarm}`);
@@ -167,7 +167,7 @@ function watch(step: Step, situation: Situation): void {
 }
 
 /** Starts the read of the list and the polls that are due. */
-function refresh({ state, effects, nowMs }: Step): void {
+function refresh({ state, effects, nowMs }: LoopStep): void {
   const { list, atMs } = state;
   const pauseMs = pauseMsOf(state, nowMs);
   const stableMs = stableMsOf(list);
@@ -181,11 +181,11 @@ function refresh({ state, effects, nowMs }: Step): void {
   }
   if (nowMs - atMs.polled < (state.isResting ? 0.95 * restingPollMs : 0.8 * pauseMs)) return;
   atMs.polled = nowMs;
-  const poller = { hasNode: state.node !== null, isSeeking: !state.isReady || state.slotSeenAtMs !== null };
+  const poller = { hasNode: state.node !== null, needsSlot: !state.isReady || state.slotSeenAtMs !== null };
   const addresses = startRound(state.polls, list.addresses, urgentPolls(nodePolls(state), poller));
   effects.push({ kind: "poll", addresses, isQuiet: isQuiet(state, nowMs) });
 }
 
-function fail({ state }: Step, error: StartError): void {
+function fail({ state }: LoopStep, error: StartError): void {
   state.failure = { kind: "other", message: error.message, error };
 }

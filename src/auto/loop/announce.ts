@@ -4,10 +4,10 @@
  */
 
 import { currentClusterId, expectsRecovery } from "../decide/late-deploy.ts";
-import type { Announcement, Task } from "./effects.ts";
+import type { Announcement, LoopTask } from "./effects.ts";
 import { listFailureOf } from "./list.ts";
 import { eagerMs } from "./resting.ts";
-import { enqueue, log, type Step } from "./state.ts";
+import { enqueue, type LoopStep, log } from "./state.ts";
 import { isAlone, isLongOutage, knownMembers, reportOf, situationOf } from "./views.ts";
 import { isLineDue } from "./wait-log.ts";
 
@@ -15,7 +15,7 @@ const noEtcdPortWarning =
   `etcd's port (--etcd) stays closed while this instance has no node: only voters and standbys run a node. ` +
   "Give etcd's clients the addresses of all instances";
 
-export function announce(step: Step, waitsFor: string | null): void {
+export function announceState(step: LoopStep, waitsFor: string | null): void {
   const { state } = step;
   const { node, list, announced } = state;
   const text = [waitsFor, listFailureOf(list)].filter((part) => part !== null).join("; ") || null;
@@ -32,7 +32,7 @@ export function announce(step: Step, waitsFor: string | null): void {
   enqueue(step, { kind: "announce", announcement, role, removesRetired: role !== announced?.role && node !== null });
 }
 
-export function onAnnounced(step: Step, { announcement, role }: Extract<Task, { kind: "announce" }>): void {
+export function onAnnounced(step: LoopStep, { announcement, role }: Extract<LoopTask, { kind: "announce" }>): void {
   const { state, effects, wallMs } = step;
   const { cluster, nodeObstacle, hasEtcdPort } = state.config;
   if (role !== state.announced?.role) {
@@ -48,24 +48,24 @@ export function onAnnounced(step: Step, { announcement, role }: Extract<Task, { 
 }
 
 /** Without a node, the status server asks for the report itself. */
-export function publish(step: Step, isUrgent = false): void {
+export function publish(step: LoopStep, isUrgent = false): void {
   const { state, effects } = step;
   if (state.node !== null) effects.push({ kind: "publish", report: reportOf(state, step), isUrgent });
 }
 
-function show(step: Step, waitsFor: string | null): void {
+function show(step: LoopStep, waitsFor: string | null): void {
   step.state.waitsFor = waitsFor;
   if (waitsFor === null) step.state.failures = 0;
   publish(step);
 }
 
-function logWait(step: Step, text: string | null): void {
+function logWait(step: LoopStep, text: string | null): void {
   const line = text === null ? null : `${text}${recoveryNote(step)}`;
   if (isLineDue(step.state.logs.wait, line, step.nowMs)) log(step, waitLevel(step), `waiting: ${line}`);
 }
 
 /** A sentence to append, which says how far the automatic recovery is. Empty if none is in sight. */
-function recoveryNote(step: Step): string {
+function recoveryNote(step: LoopStep): string {
   const { outage, request } = step.state.recovery;
   if (request?.isAutomatic) return ". An automatic recovery is in progress";
   if (!outage?.delay || request !== null) return "";
@@ -77,7 +77,7 @@ function recoveryNote(step: Step): string {
   return isDue ? `. An automatic recovery is due, but ${reason}` : "";
 }
 
-function waitLevel({ state, nowMs }: Step): "error" | "warn" | "info" {
+function waitLevel({ state, nowMs }: LoopStep): "error" | "warn" | "info" {
   if (isLongOutage(state, nowMs)) return state.recovery.outage?.delay?.kind === "obstacle" ? "error" : "warn";
   const isCopying = state.node?.isNew === true;
   // A process that takes over a directory has resolved long ago, so nothing else shows that it is stuck.

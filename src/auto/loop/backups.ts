@@ -17,18 +17,18 @@ import type { BackupsContext, BackupsInput, BackupsState, BackupsStep } from "..
 import { stepBackups, stepStopping } from "../backups/step.ts";
 import { peersOf } from "../decide/survey.ts";
 import type { LogPosition, Situation } from "../decide/types.ts";
-import type { Context, LoopState, Step } from "./state.ts";
+import type { LoopContext, LoopState, LoopStep } from "./state.ts";
 import { situationOf } from "./views.ts";
 
 /** Does nothing without the option, and only ships once the node stops for good. */
-export function onBackupsInput(step: Step, input: BackupsInput): void {
+export function onBackupsInput(step: LoopStep, input: BackupsInput): void {
   const { backups, phase } = step.state;
   if (backups === null || phase === "loading" || phase === "ended") return;
   withBackups(step, backups, (inner) => (phase === "stopping" ? stepStopping : stepBackups)(inner, input));
 }
 
 /** Whether the node may start now. A node that joins gets all its data from a leader, and so needs no check. */
-export function checkStart(step: Step): StartDecision {
+export function checkStart(step: LoopStep): StartDecision {
   const { backups, node } = step.state;
   if (backups === null) return { kind: "start" };
   const needsCheck = backups.config.restore && node?.creation?.begin.kind !== "join";
@@ -38,12 +38,12 @@ export function checkStart(step: Step): StartDecision {
 }
 
 /** `position` is null if the log cannot be read. */
-export function onStartLogEnd({ state: { backups } }: Step, position: LogPosition | null): void {
+export function onStartLogEnd({ state: { backups } }: LoopStep, position: LogPosition | null): void {
   if (backups !== null) onLogEndRead(backups, position);
 }
 
 /** Why an instance that is otherwise ready still waits, or null. A node from the directory has its data on disk. */
-export function awaitedBackup(step: Step): string | null {
+export function awaitedBackup(step: LoopStep): string | null {
   const { backups, isNewcomer, isReady } = step.state;
   return backups === null || isReady || !isNewcomer ? null : withBackups(step, backups, awaitedFirstBackup);
 }
@@ -59,7 +59,7 @@ export function recordedNode({ node, record: { stage } }: LoopState): BackupsCon
   return { id: node.id, clusterId: node.clusterId, lineage: stage.lineage };
 }
 
-export function withBackups<Result>(step: Step, state: BackupsState, run: (inner: BackupsStep) => Result): Result {
+export function withBackups<Result>(step: LoopStep, state: BackupsState, run: (inner: BackupsStep) => Result): Result {
   const node = recordedNode(step.state);
   const voter = node && voterOf(step.state, step);
   const situation = situationOf(step.state, step);
@@ -78,7 +78,7 @@ export function withBackups<Result>(step: Step, state: BackupsState, run: (inner
   return result;
 }
 
-function shipperOf(state: LoopState, { progress }: Context, situation: Situation): BackupsContext["shipper"] {
+function shipperOf(state: LoopState, { progress }: LoopContext, situation: Situation): BackupsContext["shipper"] {
   const { node, phase, isHandedOver } = state;
   if (node === null || progress === null) return null;
   const { isLeader, appliedIndex, revision, metadataIndex } = progress;
@@ -98,7 +98,7 @@ function isVoterClosing(situation: Situation, clusterId: string): boolean {
   );
 }
 
-function voterOf({ node }: LoopState, { progress }: Context): BackupsContext["voter"] {
+function voterOf({ node }: LoopState, { progress }: LoopContext): BackupsContext["voter"] {
   if (node?.isRunning !== true || progress === null) return null;
   const { state, hasLeader, isCaughtUp, members } = node.observation;
   if (state !== "voter" || !hasLeader || !isCaughtUp) return null;

@@ -6,7 +6,7 @@
 import { retire } from "./act.ts";
 import { publish } from "./announce.ts";
 import type { LeaveOutcome } from "./leaving.ts";
-import { enqueue, type LoopState, noteChange, type Step } from "./state.ts";
+import { enqueue, type LoopState, type LoopStep, noteChange } from "./state.ts";
 import { departingNode, otherPolls } from "./views.ts";
 
 /** Whether the directory may hold a voter, even one that does not run. */
@@ -19,7 +19,7 @@ export function slowestBackupMs({ backups }: LoopState, interimMs: number): numb
   return Math.max(interimMs, ...(backups?.saving.durationsMs ?? []));
 }
 
-export function markClosing(step: Step): void {
+export function markClosing(step: LoopStep): void {
   const { state } = step;
   state.pollsAtStop ??= otherPolls(state);
   if (state.process.mode === "staying") state.process = { ...state.process, mode: "closing" };
@@ -28,7 +28,7 @@ export function markClosing(step: Step): void {
 }
 
 /** The next step after a request to stop. Call it when no task runs. */
-export function close(step: Step): void {
+export function close(step: LoopStep): void {
   const { state } = step;
   if (state.phase === "stopping") {
     state.phase = "ended";
@@ -43,7 +43,7 @@ export function close(step: Step): void {
   }
 }
 
-export function onLeaveEnded(step: Step, outcome: LeaveOutcome): void {
+export function onLeaveEnded(step: LoopStep, outcome: LeaveOutcome): void {
   const { state } = step;
   state.phase = "stopping";
   step.effects.push({ kind: "stopBackups" });

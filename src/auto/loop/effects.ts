@@ -11,17 +11,17 @@ import type { NamedBackup } from "../decide/backup-name.ts";
 import type { DepartingNode } from "../decide/departure.ts";
 import type { RecoveryStep } from "../decide/recovery.ts";
 import {
-  type Attempt,
-  type Founding,
+  type FoundingProposal,
   type InstanceRecord,
   type LogPosition,
-  type NodeIdentity,
+  type NodeIncarnation,
+  type RecoveryAttempt,
 } from "../decide/types.ts";
 import type { AutomaticRecovery } from "../offline/thread.ts";
 import type { LeaveOutcome, LogEffect } from "./leaving.ts";
 import type { NodeIds } from "./node.ts";
 
-export interface Failure {
+export interface TaskFailure {
   /** `removed`: the node is no member any more. `loss`: a restart resyncs the node. */
   readonly kind: "removed" | "loss" | "other";
   readonly message: string;
@@ -45,7 +45,7 @@ export type NextRecoveryStep = RecoveryStep & {
   readonly automatic?: AutomaticRecovery;
 };
 
-export type Task =
+export type LoopTask =
   /** Finish the conversion of the directory, if a crash has interrupted one. */
   | { readonly kind: "resumeRecovery" }
   /** Look for a node's files in the directory. */
@@ -54,7 +54,7 @@ export type Task =
   /** The status server has the HTTP port while no node runs. Publishing lets users of the directory reach it. */
   | { readonly kind: "openServer" | "publishServer" | "closeServer" }
   /** Write the node's files if the founding starts from a backup. */
-  | { readonly kind: "prepareFounding"; readonly founding: Founding; readonly identity: NodeIdentity }
+  | { readonly kind: "prepareFounding"; readonly founding: FoundingProposal; readonly identity: NodeIncarnation }
   | { readonly kind: "startNode" | "stopNode" }
   /** Move the files of the stopped node aside. */
   | { readonly kind: "retireNode"; readonly fate: "noSlot" | "disposable" | "dropped" | "copied" | "replaced" }
@@ -67,7 +67,7 @@ export type Task =
       readonly removesRetired: boolean;
     }
   /** Read the end of the stopped node's log. */
-  | { readonly kind: "readLogEnd"; readonly attempts: readonly Attempt[]; readonly voters: readonly string[] }
+  | { readonly kind: "readLogEnd"; readonly attempts: readonly RecoveryAttempt[]; readonly voters: readonly string[] }
   /** The same for the check before its start. */
   | { readonly kind: "readLogEnd"; readonly isForStart: true }
   /** Make the stopped node the only voter of a new cluster, with the data of the downloaded `backup` or its own. */
@@ -93,11 +93,11 @@ interface Results {
 
 /** A task together with its result. */
 export type FinishedTask =
-  | Exclude<Task, { kind: keyof Results }>
-  | { [Kind in keyof Results]: Extract<Task, { kind: Kind }> & Results[Kind] }[keyof Results];
+  | Exclude<LoopTask, { kind: keyof Results }>
+  | { [Kind in keyof Results]: Extract<LoopTask, { kind: Kind }> & Results[Kind] }[keyof Results];
 
-export type Effect =
-  | { readonly kind: "task"; readonly task: Task }
+export type LoopEffect =
+  | { readonly kind: "task"; readonly task: LoopTask }
   | LogEffect
   /** Its end is the input `listRead`. */
   | { readonly kind: "readList" }
@@ -117,12 +117,12 @@ export type Effect =
   /** `auto` may resolve. */
   | { readonly kind: "ready"; readonly announcement: Announcement };
 
-export type Input =
+export type LoopInput =
   /** `dueAtMs` has come. Only this input makes a decision. */
   | { readonly kind: "tick" }
   | { readonly kind: "finished"; readonly task: FinishedTask }
   /** The running task has failed, or the last tick has thrown. */
-  | { readonly kind: "failed"; readonly failure: Failure }
+  | { readonly kind: "failed"; readonly failure: TaskFailure }
   | { readonly kind: "listRead" | "pollChanged" }
   | { readonly kind: "backups"; readonly input: BackupsInput }
   /** The node has reported a change, or a poll that is not quiet. */
@@ -130,7 +130,7 @@ export type Input =
   | { readonly kind: "nodeStarted" }
   | { readonly kind: "nodeObserved"; readonly observation: Observation; readonly logEnd: LogPosition }
   /** `failure` is null if a stop has begun. */
-  | { readonly kind: "nodeStopped"; readonly failure: Failure | null }
+  | { readonly kind: "nodeStopped"; readonly failure: TaskFailure | null }
   | { readonly kind: "recoveryRequested"; readonly order: RecoveryOrder }
   /** From now on the instance takes no slot, and its peers do not count on it. */
   | { readonly kind: "markClosing" }

@@ -8,10 +8,10 @@
 import type { BackupsEffect, BackupsInput } from "../backups/state.ts";
 import { stepStopping } from "../backups/step.ts";
 import { withBackups } from "./backups.ts";
-import type { Context, LoopState } from "./state.ts";
+import type { LoopContext, LoopState } from "./state.ts";
 
 /** Takes the place of `stepLoop`. The first input is `blocked`. Changes `state` in place. */
-export function stepExit(state: LoopState, input: BackupsInput, context: Context): readonly BackupsEffect[] {
+export function stepExit(state: LoopState, input: BackupsInput, context: LoopContext): readonly BackupsEffect[] {
   if (state.backups === null) return [];
   return withBackups({ ...context, state, effects: [] }, state.backups, (step) => {
     // A follower does not start to stand in now: from its old listing on, it would upload up to a minute again.

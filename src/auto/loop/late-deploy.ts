@@ -17,8 +17,8 @@ import { endSearch } from "../backups/recovering.ts";
 import { ensureClaimed, planReplacement, type Replacement, startsAt } from "../backups/replacing.ts";
 import { ensureFetched } from "../backups/restoring.ts";
 import type { BackupsStep } from "../backups/state.ts";
-import { tagOf } from "../decide/backup-name.ts";
-import { statusOf } from "../decide/decide.ts";
+import { shortHash } from "../decide/backup-name.ts";
+import { instanceStatusOf } from "../decide/decide.ts";
 import { forgottenRecord } from "../decide/forgetting.ts";
 import {
   currentClusterId,
@@ -34,7 +34,7 @@ import { comparePositions, type InstanceStatus, type LogEnd, type Situation } fr
 import { withBackups } from "./backups.ts";
 import type { NextRecoveryStep } from "./effects.ts";
 import { listFailureOf } from "./list.ts";
-import type { OutageState, RecoveryDelay, Step } from "./state.ts";
+import type { LoopStep, OutageState, RecoveryDelay } from "./state.ts";
 
 const relistMs = 2_000;
 const retryMsMin = 5_000;
@@ -47,7 +47,7 @@ interface Plan extends Replacement {
 }
 
 /** Call it while there is no request. Makes a request if the conditions hold, or gives up a cluster without data. */
-export function watchOutage(step: Step, situation: Situation): NextRecoveryStep | null {
+export function watchOutage(step: LoopStep, situation: Situation): NextRecoveryStep | null {
   const { state, nowMs } = step;
   const { recovery, backups } = state;
   if (situation.leaderlessMs < outageMsMin || currentClusterId(situation) === undefined) {
@@ -73,7 +73,7 @@ export function watchOutage(step: Step, situation: Situation): NextRecoveryStep 
 }
 
 /** Call it in each step once the listed nodes have stopped for this instance's attempt. */
-export function claimReplacement(step: Step, situation: Situation, outage: OutageState): NextRecoveryStep {
+export function claimReplacement(step: LoopStep, situation: Situation, outage: OutageState): NextRecoveryStep {
   const { record, backups } = step.state;
   const plan = planRecovery(step, situation, outage);
   if ("reason" in plan) return { kind: "reject", reason: plan.reason };
@@ -98,10 +98,10 @@ export function onAttemptFailed(outage: OutageState, reason: string, nowMs: numb
 }
 
 /** Only the instance that acts for all gets a plan. */
-function planRecovery(step: Step, situation: Situation, outage: OutageState): Plan | RecoveryDelay {
+function planRecovery(step: LoopStep, situation: Situation, outage: OutageState): Plan | RecoveryDelay {
   const { backups, list } = step.state;
   const clusterId = currentClusterId(situation) ?? "";
-  const all = [statusOf(situation), ...processesOf(situation)];
+  const all = [instanceStatusOf(situation), ...processesOf(situation)];
   if (backups === null) return obstacle("this instance lacks backups.restore");
   const inFleet = obstacleInFleet(situation, all, clusterId) ?? listFailureOf(list);
   if (inFleet !== null) return obstacle(inFleet);
@@ -124,7 +124,7 @@ function planFromBackups(
   if (assessment === null || files.listedFromMs < outage.sinceMs)
     return obstacle(`${config.location} has not listed the backups`);
   // Two machines may have different directories at one path, so the best backup is compared too.
-  outage.destination = tagOf(`${config.location} ${assessment.history.clusters.get(clusterId)?.backups[0]?.name}`);
+  outage.destination = shortHash(`${config.location} ${assessment.history.clusters.get(clusterId)?.backups[0]?.name}`);
   const logs = logsAmong(all);
   const replacement = planReplacement(state, assessment, { clusterId, logs, claim });
   if (typeof replacement === "string") {

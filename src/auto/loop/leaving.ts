@@ -5,7 +5,7 @@
  */
 
 import { type LogLevel } from "../../base/logger.ts";
-import { type DepartingNode, Departure, type MemberView } from "../decide/departure.ts";
+import { type DepartingNode, Departure, type DepartureView } from "../decide/departure.ts";
 import type { Poll } from "../decide/types.ts";
 import { type LeaveLimits, stillWaitingPrefix } from "../hand-over/ending.ts";
 
@@ -54,7 +54,7 @@ export type LeavingInput =
   | {
       readonly kind: "surveyed";
       readonly polls: readonly Poll[];
-      readonly view: MemberView;
+      readonly view: DepartureView;
       readonly isRunning: boolean;
     }
   | { readonly kind: "removalEnded"; readonly hasLeft: boolean }
@@ -177,7 +177,7 @@ function secondsOf(ms: number): number {
 }
 
 /** Whether the node needs a successor, or its removal takes longer than usual for another reason. */
-function waitsAsVoter({ node, waitingSinceMs }: LeavingState, view: MemberView, nowMs: number): boolean {
+function waitsAsVoter({ node, waitingSinceMs }: LeavingState, view: DepartureView, nowMs: number): boolean {
   const isNeeded = view.members.filter(({ role }) => role === "voter").length <= node.expect;
   return view.state === "voter" && (isNeeded || nowMs - waitingSinceMs >= removalMs);
 }

@@ -6,7 +6,13 @@
 
 import { type Observation, unobserved } from "../../cluster/join/observation.ts";
 import type { ClusterPosition, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
-import { type Action, type Founding, type LogPosition, type NodeIdentity, type NodeView } from "../decide/types.ts";
+import {
+  type FoundingProposal,
+  type HostedNodeView,
+  type InstanceAction,
+  type LogPosition,
+  type NodeIncarnation,
+} from "../decide/types.ts";
 
 export interface NodeIds {
   readonly nodeId: string;
@@ -62,7 +68,7 @@ export function newNode({ nodeId, clusterId, recoveredFrom }: NodeIds, creation:
 }
 
 /** A first voter. If `isRestored`, its files exist already. */
-export function foundingNode(founding: Founding, identity: NodeIdentity, isRestored: boolean): NodeState {
+export function foundingNode(founding: FoundingProposal, identity: NodeIncarnation, isRestored: boolean): NodeState {
   const { clusterId, expect, dropAfterMs } = founding;
   const { nodeId, incarnation } = identity;
   const voters = founding.voters.map(({ id: _id, round: _round, ...voter }) => voter);
@@ -70,7 +76,7 @@ export function foundingNode(founding: Founding, identity: NodeIdentity, isResto
   return newNode({ nodeId, clusterId }, isRestored ? null : { incarnation, begin });
 }
 
-export function joiningNode(action: Extract<Action, { kind: "join" }>): NodeState {
+export function joiningNode(action: Extract<InstanceAction, { kind: "join" }>): NodeState {
   const { clusterId, addresses, identity, asStandby, displaces } = action;
   const { nodeId, incarnation } = identity;
   const begin = { kind: "join", address: addresses[0] ?? "", displaces } as const;
@@ -91,7 +97,7 @@ export function recordObservation(node: NodeState, observation: Observation, raf
 }
 
 /** `raftAddr` is this instance's. */
-export function viewOf(node: NodeState, raftAddr: string): NodeView {
+export function nodeViewOf(node: NodeState, raftAddr: string): HostedNodeView {
   const { id, clusterId, isAccepted } = node;
   const { state, hasLeader, isCaughtUp, clusterVersion, toleratesLoss, freeSlots, heldSlots } = node.observation;
   const members = node.observation.members.filter(({ role }) => role === "voter");

@@ -10,7 +10,7 @@ import type { Poll } from "../decide/types.ts";
 /** A peer counts as silent after this time, although its request continues. */
 export const silentMs = 2_000;
 const silentDelayMs = 750;
-const seekerDelayMs = 4_000;
+const rivalDelayMs = 4_000;
 const slotDelayMsMax = 10_000;
 
 export interface PollBook {
@@ -82,8 +82,8 @@ export function recordSilence(book: PollBook, address: string): boolean {
 /** How long to leave a free slot to the peers that do not respond: they may be starting a node for it. */
 export function slotDelayMs(polls: readonly Poll[]): number {
   const silent = polls.filter((poll) => "failure" in poll);
-  const seekerMs = silent.some(({ last }) => last?.wantsSlot === true) ? seekerDelayMs : 0;
-  return Math.min(silent.length * silentDelayMs + seekerMs, slotDelayMsMax);
+  const rivalMs = silent.some(({ last }) => last?.wantsSlot === true) ? rivalDelayMs : 0;
+  return Math.min(silent.length * silentDelayMs + rivalMs, slotDelayMsMax);
 }
 
 function record(book: PollBook, result: Poll): boolean {

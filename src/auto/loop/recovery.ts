@@ -14,10 +14,10 @@ import { withBackups } from "./backups.ts";
 import type { FinishedTask, NextRecoveryStep } from "./effects.ts";
 import { claimReplacement, onAttemptFailed, watchOutage } from "./late-deploy.ts";
 import { listFailureOf } from "./list.ts";
-import { enqueue, log, type Step } from "./state.ts";
+import { enqueue, type LoopStep, log } from "./state.ts";
 
 /** Null if no recovery concerns the instance now. */
-export function nextRecoveryStep(step: Step, situation: Situation): NextRecoveryStep | null {
+export function nextRecoveryStep(step: LoopStep, situation: Situation): NextRecoveryStep | null {
   const { state, nowMs } = step;
   const { request, outage, isUnfinished } = state.recovery;
   if (isUnfinished) return { kind: "replace" };
@@ -37,7 +37,7 @@ export function nextRecoveryStep(step: Step, situation: Situation): NextRecovery
   return request.isAutomatic && outage !== null ? claimReplacement(step, situation, outage) : replaceFromBest(step);
 }
 
-function stepWithoutRequest(step: Step, situation: Situation): NextRecoveryStep | null {
+function stepWithoutRequest(step: LoopStep, situation: Situation): NextRecoveryStep | null {
   const { backups, record } = step.state;
   const next = decideRecovery(situation, null);
   if (next !== null && next.kind !== "wait") return next;
@@ -48,7 +48,7 @@ function stepWithoutRequest(step: Step, situation: Situation): NextRecoveryStep 
 }
 
 /** With `restore`, the conversion waits for the search for a backup that is ahead of the log. */
-function replaceFromBest(step: Step): NextRecoveryStep {
+function replaceFromBest(step: LoopStep): NextRecoveryStep {
   const { backups, recovery, record } = step.state;
   if (backups?.config.restore !== true) return { kind: "replace" };
   const logEnd = record.stage.kind === "settled" ? record.stage.stop?.logEnd : undefined;
@@ -61,13 +61,13 @@ function replaceFromBest(step: Step): NextRecoveryStep {
   return { kind: "replace", backup: result.backup };
 }
 
-function endRequest({ state: { recovery, backups } }: Step): void {
+function endRequest({ state: { recovery, backups } }: LoopStep): void {
   if (recovery.search !== null && backups !== null) endSearch(backups);
   recovery.request = null;
   recovery.search = null;
 }
 
-export function performRecovery(step: Step, next: Exclude<NextRecoveryStep, { kind: "wait" }>): void {
+export function performRecovery(step: LoopStep, next: Exclude<NextRecoveryStep, { kind: "wait" }>): void {
   const { recovery } = step.state;
   switch (next.kind) {
     case "stop":
@@ -91,7 +91,7 @@ export function performRecovery(step: Step, next: Exclude<NextRecoveryStep, { ki
   }
 }
 
-export function onLogEnd(step: Step, task: Extract<FinishedTask, { kind: "readLogEnd"; attempts: unknown }>): void {
+export function onLogEnd(step: LoopStep, task: Extract<FinishedTask, { kind: "readLogEnd"; attempts: unknown }>): void {
   const { record, node, queue } = step.state;
   assert(record.stage.kind === "settled" && node !== null, "only a member stops voting");
   const stop = { attempts: task.attempts, logEnd: { ...task.position, nodeId: node.id, voters: task.voters } };
@@ -101,14 +101,14 @@ export function onLogEnd(step: Step, task: Extract<FinishedTask, { kind: "readLo
   queue.push({ kind: "log", level: isAutomatic ? "info" : "warn", message });
 }
 
-export function onConversion(step: Step, rejection: string | null): void {
+export function onConversion(step: LoopStep, rejection: string | null): void {
   if (rejection === null) return enqueue(step, { kind: "loadNode" });
   step.state.recovery.isUnfinished = false;
   rejectRecovery(step, rejection);
 }
 
 /** Call it when the directory's node was loaded. */
-export function finishRecovery(step: Step): void {
+export function finishRecovery(step: LoopStep): void {
   const { recovery, config, node, record, backups } = step.state;
   const oldFiles = `Its old files stay in ${config.root} as *.replaced`;
   if (node?.recoveredFrom !== undefined && node.clusterId === record.claim?.clusterId) {
@@ -122,7 +122,7 @@ export function finishRecovery(step: Step): void {
 }
 
 /** Call it when a record from `forgottenRecord` is on disk. */
-export function onForgotten(step: Step, { forgot, replacing }: InstanceRecord): void {
+export function onForgotten(step: LoopStep, { forgot, replacing }: InstanceRecord): void {
   endRequest(step);
   log(
     step,
@@ -131,7 +131,7 @@ export function onForgotten(step: Step, { forgot, replacing }: InstanceRecord): 
   );
 }
 
-export function rejectRecovery(step: Step, reason: string): void {
+export function rejectRecovery(step: LoopStep, reason: string): void {
   const { recovery } = step.state;
   const isAutomatic = recovery.request?.isAutomatic === true;
   endRequest(step);

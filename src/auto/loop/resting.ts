@@ -7,7 +7,7 @@
  */
 
 import { pollPauseMs } from "../decide/polling.ts";
-import type { LoopState, Step } from "./state.ts";
+import type { LoopState, LoopStep } from "./state.ts";
 
 /** After this long without a change, an instance that waits polls as slowly as a ready one. */
 export const eagerMs = 5_000;
@@ -33,7 +33,7 @@ export function isQuiet(state: LoopState, nowMs: number): boolean {
 }
 
 /** Call it at the end of each step. An instance that is no longer resting observes, polls and decides at once. */
-export function updateResting({ state, effects, nowMs }: Step): void {
+export function updateResting({ state, effects, nowMs }: LoopStep): void {
   const wasResting = state.isResting;
   state.isResting = nowMs - state.atMs.woken >= restingAfterMs && isQuiet(state, nowMs);
   if (!wasResting || state.isResting) return;

@@ -12,10 +12,10 @@ import type {
   Outage,
   Poll,
   ProcessView,
-  Rejection,
-  Settled,
+  RecoveryRejection,
+  SettledStage,
 } from "../decide/types.ts";
-import type { Effect, Failure, Task } from "./effects.ts";
+import type { LoopEffect, LoopTask, TaskFailure } from "./effects.ts";
 import type { LeaveOutcome, LogEffect } from "./leaving.ts";
 import type { ListState } from "./list.ts";
 import type { NodeState } from "./node.ts";
@@ -67,7 +67,7 @@ export interface RecoveryState {
   } | null;
   outage: OutageState | null;
   /** The latest rejection, which the command polls for. */
-  rejection: Rejection | undefined;
+  rejection: RecoveryRejection | undefined;
   /** The request's search for a backup, and what the latest one has to report. */
   search: BackupSearch | null;
   notes: readonly string[];
@@ -89,8 +89,8 @@ export interface LoopState {
   /** When the next `tick` is due. */
   dueAtMs: number;
   /** The task that runs, and what follows it. A failure drops the rest. */
-  task: Task | null;
-  queue: Effect[];
+  task: LoopTask | null;
+  queue: LoopEffect[];
   /** The record that is on disk. */
   record: InstanceRecord;
   process: ProcessView;
@@ -99,7 +99,7 @@ export interface LoopState {
   readonly recovery: RecoveryState;
   isNewcomer: boolean;
   /** The last `arrival` that this process has seen in its record. */
-  lastArrival: Settled["arrival"];
+  lastArrival: SettledStage["arrival"];
   /** The cluster whose founding this process has completed, as a voter or as a client. */
   foundedClusterId: string | null;
   isReady: boolean;
@@ -115,7 +115,7 @@ export interface LoopState {
   twinSeenAtMs: number | null;
   slotSeenAtMs: number | null;
   /** A failure of the node or of a decision, which the next tick handles. */
-  failure: Failure | null;
+  failure: TaskFailure | null;
   /** The failures since the instance was last ready. */
   failures: number;
   /** Why the node was stopped for good, and when. */
@@ -131,7 +131,7 @@ export interface LoopState {
 }
 
 /** The node's current term, and how far it has applied its log. */
-export interface Progress {
+export interface NodeProgress {
   readonly term: number;
   readonly appliedIndex: number;
   readonly revision: number;
@@ -142,21 +142,21 @@ export interface Progress {
 }
 
 /** What a step may know about the world beyond its input. */
-export interface Context {
+export interface LoopContext {
   /** A monotonic clock. */
   readonly nowMs: number;
   readonly wallMs: number;
   /** 32 random hex digits that no other step gets. */
   readonly unusedId: string;
   /** Null unless the node runs. */
-  readonly progress: Progress | null;
+  readonly progress: NodeProgress | null;
   /** Whether the leader prepares the node's snapshot, or the node receives or installs it. */
   readonly awaitsSnapshot?: boolean;
 }
 
-export interface Step extends Context {
+export interface LoopStep extends LoopContext {
   readonly state: LoopState;
-  readonly effects: Effect[];
+  readonly effects: LoopEffect[];
 }
 
 export type LoopStart = Pick<LoopState, "config" | "list" | "polls" | "backups" | "record" | "process">;
@@ -207,16 +207,16 @@ export function newLoop(start: LoopStart, nowMs: number): LoopState {
 }
 
 /** Runs these tasks in order, after those that are queued. */
-export function enqueue({ state }: Step, ...tasks: readonly Task[]): void {
+export function enqueue({ state }: LoopStep, ...tasks: readonly LoopTask[]): void {
   for (const task of tasks) state.queue.push({ kind: "task", task });
 }
 
-export function log({ effects }: Step, level: LogEffect["level"], message: string): void {
+export function log({ effects }: LoopStep, level: LogEffect["level"], message: string): void {
   effects.push({ kind: "log", level, message });
 }
 
 /** Decides again at once, and polls eagerly for a while. */
-export function noteChange({ state, nowMs }: Step): void {
+export function noteChange({ state, nowMs }: LoopStep): void {
   state.atMs.changed = nowMs;
   state.dueAtMs = nowMs;
 }

@@ -19,19 +19,19 @@ import { act, giveUpStandby, retire, startLeaving } from "./act.ts";
 import { onAnnounced, publish } from "./announce.ts";
 import { onBackupsInput, onStartLogEnd } from "./backups.ts";
 import { close, markClosing, onLeaveEnded } from "./closing.ts";
-import type { Effect, Failure, FinishedTask, Input } from "./effects.ts";
+import type { FinishedTask, LoopEffect, LoopInput, TaskFailure } from "./effects.ts";
 import { stableMsOf } from "./list.ts";
 import { foundingNode, type NodeState, newNode, recordObservation } from "./node.ts";
 import { finishRecovery, onConversion, onForgotten, onLogEnd, rejectRecovery } from "./recovery.ts";
 import { isJoining, pauseMsOf, updateResting } from "./resting.ts";
-import { type Context, enqueue, type LoopState, log, noteChange, type Step } from "./state.ts";
+import { enqueue, type LoopContext, type LoopState, type LoopStep, log, noteChange } from "./state.ts";
 import { situationOf } from "./views.ts";
 
 const retryMsMax = 30_000;
 
 /** Changes `state` in place. The caller sends `tick` at `state.dueAtMs`, until the phase is `ended`. */
-export function stepLoop(state: LoopState, input: Input, context: Context): readonly Effect[] {
-  const step: Step = { ...context, state, effects: [] };
+export function stepLoop(state: LoopState, input: LoopInput, context: LoopContext): readonly LoopEffect[] {
+  const step: LoopStep = { ...context, state, effects: [] };
   onInput(step, input);
   updateResting(step);
   while (state.task === null) {
@@ -43,7 +43,7 @@ export function stepLoop(state: LoopState, input: Input, context: Context): read
   return step.effects;
 }
 
-function onInput(step: Step, input: Input): void {
+function onInput(step: LoopStep, input: LoopInput): void {
   const { state, nowMs } = step;
   switch (input.kind) {
     case "tick":
@@ -91,7 +91,7 @@ function onInput(step: Step, input: Input): void {
   }
 }
 
-function onTick(step: Step): void {
+function onTick(step: LoopStep): void {
   const { state, nowMs } = step;
   onBackupsInput(step, { kind: "tick" });
   if (state.task !== null || state.phase === "ended") {
@@ -113,13 +113,13 @@ function onTick(step: Step): void {
   if (shipAtMs > nowMs) state.dueAtMs = Math.min(state.dueAtMs, shipAtMs);
 }
 
-function onChange(step: Step): void {
+function onChange(step: LoopStep): void {
   noteChange(step);
   // No decision follows, but clients must still see the slot that this instance frees.
   if (step.state.phase === "leaving") publish(step);
 }
 
-function onNodeInput(step: Step, node: NodeState, input: Extract<Input, { kind: `node${string}` }>): void {
+function onNodeInput(step: LoopStep, node: NodeState, input: Extract<LoopInput, { kind: `node${string}` }>): void {
   const { state } = step;
   switch (input.kind) {
     case "nodeStarted":
@@ -143,7 +143,7 @@ function onNodeInput(step: Step, node: NodeState, input: Extract<Input, { kind: 
   }
 }
 
-function onFinished(step: Step, task: FinishedTask): void {
+function onFinished(step: LoopStep, task: FinishedTask): void {
   const { state, nowMs } = step;
   switch (task.kind) {
     case "loadNode":
@@ -198,7 +198,7 @@ function setNode(state: LoopState, node: NodeState | null): void {
   state.announced = null;
 }
 
-function onRetired(step: Step, { fate, path }: Extract<FinishedTask, { kind: "retireNode" }>): void {
+function onRetired(step: LoopStep, { fate, path }: Extract<FinishedTask, { kind: "retireNode" }>): void {
   const { state } = step;
   const id = state.node?.id;
   const isForgotten = state.record.stage.kind !== "settled";
@@ -220,7 +220,7 @@ function onRetired(step: Step, { fate, path }: Extract<FinishedTask, { kind: "re
 }
 
 /** A failure ends an instance that is not ready yet, unless a restart resyncs the node. Otherwise a retry follows. */
-function onFailure(step: Step, failure: Failure): void {
+function onFailure(step: LoopStep, failure: TaskFailure): void {
   const { state, nowMs } = step;
   const { task, node, phase } = state;
   state.task = null;
@@ -246,7 +246,7 @@ function onFailure(step: Step, failure: Failure): void {
   log(step, "error", `${failure.message}. The instance tries again in ${pauseMs / 1_000} s`);
 }
 
-function endWith(state: LoopState, { error }: Failure): void {
+function endWith(state: LoopState, { error }: TaskFailure): void {
   state.phase = "ended";
   state.result = { error };
 }

@@ -7,15 +7,15 @@ import type { InstanceReport } from "../../actors/runtime/context.ts";
 import { viewsOf } from "../backups/restoring.ts";
 import { alarmsOf, type BackupAlarms } from "../backups/step.ts";
 import { twinOf } from "../decide/copies.ts";
-import { alarmOf, statusOf } from "../decide/decide.ts";
+import { alarmOf, instanceStatusOf } from "../decide/decide.ts";
 import type { DepartingNode } from "../decide/departure.ts";
 import type { InstanceStatus, Poll, Situation } from "../decide/types.ts";
 import { clusterVersionLimit } from "../decide/versions.ts";
 import type { Ending } from "../hand-over/ending.ts";
 import { stableMsOf } from "./list.ts";
-import { viewOf } from "./node.ts";
+import { nodeViewOf } from "./node.ts";
 import { isOwnPoll, type OwnProcess, pollsOf } from "./poll-book.ts";
-import type { Context, LoopState } from "./state.ts";
+import type { LoopContext, LoopState } from "./state.ts";
 
 /** How long an instance stays a plain client after it has failed as a standby. */
 const standbyBackoffMs = 600_000;
@@ -27,7 +27,7 @@ export interface Report extends InstanceReport {
   readonly status: InstanceStatus;
 }
 
-export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: Context): Situation {
+export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: LoopContext): Situation {
   const { config, atMs, node } = state;
   const { outage } = state.recovery;
   return {
@@ -43,7 +43,7 @@ export function situationOf(state: LoopState, { nowMs, wallMs, unusedId }: Conte
     isRecoveryHeldUp: isLongOutage(state, nowMs) && outage?.delay?.kind === "obstacle",
     polls: currentPolls(state),
     listAgeMs: stableMsOf(state.list),
-    node: node === null ? null : viewOf(node, config.cluster.raftAddr),
+    node: node === null ? null : nodeViewOf(node, config.cluster.raftAddr),
     recoveredFrom: node?.recoveredFrom,
     isNewcomer: state.isNewcomer && !state.isReady,
     lastArrival: state.process.readyAtMs === null ? state.lastArrival : undefined,
@@ -60,7 +60,7 @@ export function isLongOutage({ recovery, atMs }: LoopState, nowMs: number): bool
 }
 
 /** What the HTTP port serves. */
-export function reportOf(state: LoopState, context: Context): Report {
+export function reportOf(state: LoopState, context: LoopContext): Report {
   const situation = situationOf(state, context);
   // A ready node has checks of its own. A client is ready while it sees a leader.
   const waitsFor = state.isReady && state.node?.isRunning === true ? null : state.waitsFor;
@@ -72,7 +72,7 @@ export function reportOf(state: LoopState, context: Context): Report {
     progress !== null && { appliedIndex: progress.appliedIndex, awaitsSnapshot };
   return {
     status: {
-      ...statusOf(situation),
+      ...instanceStatusOf(situation),
       ...(rejection && { rejection }),
       ...(notes.length > 0 && { recoveryNotes: notes }),
       ...(copy && { copy }),
@@ -152,7 +152,7 @@ export function endingOf({ isHandedOver, halt }: LoopState): Pick<Ending, "isHan
 }
 
 /** Null if no node runs, or if leaving could remove the member that another copy of the directory runs. */
-export function departingNode(state: LoopState, context: Context): DepartingNode | null {
+export function departingNode(state: LoopState, context: LoopContext): DepartingNode | null {
   const { node, config, list } = state;
   if (node === null || !node.isRunning || state.result !== null) return null;
   if (!node.isAccepted && twinOf(situationOf(state, context)) !== undefined) return null;
@@ -168,6 +168,6 @@ export function departingNode(state: LoopState, context: Context): DepartingNode
 }
 
 /** Like `departingNode`, for the thread that hands over while the process exits. Only DNS can show it a newcomer. */
-export function departingAtExit(state: LoopState, context: Context): DepartingNode | null {
+export function departingAtExit(state: LoopState, context: LoopContext): DepartingNode | null {
   return isAlone(state) && state.list.source !== "dns" ? null : departingNode(state, context);
 }

@@ -11,7 +11,7 @@ import { foldBackup } from "../../storage/backup/fold.ts";
 import { readIdentity, resolveLayout } from "../../storage/directory/data-directory.ts";
 import { type FinalBackup, saveFinalBackup } from "../backups/final-backup.ts";
 import { isMajority } from "../backups/replacing.ts";
-import { tagOf } from "../decide/backup-name.ts";
+import { shortHash } from "../decide/backup-name.ts";
 import { type LogPosition } from "../decide/types.ts";
 import { fromPortable, type Portable } from "../hand-over/portable.ts";
 import { writeFinalFile, writeRestoredNode } from "./node-files.ts";
@@ -33,7 +33,8 @@ interface ExitTask {
 function requireLatest({ logLoss, voters }: Survivor, { later, automatic }: Conversion): true {
   if (logLoss !== null) throw new Error(logLoss);
   // A status shows the voters that the node has applied. Its log may name later ones.
-  if (automatic === undefined || later !== undefined || isMajority(automatic.stopped, voters.map(tagOf))) return true;
+  if (automatic === undefined || later !== undefined || isMajority(automatic.stopped, voters.map(shortHash)))
+    return true;
   throw new Error("no majority of the voters at the end of the log has stopped, so writes could be lost");
 }
 

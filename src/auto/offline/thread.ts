@@ -8,20 +8,20 @@ import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import type { LaterBackup } from "../../cluster/offline/later-backup.ts";
 import type { FoldResult, FoldTask } from "../../storage/backup/fold.ts";
 import type { Series } from "../decide/backup-name.ts";
-import { type Founding, type LogPosition } from "../decide/types.ts";
+import { type FoundingProposal, type LogPosition } from "../decide/types.ts";
 import { awaitTask } from "./task-thread.ts";
 
 export interface RestoreTask {
   readonly root: string;
   /** The verified backup. */
   readonly file: string;
-  readonly founding: Founding;
+  readonly founding: FoundingProposal;
   readonly nodeId: string;
   readonly startMs: number;
   readonly secret: ClusterSecret | undefined;
 }
 
-export interface Restored {
+export interface RestoreSummary {
   readonly keys: number;
   readonly tokens: number;
   /** Whether the backup's header names the CA of a secret that the task lacks. */
@@ -77,7 +77,7 @@ export async function replaceCluster(root: string, conversion?: Conversion, sign
 }
 
 /** As `writeRestoredNode`. */
-export function restoreNode(task: RestoreTask, signal?: AbortSignal): Promise<Restored> {
+export function restoreNode(task: RestoreTask, signal?: AbortSignal): Promise<RestoreSummary> {
   return runOnThread({ kind: "restore", ...task }, signal);
 }
 

@@ -10,7 +10,7 @@ import { findSourceMap, type SourceMap, type SourceMapping } from "node:module";
 import { isAbsolute } from "node:path";
 import { processMap } from "./process-state.ts";
 
-export interface Frame {
+export interface StackFrame {
   /** The source file, the same for all evaluations. */
   readonly file: string;
   /** The script's URL and the hash of its code. Evaluations of unchanged code may share it. */
@@ -23,11 +23,11 @@ export interface Frame {
 }
 
 /** The program's frames, the innermost first, up to the first top level. Includes callers that await. */
-export type Origin = readonly Frame[];
+export type CallOrigin = readonly StackFrame[];
 
 const framesMax = 64;
 
-export function captureOrigin(): Origin {
+export function captureOrigin(): CallOrigin {
   const sites = callSites();
   const ownFolder = scriptOf(sites[0]).replace(/(?<=dist[/\\]src[/\\])bundle[/\\].*$|auto\/reload\/origin\.[jt]s$/, "");
   const frames = sites
@@ -39,7 +39,7 @@ export function captureOrigin(): Origin {
 }
 
 /** Whether both calls began in one file, and passed through a file that was loaded again in between. */
-export function isNewVersion(earlier: Origin, later: Origin): boolean {
+export function isNewVersion(earlier: CallOrigin, later: CallOrigin): boolean {
   if (earlier.at(-1)?.file !== later.at(-1)?.file) return false;
   return later.some(({ file, version }) => {
     const versions = earlier.filter((frame) => frame.file === file).map((frame) => frame.version);
@@ -48,8 +48,8 @@ export function isNewVersion(earlier: Origin, later: Origin): boolean {
 }
 
 /** Whether the same statements made both calls. */
-export function isSamePath(earlier: Origin, later: Origin): boolean {
-  const pathOf = (origin: Origin): string => origin.map(({ file, position }) => `${file}:${position}`).join("\n");
+export function isSamePath(earlier: CallOrigin, later: CallOrigin): boolean {
+  const pathOf = (origin: CallOrigin): string => origin.map(({ file, position }) => `${file}:${position}`).join("\n");
   return pathOf(earlier) === pathOf(later);
 }
 
@@ -72,7 +72,7 @@ function scriptOf(site: NodeJS.CallSite | undefined): string {
   return site?.getScriptNameOrSourceURL() ?? "";
 }
 
-function frameOf(site: NodeJS.CallSite): Frame {
+function frameOf(site: NodeJS.CallSite): StackFrame {
   const script = scriptOf(site);
   const line = site.getLineNumber() ?? 1;
   const column = site.getColumnNumber() ?? 1;

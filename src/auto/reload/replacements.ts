@@ -5,10 +5,10 @@
 
 import { realTimers } from "../../base/async/real-timers.ts";
 import type { Claim, ClaimKind } from "../../client/support/claims.ts";
-import { captureOrigin, isNewVersion, isSamePath, type Origin } from "./origin.ts";
+import { type CallOrigin, captureOrigin, isNewVersion, isSamePath } from "./origin.ts";
 
 interface Registration {
-  readonly origin: Origin;
+  readonly origin: CallOrigin;
   /** Shared by the registrations between which the program has waited for nothing but other registrations. */
   readonly batch: number;
   readonly replaced: AbortController;

@@ -13,7 +13,7 @@ export interface ReceivedResponse {
   readonly delayMs: number;
 }
 
-export interface Freshness {
+export interface HttpFreshness {
   /** The response's age when it was received (section 4.2.3). */
   readonly ageMs: number;
   /** How much longer it is fresh; 0: it serves only the request that loaded it. */
@@ -34,7 +34,7 @@ const secondsMax = 2 ** 31;
 const heuristicShare = 0.1;
 
 /** `defaultLifetimeMs` applies to a response that states no lifetime. Without it, `Last-Modified` gives an estimate. */
-export function freshnessOf(response: ReceivedResponse, defaultLifetimeMs: number | undefined): Freshness {
+export function parseFreshness(response: ReceivedResponse, defaultLifetimeMs: number | undefined): HttpFreshness {
   const { receivedAtMs, delayMs } = response;
   const field = (name: string): string | undefined => response.headers[name]?.toString();
   const directives = parseDirectives(field("cache-control") ?? "");

@@ -58,7 +58,10 @@ export interface CacheDependencies {
 }
 
 /** The result of another caller's load, or that of `loadAlone` if it may not be shared (RFC 9111, section 4). */
-export async function join<Value>(inFlight: Promise<Loaded<Value>>, loadAlone: Load<Value>): Promise<Loaded<Value>> {
+export async function joinLoad<Value>(
+  inFlight: Promise<Loaded<Value>>,
+  loadAlone: Load<Value>,
+): Promise<Loaded<Value>> {
   const loaded = await inFlight;
   return loaded.isSingleUse === true ? await loadAlone() : loaded;
 }
@@ -117,7 +120,7 @@ export class ReadThrough<Value> {
   ): Promise<Loaded<Value>> {
     const inFlight = this.#loads.get(key);
     if (inFlight !== undefined) this.#counters.deduplicatedLoads++;
-    const loading = inFlight === undefined ? this.#startLoad(key, load) : join(inFlight, loadAlone);
+    const loading = inFlight === undefined ? this.#startLoad(key, load) : joinLoad(inFlight, loadAlone);
     return await withTimeout(loading, waitMs, this.#clock);
   }
 

@@ -7,7 +7,7 @@
 import type { LookupAddress } from "node:dns";
 
 /** The arguments of a successful `dns.lookup` callback. */
-export interface Found {
+export interface LookupResult {
   readonly address: string | LookupAddress[];
   readonly family?: number | undefined;
 }
@@ -16,7 +16,7 @@ export interface LookupRecord {
   /** When it was written, by a clock that all threads share. */
   readonly atMs: number;
   /** After a temporary failure, it is from an earlier lookup. */
-  readonly found?: Found | undefined;
+  readonly found?: LookupResult | undefined;
   readonly failure?: { readonly message: string; readonly code: string | undefined };
   /** In the record of a host: its last lookup, with any options, still runs or has failed temporarily. */
   readonly isUnresponsive?: boolean;

@@ -19,7 +19,7 @@ import { types } from "node:util";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { timerMsMax } from "../async/clock.ts";
 import { realTimers } from "../async/real-timers.ts";
-import { type Found, LookupMemory } from "./lookup-memory.ts";
+import { LookupMemory, type LookupResult } from "./lookup-memory.ts";
 import { type Lookup, LookupQueue, patienceMsMax, type QueueClock, tickMs } from "./lookup-queue.ts";
 
 // Other threads wait for these timers, so a test's fake ones must not replace them.
@@ -65,7 +65,7 @@ export function sharedLookup(patienceMs: number = patienceMsMax): LookupFunction
 
 /** Starts or joins a lookup. The process may exit while it waits for its turn. */
 export function startLookup(host: string, options: LookupOptions, patienceMs?: number): Lookup {
-  const query = (): Promise<Found> =>
+  const query = (): Promise<LookupResult> =>
     new Promise((resolve, reject) => {
       dns.lookup(host, options, (error, address, family) => (error ? reject(error) : resolve({ address, family })));
     });
@@ -75,11 +75,11 @@ export function startLookup(host: string, options: LookupOptions, patienceMs?: n
 /** All current IP addresses of a host, never those of an earlier lookup. Rejects like `dns.lookup`. */
 export async function resolveHost(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host];
-  const query = async (): Promise<Found> => ({ address: await dns.promises.lookup(host, { all: true }) });
-  return addressesOf(await ownQueue().request(host, query).fresh.finally(holdThread()));
+  const query = async (): Promise<LookupResult> => ({ address: await dns.promises.lookup(host, { all: true }) });
+  return foundAddresses(await ownQueue().request(host, query).fresh.finally(holdThread()));
 }
 
-export function addressesOf({ address }: Found): readonly string[] {
+export function foundAddresses({ address }: LookupResult): readonly string[] {
   return typeof address === "string" ? [address] : address.map((one) => one.address);
 }
 

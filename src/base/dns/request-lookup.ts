@@ -11,8 +11,8 @@ import type { Agent, ClientRequest } from "node:http";
 import type { LookupFunction, Socket } from "node:net";
 import { realTimers } from "../async/real-timers.ts";
 import { codeOf } from "../errors/caught.ts";
-import { addressesOf, holdThread, startLookup } from "./lookup.ts";
-import type { Found } from "./lookup-memory.ts";
+import { foundAddresses, holdThread, startLookup } from "./lookup.ts";
+import type { LookupResult } from "./lookup-memory.ts";
 import { absenceCodes, freshMs, type Lookup } from "./lookup-queue.ts";
 
 interface RequestLookupOptions {
@@ -64,7 +64,7 @@ export class RequestLookup {
     return request.once("close", () => (this.#request = undefined));
   }
 
-  #verify(fresh: Promise<Found>, repeat: () => Promise<Found>): void {
+  #verify(fresh: Promise<LookupResult>, repeat: () => Promise<LookupResult>): void {
     const [agent, request] = [this.#agent, this.#request];
     if (agent === undefined || request === undefined) return;
     const onSocket = (socket: Socket): void => {
@@ -76,7 +76,7 @@ export class RequestLookup {
   }
 }
 
-function closeWhenFreeUntil(fresh: Promise<Found>, socket: Socket): void {
+function closeWhenFreeUntil(fresh: Promise<LookupResult>, socket: Socket): void {
   const close = (): void => void socket.destroy();
   socket.prependOnceListener("free", close);
   const spare = (): void => void socket.off("free", close);
@@ -84,9 +84,9 @@ function closeWhenFreeUntil(fresh: Promise<Found>, socket: Socket): void {
 }
 
 /** While DNS fails, the lookup is repeated for as long as the connection is open. */
-function verify(socket: Socket, agent: Agent, fresh: Promise<Found>, repeat: () => Promise<Found>): void {
+function verify(socket: Socket, agent: Agent, fresh: Promise<LookupResult>, repeat: () => Promise<LookupResult>): void {
   if (socket.destroyed) return;
-  fresh.then(addressesOf).then(
+  fresh.then(foundAddresses).then(
     (addresses) => retireUnlessAt(addresses, socket, agent),
     (cause: unknown) => {
       if (absenceCodes.includes(codeOf(cause))) retireUnlessAt([], socket, agent);

@@ -10,7 +10,7 @@ export interface JsonBounds {
   readonly depthMax: number;
 }
 
-export type Inspected =
+export type JsonInspection =
   | { readonly kind: "fine" }
   /** `at` is the offset of the second occurrence. */
   | { readonly kind: "repeated"; readonly name: string; readonly at: number }
@@ -31,10 +31,10 @@ const spaces = /[ \t\r\n]*/y;
 const unbounded: JsonBounds = { marksMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY };
 
 /** Runs in linear time on any input. A reported duplicate is meaningless if the text is not valid JSON. */
-export function inspectNames(text: string, { marksMax, depthMax }: JsonBounds = unbounded): Inspected {
+export function inspectNames(text: string, { marksMax, depthMax }: JsonBounds = unbounded): JsonInspection {
   /** The names in each open object; null for an array. */
   const open: (Set<string> | null)[] = [];
-  let repeated: Inspected = { kind: "fine" };
+  let repeated: JsonInspection = { kind: "fine" };
   let marks = 0;
   for (let at = 0; at < text.length; at++) {
     switch (text.charCodeAt(at)) {

@@ -37,6 +37,6 @@ export function parseSecrets(value: unknown, name = "secret"): readonly [string,
 }
 
 /** Detects a secret that was given in place of a token, which would be sent to a server. */
-export function containsSecret(text: string): boolean {
+export function containsClusterSecret(text: string): boolean {
   return text.toLowerCase().includes(secretPrefix);
 }

@@ -165,14 +165,15 @@ async function permissionWarningsOf(source: PemSource): Promise<readonly string[
 
 function validityWarningsOf(startMs: number, endMs: number, name: string): readonly string[] {
   const nowMs = Date.now();
-  if (endMs <= nowMs) return [`${name}: this certificate expired on ${dayOf(endMs)}, and others reject it; renew it`];
+  if (endMs <= nowMs)
+    return [`${name}: this certificate expired on ${formatDay(endMs)}, and others reject it; renew it`];
   if (startMs <= nowMs) return [];
   return [
-    `${name}: this certificate becomes valid on ${dayOf(startMs)}, and others reject it until then; is the clock right?`,
+    `${name}: this certificate becomes valid on ${formatDay(startMs)}, and others reject it until then; is the clock right?`,
   ];
 }
 
 /** Formats a date as `2026-12-20`, in UTC. */
-export function dayOf(milliseconds: number): string {
+export function formatDay(milliseconds: number): string {
   return new Date(milliseconds).toISOString().slice(0, 10);
 }

@@ -24,4 +24,4 @@ export function etcdTlsOf(http: PortTls): PortTls {
 }
 
 /** The two ports that have credentials of their own. */
-export type TlsPort = "http" | "peer";
+export type TlsPortName = "http" | "peer";

@@ -5,18 +5,18 @@
 
 import { Agent, type AgentOptions } from "node:https";
 import tls, { checkServerIdentity, createSecureContext, type DetailedPeerCertificate } from "node:tls";
-import { hasSecret, type PortTls, type TlsPort } from "./mode.ts";
+import { hasSecret, type PortTls, type TlsPortName } from "./mode.ts";
 import { certificatesIn, isSignedBy } from "./node-callers.ts";
 import { checkIsNode, nodeIdOf } from "./node-identity.ts";
 
 export class NodeAgents {
-  readonly #credentialsOf: (port: TlsPort) => PortTls;
+  readonly #credentialsOf: (port: TlsPortName) => PortTls;
   readonly #options: AgentOptions;
   /** The cached agent, which is replaced when the credentials change. */
   #cached: { readonly of: readonly [PortTls, PortTls]; readonly agent: Agent } | null = null;
 
   /** `credentialsOf` returns the current TLS configuration of one of this node's ports. */
-  constructor(credentialsOf: (port: TlsPort) => PortTls, options: AgentOptions = {}) {
+  constructor(credentialsOf: (port: TlsPortName) => PortTls, options: AgentOptions = {}) {
     this.#credentialsOf = credentialsOf;
     this.#options = options;
   }

@@ -10,7 +10,7 @@ import { expiringMsOf } from "./chain.ts";
 import {
   type CredentialFiles,
   type Credentials,
-  dayOf,
+  formatDay,
   type InspectedCredentials,
   inspectCredentials,
 } from "./credentials.ts";
@@ -116,7 +116,7 @@ export class ReloadingCredentials {
       if (isSame(found.credentials, this.newest)) return false;
       this.#newest = found;
       this.#noticeMs = firstNoticeMs(found);
-      this.#log.info(`${name}: reloaded; this certificate expires on ${dayOf(found.endMs)}`);
+      this.#log.info(`${name}: reloaded; this certificate expires on ${formatDay(found.endMs)}`);
       for (const warning of found.warnings) this.#log.warn(warning);
       if (problem !== undefined) this.#log.warn(problem);
       return true;
@@ -130,7 +130,7 @@ export class ReloadingCredentials {
     const fault = this.#fault;
     if (fault === null || fault.isLogged || nowMs - fault.sinceMs < faultGraceMs) return;
     fault.isLogged = true;
-    const until = dayOf(this.#newest.endMs);
+    const until = formatDay(this.#newest.endMs);
     this.#log.error(`replaced files cannot be used, and the certificate until ${until} stays: ${fault.message}`);
   }
 
@@ -143,10 +143,10 @@ export class ReloadingCredentials {
     const isExpired = remainingMs <= 0;
     this.#noticeMs = isExpired ? Number.NEGATIVE_INFINITY : remainingMs < hourMs ? 0 : remainingMs / 2;
     if (isExpired)
-      this.#log.error(`${name}: this certificate expired on ${dayOf(endMs)}, and others reject it; renew it`);
+      this.#log.error(`${name}: this certificate expired on ${formatDay(endMs)}, and others reject it; renew it`);
     else
       this.#log.warn(
-        `${name}: this certificate expires on ${dayOf(endMs)}, in ${formatDuration(remainingMs)}; renew it`,
+        `${name}: this certificate expires on ${formatDay(endMs)}, in ${formatDuration(remainingMs)}; renew it`,
       );
   }
 }

@@ -5,7 +5,7 @@
 
 import { readFile, stat } from "node:fs/promises";
 import { decodeText } from "../text/decode.ts";
-import { containsSecret } from "./cluster-secret.ts";
+import { containsClusterSecret } from "./cluster-secret.ts";
 
 export function isToken(text: string): boolean {
   return /^[\x21-\x7e]+$/.test(text);
@@ -35,7 +35,7 @@ export class TokenFile {
   /** The token in the file now, or the previous one while the file is missing, empty or invalid. Never rejects. */
   async read(): Promise<string> {
     const text = await this.#text().catch(() => "");
-    if (isToken(text) && !containsSecret(text)) this.#token = text;
+    if (isToken(text) && !containsClusterSecret(text)) this.#token = text;
     return this.#token;
   }
 

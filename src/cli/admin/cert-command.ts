@@ -17,7 +17,14 @@ import { printFields } from "../backup/backup-print.ts";
 import { confirm, terminalOf } from "../io/confirm.ts";
 import { listFlag, outputOf, printNotice, textFlag } from "../io/open-client.ts";
 import { writeOut } from "../io/stdout.ts";
-import { filesOf, firstExisting, hostsIn, type PairFiles, readCertificateAuthority, writePair } from "./cert-files.ts";
+import {
+  firstExisting,
+  hostsIn,
+  type PairFiles,
+  pairFilesOf,
+  readCertificateAuthority,
+  writePair,
+} from "./cert-files.ts";
 
 export type CertCommandName = "init" | "node" | "client";
 
@@ -57,7 +64,7 @@ export async function printSecretCa(flags: Flags): Promise<void> {
 }
 
 async function init(dir: string, flags: Flags): Promise<number> {
-  const files = filesOf(dir, "ca");
+  const files = pairFilesOf(dir, "ca");
   const existingPath = await firstExisting(files);
   if (existingPath !== undefined) {
     printNotice(
@@ -73,7 +80,7 @@ async function init(dir: string, flags: Flags): Promise<number> {
 
 async function node(dir: string, id: string, flags: Flags): Promise<number> {
   if (!isNodeId(id)) throw new UsageError(`${JSON.stringify(id)} is not a node's id: 1 to 64 of A-Z a-z 0-9 . _ -`);
-  const files = filesOf(dir, `node-${id}`);
+  const files = pairFilesOf(dir, `node-${id}`);
   const hostFlags = listFlag(flags, "host").flatMap((text) => text.split(","));
   const certificateAuthority = await readCertificateAuthority(dir);
   const hosts = hostFlags.length > 0 ? hostFlags : await hostsIn(files.cert);
@@ -82,7 +89,7 @@ async function node(dir: string, id: string, flags: Flags): Promise<number> {
   await write(files, pair, flags);
   const isLocal = (await hostsIn(files.cert)).length === loopbackHosts.length;
   if (isLocal) printNotice("it is valid on this machine alone: --host names the node for others");
-  const [cert, key, ca] = [files.cert, files.key, filesOf(dir, "ca").cert].map(shellWord);
+  const [cert, key, ca] = [files.cert, files.key, pairFilesOf(dir, "ca").cert].map(shellWord);
   const own = ["tls", "peer-tls"].map((port) => `--${port}-cert ${cert} --${port}-key ${key}`);
   printNotice(`next: balsa serve --id ${id} ${own.join(" ")} --peer-tls-ca ${ca} …`);
   return 0;
@@ -92,12 +99,12 @@ async function client(dir: string, name: string, flags: Flags): Promise<number> 
   // The name becomes part of a file name.
   if (!/^[\w.@-]{1,64}$/.test(name))
     throw new UsageError(`${JSON.stringify(name)} is not a client's name: 1 to 64 of A-Z a-z 0-9 . _ @ -`);
-  const files = filesOf(dir, `client-${name}`);
+  const files = pairFilesOf(dir, `client-${name}`);
   const certificateAuthority = await readCertificateAuthority(dir);
   const pair = await issueClient(certificateAuthority, { name, ...daysOf(flags) });
   if (!(await mayWrite(files, flags))) return 1;
   await write(files, pair, flags);
-  const [cert, key, ca] = [files.cert, files.key, filesOf(dir, "ca").cert].map(shellWord);
+  const [cert, key, ca] = [files.cert, files.key, pairFilesOf(dir, "ca").cert].map(shellWord);
   printNotice(`next: balsa status --endpoints https://… --tls-ca ${ca} --tls-cert ${cert} --tls-key ${key}`);
   return 0;
 }

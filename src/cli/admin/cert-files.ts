@@ -18,12 +18,12 @@ export interface PairFiles {
 }
 
 /** The prefixes keep a node id or a client name from colliding with another kind of file. */
-export function filesOf(dir: string, kind: "ca" | `node-${string}` | `client-${string}`): PairFiles {
+export function pairFilesOf(dir: string, kind: "ca" | `node-${string}` | `client-${string}`): PairFiles {
   return { cert: join(dir, `${kind}.crt`), key: join(dir, `${kind}.key`) };
 }
 
 export async function readCertificateAuthority(dir: string): Promise<KeyPair> {
-  const files = filesOf(dir, "ca");
+  const files = pairFilesOf(dir, "ca");
   const certificate = await readTextIfExists(files.cert);
   const key = await readTextIfExists(files.key);
   if (certificate !== undefined && key !== undefined) return { certificate, key };

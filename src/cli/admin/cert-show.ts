@@ -17,7 +17,7 @@ import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, printNotice, textFlag } from "../io/open-client.ts";
 import { print, printRows } from "../io/print.ts";
 import { printRecord } from "../io/table.ts";
-import { filesOf, hostsOf } from "./cert-files.ts";
+import { hostsOf, pairFilesOf } from "./cert-files.ts";
 
 const dayMs = 86_400_000;
 const serverAuth = "1.3.6.1.5.5.7.3.1";
@@ -60,7 +60,7 @@ export function showCertificates(argument: string | undefined, flags: Flags): nu
 /** The argument is a path, or a name that `balsa cert` was given. */
 function pathOf(argument: string | undefined, dir: string): string {
   const kinds = argument === "ca" ? (["ca"] as const) : ([`node-${argument}`, `client-${argument}`] as const);
-  const paths = argument === undefined ? [dir] : [argument, ...kinds.map((kind) => filesOf(dir, kind).cert)];
+  const paths = argument === undefined ? [dir] : [argument, ...kinds.map((kind) => pairFilesOf(dir, kind).cert)];
   const path = paths.find((each) => isStream(each) || existsSync(each));
   if (path !== undefined) return path;
   throw new StartError(`${paths[0]} does not exist: name a certificate's file, or its directory with --dir`);

@@ -3,7 +3,7 @@
  * `balsa recover --endpoints` at an instance without data. It gives up its cluster, and an ordinary founding follows.
  */
 
-import type { InstanceStatus, Settled } from "../../auto/decide/types.ts";
+import type { InstanceStatus, SettledStage } from "../../auto/decide/types.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 
@@ -32,7 +32,7 @@ export function forgettingNotice({ httpAddr, name, restores }: InstanceStatus): 
 }
 
 /** Resolves with the instance's stage once a new cluster serves. Throws a StartError if none does in time. */
-export async function awaitFounding(forgottenId: string, watch: FoundingWatch): Promise<Settled> {
+export async function awaitFounding(forgottenId: string, watch: FoundingWatch): Promise<SettledStage> {
   let reason = "the instance does not respond";
   for (const endMs = performance.now() + foundingMsMax; performance.now() < endMs; await sleep(pollMs)) {
     const status = await watch.status();
@@ -55,7 +55,7 @@ export async function awaitFounding(forgottenId: string, watch: FoundingWatch): 
 }
 
 /** What the new cluster has started from. */
-export function originNotice({ lineage }: Settled): string {
+export function originNotice({ lineage }: SettledStage): string {
   const restore = lineage?.restore;
   if (restore === undefined || restore.backup === null) return "the new cluster has started empty";
   const origin = `the new cluster has started from the backup ${restore.backup}`;

@@ -42,7 +42,7 @@ function descriptorAt(path: string): number | undefined {
 }
 
 /** The file descriptor of this process that a name such as `/dev/stdout` refers to. */
-export function descriptorOf(path: string): number | undefined {
+export function parseDescriptorPath(path: string): number | undefined {
   try {
     return descriptorAt(followLinks(path));
   } catch {
@@ -51,16 +51,16 @@ export function descriptorOf(path: string): number | undefined {
 }
 
 export function isStdin(path: string): boolean {
-  return path === "-" || descriptorOf(path) === 0;
+  return path === "-" || parseDescriptorPath(path) === 0;
 }
 
 /** Whether the name is stdin, another file descriptor or a pipe: it cannot be read twice, or by another process. */
 export function isStream(path: string): boolean {
-  if (path === "-" || descriptorOf(path) !== undefined) return true;
+  if (path === "-" || parseDescriptorPath(path) !== undefined) return true;
   try {
     return statSync(path).isFIFO();
   } catch {
-    return false; // As in `descriptorOf`.
+    return false; // As in `parseDescriptorPath`.
   }
 }
 

@@ -61,7 +61,7 @@ export function listOption(flags: string, help: string): Option {
 export const unitAdvice = "A time needs a unit, such as 500ms, 30s, 5m, 2h or 7d.";
 
 /** Parses a duration into milliseconds. Throws an InvalidArgumentError, which commander prints. */
-export function durationOf(text: string): number {
+export function parseDurationFlag(text: string): number {
   const ms = parseDurationMs(text);
   if (ms !== undefined) return ms;
   throw new InvalidArgumentError(unitAdvice);
@@ -75,24 +75,24 @@ export function parseTimeArgument(text: string): number {
   throw new InvalidArgumentError(`It takes ${timeHint}, or a duration, such as 2h, up to the year 9999.`);
 }
 
-/** Like `durationOf`, but also accepts 0 without a unit. */
-export function durationOrZeroOf(text: string): number {
-  return text === "0" ? 0 : durationOf(text);
+/** Like `parseDurationFlag`, but also accepts 0 without a unit. */
+export function parseDurationOrZero(text: string): number {
+  return text === "0" ? 0 : parseDurationFlag(text);
 }
 
 /** Parses a revision, or the `id` of a change within a revision, such as 42.3. */
-export function sinceOf(text: string): number | string {
-  return /^\d{1,15}\.\d{1,9}$/.test(text) ? text : revisionOf(text);
+export function parseSinceFlag(text: string): number | string {
+  return /^\d{1,15}\.\d{1,9}$/.test(text) ? text : parseRevisionFlag(text);
 }
 
 /** Throws an InvalidArgumentError, which commander prints. */
-export function revisionOf(text: string): number {
+export function parseRevisionFlag(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new InvalidArgumentError("A revision is a whole number.");
 }
 
 /** Throws an InvalidArgumentError, which commander prints. */
-export function limitOf(text: string): number {
+export function parseLimitFlag(text: string): number {
   const limit = /^\d{1,15}$/.test(text) ? Number(text) : 0;
   if (limit >= 1) return limit;
   throw new InvalidArgumentError("A limit is a whole number, 1 or more.");

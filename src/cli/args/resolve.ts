@@ -13,7 +13,7 @@ import {
   isText,
   parseBoolean,
   parseBytes,
-  parseCount,
+  parseCountVariable,
   parseList,
   variableValue,
 } from "../../cluster/options/variables.ts";
@@ -174,7 +174,7 @@ const parsers: Readonly<Record<Setting["type"], { readonly expected: string; rea
   path: { expected: "a text that is not empty", parse: (input) => (isText(input) ? input : undefined) },
   destination: { expected: "a text that is not empty", parse: (input) => (isText(input) ? input : undefined) },
   boolean: { expected: "true or false", parse: parseBoolean },
-  count: { expected: "a whole number", parse: parseCount },
+  count: { expected: "a whole number", parse: parseCountVariable },
   bytes: { expected: "a number of bytes, as 65536, 64KiB, 500MB or 1.5GiB", parse: parseBytes },
   duration: { expected: "a time with its unit, as 500ms, 1s, 2m, 6h or 1d, or 0", parse: parseDuration },
   list: { expected: "texts separated by commas", parse: parseList },

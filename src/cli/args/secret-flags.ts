@@ -5,7 +5,7 @@
 
 import { messageOf } from "../../base/errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../../base/errors/secret.ts";
-import { containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
+import { containsClusterSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tokenTextIn } from "../../base/tls/token-file.ts";
 import { variableValue } from "../../cluster/options/variables.ts";
 import { readSmallFile } from "./file-name.ts";
@@ -31,7 +31,7 @@ function readText(path: string, name: string): string {
     return tokenTextIn(readSmallFile(path, "--secret-file"));
   } catch (cause) {
     const reason = fileErrorReason(cause);
-    if (reason !== undefined && containsSecret(path) && pathForMessage(path) !== path)
+    if (reason !== undefined && containsClusterSecret(path) && pathForMessage(path) !== path)
       throw new UsageError(
         `--secret-file takes the path of a file; the variable ${secretVariable} holds a secret itself`,
       );

@@ -6,7 +6,7 @@
 import { messageOf } from "../../base/errors/caught.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
 import { type PemSource, pathOf } from "../../base/tls/source.ts";
-import type { NodeOptions, TlsOptions } from "../../cluster/options/options.ts";
+import type { NodeOptions, NodeTlsOptions } from "../../cluster/options/options.ts";
 import { isStream, readSmallFile } from "./file-name.ts";
 import { type Settings, UsageError } from "./resolve.ts";
 
@@ -32,7 +32,7 @@ export function tlsOptionsOf(
   );
 }
 
-function optionsOf(settings: Settings, port: Port): TlsOptions | undefined {
+function optionsOf(settings: Settings, port: Port): NodeTlsOptions | undefined {
   const mode = tlsModes.find((known) => known === settings.text(port));
   const [cert, key, ca] = [`${port}-cert`, `${port}-key`, `${port}-ca`].map((name) => fileOf(settings, name));
   if (cert !== undefined && key !== undefined) {

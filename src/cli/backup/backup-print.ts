@@ -9,12 +9,12 @@ import { BackupFormatError, readBackup, type VerifiedBackup } from "../../storag
 import { type BackupInput, nameOfBackup } from "../../storage/backup/source.ts";
 import { printNotice } from "../io/open-client.ts";
 import { type OutputFormat, printResult } from "../io/print.ts";
-import { type Progress, withProgressText } from "../io/progress.ts";
+import { type ProgressText, withProgressText } from "../io/progress.ts";
 import { StdoutFailure } from "../io/stdout.ts";
 
 /** Sets the progress text to how much of the file has been read. */
 export function updateReadProgress(
-  progress: Progress,
+  progress: ProgressText,
   input: BackupInput,
   { offset, bytes }: { readonly offset: number; readonly bytes: number | undefined },
 ): void {
@@ -39,10 +39,10 @@ export function backupSummaryOf({ clusterId, revision, time, keys, leases, bytes
 
 /** `simple` prints one line, such as `revision=7 keys=2`. */
 export function printFields(output: OutputFormat, fields: Fields): void {
-  printResult(output, lineOf(fields), fields, Object.keys(fields));
+  printResult(output, formatFieldsLine(fields), fields, Object.keys(fields));
 }
 
-export function lineOf(fields: Fields): string {
+export function formatFieldsLine(fields: Fields): string {
   return Object.entries(fields)
     .map(([name, value]) => `${name}=${value}`)
     .join(" ");

@@ -10,14 +10,14 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { isatty } from "node:tty";
 import { openDestination } from "../../auto/backups/destination.ts";
-import { folderAt, isFileName, urlOf } from "../../auto/backups/s3/folder.ts";
+import { folderAt, formatS3Url, isFileName } from "../../auto/backups/s3/folder.ts";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BackupTarget } from "../../cluster/backup/save-backup.ts";
 import { copyBackup } from "../../storage/backup/backup-file.ts";
 import type { BackupInput, BackupStream } from "../../storage/backup/source.ts";
 import { openModeWarning } from "../../storage/disk/files.ts";
-import { claimStdin, descriptorOf, followLinks, isBucketFile, isStdin, isStream } from "../args/file-name.ts";
+import { claimStdin, followLinks, isBucketFile, isStdin, isStream, parseDescriptorPath } from "../args/file-name.ts";
 import { asUsage, UsageError } from "../args/resolve.ts";
 import { inThreadPool, untilStopped } from "../io/full-pipes.ts";
 import { printNotice } from "../io/open-client.ts";
@@ -26,7 +26,7 @@ import { writeStdoutOrFail } from "../io/stdout.ts";
 const chunkBytes = 64 * 1024;
 
 export function isStdout(path: string): boolean {
-  return path === "-" || descriptorOf(path) === 1;
+  return path === "-" || parseDescriptorPath(path) === 1;
 }
 
 /**
@@ -90,7 +90,7 @@ function bucketInputOf(url: string): BackupStream {
   const [, folder = "", file = ""] = /^(.*?)([^/]*)\/$/s.exec(prefix) ?? [];
   if (url.endsWith("/") || !isFileName(file))
     throw new UsageError('the URL has to be s3://bucket/prefix/FILE, with a name of letters, digits, ".", "_" and "-"');
-  const store = openDestination(urlOf({ bucket, prefix: folder }));
+  const store = openDestination(formatS3Url({ bucket, prefix: folder }));
   async function* read(): AsyncGenerator<Uint8Array, void, void> {
     try {
       // Ctrl-C ends the process, and each request has its own time limit.

@@ -10,18 +10,18 @@ import { BackupFile, BackupFormatError } from "../../storage/backup/backup-file.
 import type { BackupKey } from "../../storage/backup/format.ts";
 import type { BackupInput } from "../../storage/backup/source.ts";
 import { isScheduleNote, isScheduleState } from "./existing-keys.ts";
-import { type KeyTtls, type LeaseId, readKeyTtls } from "./key-ttls.ts";
+import { type BackupLeaseId, type KeyTtls, readKeyTtls } from "./key-ttls.ts";
 
 /** Two `ttl`s that end within this time are equal. So a repeated restore does not write its own keys again. */
 const ttlToleranceMs = 5_000;
 
-export interface Scope {
+export interface ComparisonScope {
   /** The prefixes of the keys to compare. Empty for all keys. */
   readonly only: readonly string[];
   readonly withExpiring: boolean;
 }
 
-export interface ComparisonOptions extends Scope {
+export interface ComparisonOptions extends ComparisonScope {
   readonly backup: BackupInput;
   readonly present: BackupInput;
   readonly signal: AbortSignal;
@@ -48,12 +48,12 @@ export interface ComparedKey {
   /** Whether the key is not as in the backup, even if it is skipped. */
   readonly differs: boolean;
   /** The key's present lease; 0 if it has none. */
-  readonly leaseId: LeaseId;
+  readonly leaseId: BackupLeaseId;
   /** The key's present `modRevision`; 0 if it is absent. */
   readonly modRevision: number;
 }
 
-export class Comparison implements AsyncDisposable {
+export class BackupComparison implements AsyncDisposable {
   readonly backup: BackupFile;
   readonly present: BackupFile;
   readonly #options: ComparisonOptions;
@@ -65,12 +65,12 @@ export class Comparison implements AsyncDisposable {
     this.#options = options;
   }
 
-  static async open(options: ComparisonOptions): Promise<Comparison> {
+  static async open(options: ComparisonOptions): Promise<BackupComparison> {
     const backup = await BackupFile.open(options.backup);
     let present: BackupFile | undefined;
     try {
       present = await BackupFile.open(options.present);
-      const comparison = new Comparison(backup, present, options);
+      const comparison = new BackupComparison(backup, present, options);
       if (options.withExpiring && backup.header.keepsTtls === true && present.header.keepsTtls === true)
         comparison.#ttls = options.ttls ?? {
           saved: await readKeyTtls(options.backup, options.signal),

@@ -11,7 +11,7 @@ import { changesBeyond, foundingChain } from "../../auto/backups/changes/fold-pl
 import type { NamedChanges } from "../../auto/backups/changes/names.ts";
 import { downloadChain, downloadsMax } from "../../auto/backups/changes/transfer.ts";
 import { openDestination } from "../../auto/backups/destination.ts";
-import { type History, restorableCluster } from "../../auto/backups/history/history.ts";
+import { type BackupHistory, restorableCluster } from "../../auto/backups/history/history.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { onStopSignal } from "../../cluster/launch/stop-signal.ts";
 import { BackupFormatError, readBackup } from "../../storage/backup/backup-file.ts";
@@ -19,10 +19,10 @@ import { foldBackup, verifyChanges } from "../../storage/backup/fold.ts";
 import { withProgressText } from "../io/progress.ts";
 import { fileErrorMessage } from "./backup-print.ts";
 import { backupInputOf, writableDirectory } from "./backup-stream.ts";
-import { pathOf, type SeriesLocation, signal } from "./series.ts";
+import { type SeriesLocation, seriesFilePath, signal } from "./series.ts";
 
 /** For a sound chain, `file` is its last file, `changes` the number of its files, and the others describe its fold. */
-export type Verification = { readonly file: string } & (
+export type ChainVerification = { readonly file: string } & (
   | {
       readonly is: "sound";
       readonly revision: number;
@@ -34,13 +34,13 @@ export type Verification = { readonly file: string } & (
 );
 
 /** Rethrows an error that is not about the file. */
-export function failedVerification(file: string, cause: unknown): Verification {
+export function failedVerification(file: string, cause: unknown): ChainVerification {
   const problem = fileErrorMessage(cause);
   if (problem === undefined) throw cause;
   return { file, is: cause instanceof BackupFormatError ? "damaged" : "unreadable", problem };
 }
 
-export async function verifyChain(series: SeriesLocation, chain: Chain): Promise<Verification> {
+export async function verifyChain(series: SeriesLocation, chain: Chain): Promise<ChainVerification> {
   const { name: last } = endOf(chain);
   const store = openDestination(series.destination);
   let unread: string | undefined;
@@ -53,7 +53,7 @@ export async function verifyChain(series: SeriesLocation, chain: Chain): Promise
     }
   }
   const changes = chain.files.map(({ name }) => name);
-  const verify = async (work: string): Promise<Verification> => {
+  const verify = async (work: string): Promise<ChainVerification> => {
     const task = await downloadChain({ base: chain.base.name, changes, work, concurrency: downloadsMax, read });
     const result = await foldBackup(task);
     if (result.kind === "folded") {
@@ -64,10 +64,10 @@ export async function verifyChain(series: SeriesLocation, chain: Chain): Promise
       return {
         file: last,
         is: "damaged",
-        problem: `the changes up to ${pathOf(series, last)} give a wrong state hash`,
+        problem: `the changes up to ${seriesFilePath(series, last)} give a wrong state hash`,
       };
     const file = basename(result.path);
-    return { file, is: "damaged", problem: `${pathOf(series, file)} is damaged: ${result.reason}` };
+    return { file, is: "damaged", problem: `${seriesFilePath(series, file)} is damaged: ${result.reason}` };
   };
   return await withProgressText("folding the change files", () => withTemporaryDirectory(verify)).catch(
     (cause: unknown) => ({
@@ -94,21 +94,23 @@ async function withTemporaryDirectory<Result>(use: (path: string) => Promise<Res
 }
 
 /** Null if the file is sound. */
-export async function changesProblem(series: SeriesLocation, file: string): Promise<Verification | null> {
-  return await withProgressText(`reading ${file}`, () => verifyChanges(backupInputOf(pathOf(series, file)))).then(
+export async function changesProblem(series: SeriesLocation, file: string): Promise<ChainVerification | null> {
+  return await withProgressText(`reading ${file}`, () =>
+    verifyChanges(backupInputOf(seriesFilePath(series, file))),
+  ).then(
     () => null,
     (cause: unknown) => failedVerification(file, cause),
   );
 }
 
 /** The first change file that ends beyond all that a founding would restore. */
-export function fileAfterGap(history: History): NamedChanges | undefined {
+export function fileAfterGap(history: BackupHistory): NamedChanges | undefined {
   const chain = foundingChain(history.names);
   const end = chain === null ? restorableCluster(history)?.backups[0] : endOf(chain);
   return end && changesBeyond(history.names, end.clusterId, end)[0];
 }
 
-export function gapVerification(series: SeriesLocation, { name, after }: NamedChanges): Verification {
-  const problem = `${pathOf(series, name)} cannot be restored: the changes up to index ${after} are missing`;
+export function gapVerification(series: SeriesLocation, { name, after }: NamedChanges): ChainVerification {
+  const problem = `${seriesFilePath(series, name)} cannot be restored: the changes up to index ${after} are missing`;
   return { file: name, is: "unreadable", problem };
 }

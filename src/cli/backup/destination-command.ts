@@ -5,16 +5,21 @@
 
 import { basename } from "node:path";
 import { openDestination, writeMarker } from "../../auto/backups/destination.ts";
-import { choiceMarker, dismissalMarker, type History, readHistory } from "../../auto/backups/history/history.ts";
+import {
+  type BackupHistory,
+  choiceMarker,
+  dismissalMarker,
+  parseBackupHistory,
+} from "../../auto/backups/history/history.ts";
 import { seriesOf } from "../../auto/decide/backup-name.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { quoted } from "../../base/errors/secret.ts";
 import type { Flags } from "../args/resolve.ts";
 import { print, printJson } from "../io/print.ts";
-import { describeNextFounding, reportLines, reportOf } from "./destination-report.ts";
+import { describeNextFounding, historyReportOf, reportLines } from "./destination-report.ts";
 import { restoreAt } from "./destination-restore.ts";
 import { verifyBackups } from "./destination-verify.ts";
-import { flagsOf, historyOf, reasonOf, type SeriesLocation, seriesIn, signal } from "./series.ts";
+import { flagsOf, readSeriesHistory, reasonOf, type SeriesLocation, seriesIn, signal } from "./series.ts";
 
 export type DestinationCommandName = "list" | "verify" | "restore" | "choose" | "dismiss";
 
@@ -28,9 +33,9 @@ export async function runDestinationCommand(
   if (command === "verify") return await verifyBackups(series, flags);
   if (command === "restore") return await restoreAt(series, flags);
   const isJson = flags["output"] === "json";
-  const history = await historyOf(series);
+  const history = await readSeriesHistory(series);
   if (command === "list") {
-    const report = reportOf(history);
+    const report = historyReportOf(history);
     if (isJson) printJson(report);
     else for (const line of reportLines(report, flagsOf(series))) print(line);
     return 0;
@@ -41,17 +46,20 @@ export async function runDestinationCommand(
   });
   if (isJson) printJson({ added: marker });
   else if (command === "dismiss") print("OK");
-  else print(`Chose ${argument}. ${describeNextFounding(reportOf(readHistory([...history.names, marker])))}`);
+  else
+    print(
+      `Chose ${argument}. ${describeNextFounding(historyReportOf(parseBackupHistory([...history.names, marker])))}`,
+    );
   return 0;
 }
 
-function choiceOf(series: SeriesLocation, history: History, clusterId: string): string {
+function choiceOf(series: SeriesLocation, history: BackupHistory, clusterId: string): string {
   if (history.clusters.has(clusterId)) return choiceMarker(seriesOf(series.name, series.isAlone), history, clusterId);
   throw unknown(series, `cluster ${quoted(clusterId, 200)}`);
 }
 
 /** `file` may also be the backup's path or URL. */
-function dismissalOf(series: SeriesLocation, history: History, file: string): string {
+function dismissalOf(series: SeriesLocation, history: BackupHistory, file: string): string {
   const backups = [...history.clusters.values()].flatMap((cluster) => [...cluster.backups, ...cluster.abandoned]);
   const backup = backups.find(({ name }) => name === basename(file));
   if (backup !== undefined) return dismissalMarker(seriesOf(series.name, series.isAlone), backup);

@@ -7,9 +7,9 @@ import { type Chain, chainFrom, changesOf } from "../../auto/backups/changes/cha
 import { foundingChain } from "../../auto/backups/changes/fold-plan.ts";
 import { alternativesOf, lackedBackups, openConflicts } from "../../auto/backups/history/descent.ts";
 import {
+  type BackupHistory,
   type ClusterHistory,
   currentCluster,
-  type History,
   hasRunWithRestore,
   isDismissed,
   latestPeriodic,
@@ -71,7 +71,7 @@ export interface HistoryReport {
   readonly conflicts: readonly (readonly string[])[];
 }
 
-export function reportOf(history: History): HistoryReport {
+export function historyReportOf(history: BackupHistory): HistoryReport {
   const current = currentCluster(history);
   const parents = parentIds(history);
   const pairs = openConflicts(history).map((conflict) => alternativesOf(history, conflict).map((one) => one.clusterId));
@@ -92,7 +92,7 @@ export function reportOf(history: History): HistoryReport {
 }
 
 /** A parent has run, even if its start marker and its backups have been pruned since. */
-function clusterReportOf({ names }: History, cluster: ClusterHistory, isParent: boolean): ClusterReport {
+function clusterReportOf({ names }: BackupHistory, cluster: ClusterHistory, isParent: boolean): ClusterReport {
   const { clusterId, generation, hasRun, origin, backups } = cluster;
   const parent = origin?.parent ?? null;
   const base = latestPeriodic(cluster);

@@ -4,7 +4,7 @@
  */
 
 import { lackedBackups, openConflicts } from "../../auto/backups/history/descent.ts";
-import { currentCluster, type History } from "../../auto/backups/history/history.ts";
+import { type BackupHistory, currentCluster } from "../../auto/backups/history/history.ts";
 import { type NamedBackup, rankBackups } from "../../auto/decide/backup-name.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
@@ -12,7 +12,7 @@ import { parsePastTimeMs } from "../args/time.ts";
 import { printNotice, textFlag } from "../io/open-client.ts";
 import { reportingFileErrors } from "./backup-print.ts";
 import { replaceFrom, replaceRequestOf } from "./replace-command.ts";
-import { conflictError, historyOf, pathOf, type SeriesLocation } from "./series.ts";
+import { conflictError, readSeriesHistory, type SeriesLocation, seriesFilePath } from "./series.ts";
 
 /** Returns the exit code. Throws a UsageError, or a StartError if there is no such backup. */
 export async function restoreAt(series: SeriesLocation, flags: Flags): Promise<number> {
@@ -25,7 +25,7 @@ export async function restoreAt(series: SeriesLocation, flags: Flags): Promise<n
   if (atMs === undefined) throw new UsageError(`--at: ${JSON.stringify(at)} is not ${examples}`);
   if (into === undefined) throw new UsageError("--into is required: the URL of a node of the cluster to change");
   const request = replaceRequestOf(into, flags);
-  const history = await historyOf(series);
+  const history = await readSeriesHistory(series);
   if (openConflicts(history).length > 0) throw conflictError(series);
   const included = includedBackups(history);
   const backup = included.find(({ timeMs }) => timeMs <= atMs);
@@ -33,14 +33,14 @@ export async function restoreAt(series: SeriesLocation, flags: Flags): Promise<n
   const time = isoOf(backup.timeMs);
   if (atMs > Date.now()) printNotice(`${isoOf(atMs)} is in the future: check the time zone of --at`);
   printNotice(`the latest backup from before ${isoOf(atMs)} was saved at ${time}`);
-  return await reportingFileErrors(() => replaceFrom(pathOf(series, backup.name), request, time));
+  return await reportingFileErrors(() => replaceFrom(seriesFilePath(series, backup.name), request, time));
 }
 
 /**
  * The backups whose writes the current cluster has, the most advanced first. Times do not order them: clocks differ,
  * and a voter that lags may save its final backup last.
  */
-function includedBackups(history: History): NamedBackup[] {
+function includedBackups(history: BackupHistory): NamedBackup[] {
   const current = currentCluster(history);
   if (current === undefined) return [];
   const lacked = new Set(lackedBackups(history, current).map(({ name }) => name));

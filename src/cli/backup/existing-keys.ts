@@ -19,7 +19,7 @@ import {
 import type { Item, KeyHead } from "../../client/api/item.ts";
 import { keysIn } from "../../client/api/transaction.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import { decodeRecord, floorOf, type Times } from "../../client/recipes/schedule/record.ts";
+import { decodeScheduleRecord, floorOf, type Times } from "../../client/recipes/schedule/record.ts";
 import { type LoadedKey, quoteKey } from "../import/key-loader.ts";
 import { resolveProgress } from "./existing-repeats.ts";
 
@@ -141,7 +141,7 @@ function timesOf(item: KeyValue): Times | undefined {
     return Number.isNaN(last) ? undefined : { since: last, last };
   }
   try {
-    return isScheduleStateKey(latin1(item.key)) ? decodeRecord(item) : undefined;
+    return isScheduleStateKey(latin1(item.key)) ? decodeScheduleRecord(item) : undefined;
   } catch {
     return undefined; // Another value under that name is an ordinary key.
   }

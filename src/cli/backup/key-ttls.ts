@@ -8,7 +8,7 @@ import { readBackup } from "../../storage/backup/backup-file.ts";
 import type { BackupLease } from "../../storage/backup/format.ts";
 import type { BackupInput } from "../../storage/backup/source.ts";
 
-export type LeaseId = BackupLease["leaseId"];
+export type BackupLeaseId = BackupLease["leaseId"];
 
 /** The shortest `ttl` of a put. */
 const ttlMsMin = 1_000;
@@ -16,11 +16,11 @@ const ttlMsMin = 1_000;
 const renewalMsMin = 1_000;
 
 /** For each lease that is a key's own `ttl` and was never renewed, the milliseconds that remained at the backup. */
-export type KeyTtls = ReadonlyMap<LeaseId, number>;
+export type KeyTtls = ReadonlyMap<BackupLeaseId, number>;
 
 /** Reads the whole file, because its leases follow its keys. */
 export async function readKeyTtls(input: BackupInput, signal: AbortSignal): Promise<KeyTtls> {
-  const ttls = new Map<LeaseId, number>();
+  const ttls = new Map<BackupLeaseId, number>();
   await readBackup(input, (block) => {
     signal.throwIfAborted();
     if (block.kind !== "leases") return;
@@ -43,8 +43,8 @@ export async function renewedLeases(
   ttls: KeyTtls,
   ageMs: number,
   signal: AbortSignal,
-): Promise<Set<LeaseId>> {
-  const renewed = new Set<LeaseId>();
+): Promise<Set<BackupLeaseId>> {
+  const renewed = new Set<BackupLeaseId>();
   if (ttls.size === 0) return renewed;
   for await (const { id, remainingMs } of client.leases.list()) {
     signal.throwIfAborted();

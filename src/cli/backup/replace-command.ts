@@ -21,7 +21,7 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirm, reportIfDeclined, terminalOf } from "../io/confirm.ts";
 import { listFlag, openClient, outputOf, printNotice, runAndClose, untilInterrupted } from "../io/open-client.ts";
 import { printJson } from "../io/print.ts";
-import { ChangePrinter } from "../io/print-change.ts";
+import { BufferedChangePrinter } from "../io/print-change.ts";
 import { writeStdoutOrFail } from "../io/stdout.ts";
 import { safeText } from "../io/terminal.ts";
 import { formatSize, printFields } from "./backup-print.ts";
@@ -33,12 +33,12 @@ import {
   temporaryCopyOf,
   writableDirectory,
 } from "./backup-stream.ts";
-import { type ComparedTtls, Comparison, type ComparisonOptions, type Scope } from "./comparison.ts";
+import { BackupComparison, type ComparedTtls, type ComparisonOptions, type ComparisonScope } from "./comparison.ts";
 import { adviceOf, urlOf } from "./replace-advice.ts";
-import { countOf, type Plan, planOf, planText } from "./replace-plan.ts";
+import { countChanges, planText, type ReplacePlan, readReplacePlan } from "./replace-plan.ts";
 import { ReplaceWriter } from "./replace-writer.ts";
 
-export interface ReplaceRequest extends Scope {
+export interface ReplaceRequest extends ComparisonScope {
   readonly into: string;
   readonly flags: Flags;
 }
@@ -134,7 +134,7 @@ class Replacement {
       return await temporaryCopyOf({ name: "the present state", read: () => chunks }, onBytes);
     });
     const plan = await this.#plan(present);
-    if (flags["dryRun"] === true || countOf(plan.total) === 0) return 0;
+    if (flags["dryRun"] === true || countChanges(plan.total) === 0) return 0;
     printNotice("nothing was changed: use --yes to confirm");
     return 1;
   }
@@ -143,12 +143,12 @@ class Replacement {
     const safetyBackup = await this.#saveSafetyBackup();
     try {
       const { client, signal } = this.#config;
-      const compare = (): Promise<Comparison> => this.#compareAgain(plan, safetyBackup);
+      const compare = (): Promise<BackupComparison> => this.#compareAgain(plan, safetyBackup);
       const presentAtMs = this.#presentAtMs ?? performance.now();
       const ageMs = (): number => performance.now() - presentAtMs;
       const writer = new ReplaceWriter(client, { compare, ageMs, signal, notify: printNotice });
       const plan = await this.#plan(safetyBackup);
-      if (countOf(plan.total) === 0) return 0;
+      if (countChanges(plan.total) === 0) return 0;
       return (await this.#confirm(plan)) ? await this.#write(writer, plan, safetyBackup) : 1;
     } finally {
       if (!this.#hasStartedWriting) await rm(safetyBackup, { force: true });
@@ -182,16 +182,16 @@ class Replacement {
   }
 
   /** Makes the plan, and prints it. */
-  async #plan(present: BackupInput): Promise<Plan> {
+  async #plan(present: BackupInput): Promise<ReplacePlan> {
     const { client, backup, only, withExpiring } = this.#config;
     await using comparison = await withProgress(
       () => "reading the leases",
-      () => Comparison.open({ ...this.#config, present }),
+      () => BackupComparison.open({ ...this.#config, present }),
     );
     this.#ttls = comparison.ttls;
     const plan = await withProgress(
       () => `comparing the keys: ${comparison.percent} %`,
-      () => (this.#config.flags["values"] === true ? this.#listChanges(comparison) : planOf(comparison)),
+      () => (this.#config.flags["values"] === true ? this.#listChanges(comparison) : readReplacePlan(comparison)),
     );
     const subject = { file: nameOfBackup(backup), time: this.#config.time ?? plan.backup.time };
     this.#report = { ...subject, plan };
@@ -200,16 +200,21 @@ class Replacement {
   }
 
   /** Makes the plan, and meanwhile prints each change with both values. Throws if stdout fails. */
-  async #listChanges(comparison: Comparison): Promise<Plan> {
+  async #listChanges(comparison: BackupComparison): Promise<ReplacePlan> {
     const { flags, signal } = this.#config;
-    const printer = new ChangePrinter({ output: outputOf(flags), withValues: true, isPreview: this.#mayClose, signal });
-    const plan = await planOf(comparison, (change) => printer.print(change));
+    const printer = new BufferedChangePrinter({
+      output: outputOf(flags),
+      withValues: true,
+      isPreview: this.#mayClose,
+      signal,
+    });
+    const plan = await readReplacePlan(comparison, (change) => printer.print(change));
     await printer.flush();
-    if (!this.#isJson && countOf(plan.total) > 0) await this.#print("\n");
+    if (!this.#isJson && countChanges(plan.total) > 0) await this.#print("\n");
     return plan;
   }
 
-  async #confirm({ total }: Plan): Promise<boolean> {
+  async #confirm({ total }: ReplacePlan): Promise<boolean> {
     const { client, flags, signal } = this.#config;
     const terminal = terminalOf(flags);
     if (terminal === undefined) return flags["yes"] === true;
@@ -218,14 +223,14 @@ class Replacement {
   }
 
   /** Throws if the backup is no longer that of the plan. */
-  async #compareAgain(plan: Plan, present: BackupInput): Promise<Comparison> {
-    const comparison = await Comparison.open({ ...this.#config, present, ttls: this.#ttls });
+  async #compareAgain(plan: ReplacePlan, present: BackupInput): Promise<BackupComparison> {
+    const comparison = await BackupComparison.open({ ...this.#config, present, ttls: this.#ttls });
     if (isDeepStrictEqual(comparison.backup.header, plan.backup)) return comparison;
     await comparison[Symbol.asyncDispose]();
     throw new BackupFormatError(this.#config.backup, "was overwritten after the plan was made");
   }
 
-  async #write(writer: ReplaceWriter, plan: Plan, safetyBackup: string): Promise<number> {
+  async #write(writer: ReplaceWriter, plan: ReplacePlan, safetyBackup: string): Promise<number> {
     const { client, file, flags, signal } = this.#config;
     await using comparison = await this.#compareAgain(plan, safetyBackup);
     await writer.checkCluster();
@@ -234,7 +239,8 @@ class Replacement {
     const { text, repeat, undo } = adviceOf({ file, safetyBackup, endpoints: client.endpoints, flags });
     await this.#print(safeText(this.#isJson ? process.stderr : process.stdout, text));
     this.#hasStartedWriting = true;
-    const changes = (): string => `${writer.counts.written + writer.counts.deleted} of ${countOf(plan.total)} changes`;
+    const changes = (): string =>
+      `${writer.counts.written + writer.counts.deleted} of ${countChanges(plan.total)} changes`;
     try {
       await withProgress(
         () => `restoring: ${changes()}`,

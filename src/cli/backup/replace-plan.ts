@@ -9,26 +9,26 @@ import { cellOfBytes } from "../io/print.ts";
 import type { PlannedChange } from "../io/print-change.ts";
 import { TerminalTable } from "../io/table.ts";
 import { escapeLine } from "../io/terminal.ts";
-import { type Comparison, type Scope } from "./comparison.ts";
+import { type BackupComparison, type ComparisonScope } from "./comparison.ts";
 
 /** Bounds the table and its memory: without slashes, every key is a segment. */
 const segmentsMax = 40;
 const slash = 0x2f;
 
-export interface Changes {
+export interface ChangeCounts {
   create: number;
   update: number;
   delete: number;
 }
 
-export interface Plan {
+export interface ReplacePlan {
   readonly backup: BackupHeader;
   readonly present: BackupHeader;
   /** The segments with the most changes, in the order of their keys. */
-  readonly segments: readonly ({ readonly segment: string } & Changes)[];
+  readonly segments: readonly ({ readonly segment: string } & ChangeCounts)[];
   /** The changes in all other segments. */
-  readonly others: Changes;
-  readonly total: Changes;
+  readonly others: ChangeCounts;
+  readonly total: ChangeCounts;
   /** The number of keys that need no change. */
   readonly equal: number;
   readonly skipped: { readonly leased: number; readonly expiring: number };
@@ -37,10 +37,10 @@ export interface Plan {
 }
 
 /** Reads the comparison to its end. Waits for `onChange`, so a slow reader costs no memory. */
-export async function planOf(
-  comparison: Comparison,
+export async function readReplacePlan(
+  comparison: BackupComparison,
   onChange?: (change: PlannedChange) => Promise<void>,
-): Promise<Plan> {
+): Promise<ReplacePlan> {
   const segments = new LargestSegments();
   const total = noChanges();
   const unchanged = { equal: 0, leased: 0, expiring: 0 };
@@ -67,21 +67,21 @@ export async function planOf(
   };
 }
 
-export function countOf(changes: Changes): number {
+export function countChanges(changes: ChangeCounts): number {
   return changes.create + changes.update + changes.delete;
 }
 
-function noChanges(): Changes {
+function noChanges(): ChangeCounts {
   return { create: 0, update: 0, delete: 0 };
 }
 
 /** Takes keys in ascending order. A segment's keys then follow each other, so its row is complete when the next begins. */
 class LargestSegments {
-  readonly #rows: { readonly segment: Uint8Array; readonly changes: Changes }[] = [];
+  readonly #rows: { readonly segment: Uint8Array; readonly changes: ChangeCounts }[] = [];
   readonly #others = noChanges();
 
   /** A segment ends with the first slash, or else with the key. */
-  rowOf(key: Uint8Array): Changes {
+  rowOf(key: Uint8Array): ChangeCounts {
     const segment = key.subarray(0, key.indexOf(slash) + 1 || key.byteLength);
     const last = this.#rows.at(-1);
     if (last !== undefined && Buffer.compare(last.segment, segment) === 0) return last.changes;
@@ -92,7 +92,7 @@ class LargestSegments {
     return changes;
   }
 
-  finish(): Pick<Plan, "segments" | "others"> {
+  finish(): Pick<ReplacePlan, "segments" | "others"> {
     this.#trim();
     const segments = this.#rows.map(({ segment, changes }) => ({ segment: cellOfBytes(segment), ...changes }));
     return { segments, others: this.#others };
@@ -100,13 +100,15 @@ class LargestSegments {
 
   #trim(): void {
     if (this.#rows.length <= segmentsMax) return;
-    const smallest = this.#rows.reduce((least, row) => (countOf(row.changes) <= countOf(least.changes) ? row : least));
+    const smallest = this.#rows.reduce((least, row) =>
+      countChanges(row.changes) <= countChanges(least.changes) ? row : least,
+    );
     this.#rows.splice(this.#rows.indexOf(smallest), 1);
     for (const kind of ["create", "update", "delete"] as const) this.#others[kind] += smallest.changes[kind];
   }
 }
 
-export interface PlanSubject extends Scope {
+export interface PlanSubject extends ComparisonScope {
   /** The backup's name and time, and the cluster's URL. */
   readonly file: string;
   readonly time: string;
@@ -114,7 +116,7 @@ export interface PlanSubject extends Scope {
 }
 
 /** Whole lines, which are safe for a terminal. */
-export function planText(plan: Plan, subject: PlanSubject): string {
+export function planText(plan: ReplacePlan, subject: PlanSubject): string {
   const { backup, present, equal, skipped } = plan;
   const linesOf = (lines: readonly string[]): string => lines.map((line) => `${escapeLine(line)}\n`).join("");
   const head = [
@@ -135,10 +137,10 @@ export function planText(plan: Plan, subject: PlanSubject): string {
     subject.withExpiring && plan.skippedDiffering > 0
       ? "No key can be changed: all keys that differ are skipped.\n"
       : "There is nothing to change.\n";
-  return [linesOf(head), countOf(plan.total) === 0 ? nothing : tableOf(plan), linesOf(notes)].join("\n");
+  return [linesOf(head), countChanges(plan.total) === 0 ? nothing : tableOf(plan), linesOf(notes)].join("\n");
 }
 
-function skippedNote({ backup, present, skippedDiffering }: Plan, { withExpiring }: Scope): string {
+function skippedNote({ backup, present, skippedDiffering }: ReplacePlan, { withExpiring }: ComparisonScope): string {
   const count = `Skipped keys that differ from the backup: ${skippedDiffering}.`;
   if (backup.keepsTtls === true && present.keepsTtls === true)
     return withExpiring
@@ -148,14 +150,14 @@ function skippedNote({ backup, present, skippedDiffering }: Plan, { withExpiring
   return withExpiring ? `${count} ${earlier} cluster version 12, so a ttl cannot be told from a lock.` : count;
 }
 
-function tableOf({ segments, others, total }: Plan): string {
-  const rowOf = (name: string, changes: Changes): string[] => [
+function tableOf({ segments, others, total }: ReplacePlan): string {
+  const rowOf = (name: string, changes: ChangeCounts): string[] => [
     name,
     ...[changes.create, changes.update, changes.delete].map(String),
   ];
   return new TerminalTable(["keys", "create", "update", "delete"]).render([
     ...segments.map((row) => rowOf(row.segment, row)),
-    ...(countOf(others) === 0 ? [] : [rowOf("(others)", others)]),
+    ...(countChanges(others) === 0 ? [] : [rowOf("(others)", others)]),
     rowOf("(total)", total),
   ]);
 }

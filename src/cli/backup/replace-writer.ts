@@ -8,10 +8,10 @@ import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { internalsOf } from "../../client/internals.ts";
-import { type KeyChange, KeyLoader, quoteKey } from "../import/key-loader.ts";
-import type { ComparedKey, Comparison } from "./comparison.ts";
+import { KeyLoader, type LoaderChange, quoteKey } from "../import/key-loader.ts";
+import type { BackupComparison, ComparedKey } from "./comparison.ts";
 import { readExisting } from "./existing-keys.ts";
-import { type LeaseId, renewedLeases, ttlMsFor } from "./key-ttls.ts";
+import { type BackupLeaseId, renewedLeases, ttlMsFor } from "./key-ttls.ts";
 
 const retryMs = 1_000;
 /** For each write. Space returns within about a minute of a deletion. */
@@ -32,7 +32,7 @@ export interface WriteCounts {
 
 export interface WriterOptions {
   /** Opens the plan's comparison again. */
-  readonly compare: () => Promise<Comparison>;
+  readonly compare: () => Promise<BackupComparison>;
   /** Stops the work between requests. */
   readonly signal: AbortSignal;
   readonly notify: (message: string) => void;
@@ -43,14 +43,14 @@ export interface WriterOptions {
 export class ReplaceWriter {
   readonly #client: BalsaClient;
   readonly #options: WriterOptions;
-  readonly #loader: KeyLoader<KeyChange>;
+  readonly #loader: KeyLoader<LoaderChange>;
   /** For the deletions that come first on a full disk. */
-  readonly #deleter: KeyLoader<KeyChange>;
+  readonly #deleter: KeyLoader<LoaderChange>;
   readonly #replaced: AbortSignal;
   /** The keys that were left, in Latin-1. Both loaders may meet the same key. */
   readonly #left = new Set<string>();
   /** The keys' own leases that were renewed after the plan was made, and so may be locks. */
-  #renewed: ReadonlySet<LeaseId> = new Set();
+  #renewed: ReadonlySet<BackupLeaseId> = new Set();
   #hasDeletedExtra = false;
 
   /** The client's last response has to be from the cluster of the plan. */
@@ -62,8 +62,8 @@ export class ReplaceWriter {
       put: (...args) => this.#retry(() => client.put(...args)),
       txn: (...args) => this.#retry(() => client.txn(...args)),
     };
-    this.#loader = new KeyLoader<KeyChange>(writes, (changes) => this.#stillToWrite(changes));
-    this.#deleter = new KeyLoader<KeyChange>(client, (changes) => this.#stillToWrite(changes));
+    this.#loader = new KeyLoader<LoaderChange>(writes, (changes) => this.#stillToWrite(changes));
+    this.#deleter = new KeyLoader<LoaderChange>(client, (changes) => this.#stillToWrite(changes));
   }
 
   /** Counts only what the cluster has acknowledged. */
@@ -79,7 +79,7 @@ export class ReplaceWriter {
   }
 
   /** Names each key that it leaves. After the signal, the counts are exact. */
-  async write(comparison: Comparison): Promise<void> {
+  async write(comparison: BackupComparison): Promise<void> {
     const { ageMs, signal } = this.#options;
     this.#renewed = await renewedLeases(this.#client, comparison.ttls.present, ageMs(), signal);
     await this.#load(comparison, this.#loader, (kind) =>
@@ -96,8 +96,8 @@ export class ReplaceWriter {
   }
 
   async #load(
-    comparison: Comparison,
-    loader: KeyLoader<KeyChange>,
+    comparison: BackupComparison,
+    loader: KeyLoader<LoaderChange>,
     isDue: (kind: ComparedKey["kind"]) => boolean,
   ): Promise<void> {
     for await (const compared of comparison.keys()) {
@@ -137,11 +137,11 @@ export class ReplaceWriter {
   }
 
   /** Drops the changes of keys that others have changed since the plan, and the deletions that are already made. */
-  async #stillToWrite(changes: readonly KeyChange[]): Promise<readonly KeyChange[]> {
+  async #stillToWrite(changes: readonly LoaderChange[]): Promise<readonly LoaderChange[]> {
     const existing = await readExisting(this.#client, changes);
     this.#replaced.throwIfAborted();
     const revisions = existing.map((head) => head?.modRevision ?? 0);
-    const remaining: KeyChange[] = [];
+    const remaining: LoaderChange[] = [];
     for (const [at, change] of changes.entries()) {
       const isAbsent = revisions[at] === 0;
       if (revisions[at] === change.modRevision) remaining.push(change);
@@ -158,7 +158,7 @@ export class ReplaceWriter {
   }
 
   /** Copies the bytes. A batch of views could keep a hundred blocks in memory, each with a large value of another key. */
-  #changeOf(compared: ComparedKey): KeyChange {
+  #changeOf(compared: ComparedKey): LoaderChange {
     const { key, wanted, ttlMs, modRevision } = compared;
     return {
       key: Buffer.from(key),

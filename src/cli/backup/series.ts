@@ -6,7 +6,7 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { directoryOf, openDestination } from "../../auto/backups/destination.ts";
-import { type History, readHistory } from "../../auto/backups/history/history.ts";
+import { type BackupHistory, parseBackupHistory } from "../../auto/backups/history/history.ts";
 import { parseBackupName, seriesOf } from "../../auto/decide/backup-name.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
@@ -40,10 +40,10 @@ export function flagsOf({ name, destination, isAlone }: SeriesLocation): string 
   return `--name ${shellWord(name)} --backup-dir ${shellWord(destination)}${isAlone ? " --alone" : ""}`;
 }
 
-export async function historyOf(series: SeriesLocation): Promise<History> {
+export async function readSeriesHistory(series: SeriesLocation): Promise<BackupHistory> {
   const files = await listFiles(series.destination);
   const prefix = `${seriesOf(series.name, series.isAlone)}.`;
-  const history = readHistory(files.filter((file) => file.startsWith(prefix)));
+  const history = parseBackupHistory(files.filter((file) => file.startsWith(prefix)));
   if (history.clusters.size > 0) return history;
   throw new StartError(`${series.destination} has no backups of ${quoted(series.name, 200)}${hintOf(series, files)}`);
 }
@@ -81,7 +81,7 @@ function hintOf({ name, isAlone }: SeriesLocation, files: readonly string[]): st
 }
 
 /** The path or URL of a file of the series. */
-export function pathOf({ destination }: SeriesLocation, file: string): string {
+export function seriesFilePath({ destination }: SeriesLocation, file: string): string {
   return directoryOf(destination) === null ? `${destination}/${file}` : join(destination, file);
 }
 

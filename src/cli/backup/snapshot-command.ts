@@ -23,11 +23,11 @@ import {
   untilInterrupted,
   withClient,
 } from "../io/open-client.ts";
-import { type Progress, withProgressText } from "../io/progress.ts";
+import { type ProgressText, withProgressText } from "../io/progress.ts";
 import {
   backupSummaryOf,
+  formatFieldsLine,
   formatSize,
-  lineOf,
   printFields,
   reportingFileErrors,
   updateReadProgress,
@@ -95,7 +95,7 @@ interface SaveRequest {
 async function saveAndPrint(
   { path, target, signal }: SaveRequest,
   flags: Flags,
-  progress: Progress,
+  progress: ProgressText,
   write: WriteBackup,
 ): Promise<number> {
   try {
@@ -104,7 +104,7 @@ async function saveAndPrint(
     });
     if (!isStdout(path)) printFields(outputOf(flags), backupSummaryOf(saved));
     else if (outputOf(flags) === "json") process.stderr.write(`${JSON.stringify(backupSummaryOf(saved))}\n`);
-    else printNotice(lineOf(backupSummaryOf(saved)));
+    else printNotice(formatFieldsLine(backupSummaryOf(saved)));
     return 0;
   } catch (cause) {
     if (signal?.aborted !== true) throw cause;

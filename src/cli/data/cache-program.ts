@@ -6,7 +6,7 @@
 import { type Command, Option } from "commander";
 import type { CacheCommandName } from "./cache-command.ts";
 import { addCommand, type CommandSpec } from "./data-program.ts";
-import type { Run } from "./run-program.ts";
+import type { Invocation } from "./run-program.ts";
 
 const groupOptions: readonly Option[] = [
   new Option("--prefix <prefix>", "values are those of the store's keys with this prefix").conflicts("origin"),
@@ -51,7 +51,7 @@ const commandSpecs: Readonly<Record<CacheCommandName, CommandSpec>> = {
 };
 
 /** `run.code` receives the command's exit code. */
-export function addCacheCommands(program: Command, run: Run): void {
+export function addCacheCommands(program: Command, run: Invocation): void {
   const cache = program.command("cache").description("cache groups, which keep values in memory");
   for (const [name, spec] of Object.entries(commandSpecs)) {
     const command = addCommand(cache, spec);

@@ -21,14 +21,14 @@ import {
   numberFlag,
   outputOf,
   printNotice,
-  rangeOf,
   readStdin,
+  selectedRange,
   textFlag,
   withClient,
 } from "../io/open-client.ts";
 import { printDone, printResult, printValue } from "../io/print.ts";
 import { ItemPrinter, printTransaction } from "../io/print-items.ts";
-import type { Progress } from "../io/progress.ts";
+import type { ProgressText } from "../io/progress.ts";
 import { runHealth, runStatus } from "../status/status-command.ts";
 import { adviceOnJson, requireJson } from "./json-value.ts";
 import { RowPrinter, readRows } from "./list-folders.ts";
@@ -83,7 +83,7 @@ async function put(
   key: string,
   argument: string | undefined,
   flags: Flags,
-  progress: Progress,
+  progress: ProgressText,
 ): Promise<number> {
   const value = await valueToPut(argument, progress);
   if (flags["requireJson"] === true) requireJson(value);
@@ -108,7 +108,12 @@ async function increment(client: BalsaClient, key: string, argument: string, fla
   return 0;
 }
 
-async function del(client: BalsaClient, args: readonly string[], flags: Flags, progress: Progress): Promise<number> {
+async function del(
+  client: BalsaClient,
+  args: readonly string[],
+  flags: Flags,
+  progress: ProgressText,
+): Promise<number> {
   const atomic = flags["atomic"] !== false;
   if (!atomic && flags["prefix"] !== true) throw new UsageError("--no-atomic needs --prefix");
   const printDeleted = (key: string, result: DeleteResult): void =>
@@ -133,9 +138,9 @@ async function keys(
   client: BalsaClient,
   prefix: string | undefined,
   flags: Flags,
-  progress: Progress,
+  progress: ProgressText,
 ): Promise<number> {
-  const range = rangeOf(prefix === undefined ? undefined : { prefix }, flags) ?? { prefix: "" };
+  const range = selectedRange(prefix === undefined ? undefined : { prefix }, flags) ?? { prefix: "" };
   if (flags["count"] !== true) return await list(client, range, flags, progress);
   const count = await client.count(range, readOptionsOf(flags));
   printResult(outputOf(flags), String(count), { count }, ["count"]);
@@ -143,7 +148,7 @@ async function keys(
   return 0;
 }
 
-async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress: Progress): Promise<number> {
+async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress: ProgressText): Promise<number> {
   const order = flags["reverse"] === true ? ("desc" as const) : undefined;
   const options = { ...readOptionsOf(flags), order, limit: numberFlag(flags, "limit") };
   const values = flags["values"] === true;
@@ -172,7 +177,7 @@ async function printAll<Listed>(
   { prefix }: KeyRange,
   items: AsyncIterable<Listed>,
   printer: { print(item: Listed): Promise<boolean>; end(): Promise<void> | void },
-  progress?: Progress,
+  progress?: ProgressText,
 ): Promise<number> {
   let count = 0;
   for await (const item of items) {
@@ -189,7 +194,7 @@ async function txn(
   client: BalsaClient,
   argument: string | undefined,
   flags: Flags,
-  progress: Progress,
+  progress: ProgressText,
 ): Promise<number> {
   const fromStdin = argument === undefined || isStdin(argument);
   const input = fromStdin ? await readStdin("the transaction", progress) : argument;

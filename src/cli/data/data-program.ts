@@ -7,18 +7,18 @@ import { type Command, Option } from "commander";
 import { shellWord } from "../../base/errors/shell-word.ts";
 import {
   addSettings,
-  durationOf,
   levelOption,
-  limitOf,
   outputOption,
+  parseDurationFlag,
+  parseLimitFlag,
+  parseRevisionFlag,
   parseTimeArgument,
-  revisionOf,
   yesOption,
 } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
 import type { DataCommandName } from "./data-command.ts";
 import type { LeaseCommandName } from "./lease-command.ts";
-import type { CommandTable, Run } from "./run-program.ts";
+import type { CommandTable, Invocation } from "./run-program.ts";
 
 export interface CommandSpec {
   readonly usage: string;
@@ -30,13 +30,13 @@ export interface CommandSpec {
 }
 
 const maxAge = new Option("--max-age <time>", "with --level stale: reject older data, such as 500ms or 5s");
-const revision = new Option("--revision <revision>", "as of this revision").argParser(revisionOf);
-const readOptions: readonly Option[] = [levelOption(), maxAge.argParser(durationOf), revision];
+const revision = new Option("--revision <revision>", "as of this revision").argParser(parseRevisionFlag);
+const readOptions: readonly Option[] = [levelOption(), maxAge.argParser(parseDurationFlag), revision];
 const prefix = (what: string): Option => new Option("--prefix", `${what} all keys with this prefix`);
 const start = new Option("--start <key>", "from this key on");
 const end = new Option("--end <key>", "up to before this key");
 const ifRevision = new Option("--if-revision <revision>", "only if the key was last changed at this revision");
-ifRevision.argParser(revisionOf);
+ifRevision.argParser(parseRevisionFlag);
 const ifPresent = new Option("--if-present", "only if the key exists");
 
 const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
@@ -50,7 +50,7 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
     usage: "put <key> [value]",
     description: "store a value; without one, or with -, read raw bytes from stdin",
     options: [
-      new Option("--ttl <time>", "delete the key after this time, such as 30s, 5m or 7d").argParser(durationOf),
+      new Option("--ttl <time>", "delete the key after this time, such as 30s, 5m or 7d").argParser(parseDurationFlag),
       new Option("--lease <id>", "delete the key when this lease ends").conflicts("ttl"),
       new Option("--expires <time>", "delete the key at this time or after this duration: 2030-01-31T12:00Z, 2h")
         .argParser(parseTimeArgument)
@@ -72,7 +72,7 @@ Without that flag, a value that begins with { or [ and is not JSON is stored wit
     usage: "increment <key> [by]",
     description: "add 1, or another integer, to a counter, and print the sum",
     options: [
-      new Option("--ttl <time>", "if this creates the key: delete it after this time").argParser(durationOf),
+      new Option("--ttl <time>", "if this creates the key: delete it after this time").argParser(parseDurationFlag),
       new Option("--expires <time>", "if this creates the key: delete it at this time or after this duration")
         .argParser(parseTimeArgument)
         .conflicts("ttl"),
@@ -97,7 +97,7 @@ Without that flag, a value that begins with { or [ and is not JSON is stored wit
     options: [
       start,
       end,
-      new Option("--limit <n>", "print at most this many").argParser(limitOf),
+      new Option("--limit <n>", "print at most this many").argParser(parseLimitFlag),
       new Option("--reverse", "in descending order"),
       new Option("--values", "print each key on a line, then its value"),
       new Option("--delimiter <text>", "list one level: keys with this text after the prefix appear as folders"),
@@ -199,7 +199,7 @@ function dataCommand(name: DataCommandName): CommandTable[string] {
   };
 }
 
-function addLease(program: Command, run: Run): void {
+function addLease(program: Command, run: Invocation): void {
   const lease = program.command("lease").description("leases, which delete their keys unless they are renewed");
   for (const [name, spec] of Object.entries(leaseCommandSpecs)) {
     const command = addCommand(lease, spec);

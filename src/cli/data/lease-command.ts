@@ -16,7 +16,7 @@ import { confirmAtPrompt, promptOf, unconfirmedKeysMax } from "../io/confirm.ts"
 import { listingOutputOf, outputOf, printError, untilInterrupted, withClient } from "../io/open-client.ts";
 import { printDone, printResult } from "../io/print.ts";
 import { printLeases, printRenewed } from "../io/print-items.ts";
-import type { Progress } from "../io/progress.ts";
+import type { ProgressText } from "../io/progress.ts";
 
 export type LeaseCommandName = "grant" | "keepalive" | "list" | "get" | "revoke";
 
@@ -67,7 +67,7 @@ async function confirmRevoke(client: BalsaClient, id: string, flags: Flags): Pro
  * Renews the lease until Ctrl-C, or until the cluster reports that it has expired. Keeps retrying while no node
  * responds or there is no leader, because time without a leader does not count against a lease.
  */
-async function keepAlive(client: BalsaClient, id: string, flags: Flags, progress: Progress): Promise<number> {
+async function keepAlive(client: BalsaClient, id: string, flags: Flags, progress: ProgressText): Promise<number> {
   const { text } = progress;
   const output = outputOf(flags);
   const signal = untilInterrupted();

@@ -6,7 +6,7 @@
 import type { Item, KeyHead } from "../../client/api/item.ts";
 import type { KeyRange } from "../../client/call/range.ts";
 import type { PageOptions } from "../../client/check/call-options.ts";
-import { type Row, rowsOf } from "../../client/inspect/folder-rows.ts";
+import { type FolderRow, rowsOf } from "../../client/inspect/folder-rows.ts";
 import type { KeyClient } from "../../client/key-client.ts";
 import { jsonField } from "../../client/support/bytes.ts";
 import { cellOfBytes, type OutputFormat } from "../io/print.ts";
@@ -23,7 +23,7 @@ export async function* readRows(
   range: KeyRange,
   options: PageOptions,
   values: boolean,
-): AsyncGenerator<Row<KeyHead | Item>> {
+): AsyncGenerator<FolderRow<KeyHead | Item>> {
   let remaining = options.limit ?? Number.POSITIVE_INFINITY;
   let cursor: string | undefined;
   do {
@@ -50,7 +50,7 @@ export class RowPrinter {
   }
 
   /** Returns false once stdout is closed or has failed. */
-  async print(row: Row<KeyHead | Item>): Promise<boolean> {
+  async print(row: FolderRow<KeyHead | Item>): Promise<boolean> {
     if (this.#output === "table") {
       this.#table.push([cellOfBytes(row.name), ...this.#detailsOf(row)]);
       return true;
@@ -66,7 +66,7 @@ export class RowPrinter {
     printTable(["key", "modRevision", "version", "lease", ...(this.#values ? ["value"] : [])], this.#table);
   }
 
-  #detailsOf(row: Row<KeyHead | Item>): string[] {
+  #detailsOf(row: FolderRow<KeyHead | Item>): string[] {
     if (row.kind === "folder") return Array(this.#values ? 4 : 3).fill("-");
     const { head } = row;
     const value = "value" in head ? [cellOfBytes(head.value)] : [];

@@ -7,10 +7,10 @@ import { existsSync, statSync } from "node:fs";
 import { shellWord } from "../../base/errors/shell-word.ts";
 import { UsageError } from "../args/resolve.ts";
 import { readStdin } from "../io/open-client.ts";
-import type { Progress } from "../io/progress.ts";
+import type { ProgressText } from "../io/progress.ts";
 
 /** Throws a UsageError for empty stdin, as after a failed pipe, and for `@file`, which names a file in curl and Consul. */
-export async function valueToPut(argument: string | undefined, progress: Progress): Promise<string | Uint8Array> {
+export async function valueToPut(argument: string | undefined, progress: ProgressText): Promise<string | Uint8Array> {
   if (argument === undefined || argument === "-") {
     const value = await readStdin("the value", progress);
     if (value.length === 0) throw new UsageError('stdin is empty; to store an empty value: balsa put <key> ""');

@@ -4,11 +4,18 @@
  */
 
 import { type Command, Option } from "commander";
-import { addSettings, durationOf, durationOrZeroOf, limitOf, outputOption, sinceOf } from "../args/option.ts";
+import {
+  addSettings,
+  outputOption,
+  parseDurationFlag,
+  parseDurationOrZero,
+  parseLimitFlag,
+  parseSinceFlag,
+} from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
 
 /** The state of one CLI invocation that commander does not hold. */
-export interface Run {
+export interface Invocation {
   /** The exit code. */
   code: number;
   /** The child command after `--`, split into words. */
@@ -20,7 +27,7 @@ export interface Run {
 }
 
 /** The functions that add a command with its options and subcommands, by that command's name. */
-export type CommandTable = Readonly<Record<string, (program: Command, run: Run) => void>>;
+export type CommandTable = Readonly<Record<string, (program: Command, run: Invocation) => void>>;
 
 const signalsHelp = `The command gets SIGTERM, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2. It gets SIGINT too, but on a terminal only from Ctrl-C.
 After SIGUSR1 and SIGUSR2, lock and watch continue, also if no command runs. The other signals end any wait.
@@ -65,16 +72,20 @@ Examples:
 
 export const runCommands: CommandTable = { lock: addLock, watch: addWatch };
 
-function addLock(program: Command, run: Run): void {
+function addLock(program: Command, run: Invocation): void {
   const lock = program.command("lock <name>").description("run a command under a lock");
   lock.usage("[options] <name> [-- command…]");
   lock
-    .option("--ttl <time>", "how long the lock stays taken after its holder disappeared (default 10s)", durationOf)
-    .option("--wait <time>", "how long to wait for the lock; 0 fails at once if it is taken", durationOrZeroOf)
-    .option("--holders <number>", "how many may hold the lock at once, up to 1000 (default 1)", limitOf)
+    .option(
+      "--ttl <time>",
+      "how long the lock stays taken after its holder disappeared (default 10s)",
+      parseDurationFlag,
+    )
+    .option("--wait <time>", "how long to wait for the lock; 0 fails at once if it is taken", parseDurationOrZero)
+    .option("--holders <number>", "how many may hold the lock at once, up to 1000 (default 1)", parseLimitFlag)
     .addOption(
       new Option("--grace <time>", "to end the command, as when the lock is lost, send SIGKILL this long after SIGTERM")
-        .argParser(durationOrZeroOf)
+        .argParser(parseDurationOrZero)
         .default(5_000, "5s"),
     )
     .addOption(outputOption());
@@ -86,14 +97,14 @@ function addLock(program: Command, run: Run): void {
     });
 }
 
-function addWatch(program: Command, run: Run): void {
+function addWatch(program: Command, run: Invocation): void {
   const watch = program.command("watch [key]").description("print changes until Ctrl-C, or run a command for each");
   watch.usage("[options] [key] [-- command…]");
   watch
     .option("--prefix", "watch all keys with this prefix")
     .option("--start <key>", "from this key on")
     .option("--end <key>", "up to before this key")
-    .option("--since <revision>", "start with the changes after this revision", sinceOf)
+    .option("--since <revision>", "start with the changes after this revision", parseSinceFlag)
     .option("--prev", "add what the key was before")
     .addOption(
       new Option("--on-failure <what>", "if the command fails: exit with its code, continue, or run it again")

@@ -16,7 +16,7 @@ import {
   keyOf,
   outputOf,
   printNotice,
-  rangeOf,
+  selectedRange,
   textFlag,
   withLongRunningClient,
 } from "../io/open-client.ts";
@@ -34,7 +34,7 @@ export async function runWatchCommand(
   flags: Flags,
 ): Promise<number> {
   const named = key === undefined ? undefined : { key: keyOf([key]) };
-  const range = rangeOf(flags["prefix"] === true ? { prefix: key ?? "" } : named, flags);
+  const range = selectedRange(flags["prefix"] === true ? { prefix: key ?? "" } : named, flags);
   if (range === undefined)
     throw new UsageError('a key is required, or --start or --end; balsa watch "" --prefix watches all');
   if (command.length > 0) requireUsable(flags);

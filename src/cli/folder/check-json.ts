@@ -5,12 +5,12 @@
 
 import type { Flags } from "../args/resolve.ts";
 import { beginsLikeJson, jsonFaultOf } from "../data/json-value.ts";
-import { keyName, quoteKey } from "../import/key-loader.ts";
+import { latin1Key, quoteKey } from "../import/key-loader.ts";
 import { FolderError, notify } from "./folder-error.ts";
-import type { Plan } from "./plan.ts";
+import type { FolderPlan } from "./plan.ts";
 
 /** Prints a notice for each such value. Unless `--no-check-json` is given, throws a FolderError for a conflict, or if one has to be JSON. */
-export function checkJson({ changes }: Plan, flags: Flags): void {
+export function checkJson({ changes }: FolderPlan, flags: Flags): void {
   const isStrict = flags["checkJson"] !== false;
   let [rejected, conflicts] = [0, 0];
   for (const { key, before, after } of changes) {
@@ -22,7 +22,7 @@ export function checkJson({ changes }: Plan, flags: Flags): void {
     const fault = jsonFaultOf(after);
     if (fault === undefined) continue;
     const replacesJson = before !== undefined && beginsLikeJson(before) && jsonFaultOf(before) === undefined;
-    const isRejected = isStrict && (replacesJson || /\.json$/i.test(keyName(key)));
+    const isRejected = isStrict && (replacesJson || /\.json$/i.test(latin1Key(key)));
     if (isRejected) rejected += 1;
     // A new value that only begins like JSON may be an INI file or a template, so it is never rejected for that.
     if (isRejected || replacesJson || (before === undefined && beginsLikeJson(after)))
@@ -39,7 +39,7 @@ export function checkJson({ changes }: Plan, flags: Flags): void {
 
 /** Counts the sequences of git's three markers. A line of `=` alone also underlines a heading. */
 function conflictsIn(value: Uint8Array = new Uint8Array()): number {
-  const text = keyName(value).replace(/^\xef\xbb\xbf/, "");
+  const text = latin1Key(value).replace(/^\xef\xbb\xbf/, "");
   let found = 0;
   for (const [marker] of text.matchAll(/^(?:<{7,}|={7,}|>{7,})(?= |$)/gm))
     if (marker[0] === "<=>"[found % 3]) found += 1;

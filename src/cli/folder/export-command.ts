@@ -6,20 +6,20 @@
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { untilInterrupted, withClient } from "../io/open-client.ts";
 import { filesOf } from "./file-format.ts";
-import { folderOf, notify, reportFailure } from "./folder-error.ts";
+import { notify, parseFolderArgument, reportFailure } from "./folder-error.ts";
 import { checkSize } from "./plan.ts";
-import { dotSkipOf, type Entry, folderSkipOf, skipOf, skipText } from "./skip.ts";
+import { dotSkipOf, type FolderEntry, folderSkipOf, skipOf, skipText } from "./skip.ts";
 import { requireEmpty, writeDirectory } from "./write-directory.ts";
 
 /** Returns the exit code. Throws a UsageError. */
 export async function runExportToDirectory(prefix: string, directory: string, flags: Flags): Promise<number> {
   if (directory === "") throw new UsageError("--dir is empty");
-  const folder = folderOf(prefix);
+  const folder = parseFolderArgument(prefix);
   return await withClient(flags, false, async (client, progress) => {
     const signal = untilInterrupted();
     try {
       await requireEmpty(directory);
-      const entries: Entry[] = [];
+      const entries: FolderEntry[] = [];
       let bytes = 0;
       for await (const item of client.list({ prefix }, { signal })) {
         const skip = dotSkipOf(item.key, folder) ?? folderSkipOf(item) ?? skipOf(item);

@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { decodeText } from "../../base/text/decode.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import { rejectKeys } from "./folder-error.ts";
-import type { Entry } from "./skip.ts";
+import type { FolderEntry } from "./skip.ts";
 
 const lineFeed = Buffer.from("\n");
 /** The limit of common file systems for one part of a path. */
@@ -53,7 +53,7 @@ export function problemOfName(name: Uint8Array): string | undefined {
 
 /** The files that `apply` turns into exactly these keys. Throws a FolderError if there are none. */
 export function filesOf(
-  entries: readonly Entry[],
+  entries: readonly FolderEntry[],
   { folder, isRaw, isOneWay = false }: FileFormat,
   platform: NodeJS.Platform = process.platform,
 ): FileContent[] {

@@ -7,10 +7,10 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import { escapeLine } from "../io/terminal.ts";
 import { checkJson } from "./check-json.ts";
-import { FolderError, folderOf, notify } from "./folder-error.ts";
-import type { Plan } from "./plan.ts";
+import { FolderError, notify, parseFolderArgument } from "./folder-error.ts";
+import type { FolderPlan } from "./plan.ts";
 import { readDirectory } from "./read-directory.ts";
-import { currentPosition, keysAt, pairsOf } from "./read-keys.ts";
+import { currentPosition, keysAt, pairByKey } from "./read-keys.ts";
 import { runPlan } from "./run-plan.ts";
 import { omissionsIn } from "./sparse-checkout.ts";
 
@@ -22,7 +22,7 @@ interface EmptyDirectory {
 
 /** Returns the exit code. Throws a UsageError. */
 export async function runCopy(name: "diff" | "copy" | "move", from: string, to: string, given: Flags): Promise<number> {
-  const [source, target] = [folderOf(from), folderOf(to)];
+  const [source, target] = [parseFolderArgument(from), parseFolderArgument(to)];
   if (from.startsWith(to) || to.startsWith(from))
     throw new UsageError(escapeLine(`the folders ${JSON.stringify(from)} and ${JSON.stringify(to)} overlap`));
   const flags = name === "diff" ? { ...given, delete: true, dryRun: true, checkJson: false } : given;
@@ -33,17 +33,17 @@ export async function runCopy(name: "diff" | "copy" | "move", from: string, to: 
       const position = await currentPosition(connection, target);
       const targetKeyOf = (key: Uint8Array): Uint8Array => Buffer.concat([target, key.subarray(source.length)]);
       const [sources, targets] = [keysAt(connection, position, source), keysAt(connection, position, target)];
-      return { position, pairs: pairsOf(sources, targets, targetKeyOf) };
+      return { position, pairs: pairByKey(sources, targets, targetKeyOf) };
     },
     check: (plan) => checkSource(plan, `${JSON.stringify(from)} has no keys`, flags),
-    ...(name !== "move" && { review: (plan: Plan) => checkJson(plan, flags) }),
+    ...(name !== "move" && { review: (plan: FolderPlan) => checkJson(plan, flags) }),
   });
 }
 
 /** Returns the exit code. Throws a UsageError. */
 export async function runApply(directory: string, prefix: string, flags: Flags): Promise<number> {
   if (directory === "") throw new UsageError("the directory's name is empty");
-  const folder = folderOf(prefix);
+  const folder = parseFolderArgument(prefix);
   const emptyDirectories: EmptyDirectory[] = [];
   return await runPlan({
     flags,
@@ -58,7 +58,7 @@ export async function runApply(directory: string, prefix: string, flags: Flags):
         onEmpty: (path, below) => emptyDirectories.push({ path, prefix: below }),
       });
       const position = await currentPosition(connection, folder);
-      return { position, pairs: pairsOf(files, keysAt(connection, position, folder)) };
+      return { position, pairs: pairByKey(files, keysAt(connection, position, folder)) };
     },
     check: (plan) => checkSource(plan, `${JSON.stringify(directory)} has no files`, flags),
     review(plan) {
@@ -70,7 +70,7 @@ export async function runApply(directory: string, prefix: string, flags: Flags):
 }
 
 /** An omitted path is a file, or a submodule with the keys below it. */
-function checkSparseCheckout({ changes }: Plan, directory: string, folder: Uint8Array, flags: Flags): void {
+function checkSparseCheckout({ changes }: FolderPlan, directory: string, folder: Uint8Array, flags: Flags): void {
   const deletions = changes.filter(({ action }) => action === "delete");
   if (deletions.length === 0) return;
   const omissions = omissionsIn(directory);
@@ -92,7 +92,7 @@ function checkSparseCheckout({ changes }: Plan, directory: string, folder: Uint8
 }
 
 /** Git leaves an empty directory for a submodule that is not checked out. Its keys must not count as removed. */
-function checkEmptyDirectories({ changes }: Plan, directories: readonly EmptyDirectory[], flags: Flags): void {
+function checkEmptyDirectories({ changes }: FolderPlan, directories: readonly EmptyDirectory[], flags: Flags): void {
   const affected = directories.filter(({ prefix }) =>
     changes.some(({ action, key }) => action === "delete" && prefix.equals(key.subarray(0, prefix.length))),
   );
@@ -110,7 +110,7 @@ function rejectUnlessPreview(problem: string, flags: Flags): void {
 }
 
 /** A mistyped source, or a failed checkout, must not empty the target. */
-function checkSource({ sources }: Plan, lack: string, flags: Flags): void {
+function checkSource({ sources }: FolderPlan, lack: string, flags: Flags): void {
   if (sources > 0) return;
   const problem = `${lack}, or only skipped ones`;
   if (flags["delete"] !== true || flags["dryRun"] === true) return notify(problem);

@@ -33,7 +33,7 @@ export function rejectKeys(problems: readonly string[], one = "a file", many = "
 }
 
 /** Throws a UsageError. An unset variable in a script must not select every key, nor `app` those of `apple/`. */
-export function folderOf(argument: string): Buffer {
+export function parseFolderArgument(argument: string): Buffer {
   if (argument.endsWith("/")) return Buffer.from(argument);
   const advice = argument === "" ? "config/" : `${argument.replace(/\/?\*+$/, "")}/`;
   const problem = argument === "" ? "the folder's name is empty" : `${JSON.stringify(argument)} is no folder`;

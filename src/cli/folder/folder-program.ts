@@ -4,9 +4,16 @@
  */
 
 import { type Command, Option } from "commander";
-import { addSettings, levelOption, limitOf, outputOption, revisionOf, yesOption } from "../args/option.ts";
+import {
+  addSettings,
+  levelOption,
+  outputOption,
+  parseLimitFlag,
+  parseRevisionFlag,
+  yesOption,
+} from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
-import type { CommandTable, Run } from "../data/run-program.ts";
+import type { CommandTable, Invocation } from "../data/run-program.ts";
 
 const outputHelp = `The plan goes to stdout, sorted by key, with control characters escaped. Nothing is written
 unless all of it was printed, but the reader of diff or --dry-run may close the pipe, as head
@@ -141,8 +148,8 @@ function add(program: Command, usage: string, description: string, options: read
   return addSettings(command, clientSettings);
 }
 
-function addHistory(program: Command, run: Run): void {
-  const options = [new Option("--limit <n>", "print at most this many").argParser(limitOf), levelOption()];
+function addHistory(program: Command, run: Invocation): void {
+  const options = [new Option("--limit <n>", "print at most this many").argParser(parseLimitFlag), levelOption()];
   const history = add(program, "history <key>", "print a key's changes, newest first", options, historyHelp);
   history.action(async (key: string) => {
     const { runHistory } = await import("./history-command.ts");
@@ -150,9 +157,9 @@ function addHistory(program: Command, run: Run): void {
   });
 }
 
-function addRevert(program: Command, run: Run): void {
+function addRevert(program: Command, run: Invocation): void {
   const options = [
-    new Option("--to <revision>", "return to the value as of this revision").argParser(revisionOf),
+    new Option("--to <revision>", "return to the value as of this revision").argParser(parseRevisionFlag),
     new Option("--prefix", "with --to: revert all keys of this folder"),
     ...planOptions(),
   ];
@@ -179,7 +186,7 @@ function copyCommand(
   };
 }
 
-function addApply(program: Command, run: Run): void {
+function addApply(program: Command, run: Invocation): void {
   const options = [
     deleteOption(),
     ...checkJsonOptions(),

@@ -12,24 +12,27 @@ import { defaults, nodeLimits } from "../../cluster/options/defaults.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import type { PlannedChange } from "../io/print-change.ts";
 import { FolderError } from "./folder-error.ts";
-import type { Step } from "./plan.ts";
-import type { Connection } from "./read-keys.ts";
-import { batchesOf, bodyBytesMin, bodyBytesOf, comparesMax, comparesOf } from "./transactions.ts";
+import type { FolderStep } from "./plan.ts";
+import type { KeyReader } from "./read-keys.ts";
+import { bodyBytesMin, comparesMax, countCompares, measureBody, splitIntoTransactions } from "./transactions.ts";
 
-type Sender = Pick<Connection, "client"> & Partial<Connection>;
+type Sender = Pick<KeyReader, "client"> & Partial<KeyReader>;
 
 /** Returns the steps of each transaction. Throws a FolderError for a value that is too large. */
-export async function fitToNodes(connection: Connection, steps: readonly Step[]): Promise<(readonly Step[])[]> {
+export async function fitToNodes(
+  connection: KeyReader,
+  steps: readonly FolderStep[],
+): Promise<(readonly FolderStep[])[]> {
   const largest = largestIn(steps);
   if (largest === undefined) return [];
   const { key, after = new Uint8Array(0) } = largest;
-  const batches = after.length > nodeLimits.valueBytesMaxMax ? undefined : batchesOf(steps);
+  const batches = after.length > nodeLimits.valueBytesMaxMax ? undefined : splitIntoTransactions(steps);
   // The first transaction finds a value that is too large before anything is written.
   const needsCheck = after.length > defaults.valueBytesMax || largestIn(batches?.[0] ?? []) !== largest;
   if (batches === undefined || (needsCheck && !(await acceptsValue(connection, key, after))))
     throw new FolderError(tooLargeText(largest));
-  if (batches.length === 1 || comparesOf(steps) > comparesMax) return batches;
-  const bytes = bodyBytesOf(steps);
+  if (batches.length === 1 || countCompares(steps) > comparesMax) return batches;
+  const bytes = measureBody(steps);
   if (bytes > 2 * nodeLimits.valueBytesMaxMax) return batches;
   const small = comparisonOf(key, "");
   return bytes <= bodyBytesMin || (await accepts(connection, small, bytes)) ? [steps] : batches;
@@ -46,7 +49,7 @@ function comparisonOf(key: Uint8Array, operand: Uint8Array | string): Transactio
 }
 
 /** The first change with the largest new value. */
-export function largestIn(steps: readonly Step[]): PlannedChange | undefined {
+export function largestIn(steps: readonly FolderStep[]): PlannedChange | undefined {
   const changes = steps.flatMap((step) => step.changes);
   const sizeOf = ({ after }: PlannedChange): number => after?.length ?? 0;
   return changes.reduce((largest, one) => (largest && sizeOf(largest) >= sizeOf(one) ? largest : one), changes[0]);

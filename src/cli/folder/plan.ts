@@ -7,7 +7,7 @@ import { keyBytesMax } from "../../client/api/listing.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import type { PlannedChange } from "../io/print-change.ts";
 import { FolderError, rejectKeys } from "./folder-error.ts";
-import { dotSkipOf, type Entry, folderSkipOf, type Skip, skipOf } from "./skip.ts";
+import { dotSkipOf, type FolderEntry, folderSkipOf, type Skip, skipOf } from "./skip.ts";
 
 export const keysMax = 10_000;
 export const bytesMax: number = 64 * 1024 * 1024;
@@ -16,8 +16,8 @@ export const bytesMax: number = 64 * 1024 * 1024;
 export interface Pair {
   /** The target's key. */
   readonly key: Uint8Array;
-  readonly source?: Entry | undefined;
-  readonly target?: Entry | undefined;
+  readonly source?: FolderEntry | undefined;
+  readonly target?: FolderEntry | undefined;
 }
 
 export interface Rules {
@@ -32,15 +32,15 @@ export interface Rules {
 }
 
 /** The changes of one name, which share a transaction. */
-export interface Step {
+export interface FolderStep {
   readonly changes: readonly PlannedChange[];
   /** The keys that must be as the plan found them. `modRevision` is 0 for an absent key. */
   readonly conditions: readonly { readonly key: Uint8Array; readonly modRevision: number }[];
 }
 
-export interface Plan {
+export interface FolderPlan {
   /** In the order in which to write them: those that only delete come last. */
-  readonly steps: readonly Step[];
+  readonly steps: readonly FolderStep[];
   /** Sorted by key. */
   readonly changes: readonly PlannedChange[];
   /** The number of the source's names that are not skipped. */
@@ -52,8 +52,8 @@ export interface Plan {
 /** Keeps only the names that change, so a folder may be larger than the limits of a plan. */
 export class Planner {
   readonly #rules: Rules;
-  readonly #writes: Step[] = [];
-  readonly #deletions: Step[] = [];
+  readonly #writes: FolderStep[] = [];
+  readonly #deletions: FolderStep[] = [];
   /** The keys that would change, but have a lease or an expiry. */
   readonly #blocked: Uint8Array[] = [];
   readonly #counts = { sources: 0, equal: 0, skipped: 0 };
@@ -90,7 +90,7 @@ export class Planner {
   }
 
   /** Throws a FolderError if a key with a lease or an expiry would change. */
-  finish(): Plan {
+  finish(): FolderPlan {
     const problem = "would change, but has a lease or an expiry: delete the key first, or wait until it ends";
     const problems = this.#blocked.map((key) => `${quoteKey(key)} ${problem}`);
     rejectKeys(problems, "changed", "changed");
@@ -119,7 +119,7 @@ function isBlocked({ key, source, target }: Pair, { reason }: Skip, rules: Rules
   return skipOfPair({ key, source }, rules) === undefined && Buffer.compare(source.value, target.value) !== 0;
 }
 
-function stepOf({ key, source, target }: Pair, { deletes, moves }: Rules): Step | undefined {
+function stepOf({ key, source, target }: Pair, { deletes, moves }: Rules): FolderStep | undefined {
   const [before, after] = [target?.value, source?.value];
   const changes: PlannedChange[] = [];
   const conditions = [{ key, modRevision: target?.modRevision ?? 0 }];

@@ -21,7 +21,7 @@ import { quoteKey } from "../import/key-loader.ts";
 import { type FileFormat, normalizationNote, problemOfName, rawAdvice, valueOfText } from "./file-format.ts";
 import { FolderError } from "./folder-error.ts";
 import { bytesMax, checkSize } from "./plan.ts";
-import type { Entry } from "./skip.ts";
+import type { FolderEntry } from "./skip.ts";
 
 const dot = 0x2e;
 /** In case a link or a pipe has replaced the file since it was examined. */
@@ -29,7 +29,7 @@ const openFlags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLO
 /** How long the reading keeps Ctrl-C and the progress text waiting. */
 const blockingMsMax = 20;
 
-export interface ReadOptions extends FileFormat {
+export interface ReadDirectoryOptions extends FileFormat {
   readonly signal: AbortSignal;
   readonly onFile: (count: number) => void;
   /** Called for each file or directory whose name begins with a dot. */
@@ -39,9 +39,9 @@ export interface ReadOptions extends FileFormat {
 }
 
 /** Returns the keys in ascending order. Throws a FolderError, or the system's error. */
-export async function readDirectory(directory: string, options: ReadOptions): Promise<Entry[]> {
+export async function readDirectory(directory: string, options: ReadDirectoryOptions): Promise<FolderEntry[]> {
   const { folder, isRaw, onFile } = options;
-  const entries: Entry[] = [];
+  const entries: FolderEntry[] = [];
   const paths = new Map<string, string>();
   let bytes = 0;
   let resumedAt = performance.now();
@@ -71,7 +71,7 @@ export async function readDirectory(directory: string, options: ReadOptions): Pr
 function* filesBelow(
   directory: string,
   parentName: string,
-  options: ReadOptions,
+  options: ReadDirectoryOptions,
 ): Generator<{ readonly path: string; readonly name: string }, void, void> {
   // Not `join`: it would drop "link/.." without following the link.
   const parent = directory.endsWith(sep) ? directory : `${directory}${sep}`;

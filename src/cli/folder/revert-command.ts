@@ -9,10 +9,10 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import { adviceOnKey } from "../io/advice.ts";
 import { keyOf, numberFlag } from "../io/open-client.ts";
-import { FolderError, folderOf, notify } from "./folder-error.ts";
-import { type Connection, currentPosition, keyAt, keysAt, pairsOf, positionOf } from "./read-keys.ts";
+import { FolderError, notify, parseFolderArgument } from "./folder-error.ts";
+import { clusterRevisionOf, currentPosition, type KeyReader, keyAt, keysAt, pairByKey } from "./read-keys.ts";
 import { runPlan, type Sides } from "./run-plan.ts";
-import type { Entry } from "./skip.ts";
+import type { FolderEntry } from "./skip.ts";
 
 const backupAdvice = "a backup may have the earlier values: see balsa backups restore --help";
 
@@ -21,7 +21,7 @@ export async function runRevert(argument: string, flags: Flags): Promise<number>
   const isFolder = flags["prefix"] === true;
   const revision = numberFlag(flags, "to");
   if (isFolder && revision === undefined) throw new UsageError("--prefix needs --to <revision>");
-  const key = isFolder ? folderOf(argument) : Buffer.from(keyOf([argument]));
+  const key = isFolder ? parseFolderArgument(argument) : Buffer.from(keyOf([argument]));
   return await runPlan({
     flags,
     rules: { deletes: true },
@@ -44,7 +44,7 @@ export async function runRevert(argument: string, flags: Flags): Promise<number>
   });
 }
 
-async function readNewestChange({ client, signal }: Connection, key: Buffer): Promise<Sides> {
+async function readNewestChange({ client, signal }: KeyReader, key: Buffer): Promise<Sides> {
   const { revision, since, changes } = await historyPage(client, { key, limit: 1, signal });
   const [change] = changes;
   if (change === undefined) {
@@ -55,14 +55,14 @@ async function readNewestChange({ client, signal }: Connection, key: Buffer): Pr
   // Only the put that created a key shows that it was absent.
   if (change.previous === undefined && target?.version !== 1)
     throw new FolderError(`the history lacks the previous value of ${quoteKey(key)}; ${backupAdvice}`);
-  return { position: positionOf(client, revision), pairs: [{ key, source: change.previous, target }] };
+  return { position: clusterRevisionOf(client, revision), pairs: [{ key, source: change.previous, target }] };
 }
 
-async function readRevision(connection: Connection, key: Buffer, revision: number, read: typeof keyAt): Promise<Sides> {
+async function readRevision(connection: KeyReader, key: Buffer, revision: number, read: typeof keyAt): Promise<Sides> {
   const position = await currentPosition(connection, key);
   if (revision > position.revision)
     throw new FolderError(`the history lacks revision ${revision}: the cluster is at revision ${position.revision}`);
-  async function* past(): AsyncGenerator<Entry, void, void> {
+  async function* past(): AsyncGenerator<FolderEntry, void, void> {
     try {
       yield* read(connection, { ...position, revision }, key);
     } catch (cause) {
@@ -72,5 +72,5 @@ async function readRevision(connection: Connection, key: Buffer, revision: numbe
       throw new FolderError(`the history lacks revision ${revision}: ${reason}; ${backupAdvice}`);
     }
   }
-  return { position, pairs: pairsOf(past(), read(connection, position, key)) };
+  return { position, pairs: pairByKey(past(), read(connection, position, key)) };
 }

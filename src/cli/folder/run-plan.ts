@@ -8,14 +8,14 @@ import type { Flags } from "../args/resolve.ts";
 import { urlOf } from "../backup/replace-advice.ts";
 import { confirmLoss } from "../io/confirm.ts";
 import { openClient, outputOf, runAndClose, untilInterrupted } from "../io/open-client.ts";
-import { ChangePrinter } from "../io/print-change.ts";
-import { type Progress, withProgressText } from "../io/progress.ts";
+import { BufferedChangePrinter } from "../io/print-change.ts";
+import { type ProgressText, withProgressText } from "../io/progress.ts";
 import { FolderError, notify, reportFailure } from "./folder-error.ts";
 import { fitToNodes } from "./node-limits.ts";
-import { type Pair, type Plan, Planner, type Rules, type Step } from "./plan.ts";
-import type { Connection, Position } from "./read-keys.ts";
+import { type FolderPlan, type FolderStep, type Pair, Planner, type Rules } from "./plan.ts";
+import type { ClusterRevision, KeyReader } from "./read-keys.ts";
 import { skipText } from "./skip.ts";
-import { comparesMax, comparesOf } from "./transactions.ts";
+import { comparesMax, countCompares } from "./transactions.ts";
 import { PlanWriter } from "./write-plan.ts";
 
 /** The exit code of `--dry-run` if a key would change. */
@@ -23,18 +23,18 @@ const differsCode = 3;
 
 export interface Sides {
   /** Where the target was read. */
-  readonly position: Position;
+  readonly position: ClusterRevision;
   readonly pairs: AsyncIterable<Pair> | Iterable<Pair>;
 }
 
 export interface PlanRequest {
   readonly flags: Flags;
   readonly rules: Rules;
-  read(connection: Connection, progress: Progress): Promise<Sides>;
+  read(connection: KeyReader, progress: ProgressText): Promise<Sides>;
   /** Throws a FolderError for a plan that the command rejects. */
-  check(plan: Plan): void;
+  check(plan: FolderPlan): void;
   /** Like `check`, but runs after the plan is printed, so that its notices come last. */
-  review?(plan: Plan): void;
+  review?(plan: FolderPlan): void;
   /** What to do after a write with an unknown outcome. */
   readonly adviceIfUnknown?: string;
 }
@@ -48,10 +48,10 @@ export async function runPlan(request: PlanRequest): Promise<number> {
 
 class PlanRun {
   readonly #request: PlanRequest;
-  readonly #connection: Connection;
+  readonly #connection: KeyReader;
   readonly #writer: PlanWriter;
 
-  constructor(request: PlanRequest, connection: Connection) {
+  constructor(request: PlanRequest, connection: KeyReader) {
     this.#request = request;
     this.#connection = connection;
     this.#writer = new PlanWriter(connection);
@@ -88,7 +88,7 @@ class PlanRun {
     }
   }
 
-  async #plan(progress: Progress): Promise<{ readonly plan: Plan; readonly position: Position }> {
+  async #plan(progress: ProgressText): Promise<{ readonly plan: FolderPlan; readonly position: ClusterRevision }> {
     const { position, pairs } = await this.#request.read(this.#connection, progress);
     const planner = new Planner(this.#request.rules);
     let count = 0;
@@ -101,9 +101,9 @@ class PlanRun {
     return { plan: planner.finish(), position };
   }
 
-  async #print({ changes }: Plan): Promise<void> {
+  async #print({ changes }: FolderPlan): Promise<void> {
     const { flags } = this.#request;
-    const printer = new ChangePrinter({
+    const printer = new BufferedChangePrinter({
       output: outputOf(flags),
       withValues: printsValues(flags),
       omitsCommonLines: true,
@@ -114,7 +114,12 @@ class PlanRun {
     await printer.flush();
   }
 
-  async #write(batches: (readonly Step[])[], { cluster }: Position, total: number, progress: Progress): Promise<void> {
+  async #write(
+    batches: (readonly FolderStep[])[],
+    { cluster }: ClusterRevision,
+    total: number,
+    progress: ProgressText,
+  ): Promise<void> {
     const revisions: number[] = [];
     for (const steps of batches) {
       progress.text = `writing: ${this.#writer.written} of ${countOf(total)}`;
@@ -144,7 +149,7 @@ function countOf(changes: number): string {
   return changes === 1 ? "1 change" : `${changes} changes`;
 }
 
-function summaryOf({ changes, equal, skipped }: Plan, { revision }: Position): string {
+function summaryOf({ changes, equal, skipped }: FolderPlan, { revision }: ClusterRevision): string {
   const counts = ["create", "update", "delete"].map(
     (action) => `${changes.filter((change) => change.action === action).length} to ${action}`,
   );
@@ -152,9 +157,9 @@ function summaryOf({ changes, equal, skipped }: Plan, { revision }: Position): s
   return `at revision ${revision}: ${plan}; ${equal} equal, ${skipped} skipped`;
 }
 
-function tooLargeText({ steps }: Plan, transactions: number): string {
+function tooLargeText({ steps }: FolderPlan, transactions: number): string {
   const limit =
-    comparesOf(steps) > comparesMax
+    countCompares(steps) > comparesMax
       ? `one transaction holds ${comparesMax} changes, or ${comparesMax / 2} keys of a move`
       : "the plan is too large for one request";
   return `${limit}: --no-atomic writes it in ${transactions} transactions, between which readers see a part of it`;

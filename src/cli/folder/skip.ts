@@ -6,12 +6,12 @@
 import { isUtf8 } from "node:buffer";
 import type { Item } from "../../client/api/item.ts";
 import { isReserved } from "../backup/comparison.ts";
-import { keyName, quoteKey } from "../import/key-loader.ts";
+import { latin1Key, quoteKey } from "../import/key-loader.ts";
 
 const slash = 0x2f;
 
 /** A key as it is or was stored, or as a file defines it. */
-export type Entry = Pick<Item, "key" | "value"> & Partial<Item>;
+export type FolderEntry = Pick<Item, "key" | "value"> & Partial<Item>;
 
 export interface Skip {
   readonly key: Uint8Array;
@@ -31,7 +31,7 @@ export function skipText({ key, reason }: Skip): string {
   return `skipped ${quoteKey(key)}: ${reasons[reason]}`;
 }
 
-export function skipOf(entry: Entry | undefined): Skip | undefined {
+export function skipOf(entry: FolderEntry | undefined): Skip | undefined {
   if (entry === undefined) return undefined;
   const { key, value, lease = null, expires } = entry;
   if (isReserved(key, [value])) return { key, reason: "reserved" };
@@ -40,17 +40,17 @@ export function skipOf(entry: Entry | undefined): Skip | undefined {
 }
 
 /** For the commands with files. Consul stores a folder as such a key, which no file can represent. */
-export function folderSkipOf(entry: Entry | undefined): Skip | undefined {
+export function folderSkipOf(entry: FolderEntry | undefined): Skip | undefined {
   return entry?.value.length === 0 && entry.key.at(-1) === slash ? { key: entry.key, reason: "folder" } : undefined;
 }
 
 /** For the commands with files. The folder's own name may have such a part. */
 export function dotSkipOf(key: Uint8Array, folder: Uint8Array): Skip | undefined {
-  return /(^|\/)\./.test(keyName(key.subarray(folder.length))) ? { key, reason: "dot" } : undefined;
+  return /(^|\/)\./.test(latin1Key(key.subarray(folder.length))) ? { key, reason: "dot" } : undefined;
 }
 
 /** For `exec` and `follow`, which only read, and so also take keys with a lease or an expiry. */
-export function settingSkipOf(entry: Entry, folder: Uint8Array): Skip | undefined {
+export function settingSkipOf(entry: FolderEntry, folder: Uint8Array): Skip | undefined {
   const { key } = entry;
   return isUtf8(key) ? (dotSkipOf(key, folder) ?? folderSkipOf(entry)) : { key, reason: "binary" };
 }

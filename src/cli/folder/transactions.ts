@@ -4,14 +4,14 @@
  */
 
 import { type Transaction, transactionRequest } from "../../client/api/transaction.ts";
-import type { Step } from "./plan.ts";
+import type { FolderStep } from "./plan.ts";
 
 /** A step has no more operations than compares, and both have this limit. */
 export const comparesMax = 128;
 /** The smallest limit that a node has for a request's body. A value that is larger by itself has a larger limit. */
 export const bodyBytesMin: number = 2 * 1024 * 1024;
 
-export function transactionOf(steps: readonly Step[]): Transaction {
+export function transactionOf(steps: readonly FolderStep[]): Transaction {
   return {
     if: steps.flatMap(({ conditions }) =>
       conditions.map(
@@ -24,24 +24,24 @@ export function transactionOf(steps: readonly Step[]): Transaction {
   };
 }
 
-export function bodyBytesOf(steps: readonly Step[]): number {
+export function measureBody(steps: readonly FolderStep[]): number {
   return transactionRequest(transactionOf(steps)).body?.length ?? 0;
 }
 
-export function comparesOf(steps: readonly Step[]): number {
+export function countCompares(steps: readonly FolderStep[]): number {
   return steps.reduce((sum, { conditions }) => sum + conditions.length, 0);
 }
 
-export function changesOf(steps: readonly Step[]): number {
+export function countStepChanges(steps: readonly FolderStep[]): number {
   return steps.reduce((sum, { changes }) => sum + changes.length, 0);
 }
 
 /** Divides the steps into those of each transaction, and keeps their order. */
-export function batchesOf(steps: readonly Step[]): Step[][] {
-  const batches: Step[][] = [];
+export function splitIntoTransactions(steps: readonly FolderStep[]): FolderStep[][] {
+  const batches: FolderStep[][] = [];
   let [compares, bytes] = [0, 0];
   for (const step of steps) {
-    const stepBytes = bodyBytesOf([step]);
+    const stepBytes = measureBody([step]);
     compares += step.conditions.length;
     bytes += stepBytes;
     const last = batches.at(-1);

@@ -13,7 +13,7 @@ import { FolderError, notify, rejectKeys } from "./folder-error.ts";
 /** Node.js lifts the limit of Windows. */
 const pathBytesMax = process.platform === "win32" ? 32_000 : process.platform === "linux" ? 4_095 : 1_023;
 
-export interface WriteOptions {
+export interface WriteDirectoryOptions {
   readonly signal: AbortSignal;
   readonly onFile?: (count: number) => void;
   /** The mode of the files, before the umask. Default: for their owner only. */
@@ -40,7 +40,7 @@ export async function requireEmpty(directory: string): Promise<void> {
 export async function writeDirectory(
   directory: string,
   files: readonly FileContent[],
-  { signal, onFile, mode = 0o600 }: WriteOptions,
+  { signal, onFile, mode = 0o600 }: WriteDirectoryOptions,
 ): Promise<void> {
   const pathOf = (name: string): string => `${directory}${sep}${name}`;
   const tooLong = files.filter(({ name }) => Buffer.byteLength(resolve(pathOf(name))) > pathBytesMax);

@@ -4,7 +4,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { transactionRequest, transactionResultOf } from "../../client/api/transaction.ts";
+import { parseTransactionResult, transactionRequest } from "../../client/api/transaction.ts";
 import { isNotApplied } from "../../client/call/call.ts";
 import { expectJson } from "../../client/call/cluster-link.ts";
 import type { KnownCluster } from "../../client/call/known-cluster.ts";
@@ -13,20 +13,20 @@ import { readExisting } from "../backup/existing-keys.ts";
 import { quoteKey } from "../import/key-loader.ts";
 import { FolderError } from "./folder-error.ts";
 import { largestIn, tooLargeText } from "./node-limits.ts";
-import type { Step } from "./plan.ts";
-import type { Connection } from "./read-keys.ts";
-import { changesOf, transactionOf } from "./transactions.ts";
+import type { FolderStep } from "./plan.ts";
+import type { KeyReader } from "./read-keys.ts";
+import { countStepChanges, transactionOf } from "./transactions.ts";
 
 const namedKeysMax = 5;
 
 export class PlanWriter {
-  readonly #connection: Connection;
+  readonly #connection: KeyReader;
   /** The number of changes that the cluster has acknowledged. */
   written = 0;
   /** The number of changes in a transaction that may or may not have been applied. */
   uncertain = 0;
 
-  constructor(connection: Connection) {
+  constructor(connection: KeyReader) {
     this.#connection = connection;
   }
 
@@ -34,18 +34,18 @@ export class PlanWriter {
    * Writes one transaction, only in this cluster, and returns its revision. The client repeats it under the same request
    * id if its response is lost. Throws a FolderError after a conflict.
    */
-  async write(steps: readonly Step[], cluster: KnownCluster): Promise<number> {
+  async write(steps: readonly FolderStep[], cluster: KnownCluster): Promise<number> {
     const { client, signal } = this.#connection;
     const request = { ...transactionRequest(transactionOf(steps)), cluster };
     signal.throwIfAborted();
-    this.uncertain = changesOf(steps);
+    this.uncertain = countStepChanges(steps);
     try {
       const response = await internalsOf(client).link.write(request, { signal });
-      const { succeeded, revision } = transactionResultOf(expectJson(response));
+      const { succeeded, revision } = parseTransactionResult(expectJson(response));
       this.uncertain = 0;
       if (!succeeded)
         throw new FolderError(`conflict: ${await this.#changedKeys(steps)} changed after the plan was made`);
-      this.written += changesOf(steps);
+      this.written += countStepChanges(steps);
       return revision;
     } catch (cause) {
       if (!isNotApplied(cause)) throw cause;
@@ -56,7 +56,7 @@ export class PlanWriter {
   }
 
   /** Needs a second request, because a full transaction has no capacity for reads. */
-  async #changedKeys(steps: readonly Step[]): Promise<string> {
+  async #changedKeys(steps: readonly FolderStep[]): Promise<string> {
     const { client, signal } = this.#connection;
     const conditions = steps.flatMap((step) => step.conditions);
     try {

@@ -9,7 +9,7 @@ import { claimStdin, isStdin } from "../args/file-name.ts";
 import type { Flags } from "../args/resolve.ts";
 import { printFields } from "../backup/backup-print.ts";
 import { makePrivate } from "../backup/backup-stream.ts";
-import { folderOf } from "../folder/folder-error.ts";
+import { parseFolderArgument } from "../folder/folder-error.ts";
 import { adviceOnPattern } from "../io/advice.ts";
 import { outputOf, printNotice, withClient } from "../io/open-client.ts";
 import { printJsonLines } from "../io/print-items.ts";
@@ -43,7 +43,7 @@ function noKeysMessage(prefix: string): string {
 
 /** Returns the exit code. Lines of JSON from a pipe are stored up to the first invalid one. Other input is validated first. */
 export async function runImport(file: string | undefined, folder: string | undefined, flags: Flags): Promise<number> {
-  const prefix = folder === undefined ? Buffer.alloc(0) : folderOf(folder);
+  const prefix = folder === undefined ? Buffer.alloc(0) : parseFolderArgument(folder);
   const path = file === undefined || isStdin(file) ? undefined : file;
   return await withClient(flags, true, async (client, progress) => {
     if (path === undefined) {

@@ -12,12 +12,12 @@ import { documentsIn } from "../../base/json/scan.ts";
 import { formatPosition } from "../../base/text/position.ts";
 import { EntryReader, type Store, storeOf, type Warn } from "./import-entry.ts";
 import {
-  type Fields,
   ImportError,
   type ImportedItem,
   isBase64,
   itemFields,
   knownFields,
+  type LineFields,
   parseImportedItem,
   parseNumbersAsText,
   requireKey,
@@ -55,11 +55,11 @@ function parse(fullText: string, { text, at }: { readonly text: string; readonly
   return parseNumbersAsText(text);
 }
 
-function isEtcdResponse(fields: Fields): boolean {
+function isEtcdResponse(fields: LineFields): boolean {
   return Array.isArray(fields["kvs"]) || (isObject(fields["header"]) && "revision" in fields["header"]);
 }
 
-function isItem(fields: Fields): boolean {
+function isItem(fields: LineFields): boolean {
   const names = Object.keys(fields);
   if (names.includes("key") || names.includes("keyBase64")) return true;
   return names.some((name) => name.startsWith("value")) && names.every((name) => itemFields.includes(name));
@@ -73,7 +73,7 @@ function itemsOfDocument(document: unknown, warn: Warn): readonly ImportedItem[]
   const items = eachEntry(document, "entry", parseImportedItem);
   // `consul kv import` takes entries without flags, too.
   const mayBeConsul = document.every(
-    (entry: Fields) => Object.keys(entry).length === 2 && "key" in entry && isBase64(entry["value"]),
+    (entry: LineFields) => Object.keys(entry).length === 2 && "key" in entry && isBase64(entry["value"]),
   );
   if (mayBeConsul && items.some(({ value }) => value.byteLength > 0)) {
     throw new ImportError(
@@ -83,7 +83,7 @@ function itemsOfDocument(document: unknown, warn: Warn): readonly ImportedItem[]
   return items;
 }
 
-function itemsOfEtcd(response: Fields, warn: Warn): readonly ImportedItem[] {
+function itemsOfEtcd(response: LineFields, warn: Warn): readonly ImportedItem[] {
   const { kvs = [], more, count = "0" } = knownFields(response, etcdResponseFields);
   if (!Array.isArray(kvs)) throw new ImportError("kvs is not an array");
   if (kvs.length === 0 && count !== "0")

@@ -87,7 +87,7 @@ export function textOfLine(line: Buffer, place = ""): string {
 const ignored = ["createRevision", "modRevision", "version", "lease"];
 export const itemFields: readonly string[] = ["key", "keyBase64", "value", "valueBase64", "expires", ...ignored];
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type LineFields = Readonly<Record<string, unknown>>;
 
 /** The numbers that an import reads become strings. Undefined for an empty line. Throws an ImportError. */
 export function entryOfLine(line: Buffer): unknown {
@@ -125,7 +125,7 @@ export function parseImportedItem(value: unknown): ImportedItem {
   return { ...item, expires: new Date(ms) };
 }
 
-export function knownFields(value: unknown, known: readonly string[]): Fields {
+export function knownFields(value: unknown, known: readonly string[]): LineFields {
   if (!isObject(value)) throw new ImportError('not a JSON object, as {"key":"a","value":"1"}');
   const unknown = Object.keys(value).find((name) => !known.includes(name));
   if (unknown !== undefined) throw new ImportError(`the field ${JSON.stringify(unknown)} is unknown here`);
@@ -137,7 +137,7 @@ export function requireKey(key: Uint8Array): Uint8Array {
   return key;
 }
 
-function bytesIn(fields: Fields, name: "key" | "value"): Uint8Array {
+function bytesIn(fields: LineFields, name: "key" | "value"): Uint8Array {
   const text = fields[name];
   const base64 = fields[`${name}Base64`];
   if (text !== undefined && base64 !== undefined) throw new ImportError(`${name} and ${name}Base64 exclude each other`);

@@ -19,7 +19,7 @@ const attemptsMax = 50;
 /** Longer keys are shortened in messages. */
 const quotedBytesMax = 200;
 
-export interface KeyChange {
+export interface LoaderChange {
   readonly key: Uint8Array;
   /** Null deletes the key. */
   readonly value: Uint8Array | null;
@@ -29,14 +29,14 @@ export interface KeyChange {
   readonly modRevision?: number | undefined;
 }
 
-export interface LoadedKey extends KeyChange {
+export interface LoadedKey extends LoaderChange {
   readonly value: Uint8Array;
 }
 
 /** Takes rejected changes, and returns those to try next: the same `key` objects, with new conditions. */
 export type ConflictResolver<Change> = (changes: readonly Change[]) => Promise<readonly Change[]>;
 
-export class KeyLoader<Change extends KeyChange = LoadedKey> {
+export class KeyLoader<Change extends LoaderChange = LoadedKey> {
   readonly #client: Pick<BalsaClient, "put" | "txn">;
   readonly #resolve: ConflictResolver<Change>;
   readonly #keysMax: number;
@@ -63,7 +63,7 @@ export class KeyLoader<Change extends KeyChange = LoadedKey> {
   /** If a key is added twice, the later value wins. */
   async add(change: Change): Promise<void> {
     const bytes = sizeOf(change);
-    const name = keyName(change.key);
+    const name = latin1Key(change.key);
     if (this.#batch.size >= this.#keysMax || this.#bytes + bytes > bytesMax || this.#batch.has(name))
       await this.flush();
     if (bytes > bytesMax) return await this.#store([change]);
@@ -142,11 +142,11 @@ export class KeyLoader<Change extends KeyChange = LoadedKey> {
   }
 }
 
-function operationOf({ key, value, ttlMs, expires }: KeyChange): Operation {
+function operationOf({ key, value, ttlMs, expires }: LoaderChange): Operation {
   return value === null ? { delete: { key } } : { put: { key, value, ttlMs, expires } };
 }
 
-function sizeOf({ key, value }: KeyChange): number {
+function sizeOf({ key, value }: LoaderChange): number {
   return key.byteLength + (value?.byteLength ?? 0);
 }
 
@@ -156,7 +156,7 @@ function conditionOf(modRevision: number | undefined): Condition | undefined {
 }
 
 /** One character for each byte, so that no key is altered. */
-export function keyName(key: Uint8Array): string {
+export function latin1Key(key: Uint8Array): string {
   return Buffer.from(key).toString("latin1");
 }
 

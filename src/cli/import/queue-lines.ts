@@ -17,14 +17,14 @@ import {
   itemFolder,
   leadFolder,
   lineFolder,
-  lineKeyOf,
+  parseLineKey,
   pointerFolder,
   ticketFolder,
   waitingFolder,
 } from "../../base/queue-format.ts";
 import type { Operation } from "../../client/api/transaction.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import { keyName, type LoadedKey, quoteKey } from "./key-loader.ts";
+import { type LoadedKey, latin1Key, quoteKey } from "./key-loader.ts";
 
 interface ItemRecord {
   readonly id: string;
@@ -93,7 +93,7 @@ async function readLines(client: BalsaClient, queue: string): Promise<Map<string
 
 /** Ignores all keys but a line's own, and those of the items behind its front. */
 function addToLines(lines: Map<string, Line>, queue: string, item: Pick<LoadedKey, "key" | "value">): void {
-  const { line: name, since, number } = lineKeyOf(keyName(item.key).slice(queue.length)) ?? {};
+  const { line: name, since, number } = parseLineKey(latin1Key(item.key).slice(queue.length)) ?? {};
   if (name === undefined) return;
   const record = itemRecordOf(item);
   if (record === undefined) return;

@@ -4,7 +4,7 @@
  * running items and repeats, and so would be loaded too early.
  */
 
-import { groupRecordOf } from "../../base/group-record.ts";
+import { parseGroupRecord } from "../../base/group-record.ts";
 import {
   batchFolder,
   behindPrefix,
@@ -25,8 +25,8 @@ import {
 } from "../../base/queue-format.ts";
 import { isGroupKey, queueKeyKindOf, queuePrefixIn, signalKeyOf } from "../../base/recipe-keys.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import { batchRecordOf, progressOf } from "../../client/recipes/queue/batches/record.ts";
-import { type KeyLoader, keyName, type LoadedKey } from "./key-loader.ts";
+import { batchProgressOf, parseBatchRecord } from "../../client/recipes/queue/batches/record.ts";
+import { type KeyLoader, type LoadedKey, latin1Key } from "./key-loader.ts";
 import { idBelow, readIdsInLines, reconcileLines } from "./queue-lines.ts";
 import { TicketCheck } from "./queue-tickets.ts";
 import type { ValueCheck } from "./queue-values.ts";
@@ -79,9 +79,9 @@ export class QueueOrder {
   }
 
   async add(item: LoadedKey): Promise<void> {
-    const name = keyName(item.key);
+    const name = latin1Key(item.key);
     // An idle group's key holds only a window, which counts in no other cluster.
-    if (isGroupKey(name) && groupRecordOf(item.value)?.places === 0) return;
+    if (isGroupKey(name) && parseGroupRecord(item.value)?.places === 0) return;
     const signal = signalKeyOf(name);
     if (signal !== undefined) this.#signals.add(signal);
     const queue = queuePrefixIn(name);
@@ -113,8 +113,8 @@ export class QueueOrder {
 
   #noteStep(queue: string, name: string, { value }: LoadedKey): void {
     if (name.startsWith(finallyFolder, queue.length)) this.#steps.loaded.add(name);
-    const record = name.startsWith(batchFolder, queue.length) ? batchRecordOf(value) : undefined;
-    if (record?.finally === undefined || progressOf(record, undefined).finished) return;
+    const record = name.startsWith(batchFolder, queue.length) ? parseBatchRecord(value) : undefined;
+    if (record?.finally === undefined || batchProgressOf(record, undefined).finished) return;
     const batch = name.slice(queue.length + batchFolder.length, name.lastIndexOf("/"));
     this.#steps.needed.add(
       `${queuesPrefix}${record.finally}/${finallyKeyOf(queue.slice(queuesPrefix.length, -1), batch)}`,
@@ -131,7 +131,7 @@ export class QueueOrder {
   /** Whether the key belongs to a dead item that is back in its line. Its dead key would end it there. */
   #isRetried({ key }: LoadedKey): boolean {
     const live = this.#live;
-    if (live === undefined || live.retried.size === 0 || !keyName(key).startsWith(live.queue)) return false;
+    if (live === undefined || live.retried.size === 0 || !latin1Key(key).startsWith(live.queue)) return false;
     const id = idBelow([pointerFolder, deadFolder, itemFolder, ticketFolder], live.queue, key);
     return id !== undefined && live.retried.has(id);
   }
@@ -150,7 +150,7 @@ export class QueueOrder {
     );
     this.outdated += held.length - items.length;
     for (const stage of stages.keys()) {
-      for (const item of items) if (stageOf(queue, keyName(item.key)) === stage) await this.#loader.add(item);
+      for (const item of items) if (stageOf(queue, latin1Key(item.key)) === stage) await this.#loader.add(item);
       await this.#loader.flush();
     }
   }

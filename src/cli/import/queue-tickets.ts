@@ -18,8 +18,8 @@ import {
 import { groupAndBatchFolders, hasGroupRate, isGroupOrBatchKey, queuePrefixIn } from "../../base/recipe-keys.ts";
 import { keysIn } from "../../client/api/transaction.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import type { Ticket } from "../../client/recipes/queue/layout.ts";
-import { keyName, type LoadedKey, quoteKey } from "./key-loader.ts";
+import type { WrittenTicket } from "../../client/recipes/queue/layout.ts";
+import { type LoadedKey, latin1Key, quoteKey } from "./key-loader.ts";
 
 type KeyValue = Pick<LoadedKey, "key" | "value">;
 
@@ -34,7 +34,7 @@ export class TicketCheck {
   }
 
   async add(item: KeyValue): Promise<void> {
-    const key = keyName(item.key);
+    const key = latin1Key(item.key);
     const prefix = queuePrefixIn(key);
     if (prefix !== this.#queue?.prefix) this.endQueue();
     if (prefix === undefined) return;
@@ -124,7 +124,7 @@ class QueueCheck {
 
   async #read(client: BalsaClient): Promise<void> {
     const { prefix } = this;
-    const nameOf = (key: Uint8Array): string => keyName(key).slice(prefix.length);
+    const nameOf = (key: Uint8Array): string => latin1Key(key).slice(prefix.length);
     // Most queues have none of these keys, which one request shows.
     const { results } = await client.txn({
       then: groupAndBatchFolders.map((folder) => ({ range: { prefix: prefix + folder, limit: 1, values: false } })),
@@ -151,7 +151,7 @@ class QueueCheck {
 
 /** The group and the batch that a ticket names, as `ownerOf` gives them. */
 function ownersIn(ticket: Uint8Array): string[] {
-  const { group, batch } = (parseJson(ticket) ?? {}) as Ticket;
+  const { group, batch } = (parseJson(ticket) ?? {}) as WrittenTicket;
   return [group === undefined ? [] : groupFolder + group, batch === undefined ? [] : batchFolder + batch].flat();
 }
 

@@ -7,8 +7,8 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { deadFolder, itemFolder, runningFolder, waitingFolder } from "../../base/queue-format.ts";
 import { queuePrefixIn } from "../../base/recipe-keys.ts";
-import { runningOf, waitingOf } from "../../client/recipes/queue/layout.ts";
-import { keyName, type LoadedKey, quoteKey } from "./key-loader.ts";
+import { parseRunning, parseWaiting } from "../../client/recipes/queue/layout.ts";
+import { type LoadedKey, latin1Key, quoteKey } from "./key-loader.ts";
 import { idBelow } from "./queue-lines.ts";
 
 /** Takes the keys of an import in their order. Its methods throw once a queue has ended that lacks a value. */
@@ -16,15 +16,15 @@ export class ValueCheck {
   #queue: { readonly prefix: string; readonly items: Set<string>; readonly values: Set<string> } | undefined;
 
   add({ key, value }: Pick<LoadedKey, "key" | "value">): void {
-    const name = keyName(key);
+    const name = latin1Key(key);
     const prefix = queuePrefixIn(name);
     if (prefix !== this.#queue?.prefix) this.endQueue();
     if (prefix === undefined) return;
     this.#queue ??= { prefix, items: new Set(), values: new Set() };
     const isBelow = (folder: string): boolean => name.startsWith(folder, prefix.length);
     let id = idBelow([itemFolder, deadFolder], prefix, key);
-    if (isBelow(waitingFolder)) id = waitingOf(value)?.id;
-    else if (isBelow(runningFolder)) id = runningOf(value)?.id;
+    if (isBelow(waitingFolder)) id = parseWaiting(value)?.id;
+    else if (isBelow(runningFolder)) id = parseRunning(value)?.id;
     if (id !== undefined) this.#queue[isBelow(itemFolder) ? "values" : "items"].add(id);
   }
 

@@ -6,7 +6,7 @@
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../../base/errors/secret.ts";
-import { containsSecret } from "../../base/tls/cluster-secret.ts";
+import { containsClusterSecret } from "../../base/tls/cluster-secret.ts";
 import { isToken, tokenTextIn } from "../../base/tls/token-file.ts";
 import type { TlsOptions } from "../../client/check/client-options.ts";
 import { variableValue } from "../../cluster/options/variables.ts";
@@ -59,7 +59,7 @@ export function tokenOf(flags: Flags, settings: Settings): { readonly token?: st
 /** Errors never include the text, which may contain a secret. */
 function requireToken(text: string, where: string): string {
   if (text === "") throw new UsageError(`${where} is empty`);
-  if (containsSecret(text))
+  if (containsClusterSecret(text))
     throw new UsageError(
       `${where} holds the cluster's secret, which must never be sent: use --secret-file or BALSA_SECRET`,
     );

@@ -5,7 +5,7 @@
  */
 
 import { networkInterfaces } from "node:os";
-import { PeerList, peerSourceOf } from "../../auto/discovery.ts";
+import { PeerList, parsePeerSource } from "../../auto/discovery.ts";
 import { isLoopback, parseAddress } from "../../base/address/address.ts";
 import { resolveHost } from "../../base/dns/lookup.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
@@ -50,7 +50,7 @@ export async function findLocalPeers(
 function peerListIn(env: Variables): PeerList | undefined {
   const text = variableValue(env["BALSA_PEER"], "list");
   try {
-    return text === undefined ? undefined : new PeerList(peerSourceOf(parseList(text)));
+    return text === undefined ? undefined : new PeerList(parsePeerSource(parseList(text)));
   } catch (cause) {
     if (cause instanceof StartError) return undefined;
     throw cause;

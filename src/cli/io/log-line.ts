@@ -15,7 +15,7 @@ export interface LogStyle {
 }
 
 /** Defaults to `info` for unknown text. */
-export function logLevelOf(text: string | undefined): LogLevel {
+export function parseLogLevel(text: string | undefined): LogLevel {
   return levels.find((level) => level === text) ?? "info";
 }
 

@@ -25,7 +25,7 @@ import { findAloneNode } from "./alone-node.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import { OwnerTransport } from "./owner-transport.ts";
 import type { OutputFormat } from "./print.ts";
-import { type Progress, withProgressText } from "./progress.ts";
+import { type ProgressText, withProgressText } from "./progress.ts";
 import { safeText } from "./terminal.ts";
 
 /**
@@ -35,7 +35,7 @@ import { safeText } from "./terminal.ts";
 export async function withClient(
   flags: Flags,
   writes: boolean,
-  work: (client: BalsaClient, progress: Progress) => Promise<number>,
+  work: (client: BalsaClient, progress: ProgressText) => Promise<number>,
   localEndpoint?: LocalEndpoint,
 ): Promise<number> {
   const client = await openClient(flags, 2, localEndpoint);
@@ -178,7 +178,7 @@ export function listFlag(flags: Flags, name: string): readonly string[] {
   return Array.isArray(value) ? value.map(String) : [];
 }
 
-/** For an option that `timeOf` has parsed. */
+/** For an option that `parseTimeArgument` has parsed. */
 export function dateFlag(flags: Flags, name: string): Date | undefined {
   const ms = numberFlag(flags, name);
   return ms === undefined ? undefined : new Date(ms);
@@ -200,7 +200,7 @@ export function untilInterrupted(): AbortSignal {
 }
 
 /** Reads stdin to its end. Hides the progress text meanwhile, because the user may be typing. */
-export async function readStdin(what: string, progress: Progress): Promise<Uint8Array> {
+export async function readStdin(what: string, progress: ProgressText): Promise<Uint8Array> {
   claimStdin(what);
   const { text } = progress;
   progress.text = "";
@@ -223,7 +223,7 @@ export function keyOf(args: readonly string[]): string {
 }
 
 /** Returns the argument's range, else that of `--start` and `--end`. Undefined if neither is given. */
-export function rangeOf<R>(named: R | undefined, flags: Flags): R | KeyRange | undefined {
+export function selectedRange<R>(named: R | undefined, flags: Flags): R | KeyRange | undefined {
   const start = textFlag(flags, "start");
   const end = textFlag(flags, "end");
   if (named === undefined) {

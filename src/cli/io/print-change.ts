@@ -9,7 +9,7 @@ import { textOf } from "../../base/bytes.ts";
 import { jsonField } from "../../client/support/bytes.ts";
 import { cellOfBytes, type OutputFormat } from "./print.ts";
 import { writeStdoutOrFail } from "./stdout.ts";
-import { escapeLine, paint, type Tone } from "./terminal.ts";
+import { escapeLine, paint, type TerminalTone } from "./terminal.ts";
 
 const chunkCharsMin = 32 * 1024;
 
@@ -33,7 +33,7 @@ interface PrinterOptions {
 }
 
 /** Prints many small changes in one write. Throws if stdout fails: nothing may change unless the user has the plan. */
-export class ChangePrinter {
+export class BufferedChangePrinter {
   readonly #options: PrinterOptions;
   #unprinted = "";
 
@@ -94,6 +94,6 @@ function withoutCommonLines(before: readonly string[], after: readonly string[])
   return [before.slice(first, before.length - last), after.slice(first, after.length - last)];
 }
 
-function linesText(sign: string, lines: readonly string[], tone: Tone): string {
+function linesText(sign: string, lines: readonly string[], tone: TerminalTone): string {
   return lines.map((line) => `  ${paint(`${sign} ${escapeLine(line)}`, tone)}\n`).join("");
 }

@@ -17,7 +17,7 @@ import { safeBytes, safeText } from "./terminal.ts";
 
 export type OutputFormat = "simple" | "table" | "json";
 
-export interface NodeStatus {
+export interface EndpointStatus {
   readonly endpoint: URL;
   readonly status: JsonObject;
 }
@@ -38,7 +38,7 @@ export function printValue(output: OutputFormat, key: string, found: KeyValue): 
 const statusColumns = ["id", "role", "term", "leader", "commitIndex", "appliedIndex", "revision", "version"] as const;
 
 /** Prints one line per node. `json` prints an array of the responses, each with its endpoint. */
-export function printStatus(output: OutputFormat, responses: readonly NodeStatus[]): void {
+export function printStatus(output: OutputFormat, responses: readonly EndpointStatus[]): void {
   if (output === "json")
     return printJson(responses.map(({ endpoint, status }) => ({ endpoint: baseOf(endpoint), ...status })));
   const rows = responses.map(({ endpoint, status }) => [

@@ -6,12 +6,15 @@
 import { withProgress } from "../../cluster/launch/progress.ts";
 
 /** The text that a terminal shows during a slow command. Empty text shows nothing. */
-export interface Progress {
+export interface ProgressText {
   text: string;
 }
 
 /** Shows `text` while `work` runs. `work` may replace the text. */
-export function withProgressText<Result>(text: string, work: (progress: Progress) => Promise<Result>): Promise<Result> {
+export function withProgressText<Result>(
+  text: string,
+  work: (progress: ProgressText) => Promise<Result>,
+): Promise<Result> {
   const progress = { text };
   return withProgress(
     () => progress.text,

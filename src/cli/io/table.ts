@@ -4,7 +4,7 @@
  */
 
 import { writeOut } from "./stdout.ts";
-import { escapeLine, paint, type Tone, widthOf } from "./terminal.ts";
+import { countColumns, escapeLine, paint, type TerminalTone } from "./terminal.ts";
 
 type Row = readonly string[];
 
@@ -12,7 +12,7 @@ type Row = readonly string[];
 const columnWidthMax = 80;
 
 /** By column and cell. Keys, values and names are never coloured by their content. */
-const tones: ReadonlyMap<string, Tone> = new Map([
+const tones: ReadonlyMap<string, TerminalTone> = new Map([
   ["role leader", "good"],
   ["role candidate", "warning"],
   ["role preCandidate", "warning"],
@@ -62,7 +62,7 @@ export class TerminalTable {
 
   constructor(head: Row) {
     this.#head = head;
-    this.#widths = head.map(widthOf);
+    this.#widths = head.map(countColumns);
   }
 
   /** Returns whole lines. The first part starts with the header, or says that there are no rows. */
@@ -71,19 +71,20 @@ export class TerminalTable {
     const escaped = rows.map((row) => row.map(escapeLine));
     this.#widths = this.#widths.map((before, column) =>
       escaped
-        .map((row) => widthOf(row[column] ?? ""))
+        .map((row) => countColumns(row[column] ?? ""))
         .reduce((widest, width) => (width > columnWidthMax ? widest : Math.max(widest, width)), before),
     );
     const rule = this.#widths.map((width) => "-".repeat(width));
     const header = this.#hasHeader ? [] : [this.#line(this.#head, () => "heading"), this.#line(rule, () => "faint")];
     this.#hasHeader = true;
-    const toneOf = (cell: string, column: number): Tone | undefined => tones.get(`${this.#head[column]} ${cell}`);
+    const toneOf = (cell: string, column: number): TerminalTone | undefined =>
+      tones.get(`${this.#head[column]} ${cell}`);
     return [...header, ...escaped.map((row) => this.#line(row, toneOf))].join("");
   }
 
-  #line(row: Row, toneOf: (cell: string, column: number) => Tone | undefined): string {
+  #line(row: Row, toneOf: (cell: string, column: number) => TerminalTone | undefined): string {
     const cells = row.map((cell, column) => {
-      const padding = column === row.length - 1 ? 0 : Math.max(0, (this.#widths[column] ?? 0) - widthOf(cell));
+      const padding = column === row.length - 1 ? 0 : Math.max(0, (this.#widths[column] ?? 0) - countColumns(cell));
       return `${paint(cell, toneOf(cell, column))}${" ".repeat(padding)}`;
     });
     return `${cells.join("  ")}\n`;
@@ -92,7 +93,7 @@ export class TerminalTable {
 
 /** One record on a terminal, with a line for each field. */
 export function printRecord(fields: Readonly<Record<string, string>>): void {
-  const width = Math.max(...Object.keys(fields).map(widthOf));
+  const width = Math.max(...Object.keys(fields).map(countColumns));
   for (const [name, value] of Object.entries(fields)) {
     const cell = paint(escapeLine(value), tones.get(`${name} ${value}`));
     writeOut(`${paint(name, "heading")}${" ".repeat(width - name.length)}  ${cell}\n`);

@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer";
 
 const toneCodes = { heading: 1, faint: 2, bad: 31, good: 32, warning: 33 } as const;
 
-export type Tone = keyof typeof toneCodes;
+export type TerminalTone = keyof typeof toneCodes;
 
 /** Only a terminal gets colour. `NO_COLOR` takes precedence over `FORCE_COLOR`, and that over `TERM`. */
 export function hasColor(stream: { readonly isTTY?: boolean }, variables: NodeJS.ProcessEnv = process.env): boolean {
@@ -17,7 +17,7 @@ export function hasColor(stream: { readonly isTTY?: boolean }, variables: NodeJS
 }
 
 /** For stdout. `text` must be escaped already. */
-export function paint(text: string, tone: Tone | undefined): string {
+export function paint(text: string, tone: TerminalTone | undefined): string {
   return tone === undefined || !hasColor(process.stdout) ? text : `\u001b[${toneCodes[tone]}m${text}\u001b[0m`;
 }
 
@@ -56,7 +56,7 @@ const doubleWidth =
   /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\ua960-\ua97f\uac00-\ud7a3\uf900-\ufaff\ufe10-\ufe19\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{16fe0}-\u{1b2ff}\u{1f200}-\u{1f265}\u{20000}-\u{3fffd}]/u;
 
 /** The number of columns that escaped text takes. */
-export function widthOf(text: string): number {
+export function countColumns(text: string): number {
   if (/^[ -~]*$/.test(text)) return text.length;
   let width = 0;
   for (const character of text.replace(emoji, "  "))

@@ -16,10 +16,10 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt } from "../io/confirm.ts";
 import { numberFlag, outputOf, printNotice, textFlag, withClient } from "../io/open-client.ts";
 import { printDone, printResult } from "../io/print.ts";
-import type { Progress } from "../io/progress.ts";
-import { listBatches, listItems, listQueues, listRepeats } from "./queue-listing.ts";
+import type { ProgressText } from "../io/progress.ts";
+import { listBatches, listQueues, printItemList, printRepeatList } from "./queue-listing.ts";
 import { printItem, printQueue } from "./queue-print.ts";
-import { readValue } from "./queue-value.ts";
+import { readItemValue } from "./queue-value.ts";
 
 export type QueueCommandName =
   | "ls"
@@ -43,7 +43,7 @@ interface Target {
   readonly named: Named;
   readonly queue: Queue<unknown>;
   readonly flags: Flags;
-  readonly progress: Progress;
+  readonly progress: ProgressText;
 }
 
 /** Returns the exit code: 0, or 1 if any part of the work was not done. Throws a UsageError for invalid usage. */
@@ -62,7 +62,7 @@ export async function runQueueCommand(
       return await reportUnknownQueue(client, name);
     switch (command) {
       case "ls":
-        return await listItems(reader, target.named, flags);
+        return await printItemList(reader, target.named, flags);
       case "show":
         return rest[0] === undefined ? await showQueue(target) : await showItem(target, rest[0]);
       case "add":
@@ -79,7 +79,7 @@ export async function runQueueCommand(
       case "batches":
         return await listBatches(reader, target.named, flags);
       case "repeats":
-        return await listRepeats(reader, target.named, flags);
+        return await printRepeatList(reader, target.named, flags);
       case "unrepeat":
         return await changeEach(target, "removed", rest, unrepeat, "repeat");
       case "pause":
@@ -179,7 +179,7 @@ async function showItem({ reader, named, queue, flags }: Target, id: string): Pr
 }
 
 async function add({ named, queue, flags, progress }: Target, argument: string | undefined): Promise<number> {
-  const value = await readValue(argument, progress);
+  const value = await readItemValue(argument, progress);
   const [delay, uniqueFor, per] = ["delay", "uniqueFor", "groupRatePer"].map((name) => {
     const ms = numberFlag(flags, name);
     return ms === undefined ? undefined : (`${ms}ms` as const);

@@ -14,7 +14,7 @@ import {
   loadDead,
   loadDone,
   loadQueue,
-  type Queue,
+  type QueueSummary,
   rowOfWaiting,
   type WaitingRow,
 } from "../../client/inspect/queues.ts";
@@ -28,11 +28,11 @@ import { listingOutputOf, numberFlag, textFlag } from "../io/open-client.ts";
 import {
   batchFormat,
   itemFormat,
-  type ListedItem,
+  type PrintedItem,
+  printedBytesMax,
   printPages,
   queueFormat,
   repeatFormat,
-  shownBytesMax,
 } from "./queue-print.ts";
 
 const pageSize = 100;
@@ -48,14 +48,14 @@ export async function listQueues(reader: Reader, flags: Flags): Promise<number> 
   return 0;
 }
 
-export async function listItems(reader: Reader, named: Named, flags: Flags): Promise<number> {
+export async function printItemList(reader: Reader, named: Named, flags: Flags): Promise<number> {
   const notices: string[] = [];
   const queue = await loadQueue(reader, named);
   const orderingKey = textFlag(flags, "orderingKey");
   const group = textFlag(flags, "group");
   const batch = textFlag(flags, "batch");
-  const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
-  async function* selected(pages: Pages<ListedItem>, state: ListedItem["state"]): Pages<ListedItem> {
+  const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : printedBytesMax;
+  async function* selected(pages: Pages<PrintedItem>, state: PrintedItem["state"]): Pages<PrintedItem> {
     for await (const page of pages) {
       const records = new ValueStarts(named, doneFieldsBytes, "doneRecord");
       const rows =
@@ -66,7 +66,7 @@ export async function listItems(reader: Reader, named: Named, flags: Flags): Pro
         .filter((row) => batch === undefined || row.batchId === batch);
     }
   }
-  async function* pagesOfStates(): Pages<ListedItem> {
+  async function* pagesOfStates(): Pages<PrintedItem> {
     for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
       if (state === "done" && batch !== undefined) continue;
       if (state === "running" && queue.running.isCut)
@@ -92,9 +92,9 @@ export async function listBatches(reader: Reader, named: Named, flags: Flags): P
   return 0;
 }
 
-export async function listRepeats(reader: Reader, named: Named, flags: Flags): Promise<number> {
+export async function printRepeatList(reader: Reader, named: Named, flags: Flags): Promise<number> {
   const notices: string[] = [];
-  const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
+  const bytesMax = listingOutputOf(flags) === "json" ? Number.POSITIVE_INFINITY : printedBytesMax;
   const pages = pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadRepeats(reader, named, request, bytesMax));
   await printPages(flags, repeatFormat, upToLimit(pages, flags, "repeats", notices), notices);
   return 0;
@@ -102,18 +102,18 @@ export async function listRepeats(reader: Reader, named: Named, flags: Flags): P
 
 async function* itemPages(
   reader: Reader,
-  queue: Queue,
-  state: ListedItem["state"],
+  queue: QueueSummary,
+  state: PrintedItem["state"],
   prefix: string,
   selection: Selection,
-): Pages<ListedItem> {
+): Pages<PrintedItem> {
   /** `first` are the items that `loadQueue` has found without a key of their state. */
   async function* itemsOf<Row extends ItemRow>(
     first: readonly Row[],
     further: Pages<Row> | readonly [],
-    detailsOf: (row: Row) => ListedItem["details"],
-  ): Pages<ListedItem> {
-    const listed = (rows: readonly Row[]): ListedItem[] =>
+    detailsOf: (row: Row) => PrintedItem["details"],
+  ): Pages<PrintedItem> {
+    const listed = (rows: readonly Row[]): PrintedItem[] =>
       rows
         .filter(({ id }) => id.startsWith(prefix))
         .map((row) => ({

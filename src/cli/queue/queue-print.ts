@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { textOf } from "../../base/bytes.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import type { BatchRow } from "../../client/inspect/batches.ts";
-import type { Count, ItemRow, Queue } from "../../client/inspect/queues.ts";
+import type { BoundedCount, ItemRow, QueueSummary } from "../../client/inspect/queues.ts";
 import type { RepeatRow } from "../../client/inspect/repeats.ts";
 import { textOfStart, type ValueStart } from "../../client/inspect/value-starts.ts";
 import type { QueueItem } from "../../client/recipes/queue/work-queue.ts";
@@ -17,7 +17,7 @@ import { print, printJson } from "../io/print.ts";
 import { writeLine } from "../io/print-items.ts";
 import { escapeControls, printRecord, printTable } from "../io/table.ts";
 
-export interface ListedItem extends ItemRow {
+export interface PrintedItem extends ItemRow {
   readonly state: QueueItem<unknown>["state"];
   /** What is known about an item in this state. */
   readonly details: Readonly<Record<string, string | number | boolean | undefined>>;
@@ -31,13 +31,13 @@ interface RowFormat<Row> {
 }
 
 /** A listing cuts a value after this many bytes, and an error, ordering key, group or batch after as many characters. */
-export const shownBytesMax = 60;
+export const printedBytesMax = 60;
 
 const counted = ["waiting", "running", "dead", "done", "workers"] as const;
 /** Most queues have none of these, so only a table and JSON show a count of 0. */
 const rarelyCounted = ["repeats", "batches"] as const;
 
-export const queueFormat: RowFormat<Queue> = {
+export const queueFormat: RowFormat<QueueSummary> = {
   head: ["queue", ...counted, "paused", "oldestWait", ...rarelyCounted],
   cellsOf: (queue) => [queue.name, ...Object.values(fieldsOfQueue(queue, 0))],
   lineOf: (queue) => [queue.name, ...pairsOf(fieldsOfQueue(queue))].join(" "),
@@ -52,7 +52,7 @@ export const queueFormat: RowFormat<Queue> = {
   }),
 };
 
-export const itemFormat: RowFormat<ListedItem> = {
+export const itemFormat: RowFormat<PrintedItem> = {
   head: ["id", "state", "value", "details"],
   cellsOf: (item) => [item.id, item.state, cellOfValue(item.value), detailsOf(item).join(" ") || "-"],
   lineOf: (item) => [item.id, `state=${item.state}`, ...detailsOf(item), `value=${cellOfValue(item.value)}`].join(" "),
@@ -105,7 +105,7 @@ export async function printPages<Row>(
   for (const notice of notices) printNotice(notice);
 }
 
-export function printQueue(flags: Flags, queue: Queue): void {
+export function printQueue(flags: Flags, queue: QueueSummary): void {
   printFields(flags, queueFormat.jsonOf(queue), { queue: queue.name, ...fieldsOfQueue(queue) });
 }
 
@@ -129,7 +129,7 @@ function printFields(flags: Flags, json: object, fields: Readonly<Record<string,
   else printTable(Object.keys(fields), [Object.values(fields)]);
 }
 
-function fieldsOfQueue(queue: Queue, rareCountMin = 1): Readonly<Record<string, string>> {
+function fieldsOfQueue(queue: QueueSummary, rareCountMin = 1): Readonly<Record<string, string>> {
   const rare = rarelyCounted.filter((name) => queue[name].count >= rareCountMin);
   return {
     ...Object.fromEntries(counted.map((name) => [name, cellOfCount(queue[name])])),
@@ -139,7 +139,7 @@ function fieldsOfQueue(queue: Queue, rareCountMin = 1): Readonly<Record<string, 
   };
 }
 
-function cellOfCount({ count, isCut }: Count): string {
+function cellOfCount({ count, isCut }: BoundedCount): string {
   return `${count}${isCut ? "+" : ""}`;
 }
 
@@ -167,11 +167,11 @@ function pairsOf(fields: Readonly<Record<string, string>>): string[] {
 }
 
 /** Omits the details that are 0 or missing. */
-function detailsOf({ orderingKey, group, batchId, details }: ListedItem): string[] {
+function detailsOf({ orderingKey, group, batchId, details }: PrintedItem): string[] {
   return Object.entries({ orderingKey, group, batchId, ...details }).flatMap(([name, detail]) => {
     if (!detail) return [];
     const characters = Array.from(String(detail));
-    const text = characters.slice(0, shownBytesMax).join("") + (characters.length > shownBytesMax ? "…" : "");
+    const text = characters.slice(0, printedBytesMax).join("") + (characters.length > printedBytesMax ? "…" : "");
     return `${name}=${["error", "orderingKey", "group", "batchId"].includes(name) ? JSON.stringify(text) : text}`;
   });
 }

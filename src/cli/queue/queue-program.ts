@@ -6,9 +6,9 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { shellWord } from "../../base/errors/shell-word.ts";
 import { groupConcurrencyMax, priorityMax } from "../../base/queue-format.ts";
-import { durationOf, durationOrZeroOf, jsonOption, limitOf, yesOption } from "../args/option.ts";
+import { jsonOption, parseDurationFlag, parseDurationOrZero, parseLimitFlag, yesOption } from "../args/option.ts";
 import { addCommand, type CommandSpec } from "../data/data-program.ts";
-import type { Run } from "../data/run-program.ts";
+import type { Invocation } from "../data/run-program.ts";
 import type { QueueCommandName } from "./queue-command.ts";
 
 const queueHelp = `
@@ -26,7 +26,7 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
       new Option("--group <id>", "only the items of this group").conflicts("orderingKey"),
       new Option("--batch <id>", "only the dead, running and waiting items of this batch"),
       new Option("--limit <n>", "print at most this many queues, or items of each state")
-        .argParser(limitOf)
+        .argParser(parseLimitFlag)
         .default(100),
     ],
     details: `
@@ -53,7 +53,9 @@ a count of 0.`,
     description: "add a JSON value, and print its id; without one, or with -, read it from stdin",
     options: [
       new Option("--id <id>", "the item's id (exit 1 if it is waiting, running or dead already)"),
-      new Option("--delay <time>", "wait this long before the first attempt, such as 10m").argParser(durationOrZeroOf),
+      new Option("--delay <time>", "wait this long before the first attempt, such as 10m").argParser(
+        parseDurationOrZero,
+      ),
       new Option("--priority <n>", "from -100 to 100; the highest runs first (default 0)").argParser(priorityOf),
       new Option("--ordering-key <key>", "run it after the earlier items with this key").conflicts([
         "delay",
@@ -65,9 +67,9 @@ a count of 0.`,
       ]),
       new Option("--group-concurrency <n>", `that limit, from 1 to ${groupConcurrencyMax}`).argParser(concurrencyOf),
       new Option("--group-rate-max <n>", "how many of the group's items may start in a window").argParser(rateMaxOf),
-      new Option("--group-rate-per <time>", "the length of that window, such as 1m").argParser(durationOf),
+      new Option("--group-rate-per <time>", "the length of that window, such as 1m").argParser(parseDurationFlag),
       new Option("--unique-for <time>", "with --id: add that id only once in this time, such as 3d").argParser(
-        durationOf,
+        parseDurationFlag,
       ),
     ],
     details: `
@@ -128,7 +130,7 @@ With --batch, dead items stay, and the batch's finally is added as usual. If the
     options: [
       new Option("--prefix <text>", "only the ids that start with this"),
       new Option("--unfinished", "only the batches that have not finished"),
-      new Option("--limit <n>", "print at most this many batches").argParser(limitOf).default(100),
+      new Option("--limit <n>", "print at most this many batches").argParser(parseLimitFlag).default(100),
     ],
     details: `
 A batch has finished when done, dead and removed add up to total. If added stays below total, its adder has stopped:
@@ -140,7 +142,7 @@ repeat the call of addBatch, or use balsa queue cancel --batch. The ids are not 
     description: "list the repeats of a queue, with their last and next tick",
     options: [
       new Option("--prefix <text>", "only the ids that start with this"),
-      new Option("--limit <n>", "print at most this many repeats").argParser(limitOf).default(100),
+      new Option("--limit <n>", "print at most this many repeats").argParser(parseLimitFlag).default(100),
     ],
     details: `
 next is the first tick that no worker has handled, so it lies in the past while no worker runs. A value above 16 KiB is
@@ -163,7 +165,7 @@ Exits 1 if any of the repeats did not exist. A program that calls repeat when it
 };
 
 /** `run.code` receives the command's exit code. */
-export function addQueueCommands(program: Command, run: Run): void {
+export function addQueueCommands(program: Command, run: Invocation): void {
   const queue = program.command("queue").description("work queues and their items");
   queue.addHelpText("after", queueHelp);
   for (const [name, spec] of Object.entries(commandSpecs)) {

@@ -9,11 +9,11 @@ import { decodeText } from "../../base/text/decode.ts";
 import { isStdin } from "../args/file-name.ts";
 import { UsageError } from "../args/resolve.ts";
 import { readStdin } from "../io/open-client.ts";
-import type { Progress } from "../io/progress.ts";
+import type { ProgressText } from "../io/progress.ts";
 import { escapeLine } from "../io/terminal.ts";
 
 /** Throws a UsageError unless a worker would get the value as it was written. */
-export async function readValue(argument: string | undefined, progress: Progress): Promise<unknown> {
+export async function readItemValue(argument: string | undefined, progress: ProgressText): Promise<unknown> {
   const text = argument === undefined || isStdin(argument) ? await textOfStdin(progress) : argument;
   if (text.trim() === "") throw new UsageError("the value is empty, and has to be JSON, such as {}");
   const parsed = parseJsonText(text);
@@ -29,7 +29,7 @@ function isKept(number: string): boolean {
   return Number.isFinite(Number(number)) && !hasInexactInteger(number);
 }
 
-async function textOfStdin(progress: Progress): Promise<string> {
+async function textOfStdin(progress: ProgressText): Promise<string> {
   const decoded = decodeText(await readStdin("the value", progress));
   if (decoded.kind === "text") return decoded.text;
   throw new UsageError(`the value on stdin is not UTF-8: ${decoded.why}`);

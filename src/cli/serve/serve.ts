@@ -29,7 +29,7 @@ import type { Flags, Settings } from "../args/resolve.ts";
 import { secretOf } from "../args/secret-flags.ts";
 import { serveSettings } from "../args/settings.ts";
 import { tokenOf } from "../io/client-access.ts";
-import { LogPrinter, type LogStyle, logLevelOf } from "../io/log-line.ts";
+import { LogPrinter, type LogStyle, parseLogLevel } from "../io/log-line.ts";
 import { writeOut } from "../io/stdout.ts";
 import { autoOptionsOf, nodeOptionsOf } from "./serve-options.ts";
 
@@ -155,7 +155,7 @@ function logStyleOf(settings: Settings): LogStyle {
   const format = settings.text("log-format") ?? (process.stderr.isTTY ? "pretty" : "json");
   return {
     node: settings.text("id") ?? settings.text("auto") ?? "",
-    level: logLevelOf(settings.text("log-level")),
+    level: parseLogLevel(settings.text("log-level")),
     format: format === "pretty" ? "pretty" : "json",
   };
 }

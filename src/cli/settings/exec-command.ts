@@ -11,15 +11,15 @@ import { endIfHungUp } from "../../cluster/launch/stop-signal.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { secretVariable, tokenVariable } from "../args/variables.ts";
 import { ChildCommand, exitBy, isTerminalClosed, raiseAtExit } from "../data/foreground.ts";
-import type { Run } from "../data/run-program.ts";
-import { folderOf, notify } from "../folder/folder-error.ts";
+import type { Invocation } from "../data/run-program.ts";
+import { notify, parseFolderArgument } from "../folder/folder-error.ts";
 import { checkSize } from "../folder/plan.ts";
-import { currentPosition, type Position } from "../folder/read-keys.ts";
-import { type Entry, settingSkipOf, skipText } from "../folder/skip.ts";
+import { type ClusterRevision, currentPosition } from "../folder/read-keys.ts";
+import { type FolderEntry, settingSkipOf, skipText } from "../folder/skip.ts";
 import { adviceOn } from "../io/advice.ts";
 import { listFlag, openClient, printError, printNotice } from "../io/open-client.ts";
 import { withProgressText } from "../io/progress.ts";
-import { type FolderEntries, namePattern, variablesOf } from "./variables.ts";
+import { type FolderEntries, variableNamePattern, variablesOf } from "./variables.ts";
 
 /** As for `env` and `timeout`: the failure is not the command's. */
 const notStartedCode = 125;
@@ -28,11 +28,11 @@ const stopSignals = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"] as const;
 const otherSignals = ["SIGUSR1", "SIGUSR2", "SIGWINCH"] as const;
 
 /** Returns the exit code. Throws a UsageError. */
-export async function runExec(names: readonly string[], run: Run, flags: Flags): Promise<number> {
+export async function runExec(names: readonly string[], run: Invocation, flags: Flags): Promise<number> {
   const { command = [], ownVariables = [] } = run;
   if (command.length === 0) throw new UsageError("the command to run goes after --, as in balsa exec shop/ -- ./app");
-  const folders = names.map(folderOf);
-  if (!listFlag(flags, "allow").every((name) => namePattern.test(name)))
+  const folders = names.map(parseFolderArgument);
+  if (!listFlag(flags, "allow").every((name) => variableNamePattern.test(name)))
     throw new UsageError("--allow takes one variable's name, such as PATH, and may be repeated");
   const allowed = listFlag(flags, "allow").map((name) => name.toUpperCase());
 
@@ -71,7 +71,7 @@ async function readFolders(folders: readonly Buffer[], flags: Flags): Promise<Fo
   const connection = { client, signal: new AbortController().signal };
   const readAll = async (): Promise<FolderEntries[]> => {
     const contents: FolderEntries[] = [];
-    let position: Position | undefined;
+    let position: ClusterRevision | undefined;
     for (const folder of folders) {
       position ??= await currentPosition(connection, folder);
       contents.push({ folder, entries: await readFolder(client, position, folder) });
@@ -92,8 +92,12 @@ async function readFolders(folders: readonly Buffer[], flags: Flags): Promise<Fo
 }
 
 /** Reads pages, because `--timeout-ms` limits each, while a stream may stall for much longer. */
-async function readFolder(client: BalsaClient, { cluster, revision }: Position, folder: Buffer): Promise<Entry[]> {
-  const entries: Entry[] = [];
+async function readFolder(
+  client: BalsaClient,
+  { cluster, revision }: ClusterRevision,
+  folder: Buffer,
+): Promise<FolderEntry[]> {
+  const entries: FolderEntry[] = [];
   let bytes = 0;
   let cursor: string | undefined;
   do {

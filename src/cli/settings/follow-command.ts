@@ -7,9 +7,9 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { explainBrokenLink } from "../../storage/disk/files.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { Foreground, isTerminalClosed } from "../data/foreground.ts";
-import type { Run } from "../data/run-program.ts";
+import type { Invocation } from "../data/run-program.ts";
 import { filesOf } from "../folder/file-format.ts";
-import { FolderError, folderOf, notify } from "../folder/folder-error.ts";
+import { FolderError, notify, parseFolderArgument } from "../folder/folder-error.ts";
 import { checkSize } from "../folder/plan.ts";
 import { clientVariables, textFlag, withLongRunningClient } from "../io/open-client.ts";
 import { Deliveries } from "./deliveries.ts";
@@ -28,9 +28,9 @@ interface Target {
 }
 
 /** Returns 0 after a stop signal. Throws a UsageError. */
-export async function runFollow(name: string, run: Run, flags: Flags): Promise<number> {
+export async function runFollow(name: string, run: Invocation, flags: Flags): Promise<number> {
   const { command = [] } = run;
-  const folder = folderOf(name);
+  const folder = parseFolderArgument(name);
   const versions = versionsOf(flags);
   if (versions === undefined && command.length === 0)
     throw new UsageError("follow needs --dir, a command after --, or both");

@@ -12,7 +12,7 @@ import { internalsOf } from "../../client/internals.ts";
 import { withoutCall } from "../../client/support/call-error.ts";
 import type { Mirror } from "../../client/tasks/mirror.ts";
 import { retryPauseMs } from "../../client/tasks/requests.ts";
-import { type Entry, settingSkipOf, skipText } from "../folder/skip.ts";
+import { type FolderEntry, settingSkipOf, skipText } from "../folder/skip.ts";
 
 /** No retry of a first read helps with these. */
 const denials: readonly ErrorCode[] = ["UNAUTHENTICATED", "FORBIDDEN", "BAD_REQUEST"];
@@ -22,7 +22,7 @@ const reminderMs = 60_000;
 export interface FolderContents {
   readonly revision: number;
   /** In the order of their keys. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly FolderEntry[];
 }
 
 export interface FolderListener {

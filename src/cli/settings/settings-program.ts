@@ -6,7 +6,7 @@
 import { type Command, Option } from "commander";
 import { addSettings, listOption } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
-import type { CommandTable, Run } from "../data/run-program.ts";
+import type { CommandTable, Invocation } from "../data/run-program.ts";
 
 const keysHelp = `It needs only read permission, prints only to stderr, and never prints a value. Keys with a lease
 or an expiry count. It skips, with a notice, Consul's folder markers, and names that are not UTF-8
@@ -83,7 +83,7 @@ Examples:
 
 export const settingsCommands: CommandTable = { exec: addExec, follow: addFollow };
 
-function addExec(program: Command, run: Run): void {
+function addExec(program: Command, run: Invocation): void {
   const exec = program.command("exec <folder...>").description("run a command with the keys of folders as variables");
   exec.usage("[options] <folder...> -- command…");
   exec.addOption(listOption("--allow <name>", "set or inherit this protected variable; may be repeated"));
@@ -96,7 +96,7 @@ function addExec(program: Command, run: Run): void {
     });
 }
 
-function addFollow(program: Command, run: Run): void {
+function addFollow(program: Command, run: Invocation): void {
   const follow = program.command("follow <folder>").description("keep a folder's files current, and reload a program");
   follow.usage("[options] <folder> [-- command…]");
   follow

@@ -4,10 +4,10 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import type { Entry } from "../folder/skip.ts";
+import type { FolderEntry } from "../folder/skip.ts";
 import { quoteKey } from "../import/key-loader.ts";
 
-export const namePattern: RegExp = /^[A-Za-z_]\w*$/;
+export const variableNamePattern: RegExp = /^[A-Za-z_]\w*$/;
 
 /**
  * These decide which code a program runs, which servers it trusts, or which cluster `balsa` in it uses. They match in
@@ -26,7 +26,7 @@ const variableBytesMax = 128_000;
 export interface FolderEntries {
   readonly folder: Buffer;
   /** Their keys are UTF-8. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly FolderEntry[];
 }
 
 export interface VariableRules {
@@ -75,7 +75,7 @@ function nameOf(path: Uint8Array, keepsCase: boolean): string {
 }
 
 function reasonToSkip(name: string, allowed: readonly string[]): string | undefined {
-  if (!namePattern.test(name))
+  if (!variableNamePattern.test(name))
     return "a variable's name takes ASCII letters, digits, _, /, - and ., and does not begin with a digit";
   const upperCase = name.toUpperCase();
   const isProtected = protectedNames.has(upperCase) || protectedPrefix.test(upperCase);

@@ -12,10 +12,10 @@ import { internalsOf } from "../../client/internals.ts";
 import { fieldsOf } from "../../cluster/options/expectation.ts";
 import type { Flags } from "../args/resolve.ts";
 import { openClient } from "../io/open-client.ts";
-import type { NodeStatus } from "../io/print.ts";
+import type { EndpointStatus } from "../io/print.ts";
 
 export interface Survey {
-  readonly responses: readonly NodeStatus[];
+  readonly responses: readonly EndpointStatus[];
   readonly failures: readonly { readonly endpoint: URL; readonly error: BalsaError }[];
 }
 
@@ -138,7 +138,7 @@ export async function collectAlarms({ responses, failures }: Survey, flags: Flag
  * Undefined if the credentials must not go there. Behind a proxy or a forwarded port, the members' own addresses may
  * belong to other servers. And a token that was meant for loopback must not cross the network without TLS.
  */
-export function leaderUrlOf({ endpoint, status }: NodeStatus): URL | undefined {
+export function leaderUrlOf({ endpoint, status }: EndpointStatus): URL | undefined {
   const { httpAddr } = fieldsOf(status["leader"]);
   const text = typeof httpAddr === "string" ? `${endpoint.protocol}//${httpAddr}` : "";
   if (!isSameAddress(endpoint, String(status["httpAddr"])) || !URL.canParse(text)) return undefined;

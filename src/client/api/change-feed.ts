@@ -13,7 +13,7 @@ import type { WatchOptions } from "../check/call-options.ts";
 import { withCallName } from "../support/call-error.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";
-import { type Change, changeOf } from "./change.ts";
+import { type Change, parseChange } from "./change.ts";
 import { WatchPosition } from "./watch-position.ts";
 
 /** What every connection of a feed requests. With a body, the method is POST. */
@@ -202,7 +202,7 @@ export class ChangeFeed {
   #onEvent(event: StreamEvent): void {
     // Every id advances the position. An event with an id that was already seen is a duplicate, whatever its kind.
     if (!this.#position.advance(event.id) || event.data === undefined || event.event === "lagged") return;
-    const change = changeOf(event, event.data);
+    const change = parseChange(event, event.data);
     const consumer = this.#consumers.shift();
     if (consumer !== undefined) return consumer.resolve(change);
     this.#buffer.push({ change, length: event.data.length });

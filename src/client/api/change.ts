@@ -8,7 +8,7 @@ import { parseJsonLine } from "../../base/json/lenient.ts";
 import { type JsonObject } from "../../base/json/object.ts";
 import { requiredBytesIn } from "../support/bytes.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
-import { anyItemOf, type Item, itemOf, type KeyHead, objectOf } from "./item.ts";
+import { expectObject, type Item, type KeyHead, parseItem, parseItemOrHead } from "./item.ts";
 
 interface AnyChange {
   /** The store revision of the change. All changes of one command share it. */
@@ -29,21 +29,21 @@ export type Change =
  * The event's id must be valid. Throws a BalsaError `INTERNAL` for an unknown event kind: it may be a change, which must
  * not be skipped.
  */
-export function changeOf({ id, event }: StreamEvent, data: string): Change {
-  return changeIn(objectOf(parseJsonLine(data), "event"), id, event);
+export function parseChange({ id, event }: StreamEvent, data: string): Change {
+  return changeIn(expectObject(parseJsonLine(data), "event"), id, event);
 }
 
-/** Like `changeOf`, for data that is already parsed. */
+/** Like `parseChange`, for data that is already parsed. */
 export function changeIn(fields: JsonObject, id: string, event: string): Change {
   const revision = Number.parseInt(id, 10);
   const key = requiredBytesIn(fields, "key");
   if (event === "delete") return withPrevious({ revision, id, key, kind: "delete" }, fields);
-  if (event === "put") return withPrevious({ revision, id, key, kind: "put", item: itemOf(fields) }, fields);
+  if (event === "put") return withPrevious({ revision, id, key, kind: "put", item: parseItem(fields) }, fields);
   throw new BalsaError("INTERNAL", `the node sends events of an unknown kind: ${event}`);
 }
 
 function withPrevious(change: Change, { prev }: JsonObject): Change {
   if (prev === undefined || prev === null) return change;
-  const item: KeyHead | Item = anyItemOf(prev);
+  const item: KeyHead | Item = parseItemOrHead(prev);
   return "value" in item ? Object.assign(change, { previous: item }) : change;
 }

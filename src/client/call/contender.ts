@@ -16,9 +16,9 @@ import { RunScopes } from "../support/run-scope.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import type { Call, CallOptions } from "./call.ts";
 import type { ClusterLink } from "./cluster-link.ts";
-import type { Position } from "./key-queues.ts";
+import type { KeyQueuePosition } from "./key-queues.ts";
 import { Bounds } from "./range.ts";
-import { errorOf, hasCode } from "./response.ts";
+import { errorOf, respondedWith } from "./response.ts";
 
 interface ContenderOptions {
   /** The call and its key, for messages. */
@@ -53,7 +53,7 @@ export class Contender {
   readonly #failedPaths = new Set<string>();
   /** For messages: the last subject whose condition has failed, or whose queue this call has joined. */
   #contended: Subject | undefined;
-  #position: Position | undefined;
+  #position: KeyQueuePosition | undefined;
   #isInCallback = false;
   /** False for a `run` without a scope: the calls inside it could not avoid waiting for it. */
   #mayQueue = true;
@@ -151,7 +151,7 @@ export class Contender {
     this.#writtenKeys = keys;
     try {
       const response = await this.link.write(call, limits);
-      if (hasCode(response, "TIMEOUT")) throw errorOf(response);
+      if (respondedWith(response, "TIMEOUT")) throw errorOf(response);
       this.#writeMs = this.link.clock.monotonic() - startedMs;
       return response;
     } catch (cause) {

@@ -5,7 +5,7 @@
  */
 
 /** A call's position in the queues of some keys. It enters them all at once, so no calls wait for each other. */
-export class Position {
+export class KeyQueuePosition {
   readonly paths: ReadonlySet<string>;
   /** True if the call has had no conflict on the key, and has only joined its queue. */
   hasOnlyJoined: boolean;
@@ -14,7 +14,7 @@ export class Position {
   readonly ready: Promise<void>;
   #onReady = (): void => undefined;
 
-  constructor(paths: Iterable<string>, { hasOnlyJoined }: Pick<Position, "hasOnlyJoined">) {
+  constructor(paths: Iterable<string>, { hasOnlyJoined }: Pick<KeyQueuePosition, "hasOnlyJoined">) {
     this.paths = new Set(paths);
     this.hasOnlyJoined = hasOnlyJoined;
     this.ready = new Promise((resolve) => (this.#onReady = resolve));
@@ -28,7 +28,7 @@ export class Position {
 
 interface KeyQueue {
   /** In the order of their arrival. Never empty. */
-  readonly positions: Set<Position>;
+  readonly positions: Set<KeyQueuePosition>;
   isJoinable: boolean;
 }
 
@@ -41,21 +41,21 @@ export class KeyQueues {
   }
 
   /** Queues a call that has had no conflict. Returns undefined if the key has no queue that takes such calls. */
-  join(path: string): Position | undefined {
+  join(path: string): KeyQueuePosition | undefined {
     if (this.#queues.get(path)?.isJoinable !== true) return undefined;
-    return this.#enter(new Position([path], { hasOnlyJoined: true }));
+    return this.#enter(new KeyQueuePosition([path], { hasOnlyJoined: true }));
   }
 
   /** Queues a call after a conflict. It keeps its `held` position if that is for the same keys, and else leaves it. */
-  contend(paths: ReadonlySet<string>, held: Position | undefined): Position {
+  contend(paths: ReadonlySet<string>, held: KeyQueuePosition | undefined): KeyQueuePosition {
     const isSame = held?.paths.size === paths.size && [...paths].every((path) => held.paths.has(path));
     if (!isSame) this.leave(held);
-    const position = isSame && held.state !== "left" ? held : new Position(paths, { hasOnlyJoined: false });
+    const position = isSame && held.state !== "left" ? held : new KeyQueuePosition(paths, { hasOnlyJoined: false });
     position.hasOnlyJoined = false;
     return this.#enter(position);
   }
 
-  leave(position: Position | undefined): void {
+  leave(position: KeyQueuePosition | undefined): void {
     if (position === undefined || position.state === "left") return;
     position.become("left");
     for (const path of position.paths) {
@@ -75,7 +75,7 @@ export class KeyQueues {
   }
 
   /** A position that is queued already stays where it is. */
-  #enter(position: Position): Position {
+  #enter(position: KeyQueuePosition): KeyQueuePosition {
     for (const path of position.paths) {
       const positions = this.#queues.get(path)?.positions ?? new Set();
       this.#queues.set(path, { positions: positions.add(position), isJoinable: true });
@@ -84,13 +84,13 @@ export class KeyQueues {
     return position;
   }
 
-  #startIfFirst(position: Position | undefined): void {
+  #startIfFirst(position: KeyQueuePosition | undefined): void {
     if (position?.state !== "waiting") return;
     for (const path of position.paths) if (this.#firstOf(path) !== position) return;
     position.become("first");
   }
 
-  #firstOf(path: string): Position | undefined {
+  #firstOf(path: string): KeyQueuePosition | undefined {
     return this.#queues.get(path)?.positions.values().next().value;
   }
 }

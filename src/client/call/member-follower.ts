@@ -6,13 +6,13 @@
 import { sleep } from "../../base/async/timer.ts";
 import type { ClientOptions } from "../check/client-options.ts";
 import { OptionError } from "../support/call-error.ts";
-import { baseOf, Endpoints, hasCredentials, prefixOf } from "../transport/endpoints.ts";
+import { baseOf, Endpoints, hasCredentials, pathPrefixOf } from "../transport/endpoints.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import type { Transport } from "../transport/transport.ts";
 import { type Call, type CallHooks, read } from "./call.ts";
 import { Caller, type CallerOptions } from "./caller.ts";
 import { clusterIdHeader } from "./known-cluster.ts";
-import { jsonObjectOf } from "./response.ts";
+import { parseResponseObject } from "./response.ts";
 
 const refreshMs = 2_000;
 /** The minimum time between two refreshes, however many calls fail. */
@@ -37,7 +37,7 @@ export function createCaller(options: ClientOptions, transport: Transport, hooks
   const config = callerOptionsOf(options, transport, hooks);
   const { endpoints } = config;
   if (options.followMembers !== true) return new Caller(config);
-  const proxy = endpoints.seeds.find((url) => prefixOf(url) !== "" || hasCredentials(url));
+  const proxy = endpoints.seeds.find((url) => pathPrefixOf(url) !== "" || hasCredentials(url));
   if (proxy !== undefined)
     throw new OptionError(
       `followMembers connects to the members directly, but the endpoint ${baseOf(proxy)} has a path or user:password@`,
@@ -138,7 +138,7 @@ class MemberFollower {
     const response = await this.#caller.callAtSeed(source, request);
     const clusterId = response.headers.get(clusterIdHeader);
     if (clusterId === undefined) throw new Error("the response names no cluster");
-    const { endpoints } = response.status === 200 ? jsonObjectOf(response) : { endpoints: undefined };
+    const { endpoints } = response.status === 200 ? parseResponseObject(response) : { endpoints: undefined };
     return { source, response, clusterId, addresses: Array.isArray(endpoints) ? endpoints.map(String) : undefined };
   }
 

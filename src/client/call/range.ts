@@ -50,7 +50,7 @@ export class Bounds {
     this.range = range.prefix === undefined ? { start, end } : { prefix: start };
     this.#start = start;
     this.#end = range.prefix === undefined ? end : afterPrefix(start);
-    this.path = queryOf("/keys", rangePairs({ start, end: this.#end }));
+    this.path = formatQuery("/keys", rangePairs({ start, end: this.#end }));
   }
 
   has(key: Uint8Array): boolean {
@@ -83,6 +83,6 @@ export function levelPairs({ level, maxAgeMs, revision }: ReadOptions): string[]
   return pairs;
 }
 
-export function queryOf(path: string, pairs: readonly string[]): string {
+export function formatQuery(path: string, pairs: readonly string[]): string {
   return pairs.length === 0 ? path : `${path}?${pairs.join("&")}`;
 }

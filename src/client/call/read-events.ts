@@ -59,7 +59,7 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
         reader.onResponse?.(stream);
         isOpen = true;
         reader.onConnection?.(true);
-        for await (const events of eventsOf(stream, silenceMs, clock)) {
+        for await (const events of readEventGroups(stream, silenceMs, clock)) {
           if (signal.aborted) return;
           if (!wasServed) bufferCheck.onFirstEvent();
           failures = 0;
@@ -97,7 +97,7 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
  * Yields the events that arrive together, at least one. Closes the stream after `silenceMs` of waiting for data. The time
  * that a slow reader takes does not count.
  */
-export async function* eventsOf(
+export async function* readEventGroups(
   stream: StreamingResponse,
   silenceMs: number,
   clock: Clock,

@@ -30,7 +30,7 @@ const openingMsMax = 60_000;
 export type RetryPolicy =
   | { readonly kind: "read" | "idempotent" | "once" }
   | { readonly kind: "keyed"; readonly key: string; readonly isGenerated: boolean }
-  | { readonly kind: "numbered"; readonly session: WriteSession; readonly number: number };
+  | { readonly kind: "numbered"; readonly session: NumberedWrites; readonly number: number };
 
 const keyCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
@@ -54,7 +54,7 @@ export function withGeneratedKey(): RetryPolicy {
   return { kind: "keyed", key, isGenerated: true };
 }
 
-export class WriteSession {
+export class NumberedWrites {
   readonly #id: string;
   #last = 0;
   /** The numbers of the writes in flight, ascending. */
@@ -101,7 +101,7 @@ export class WriteSession {
 export class RequestIds {
   readonly #openSession: () => Promise<string>;
   readonly #clock: Clock;
-  #session: WriteSession | undefined;
+  #session: NumberedWrites | undefined;
   #keyedWrites = 0;
   #openFromMs = 0;
 
@@ -128,7 +128,7 @@ export class RequestIds {
     if (this.#clock.monotonic() < this.#openFromMs) return;
     this.#openFromMs = this.#clock.monotonic() + openingMsMax;
     try {
-      this.#session = new WriteSession(await this.#openSession());
+      this.#session = new NumberedWrites(await this.#openSession());
       this.#openFromMs = 0;
     } catch {
       // No node responds, or a proxy blocks the route: writes continue with keys.

@@ -5,7 +5,7 @@
 
 import { messageOf } from "../../base/errors/caught.ts";
 import { classOf, formatValue, isBytes } from "../../base/errors/format-value.ts";
-import { type ClusterSecret, containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
+import { type ClusterSecret, containsClusterSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { OptionError } from "../support/call-error.ts";
 import { checkOptions, namesOf } from "./options.ts";
 
@@ -146,7 +146,7 @@ function checkTls(tls: unknown): void {
 
 /** The error omits the value, which may be a secret even if it is invalid. */
 function checkToken(token: unknown): void {
-  if (typeof token === "string" && containsSecret(token))
+  if (typeof token === "string" && containsClusterSecret(token))
     throw new OptionError("token holds the cluster's secret, which must never be sent: pass it as secret");
   if (typeof token === "string" && /^\s*[\x21-\x7e]+\s*$/.test(token)) return;
   throw new OptionError("token has to be a text without spaces, as balsa token create prints it");

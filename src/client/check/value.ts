@@ -81,12 +81,12 @@ export const ttlMsMax: number = 365 * 86_400_000;
 /** The time to live in milliseconds; undefined if neither option is given. */
 export function ttlMsOfOptions({ ttl, ttlMs }: TtlOptions): number | undefined {
   if (ttl !== undefined && ttlMs !== undefined) throw badRequest("ttl and ttlMs exclude each other");
-  return ttl === undefined ? millisecondsOf(ttlMs) : durationMsOf("ttl", ttl);
+  return ttl === undefined ? millisecondsOf(ttlMs) : parseDurationOption("ttl", ttl);
 }
 
 /**
  * Makes `expires` a Date: for a duration, the time at which it ends. A call does this once, so that its retries are the
- * same request. It leaves an invalid type for `expiresTextOf` to reject.
+ * same request. It leaves an invalid type for `formatExpires` to reject.
  */
 export function withExpiryTime<Options extends { readonly expires?: unknown }>(
   options: Options,
@@ -101,7 +101,7 @@ export function withExpiryTime<Options extends { readonly expires?: unknown }>(
 /** Accepts an instant, a duration or undefined. */
 export function checkExpires(expires: unknown): void {
   if (isDuration(expires)) expiresMsOf(expires);
-  else expiresTextOf(expires);
+  else formatExpires(expires);
 }
 
 function expiresMsOf(duration: Duration): number {
@@ -116,7 +116,7 @@ function invalidExpires(expires: unknown): Error {
 }
 
 /** Returns the option `expires` in RFC 3339. A time before 1970 counts as 1970. */
-export function expiresTextOf(expires: unknown): string | undefined {
+export function formatExpires(expires: unknown): string | undefined {
   if (expires === undefined) return undefined;
   const ms = toInstantMs(expires);
   if (ms === undefined) throw invalidExpires(expires);
@@ -125,15 +125,15 @@ export function expiresTextOf(expires: unknown): string | undefined {
 }
 
 /** Parses a time to live that is given in milliseconds or as a duration such as `"30s"`. */
-export function ttlMsOf(ttl: number | Duration): number {
+export function parseTtlMs(ttl: number | Duration): number {
   const hasUnit = isDuration(ttl) && !isWholeNumber(ttl);
-  const ms = hasUnit ? durationMsOf("the time to live", ttl) : millisecondsOf(ttl, "the time to live");
+  const ms = hasUnit ? parseDurationOption("the time to live", ttl) : millisecondsOf(ttl, "the time to live");
   if (ms === undefined) throw badRequest('the time to live is missing; it takes milliseconds, or text such as "30s"');
   return ms;
 }
 
 /** Parses a duration such as `"30s"`, of at most a year. */
-export function durationMsOf(name: string, value: unknown, msMin: number = ttlMsMin): number {
+export function parseDurationOption(name: string, value: unknown, msMin: number = ttlMsMin): number {
   const ms = toDurationMs(value);
   if (ms !== undefined && ms >= msMin && ms <= ttlMsMax) return ms;
   const least = msMin % 1000 === 0 ? `${msMin / 1000}s` : `${msMin}ms`;

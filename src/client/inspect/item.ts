@@ -5,8 +5,8 @@
 
 import { bytesOf, textOf } from "../../base/bytes.ts";
 import type { Compare } from "../api/transaction.ts";
-import { type Found, find, itemOf, type QueueItem, type Reading, unchanged } from "../recipes/queue/find.ts";
-import { deadOf, exists, finishedAtOf, QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
+import { comparesAsFound, type Found, find, type QueueItem, queueItemOf, type Reading } from "../recipes/queue/find.ts";
+import { exists, parseDead, parseFinishedAt, QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
 import { rowOfWaiting, type WaitingRow } from "./queues.ts";
 import type { Named, Reader } from "./scan.ts";
 
@@ -49,9 +49,9 @@ export async function loadItem(
   const layout = new QueueLayout(prefix);
   const reading = await find({ client, clock, layout }, id);
   const { found, pending, plannedAt } = reading;
-  const [item, version] = [itemOf(reading, (value) => value), versionOf(reading)];
+  const [item, version] = [queueItemOf(reading, (value) => value), versionOf(reading)];
   if (item === undefined || version === undefined) return null;
-  const compares = [...unchanged(layout, id, found), writtenAt(layout.plans + id, plannedAt)];
+  const compares = [...comparesAsFound(layout, id, found), writtenAt(layout.plans + id, plannedAt)];
   if (found?.state === "running") compares.push(exists(layout.workerOf(found.slot.key)));
   const details = { ...item, result: undefined, version, compares };
   if (found?.state === "running") return { ...details, pendingValue: pending?.value };
@@ -61,20 +61,20 @@ export async function loadItem(
 /** Undefined if the queue does not have the item. */
 export function versionOf(reading: Reading): ItemVersion | undefined {
   const { found, plannedAt } = reading;
-  const item = itemOf(reading, (value) => value);
+  const item = queueItemOf(reading, (value) => value);
   if (item === undefined) return undefined;
   return {
     state: item.state,
     revision: Math.max(found?.item.modRevision ?? 0, plannedAt),
     attempts: item.attempts,
-    diedAt: found?.state === "dead" ? finishedAtOf("dead", found.record.value) : undefined,
+    diedAt: found?.state === "dead" ? parseFinishedAt("dead", found.record.value) : undefined,
   };
 }
 
 function recordedIn(layout: QueueLayout, found: Found | undefined): Pick<ItemDetails, "stack" | "row" | "result"> {
   const textOnly = (stack: unknown): string | undefined => (typeof stack === "string" ? stack : undefined);
   if (found?.state === "waiting") return { stack: textOnly(found.waiting.stack), row: rowOfWaiting(layout, found) };
-  if (found?.state === "dead") return { stack: textOnly(deadOf(found.record.value).stack) };
+  if (found?.state === "dead") return { stack: textOnly(parseDead(found.record.value).stack) };
   // The result is the last field of a done record.
   const result = found?.state === "done" ? /"result":(.*)\}$/s.exec(textOf(found.record.value))?.[1] : undefined;
   return { result: result === undefined ? undefined : bytesOf(result) };

@@ -20,7 +20,7 @@ export function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
 }
 
 /** The key up to and including its last slash. */
-export function folderOf(key: Uint8Array): Uint8Array {
+export function parentFolderOf(key: Uint8Array): Uint8Array {
   return key.subarray(0, key.lastIndexOf(slash) + 1);
 }
 

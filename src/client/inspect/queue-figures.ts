@@ -5,7 +5,13 @@
 
 import { textOf } from "../../base/bytes.ts";
 import type { QueueLayout } from "../recipes/queue/layout.ts";
-import { countsOf, findOrphans, type Orphan, type QueueCounts, type StoredRecord } from "../recipes/queue/orphans.ts";
+import {
+  addRunningCounts,
+  findOrphans,
+  type Orphan,
+  type QueueCounts,
+  type StoredRecord,
+} from "../recipes/queue/orphans.ts";
 import { oldestDueTime, type ReadFirst } from "../recipes/queue/wait-time.ts";
 
 interface QueueKeys {
@@ -36,7 +42,7 @@ export async function queueFigures(layout: QueueLayout, keys: QueueKeys): Promis
   const orphans = found.orphans.filter((orphan) => !pending.has(orphan.running.id));
   const held = running.filter(({ key }) => isAlive(layout.workerOf(textOf(key))));
   return {
-    counts: countsOf({ waiting: waiting + plans.length, dead }, { held: found.held, orphans }),
+    counts: addRunningCounts({ waiting: waiting + plans.length, dead }, { held: found.held, orphans }),
     dueTime: await oldestDueTime(layout, { orphans, plans, held }, readFirst),
     orphans,
   };

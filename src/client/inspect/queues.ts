@@ -3,39 +3,41 @@
  * The counts of a work queue, and pages of its items. No read grows with the queue's length.
  */
 
-import { bytesOf, compareBytes, textOf, utf8Of } from "../../base/bytes.ts";
+import { bytesOf, compareBytes, decodeUtf8, textOf } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { batchFolder } from "../../base/queue-format.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import { keysIn, type RangeOperation } from "../api/transaction.ts";
 import { readBatchIds } from "../recipes/queue/batches/tickets.ts";
 import {
-  deadOf,
-  finishedAtOf,
   type OwnOptions,
+  parseDead,
+  parseFinishedAt,
   parsePlan,
+  parseRunning,
+  parseWaiting,
   QueueLayout,
   type Running,
-  runningOf,
-  waitingOf,
 } from "../recipes/queue/layout.ts";
 import type { WaitingKey } from "../recipes/queue/listing/waiting-keys.ts";
 import { groupIn, orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
 import { type Orphan, type QueueCounts, silenceError, stateOfOrphan } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
-import { type Holder, holderOf } from "../support/holder.ts";
+import { type Holder, parseHolder } from "../support/holder.ts";
 import { afterPrefix } from "./key-bytes.ts";
 import { queueFigures } from "./queue-figures.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage } from "./scan.ts";
 import type { ValueStart, ValueStarts } from "./value-starts.ts";
 
-export interface Count {
+export interface BoundedCount {
   readonly count: number;
   /** Whether there may be more. */
   readonly isCut: boolean;
 }
 
-export interface Queue extends Named, Record<keyof QueueCounts | "done" | "workers" | "repeats" | "batches", Count> {
+export interface QueueSummary
+  extends Named,
+    Record<keyof QueueCounts | "done" | "workers" | "repeats" | "batches", BoundedCount> {
   readonly isPaused: boolean;
   /** How long the item that has been due longest has waited, by the reader's clock; 0 if none is due. */
   readonly oldestWaitMs: number;
@@ -97,7 +99,7 @@ export interface WaitingRow extends ItemRow {
 }
 
 /** The group and the batch to which a list or a change is limited, by their ids. */
-export interface Scope {
+export interface QueueScope {
   readonly group?: string | undefined;
   readonly batch?: string | undefined;
 }
@@ -107,7 +109,7 @@ export const countMax = 1_000;
 export const doneFieldsBytes = 512;
 
 /** Counts as the client's `counts()` does, up to `countMax` keys of each state. */
-export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
+export async function loadQueue(reader: Reader, named: Named): Promise<QueueSummary> {
   const layout = new QueueLayout(named.prefix);
   const prefixes = [
     layout.waiting,
@@ -127,7 +129,10 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
   const [waiting = [], dead = [], done = [], workers = [], running = [], plans = [], paused = [], repeats = []] =
     others;
   const isCut = (keys: readonly unknown[]): boolean => keys.length > countMax;
-  const countOf = (keys: readonly unknown[]): Count => ({ count: Math.min(keys.length, countMax), isCut: isCut(keys) });
+  const countOf = (keys: readonly unknown[]): BoundedCount => ({
+    count: Math.min(keys.length, countMax),
+    isCut: isCut(keys),
+  });
   const alive = new Map(recipeItems(workers).map((worker) => [textOf(worker.key), worker]));
   const isAlive = (key: string): boolean => alive.has(key) || isCut(workers);
   const items = recipeItems(running.slice(0, countMax));
@@ -144,20 +149,20 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
   return {
     ...named,
     oldestWaitMs: Math.max(0, Date.now() - dueTime),
-    isPaused: paused.some(({ key }) => utf8Of(key) === layout.paused),
+    isPaused: paused.some(({ key }) => decodeUtf8(key) === layout.paused),
     waiting: { count: counts.waiting, isCut: isCut(waiting) || isCut(plans) },
     running: { count: counts.running, isCut: isCut(running) },
     dead: { count: counts.dead, isCut: isCut(dead) },
     done: countOf(done),
     workers: countOf(workers),
     repeats: countOf(repeats),
-    batches: countOf(batchKeys.filter(({ key }) => utf8Of(key)?.endsWith("/counts"))),
+    batches: countOf(batchKeys.filter(({ key }) => decodeUtf8(key)?.endsWith("/counts"))),
     held: items.flatMap(({ key, value, modRevision: fence }) => {
       const workerKey = layout.workerOf(textOf(key));
-      const item = runningOf(value);
+      const item = parseRunning(value);
       const worker = alive.get(workerKey);
       if (item === undefined || !isAlive(workerKey)) return [];
-      const owner = { holder: holderOf(worker?.value), lease: worker?.lease ?? null };
+      const owner = { holder: parseHolder(worker?.value), lease: worker?.lease ?? null };
       return { ...item, ...namesIn(item.own), ...owner, key: textOf(key), fence };
     }),
     abandoned: orphans
@@ -173,7 +178,7 @@ function namesIn(own: OwnOptions | undefined): Pick<ItemRow, "orderingKey" | "gr
 
 /** Reads only beyond the keys that are `listed`. */
 async function firstWaitingKey(reader: Reader, listed: readonly KeyHead[], start: string, end: string) {
-  const found = listed.find(({ key }) => (utf8Of(key) ?? "") >= start);
+  const found = listed.find(({ key }) => (decodeUtf8(key) ?? "") >= start);
   if (found !== undefined || listed.length <= countMax) return found?.key;
   return (await readRanges(reader, [{ start, end, limit: 1, values: false }]))[0]?.[0]?.key;
 }
@@ -227,13 +232,13 @@ export async function loadRunning(
 /** The dead items by id. The filter is the start of the id. */
 export async function loadDead(reader: Reader, { prefix }: Named, request: PageRequest): Promise<RowPage<DeadRow>> {
   const { dead } = new QueueLayout(prefix);
-  const { rows, next } = await readPage(reader, dead, request);
+  const { rows, next } = await readItemPage(reader, dead, request);
   const rowOf = ({ key, value }: Item): DeadRow => {
-    const { error, own } = deadOf(value);
+    const { error, own } = parseDead(value);
     return {
       id: textOf(key).slice(dead.length),
       error,
-      finishedAt: finishedAtOf("dead", value),
+      finishedAt: parseFinishedAt("dead", value),
       ...namesIn(own),
     };
   };
@@ -245,7 +250,7 @@ export async function loadDone(reader: Reader, { prefix }: Named, request: PageR
   const { done } = new QueueLayout(prefix);
   const [heads = []] = await readRanges(reader, [{ ...rangeOf(done, request), values: false }]);
   const rows = heads.slice(0, request.size).flatMap(({ key, expires }) => {
-    const id = utf8Of(key)?.slice(done.length);
+    const id = decodeUtf8(key)?.slice(done.length);
     return id === undefined ? [] : { id, expires };
   });
   return { rows, next: heads[request.size]?.key };
@@ -266,7 +271,7 @@ export async function addDoneFields<Row extends ItemRow>(
     if (start === undefined) return row;
     const fields = /^\{"doneAt":\d+,"attempts":\d+,"(?:line":"([^"]+)|group":"([^"]+))"/;
     const [, line, group] = fields.exec(String.fromCharCode(...start)) ?? [];
-    return { ...row, finishedAt: finishedAtOf("done", start), ...namesIn({ line, group }) };
+    return { ...row, finishedAt: parseFinishedAt("done", start), ...namesIn({ line, group }) };
   });
 }
 
@@ -291,9 +296,9 @@ export async function loadWaiting(
   request: PageRequest,
 ): Promise<RowPage<WaitingRow>> {
   const layout = new QueueLayout(prefix);
-  const page = await readPage(reader, layout.waiting, { ...request, filter: "" });
+  const page = await readItemPage(reader, layout.waiting, { ...request, filter: "" });
   const rows = page.rows.flatMap((item): WaitingRow | [] => {
-    const waiting = waitingOf(item.value);
+    const waiting = parseWaiting(item.value);
     return waiting === undefined ? [] : rowOfWaiting(layout, { key: textOf(item.key), waiting });
   });
   return { rows, next: page.next };
@@ -314,10 +319,10 @@ export function rowOfWaiting(layout: QueueLayout, { key, waiting }: WaitingKey):
  */
 export async function retryAll(
   reader: Reader,
-  queue: Queue,
+  queue: QueueSummary,
   filter: string,
   onRetried: (count: number) => void,
-  { batch, group }: Scope = {},
+  { batch, group }: QueueScope = {},
 ): Promise<void> {
   let sequences = await deadSequences(reader, queue, filter, group);
   if (batch !== undefined) {
@@ -350,7 +355,7 @@ interface Death {
 /** One sequence for each line, and for each other item. It reads at one revision, and keeps no error or stack. */
 async function deadSequences(
   { client, signal }: Reader,
-  queue: Queue,
+  queue: QueueSummary,
   filter: string,
   group?: string,
 ): Promise<Death[][]> {
@@ -364,10 +369,10 @@ async function deadSequences(
   };
   const abandoned = new Map(queue.abandoned.map((row) => [row.id, row]));
   for await (const { key, value, createRevision } of client.list({ prefix: bytesOf(dead + filter) }, { signal })) {
-    const id = utf8Of(key)?.slice(dead.length);
+    const id = decodeUtf8(key)?.slice(dead.length);
     if (!id) continue;
     abandoned.delete(id);
-    add({ id, revision: createRevision }, namesIn(deadOf(value).own));
+    add({ id, revision: createRevision }, namesIn(parseDead(value).own));
   }
   // Such an item is still the front of its line, so it has died last.
   for (const [id, row] of abandoned) if (id.startsWith(filter)) add({ id, revision: Number.MAX_SAFE_INTEGER }, row);
@@ -375,7 +380,7 @@ async function deadSequences(
 }
 
 /** A page of the keys below a prefix, with their values. */
-export async function readPage(reader: Reader, prefix: string, request: PageRequest): Promise<RowPage<Item>> {
+export async function readItemPage(reader: Reader, prefix: string, request: PageRequest): Promise<RowPage<Item>> {
   const [items = []] = await readRanges(reader, [rangeOf(prefix, request)]);
   return { rows: recipeItems(items.slice(0, request.size)), next: items[request.size]?.key };
 }
@@ -396,5 +401,5 @@ async function readRanges(
 
 /** Omits keys that are not text, which no queue writes. */
 function recipeItems(heads: readonly KeyHead[]): Item[] {
-  return heads.filter((head): head is Item => "value" in head && utf8Of(head.key) !== undefined);
+  return heads.filter((head): head is Item => "value" in head && decodeUtf8(head.key) !== undefined);
 }

@@ -5,11 +5,11 @@
 
 import { textOf } from "../../base/bytes.ts";
 import type { Item } from "../api/item.ts";
-import { progressOf, RepeatKeys, ruleOf } from "../recipes/queue/repeats/records.ts";
+import { parseRepeatProgress, parseRule, RepeatKeys } from "../recipes/queue/repeats/records.ts";
 import { nextTickOf } from "../recipes/queue/repeats/step.ts";
 import { floorOf } from "../recipes/schedule/record.ts";
 import { noBytes } from "./key-bytes.ts";
-import { type ItemRow, readPage } from "./queues.ts";
+import { type ItemRow, readItemPage } from "./queues.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";
 import type { ValueStart } from "./value-starts.ts";
 
@@ -42,9 +42,9 @@ export async function loadRepeats(
   bytesMax: number,
 ): Promise<RowPage<RepeatRow>> {
   const keys = new RepeatKeys(named.prefix);
-  const page = await readPage(reader, keys.rules, request);
+  const page = await readItemPage(reader, keys.rules, request);
   const rules = page.rows.map(({ key, value, modRevision }) => {
-    const rule = ruleOf(value);
+    const rule = parseRule(value);
     return { id: textOf(key).slice(keys.rules.length), rule, size: rule?.bytes ?? 0, modRevision };
   });
   const small = rules.filter(({ size }) => size <= smallBytesMax);
@@ -52,7 +52,7 @@ export async function loadRepeats(
   const values = await readById(reader, keys.values, small);
   const rows = await loadEach(rules, async ({ id, rule, size, modRevision }): Promise<RepeatRow> => {
     const record = records.get(id);
-    const progress = record && progressOf(record.value);
+    const progress = record && parseRepeatProgress(record.value);
     let value: ValueStart | undefined = { bytes: noBytes, size, modRevision };
     if (size <= Math.max(smallBytesMax, bytesMax)) {
       const item = size <= smallBytesMax ? values.get(id) : await loadRepeatValue(reader, named, id);

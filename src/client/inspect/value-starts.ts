@@ -3,7 +3,7 @@
  * Reads the start of the values of a queue's items. A node sends only whole values, of up to several MiB.
  */
 
-import { utf8Of } from "../../base/bytes.ts";
+import { decodeUtf8 } from "../../base/bytes.ts";
 import { hasSucceeded } from "../api/transaction.ts";
 import { QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
 import { readGroups } from "../recipes/queue/listing/read-groups.ts";
@@ -19,10 +19,10 @@ export interface ValueStart {
 
 /** Ends with "…" if the value is longer. Undefined if it is not UTF-8. */
 export function textOfStart({ bytes, size }: ValueStart): string | undefined {
-  if (size === bytes.length) return utf8Of(bytes);
+  if (size === bytes.length) return decodeUtf8(bytes);
   // A cut may leave up to three bytes of a character.
   for (let dropped = 0; dropped <= 3; dropped++) {
-    const text = utf8Of(bytes.subarray(0, bytes.length - dropped));
+    const text = decodeUtf8(bytes.subarray(0, bytes.length - dropped));
     if (text !== undefined) return `${text}…`;
   }
   return undefined;

@@ -8,7 +8,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { formatValue } from "../../base/errors/format-value.ts";
 import { isNotApplied } from "../call/call.ts";
 import { encodeJson } from "../support/json-value.ts";
-import { checkTaskOptions, prefixOf } from "../tasks/options.ts";
+import { checkTaskOptions, recipePrefixOf } from "../tasks/options.ts";
 import { retryPauseMs } from "../tasks/requests.ts";
 import type { TaskRuntime } from "../tasks/runtime.ts";
 import type { LeaseShare } from "../tasks/shared-lease.ts";
@@ -32,7 +32,7 @@ export async function register(
   value: unknown,
   options: TaskOptions,
 ): Promise<Task> {
-  const key = `${prefixOf("service", service)}${randomName()}`;
+  const key = `${recipePrefixOf("service", service)}${randomName()}`;
   const ttlMs = checkTaskOptions("register", options);
   const text = encodeJson(value);
   return await new Promise((resolve, reject) => {
@@ -57,7 +57,7 @@ export async function register(
 }
 
 export async function discover<T>(runtime: TaskRuntime, service: string): Promise<Followed<T>> {
-  return await follow<T>(runtime, prefixOf("service", service));
+  return await follow<T>(runtime, recipePrefixOf("service", service));
 }
 
 /** Keeps the key for as long as one lease lasts. Only a stop deletes it: a cleanup could hit a later put. */

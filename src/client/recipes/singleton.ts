@@ -12,7 +12,7 @@ import { isNotApplied } from "../call/call.ts";
 import { runCallSync } from "../support/call-error.ts";
 import { abortError } from "../tasks/abort-error.ts";
 import type { Mirror } from "../tasks/mirror.ts";
-import { checkFunction, checkTaskOptions, prefixOf } from "../tasks/options.ts";
+import { checkFunction, checkTaskOptions, recipePrefixOf } from "../tasks/options.ts";
 import type { TaskRuntime } from "../tasks/runtime.ts";
 import { type Task, type TaskContext, type TaskOptions, type Turn, type TurnControl } from "../tasks/task.ts";
 import { heldCompare } from "./lock/held-key.ts";
@@ -24,7 +24,7 @@ let candidates = 0;
 
 export function singleton(runtime: TaskRuntime, name: string, run: Run, options: TaskOptions): Task {
   return runCallSync("singleton", name, () => {
-    const prefix = prefixOf("singleton", name);
+    const prefix = recipePrefixOf("singleton", name);
     checkFunction("run", run);
     const ttlMs = checkTaskOptions("singleton", options);
     const label = `singleton(${formatValue(name)})`;

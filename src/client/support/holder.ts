@@ -16,13 +16,13 @@ export interface Holder {
 const hostLengthMax = 255;
 
 /** The host is percent-encoded, so the tag is ASCII without a `/`. */
-export function tagOf({ host, pid }: Holder): string {
+export function encodeHolder({ host, pid }: Holder): string {
   // The round trip replaces a lone surrogate, on which encodeURIComponent throws.
   return `@${encodeURIComponent(textOf(bytesOf(host.slice(0, hostLengthMax))))}:${pid}`;
 }
 
 /** The holder whose tag ends a key or value. Undefined if there is none, as from a browser or from Balsa 0.3. */
-export function holderOf(tagged: Uint8Array | undefined): Holder | undefined {
+export function parseHolder(tagged: Uint8Array | undefined): Holder | undefined {
   if (tagged === undefined) return undefined;
   try {
     const [, host, pid] = /@([^@/:]+):(\d{1,10})$/.exec(textOf(tagged)) ?? [];

@@ -6,7 +6,7 @@
 
 import { joinSignals, onAbort } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
-import { utf8Of } from "../../base/bytes.ts";
+import { decodeUtf8 } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { formatValue } from "../../base/errors/format-value.ts";
 import { warnOnce } from "../../base/warn.ts";
@@ -14,14 +14,14 @@ import type { Change } from "../api/change.ts";
 import { arrayIn, type Item, numberIn } from "../api/item.ts";
 import { expectJson } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { queryOf } from "../call/range.ts";
+import { formatQuery } from "../call/range.ts";
 import { isSame } from "../inspect/key-bytes.ts";
 import { queryPair } from "../support/bytes.ts";
 import { retryPauseMs, type TaskRequests } from "./requests.ts";
 import type { SharedWatch } from "./shared-watch.ts";
-import { listedItemOf, TextItem } from "./text-item.ts";
+import { parseListedItem, TextItem } from "./text-item.ts";
 import { shortageError } from "./watch-shortage.ts";
-import type { Target } from "./watch-stream.ts";
+import type { KeyOrPrefix } from "./watch-stream.ts";
 
 /** The most that nodes allow, because each page costs a linearizable read. A node also limits a page's bytes. */
 const pageItems = 10_000;
@@ -47,7 +47,7 @@ export class Mirror {
   connected = false;
   readonly #requests: TaskRequests;
   readonly #watch: SharedWatch;
-  readonly #target: Target;
+  readonly #target: KeyOrPrefix;
   readonly #signal: AbortSignal;
   readonly #listener: MirrorListener;
   readonly #waiters = new Set<() => void>();
@@ -57,7 +57,13 @@ export class Mirror {
   #unsubscribe: () => void = () => undefined;
 
   /** The mirror ends when `signal` fires, or the client closes. */
-  constructor(requests: TaskRequests, watch: SharedWatch, target: Target, signal: AbortSignal, on: MirrorListener) {
+  constructor(
+    requests: TaskRequests,
+    watch: SharedWatch,
+    target: KeyOrPrefix,
+    signal: AbortSignal,
+    on: MirrorListener,
+  ) {
     this.#requests = requests;
     this.#watch = watch;
     this.#target = target;
@@ -104,7 +110,7 @@ export class Mirror {
     let cluster: KnownCluster | undefined;
     let cursorPairs: string[] = [];
     for (;;) {
-      const path = queryOf("/keys", [
+      const path = formatQuery("/keys", [
         ...rangePairsOf(this.#target),
         "values=true",
         `limit=${pageItems}`,
@@ -116,7 +122,7 @@ export class Mirror {
         : requests.limit(() => requests.send(request, "read"), signal));
       cluster ??= requests.link.clusterOf(response);
       const page = expectJson(response);
-      for (const item of arrayIn(page, "items").map(listedItemOf)) {
+      for (const item of arrayIn(page, "items").map(parseListedItem)) {
         const key = item instanceof TextItem ? item.keyText : keyTextOf(item.key, this.#listener);
         if (key !== undefined) items.set(key, item);
       }
@@ -206,13 +212,13 @@ function updatesOf(changes: readonly Change[], listener: MirrorListener): Update
   });
 }
 
-function rangePairsOf(target: Target): string[] {
+function rangePairsOf(target: KeyOrPrefix): string[] {
   if ("prefix" in target) return [queryPair("prefix", target.prefix)];
   return [queryPair("start", target.key), queryPair("end", `${target.key}\0`)];
 }
 
 function keyTextOf(key: Uint8Array, { onBinaryKey = warnOfBinaryKey }: MirrorListener): string | undefined {
-  const text = utf8Of(key);
+  const text = decodeUtf8(key);
   if (text === undefined) onBinaryKey(key);
   return text;
 }

@@ -6,7 +6,7 @@
 import { formatValue } from "../../base/errors/format-value.ts";
 import { reservedPrefix } from "../../base/recipe-keys.ts";
 import { checkOptions } from "../check/options.ts";
-import { checkBytes, checkName, durationMsOf } from "../check/value.ts";
+import { checkBytes, checkName, parseDurationOption } from "../check/value.ts";
 import { badRequest } from "../support/call-error.ts";
 import type { TaskOptions } from "./task.ts";
 
@@ -14,7 +14,7 @@ import type { TaskOptions } from "./task.ts";
 const nameBytesMax = 2_048;
 
 /** The prefix of a recipe's keys. The name is escaped, so that no name's prefix contains another's. */
-export function prefixOf(kind: string, name: unknown): string {
+export function recipePrefixOf(kind: string, name: unknown): string {
   checkName(`the name of the ${kind}`, name);
   checkBytes("the name", String(name));
   const escaped = encodeURIComponent(String(name));
@@ -41,7 +41,7 @@ export function checkTaskOptions(call: string, options: unknown, defaults: TaskD
   checkOptions(call, options, { known, rejected: { ttlms: 'it takes ttl, such as "10s"' } });
   const { ttl = ttlDefault, onError } = (options ?? {}) as TaskOptions;
   if (onError !== undefined) checkFunction("onError", onError);
-  return durationMsOf("ttl", ttl);
+  return parseDurationOption("ttl", ttl);
 }
 
 export function checkFunction(name: string, value: unknown): void {

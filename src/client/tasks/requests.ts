@@ -12,10 +12,10 @@ import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import {
   isReadOnly,
+  parseTransactionResult,
   type Transaction,
   type TransactionResult,
   transactionRequest,
-  transactionResultOf,
 } from "../api/transaction.ts";
 import { type Call, isTransient } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus } from "../call/cluster-link.ts";
@@ -62,7 +62,7 @@ export class TaskRequests {
     checkTransaction(transaction);
     const request = { ...transactionRequest(transaction), signal, cluster };
     const send = () => this.send(request, isReadOnly(transaction) ? "read" : "write");
-    return transactionResultOf(expectJson(await this.limit(send, signal)));
+    return parseTransactionResult(expectJson(await this.limit(send, signal)));
   }
 
   /** Sends a request at once. A recipe calls it inside `limit`. */

@@ -4,15 +4,15 @@
  * broken connection it resumes behind the last whole revision.
  */
 
-import { type Change, changeOf } from "../api/change.ts";
+import { type Change, parseChange } from "../api/change.ts";
 import { parseWatchPosition } from "../api/watch-position.ts";
 import { type ClusterLink, jsonBody, storeRevisionOf } from "../call/cluster-link.ts";
-import { queryOf } from "../call/range.ts";
+import { formatQuery } from "../call/range.ts";
 import { readEvents, type WatchRequest } from "../call/read-events.ts";
 import { queryPair } from "../support/bytes.ts";
 import { Pacer } from "./pacer.ts";
 
-export type Target = { readonly prefix: string } | { readonly key: string };
+export type KeyOrPrefix = { readonly prefix: string } | { readonly key: string };
 
 export interface FeedListener {
   /** `changes` is empty for mere progress. */
@@ -31,7 +31,7 @@ const pauseMsMax = 1_000;
 /** Ends as `readEvents` does. Does not keep the process alive. */
 export function readRevisions(
   link: ClusterLink,
-  { targets, since }: { readonly targets: readonly Target[]; readonly since: number },
+  { targets, since }: { readonly targets: readonly KeyOrPrefix[]; readonly since: number },
   signal: AbortSignal,
   listener: FeedListener,
 ): Promise<void> {
@@ -54,7 +54,7 @@ export function readRevisions(
       const position = parseWatchPosition(event.id);
       if (position === undefined || position.revision <= revision) return undefined;
       const isChange = event.data !== undefined && event.event !== "progress" && event.event !== "lagged";
-      if (isChange) changes.push(changeOf(event, event.data));
+      if (isChange) changes.push(parseChange(event, event.data));
       // Only the last event of a revision has an id without an ordinal.
       if (Number.isFinite(position.ordinal)) return undefined;
       revision = position.revision;
@@ -63,13 +63,13 @@ export function readRevisions(
   });
 }
 
-function requestOf(ranges: readonly Target[], since: number): WatchRequest {
+function requestOf(ranges: readonly KeyOrPrefix[], since: number): WatchRequest {
   const pairs = [`since=${since}`, `max-age=${maxAgeMs}ms`];
   // Every release serves the GET of a single target.
-  if (ranges.length === 1) return { method: "GET", path: queryOf("/watch", [...ranges.map(pairOf), ...pairs]) };
-  return { method: "POST", path: queryOf("/watch", pairs), body: jsonBody({ ranges }) };
+  if (ranges.length === 1) return { method: "GET", path: formatQuery("/watch", [...ranges.map(pairOf), ...pairs]) };
+  return { method: "POST", path: formatQuery("/watch", pairs), body: jsonBody({ ranges }) };
 }
 
-function pairOf(target: Target): string {
+function pairOf(target: KeyOrPrefix): string {
   return "key" in target ? queryPair("key", target.key) : queryPair("prefix", target.prefix);
 }

@@ -18,7 +18,7 @@ import { type LeaseShare, SharedLease } from "./shared-lease.ts";
 import { SharedWatch } from "./shared-watch.ts";
 import { type Task, TaskContext, type TaskOptions } from "./task.ts";
 import type { Tracer } from "./tracer.ts";
-import type { Subscriber, Target } from "./watch-stream.ts";
+import type { KeyOrPrefix, Subscriber } from "./watch-stream.ts";
 
 type Attempt = (task: TaskContext) => Promise<void>;
 
@@ -128,7 +128,7 @@ export class TaskRuntime extends TaskRequests {
   }
 
   /** Delivers the changes after `since` until the returned function is called. A new target reopens a connection. */
-  subscribe(target: Target, since: number, subscriber: Subscriber): () => void {
+  subscribe(target: KeyOrPrefix, since: number, subscriber: Subscriber): () => void {
     return this.#watch.subscribe(target, since, subscriber);
   }
 
@@ -136,7 +136,7 @@ export class TaskRuntime extends TaskRequests {
    * Resolves when the target is listed. The mirror then stays current until `signal` fires, as it must in the end. It
    * reports its errors to `task`.
    */
-  async mirror(task: TaskContext, target: Target, signal: AbortSignal): Promise<Mirror> {
+  async mirror(task: TaskContext, target: KeyOrPrefix, signal: AbortSignal): Promise<Mirror> {
     const mirror = this.createMirror(target, signal, { onError: (cause) => task.report(cause) });
     await mirror.load();
     return mirror;
@@ -159,7 +159,7 @@ export class TaskRuntime extends TaskRequests {
   }
 
   /** A mirror that is not loaded yet. */
-  createMirror(target: Target, signal: AbortSignal, listener: MirrorListener): Mirror {
+  createMirror(target: KeyOrPrefix, signal: AbortSignal, listener: MirrorListener): Mirror {
     return new Mirror(this, this.#watch, target, signal, listener);
   }
 

@@ -11,7 +11,7 @@ import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { WatchShortage } from "./watch-shortage.ts";
-import { idOf, type Subscriber, type Subscription, type Target, WatchStream } from "./watch-stream.ts";
+import { idOf, type KeyOrPrefix, type Subscriber, type Subscription, WatchStream } from "./watch-stream.ts";
 
 /** The limits of one connection: its targets, and their bytes. */
 const targetsMax = 500;
@@ -49,7 +49,7 @@ export class SharedWatch {
    * Delivers the target's changes after `since`, never synchronously, until the returned function is called. Each
    * subscription needs its own `subscriber`.
    */
-  subscribe(target: Target, since: number, subscriber: Subscriber): () => void {
+  subscribe(target: KeyOrPrefix, since: number, subscriber: Subscriber): () => void {
     let isActive = true;
     let wasConnected = false;
     const unsubscribers: (() => void)[] = [];
@@ -196,7 +196,7 @@ export class SharedWatch {
 
 /** The subscriptions of a stream that is about to open. */
 class Plan {
-  readonly targets = new Map<string, Target>();
+  readonly targets = new Map<string, KeyOrPrefix>();
   readonly subscriptions: Subscription[] = [];
   since = Number.POSITIVE_INFINITY;
   readonly #targetsMax: number;

@@ -5,7 +5,7 @@
 
 import { bytesOf } from "../../base/bytes.ts";
 import type { JsonObject } from "../../base/json/object.ts";
-import { expiresOf, type Item, itemOf, numberIn, objectOf } from "../api/item.ts";
+import { expectObject, type Item, numberIn, parseExpires, parseItem } from "../api/item.ts";
 
 /** `key` and `value` are encoded on each access, and a spread omits them. */
 export class TextItem implements Item {
@@ -24,7 +24,7 @@ export class TextItem implements Item {
     this.modRevision = numberIn(fields, "modRevision");
     this.version = numberIn(fields, "version");
     this.lease = typeof lease === "string" ? lease : null;
-    if (expires !== undefined) Object.assign(this, expiresOf(expires));
+    if (expires !== undefined) Object.assign(this, parseExpires(expires));
   }
 
   get key(): Uint8Array {
@@ -36,9 +36,9 @@ export class TextItem implements Item {
   }
 }
 
-/** Like `itemOf`, but returns a `TextItem` if key and value are UTF-8. */
-export function listedItemOf(listed: unknown): Item {
-  const fields = objectOf(listed, "item");
+/** Like `parseItem`, but returns a `TextItem` if key and value are UTF-8. */
+export function parseListedItem(listed: unknown): Item {
+  const fields = expectObject(listed, "item");
   const { key, value } = fields;
-  return typeof key === "string" && typeof value === "string" ? new TextItem(key, value, fields) : itemOf(fields);
+  return typeof key === "string" && typeof value === "string" ? new TextItem(key, value, fields) : parseItem(fields);
 }

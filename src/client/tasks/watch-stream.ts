@@ -7,9 +7,9 @@ import { bytesOf } from "../../base/bytes.ts";
 import type { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
-import { readRevisions, type Target } from "./revision-feed.ts";
+import { type KeyOrPrefix, readRevisions } from "./revision-feed.ts";
 
-export type { Target };
+export type { KeyOrPrefix };
 
 export interface Subscriber {
   /** Receives whole revisions in rising order. `changes` is empty for mere progress. */
@@ -25,7 +25,7 @@ export interface Subscriber {
 }
 
 export interface Subscription {
-  readonly target: Target;
+  readonly target: KeyOrPrefix;
   /** See `idOf`. */
   readonly id: string;
   /** It has received all of its changes up to here, or up to the revision of its stream if that is higher. */
@@ -65,7 +65,7 @@ export class WatchStream {
   #acceptedAt = 0;
 
   /** `targets` are by their ids. */
-  constructor(link: ClusterLink, targets: ReadonlyMap<string, Target>, since: number, listener: StreamListener) {
+  constructor(link: ClusterLink, targets: ReadonlyMap<string, KeyOrPrefix>, since: number, listener: StreamListener) {
     this.#link = link;
     this.#listener = listener;
     this.revision = since;
@@ -162,7 +162,7 @@ export class WatchStream {
 }
 
 /** Identifies a target: `k` or `p`, then one character for each of its bytes. */
-export function idOf(target: Target): string {
+export function idOf(target: KeyOrPrefix): string {
   return "key" in target ? `k${binaryOf(bytesOf(target.key))}` : `p${binaryOf(bytesOf(target.prefix))}`;
 }
 

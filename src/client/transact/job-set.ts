@@ -4,17 +4,17 @@
  */
 
 import { formatValue } from "../../base/errors/format-value.ts";
-import { type Compare, type Operation, transactionRequest, transactionResultOf } from "../api/transaction.ts";
+import { type Compare, type Operation, parseTransactionResult, transactionRequest } from "../api/transaction.ts";
 import { isNotApplied } from "../call/call.ts";
 import { expectJson } from "../call/cluster-link.ts";
 import type { Contender } from "../call/contender.ts";
-import { attemptOfHeld, type Ending, type ForeignCommit, type Job, notHeld } from "../recipes/queue/job.ts";
+import { type AttemptEnding, attemptOfHeld, type ForeignCommit, type Job, notHeld } from "../recipes/queue/job.ts";
 import { badRequest } from "../support/call-error.ts";
 
 /** Sends the commit with further compares and operations. False if it certainly was not applied, because of a conflict. */
 type Send = (fences: readonly Compare[], endings: readonly Operation[]) => Promise<boolean>;
 
-interface FencedEnding extends Ending {
+interface FencedEnding extends AttemptEnding {
   readonly held: Compare;
 }
 
@@ -60,6 +60,6 @@ async function sendEndings(contender: Contender, endings: readonly FencedEnding[
   // A lost item never returns to its attempt. So if the fences hold now, they held in the commit.
   const call = transactionRequest({ if: fences });
   const response = await contender.read((limits) => contender.link.sendRead({ ...call, ...limits }));
-  if (transactionResultOf(expectJson(response)).succeeded) return false;
+  if (parseTransactionResult(expectJson(response)).succeeded) return false;
   throw notHeld();
 }

@@ -6,7 +6,7 @@
 import type { Clock } from "../../base/async/clock.ts";
 import { bytesOf, compareBytes, type KeyLike, textOf } from "../../base/bytes.ts";
 import { hasInexactInteger } from "../../base/json/scan.ts";
-import { valueTextOf } from "../api/key-values.ts";
+import { decodeValueText } from "../api/key-values.ts";
 import type { PutOptions } from "../api/put.ts";
 import { Bounds, type KeyRange } from "../call/range.ts";
 import { checkArguments } from "../check/arguments.ts";
@@ -16,7 +16,7 @@ import { checkRange } from "../check/range.ts";
 import { checkBytes, checkKey, withExpiryTime } from "../check/value.ts";
 import { addOperation, contextOfQueue } from "../recipes/queue/adding/add-operation.ts";
 import type { Job } from "../recipes/queue/job.ts";
-import { type AddOptions, addSettingsOf } from "../recipes/queue/options.ts";
+import { type AddOptions, parseAddOptions } from "../recipes/queue/options.ts";
 import type { Queue } from "../recipes/queue/queue-types.ts";
 import { keyPath } from "../support/bytes.ts";
 import { badRequest, isTimeout, runCall, runCallSync, withCallName } from "../support/call-error.ts";
@@ -121,7 +121,7 @@ export interface OpenTransaction {
 const lateUse = "tx was used after its run had ended; run has to await everything that uses tx";
 
 /** One run: its `tx`, and what that has collected. */
-export class Run {
+export class TransactionAttempt {
   readonly writes: WriteSet = new WriteSet();
   readonly jobs: JobSet = new JobSet();
   readonly tx: OpenTransaction = txOf(this);
@@ -222,13 +222,13 @@ export class Run {
   }
 }
 
-function txOf(run: Run): OpenTransaction {
+function txOf(run: TransactionAttempt): OpenTransaction {
   return {
     get() {
       return run.read("get", arguments, (value) => ({ value: copyOf(value) }));
     },
     getText(key) {
-      return run.read("getText", arguments, (value) => valueTextOf(key, value));
+      return run.read("getText", arguments, (value) => decodeValueText(key, value));
     },
     getJson<T>() {
       return run.read("getJson", arguments, (value, key) => run.parseJson<T>(key, value));
@@ -252,7 +252,7 @@ function txOf(run: Run): OpenTransaction {
       checkArguments(arguments, 3, "tx.add(queue, value, options)");
       run.write("add", undefined, () => {
         const operation = addOperation(queue, value, options);
-        const { id } = addSettingsOf("tx.add", options, 0);
+        const { id } = parseAddOptions("tx.add", options, 0);
         run.writes.add(operation, id && `${contextOfQueue.get(queue)?.layout.items}${id}`);
       });
     },

@@ -3,8 +3,8 @@
  * The requests of `tx.list`.
  */
 
-import { type Item, itemOf } from "../api/item.ts";
-import { pageOf } from "../api/listing.ts";
+import { type Item, parseItem } from "../api/item.ts";
+import { parsePage } from "../api/listing.ts";
 import { transactionRequest } from "../api/transaction.ts";
 import { expectJson, storeRevisionOf } from "../call/cluster-link.ts";
 import type { Contender } from "../call/contender.ts";
@@ -17,14 +17,14 @@ const listedKeysMax = 1000;
 const rangeComparesClusterVersion = 18;
 
 /** The state that all reads of an attempt see. */
-export interface Snapshot {
+export interface AttemptSnapshot {
   readonly revision: number;
   readonly cluster: KnownCluster;
   /** The keys that expire by this time are absent, even if the revision has them. Only a listing reports it. */
   readonly expiredBy?: number;
 }
 
-export interface Found<T> extends Snapshot {
+export interface RangeResult<T> extends AttemptSnapshot {
   readonly found: T;
 }
 
@@ -38,24 +38,24 @@ export class RangeReads {
   }
 
   /** A linearizable listing. Like `listAt`, it stops once it has more keys than are allowed. */
-  async listNow(): Promise<Required<Found<readonly Item[]>>> {
+  async listNow(): Promise<Required<RangeResult<readonly Item[]>>> {
     const response = await this.#requestCurrent([`limit=${listedKeysMax + 1}`]);
     const snapshot = this.#snapshotOf(response);
     return { ...snapshot, found: await this.#itemsFrom(response, snapshot) };
   }
 
-  async listAt(snapshot: Snapshot): Promise<readonly Item[]> {
+  async listAt(snapshot: AttemptSnapshot): Promise<readonly Item[]> {
     await this.#checkClusterVersion();
     const pairs = [`limit=${listedKeysMax + 1}`, `expired-by=${snapshot.expiredBy ?? 0}`];
     return await this.#itemsFrom(await this.#requestPast(pairs, snapshot), snapshot);
   }
 
   /** The snapshot that `listNow` would have. */
-  async snapshotNow(): Promise<Required<Snapshot>> {
+  async snapshotNow(): Promise<Required<AttemptSnapshot>> {
     return this.#snapshotOf(await this.#requestCurrent(["limit=1", "values=false"]));
   }
 
-  #snapshotOf(response: BufferedResponse): Required<Snapshot> {
+  #snapshotOf(response: BufferedResponse): Required<AttemptSnapshot> {
     // Throws the response's error, if it has one.
     if (response.status !== 200) expectJson(response);
     const expiredBy = Number(response.headers.get("balsa-expired-by") ?? 0);
@@ -63,10 +63,10 @@ export class RangeReads {
   }
 
   /** A page of large values ends before its limit. */
-  async #itemsFrom(response: BufferedResponse, snapshot: Snapshot): Promise<readonly Item[]> {
+  async #itemsFrom(response: BufferedResponse, snapshot: AttemptSnapshot): Promise<readonly Item[]> {
     const items: Item[] = [];
     for (let next = response; ;) {
-      const { items: page, cursor } = pageOf(expectJson(next), itemOf);
+      const { items: page, cursor } = parsePage(expectJson(next), parseItem);
       items.push(...page);
       const limit = listedKeysMax + 1 - items.length;
       if (cursor === undefined || limit === 0) return items;
@@ -81,7 +81,7 @@ export class RangeReads {
   }
 
   /** A past revision never changes, so it needs no quorum. */
-  #requestPast(pairs: readonly string[], { revision, cluster }: Snapshot): Promise<BufferedResponse> {
+  #requestPast(pairs: readonly string[], { revision, cluster }: AttemptSnapshot): Promise<BufferedResponse> {
     const { link } = this.#contender;
     return this.#contender.read((limits) =>
       link.read("/keys", this.#withRange(pairs), { ...limits, revision, level: "stale" }, { cluster }),

@@ -9,18 +9,18 @@ import type { Bounds } from "../call/range.ts";
 import { keyPath } from "../support/bytes.ts";
 
 /** When a key ends. `stored` stands for the lease or expiry that the key has in the store. */
-export type Lifetime = Pick<PutOperation, "expires" | "lease"> | "stored";
+export type WriteLifetime = Pick<PutOperation, "expires" | "lease"> | "stored";
 
-export interface Write {
+export interface BufferedWrite {
   readonly key: Uint8Array;
   /** Undefined for a deletion. */
   readonly value: Uint8Array | undefined;
-  readonly lifetime: Lifetime;
+  readonly lifetime: WriteLifetime;
 }
 
 export class WriteSet {
   /** The last write of each key, by the key's path. */
-  readonly #writes = new Map<string, Write>();
+  readonly #writes = new Map<string, BufferedWrite>();
   /** By the item's key, or by the operation itself if the item's id is generated. */
   readonly #additions = new Map<string | Operation, Operation>();
 
@@ -28,15 +28,15 @@ export class WriteSet {
     return [...this.#writes.values()].map(({ key }) => key);
   }
 
-  get(key: Uint8Array): Write | undefined {
+  get(key: Uint8Array): BufferedWrite | undefined {
     return this.#writes.get(keyPath(key));
   }
 
-  within(bounds: Bounds): Write[] {
+  within(bounds: Bounds): BufferedWrite[] {
     return [...this.#writes.values()].filter(({ key }) => bounds.has(key));
   }
 
-  set(write: Write): void {
+  set(write: BufferedWrite): void {
     this.#writes.set(keyPath(write.key), write);
   }
 

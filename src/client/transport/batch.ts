@@ -25,7 +25,7 @@ import { CompleteResponse, parseHeaderLines } from "./complete-response.ts";
 import { nodeErrorIn } from "./proxy-error.ts";
 import { Cancellation, TransportError, type TransportRequest, type TransportResponse } from "./transport.ts";
 
-export type Send = (request: TransportRequest) => Promise<TransportResponse>;
+export type SendAlone = (request: TransportRequest) => Promise<TransportResponse>;
 
 /** After a batch has failed, requests to its endpoint go singly for this long: a proxy may block the route. */
 export const pauseMs = 10_000;
@@ -50,7 +50,7 @@ export function frameOf({ method, path, headers, body = noBody, waits }: Transpo
  * Whether batches reach the node, which rejects this empty one. A proxy may block the route, and its page would not
  * show whether the writes of a real batch were applied. Never rejects.
  */
-export async function reachesNode(send: Send, endpoint: URL, authorization: string | undefined): Promise<boolean> {
+export async function reachesNode(send: SendAlone, endpoint: URL, authorization: string | undefined): Promise<boolean> {
   const cancellation = new Cancellation();
   const timer = systemClock.setTimer(probeMsMax, () => cancellation.end(new Error("no response"))).unref();
   try {
@@ -83,8 +83,8 @@ interface BatchListener {
   readonly onFailed: (how: "unsent" | "abandoned" | "rejected" | "lost") => void;
 }
 
-export class Batch {
-  readonly #send: Send;
+export class RequestBatch {
+  readonly #send: SendAlone;
   readonly #endpoint: URL;
   readonly #authorization: string | undefined;
   readonly #isKeepAlive: boolean;
@@ -100,7 +100,7 @@ export class Batch {
   #hasAbandoned = false;
 
   /** The batch has the endpoint, the credentials and the kind of its first request, which still has to be added. */
-  constructor(send: Send, first: TransportRequest, listener: BatchListener) {
+  constructor(send: SendAlone, first: TransportRequest, listener: BatchListener) {
     this.#send = send;
     this.#endpoint = first.endpoint;
     this.#authorization = first.headers["authorization"];

@@ -8,7 +8,7 @@
 
 import { scheduler } from "node:timers/promises";
 import { type ClockTimer, systemClock } from "../../base/async/clock.ts";
-import { Batch, frameOf, pauseMs, type Send } from "./batch.ts";
+import { frameOf, pauseMs, RequestBatch, type SendAlone } from "./batch.ts";
 import type { TransportRequest, TransportResponse } from "./transport.ts";
 
 /**
@@ -21,12 +21,12 @@ const gapMsMax = 250;
 const loneKeepAlivesMax = 8;
 
 export class KeepAliveBatcher {
-  readonly #send: Send;
-  readonly #sendBatch: Send;
+  readonly #send: SendAlone;
+  readonly #sendBatch: SendAlone;
   readonly #lanes = new Map<string, Lane>();
 
   /** Both send one HTTP request. */
-  constructor(send: Send, sendBatch: Send) {
+  constructor(send: SendAlone, sendBatch: SendAlone) {
     this.#sendBatch = sendBatch;
     this.#send = send;
   }
@@ -60,11 +60,11 @@ export class KeepAliveBatcher {
   #openBatch(lane: Lane, request: TransportRequest): void {
     lane.flush();
     const wasProven = lane.isProven;
-    const send: Send = (batch) => {
+    const send: SendAlone = (batch) => {
       lane.silentSinceMs ??= performance.now();
       return this.#sendBatch(batch);
     };
-    lane.open = new Batch(send, request, {
+    lane.open = new RequestBatch(send, request, {
       onServed: () => lane.conclude(true),
       onFailed: (how) => {
         // A node that is down or slow says nothing about batches, and neither does one failure after a success.
@@ -96,7 +96,7 @@ class Lane {
   silentSinceMs: number | undefined;
   pausedUntilMs = 0;
   /** The batch that still takes keep-alives. */
-  open: Batch | undefined;
+  open: RequestBatch | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #timer: ClockTimer | undefined;
 
@@ -132,7 +132,7 @@ class Lane {
     batch.send();
   }
 
-  take(): Batch | undefined {
+  take(): RequestBatch | undefined {
     const { open } = this;
     this.open = undefined;
     this.#dueMs = Number.POSITIVE_INFINITY;

@@ -11,7 +11,7 @@ import { patienceMsMax, patienceMsMin } from "../../base/dns/lookup-queue.ts";
 import { RequestLookup } from "../../base/dns/request-lookup.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { guardRequest } from "../../base/http/guard-request.ts";
-import { portOf, prefixOf } from "./endpoints.ts";
+import { pathPrefixOf, portOf } from "./endpoints.ts";
 import type { TransportRequest } from "./transport.ts";
 
 /**
@@ -98,9 +98,9 @@ function start(
     agent,
     lookup,
     protocol: endpoint.protocol,
-    host: hostOf(endpoint),
+    host: bareHostname(endpoint),
     port: portOf(endpoint),
-    path: `${prefixOf(endpoint)}${path}`,
+    path: `${pathPrefixOf(endpoint)}${path}`,
     method,
     headers: { ...headers, ...(body !== undefined && { "content-length": String(body.byteLength) }) },
   };
@@ -111,6 +111,6 @@ function start(
   }
 }
 
-export function hostOf({ hostname }: URL): string {
+export function bareHostname({ hostname }: URL): string {
   return hostname.startsWith("[") ? hostname.slice(1, -1) : hostname;
 }

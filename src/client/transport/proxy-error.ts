@@ -7,7 +7,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isNodeError, isTemporaryStatus } from "../../base/http/proxy-response.ts";
 import { parseJson } from "../../base/json/lenient.ts";
 import { baseOf } from "./endpoints.ts";
-import type { AnyResponse, BufferedResponse, Exchange } from "./exchange.ts";
+import type { AnyResponse, BufferedResponse, TimedRequest } from "./exchange.ts";
 
 /** A temporary failure. Its outcome is unknown: a proxy may send any such page after it has forwarded the request. */
 export class ProxyError extends BalsaError {
@@ -33,12 +33,12 @@ const routePattern = /^\/(?:queue\/take|[^/?]*\/?)/;
  * Adds `proxyAdvice` to a proxy's error page. The advice has a condition, because a blocked route and an outage may
  * produce the same page.
  */
-export function withProxyAdvice<A extends AnyResponse>(response: A, request: Pick<Exchange, "method" | "path">): A {
+export function withProxyAdvice<A extends AnyResponse>(response: A, request: Pick<TimedRequest, "method" | "path">): A {
   if (response.status < 400 || !("body" in response) || nodeErrorIn(response) !== undefined) return response;
   return { ...response, proxyAdvice: adviceOn(response.status, request) };
 }
 
-function adviceOn(status: number, { method, path }: Pick<Exchange, "method" | "path">): string {
+function adviceOn(status: number, { method, path }: Pick<TimedRequest, "method" | "path">): string {
   if (routelessStatuses.includes(status)) return "";
   const advice = `; if other calls work, the proxy has to allow ${method} ${routePattern.exec(path)?.[0]}`;
   if (!escapeStatuses.includes(status) || !/^[^?]*%2F/.test(path)) return advice;

@@ -17,7 +17,7 @@ import { makeDirectoryDurably, openModeWarning, syncParents } from "../../storag
 import type { BackupPlan, BalsaNode } from "../options/options.ts";
 import { saveBackup, unfinishedPattern } from "./save-backup.ts";
 
-export interface BackupSource {
+export interface ScheduledBackupSource {
   readonly nodeId: string;
   /** Requests a backup from the cluster. */
   readonly request: () => Promise<AsyncIterable<Uint8Array>>;
@@ -72,7 +72,7 @@ export function scheduleBackups(
 /** Resolves once the signal has aborted; never rejects. */
 export async function runBackupSchedule(
   plan: BackupPlan,
-  source: BackupSource,
+  source: ScheduledBackupSource,
   clock: WallClock = processClock,
 ): Promise<void> {
   const { signal, log } = source;
@@ -93,7 +93,11 @@ export async function runBackupSchedule(
 }
 
 /** Logs one warning for the directory, and one for the first of this node's backups that other users can access. */
-async function warnIfOpen({ directory }: BackupPlan, { nodeId, log }: BackupSource, clock: WallClock): Promise<void> {
+async function warnIfOpen(
+  { directory }: BackupPlan,
+  { nodeId, log }: ScheduledBackupSource,
+  clock: WallClock,
+): Promise<void> {
   const backups = await backupsIn(directory, nodeId, clock);
   const directoryWarning = openModeWarning(`the backup directory ${directory}`, await stat(directory));
   if (directoryWarning !== null) log.warn(directoryWarning);
@@ -107,7 +111,7 @@ async function warnIfOpen({ directory }: BackupPlan, { nodeId, log }: BackupSour
 /** Milliseconds until the next backup is due. Zero or less means now. */
 async function msUntilDue(
   { directory, everyMs }: BackupPlan,
-  { nodeId, onNewest }: BackupSource,
+  { nodeId, onNewest }: ScheduledBackupSource,
   clock: WallClock,
 ): Promise<number> {
   await makeDirectoryDurably(directory);
@@ -117,7 +121,7 @@ async function msUntilDue(
   return newest.timeMs + everyMs - clock.now();
 }
 
-async function backUp({ directory, keep }: BackupPlan, source: BackupSource, clock: WallClock): Promise<void> {
+async function backUp({ directory, keep }: BackupPlan, source: ScheduledBackupSource, clock: WallClock): Promise<void> {
   const { nodeId, request, log } = source;
   await syncParents(directory);
   await removeUnfinished(directory, nodeId);

@@ -7,7 +7,7 @@
 
 import { sleep } from "../../base/async/timer.ts";
 import { readIdentity, resolveLayout } from "../../storage/directory/data-directory.ts";
-import { diskSpaceOf, floorBytesOf, isDiskFull } from "../../storage/disk/disk-space.ts";
+import { floorBytesOf, isDiskFull, measureDiskSpace } from "../../storage/disk/disk-space.ts";
 import { tryLockDirectory } from "../../storage/disk/system-lock.ts";
 import { removeUnfinishedSnapshots } from "../../storage/snapshot/snapshot-directory.ts";
 import { isLoss } from "../host/end-cause.ts";
@@ -21,7 +21,7 @@ export function isOutOfSpace(cause: unknown): boolean {
 
 /** How many more bytes must be free before a node starts. LevelDB writes when it is opened. */
 async function missingBytes(directory: string): Promise<number> {
-  const space = await diskSpaceOf(directory);
+  const space = await measureDiskSpace(directory);
   if (space === null) return 0;
   return Math.max(0, floorBytesOf(space.totalBytes) - space.availableBytes);
 }

@@ -20,7 +20,7 @@ import {
   replaceIdentity,
 } from "../../storage/directory/data-directory.ts";
 import { makeDirectoryDurably, removeDurably } from "../../storage/disk/files.ts";
-import { LevelHandles } from "../host/level-handles.ts";
+import { MainLevelHandles } from "../host/level-handles.ts";
 import { knownEndpoints } from "./known-members.ts";
 import { LostMember, type ResyncDependencies } from "./lost-member.ts";
 import { readHealingRecord, writeHealingRecord } from "./record.ts";
@@ -86,7 +86,7 @@ export async function heal(directory: DataDirectory, loss: string, dependencies:
 export async function withResyncLock(directory: DataDirectory, work: () => Promise<void>): Promise<void> {
   const { path, identity } = directory;
   const lockPath = join(path, "healing");
-  const levelHandles = new LevelHandles();
+  const levelHandles = new MainLevelHandles();
   await makeDirectoryDurably(lockPath);
   try {
     await levelHandles.acquire(lockPath);

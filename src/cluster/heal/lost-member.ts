@@ -8,9 +8,9 @@ import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
-import { detailOf, isRetryable, type Method } from "../join/http-exchange.ts";
+import { type CallMethod, detailOf, isRetryable } from "../join/http-exchange.ts";
 import { type JoinRequest, join, MemberExistsError, type Seeds } from "../join/join.ts";
-import { type ListedMember, membersIn, type NodeCalls, type NodeEndpoint } from "../join/node-calls.ts";
+import { membersIn, type NodeCalls, type NodeEndpoint, type ReportedMember } from "../join/node-calls.ts";
 
 export interface ResyncDependencies {
   readonly calls: NodeCalls;
@@ -37,7 +37,7 @@ const requestTimeoutMs = 5_000;
 const removeTimeoutMs = 40_000;
 
 /** Returns why the node has to wait, or null if it can be removed. `members` includes `id`. */
-export function obstacleFor(id: string, members: readonly ListedMember[]): string | null {
+export function obstacleFor(id: string, members: readonly ReportedMember[]): string | null {
   const own = members.find((member) => member.id === id);
   const others = members.filter((member) => member.id !== id);
   if (others.every(({ matchIndex }) => matchIndex === null)) return "no leader responds";
@@ -56,7 +56,7 @@ export function obstacleFor(id: string, members: readonly ListedMember[]): strin
 /** The members, and the URL that listed them. */
 interface MemberListing {
   readonly url: string;
-  readonly members: readonly ListedMember[];
+  readonly members: readonly ReportedMember[];
 }
 
 /** The member that this directory was, as its cluster sees it. */
@@ -75,7 +75,7 @@ export class LostMember {
   }
 
   /** Waits for a listing with a leader, and returns this member. Undefined if it is not listed or access is denied. */
-  async find(): Promise<ListedMember | undefined> {
+  async find(): Promise<ReportedMember | undefined> {
     for (;;) {
       const listing = await this.#fetchListing();
       const isFinal = listing === null ? this.#denial !== null : hasLeader(listing);
@@ -138,7 +138,7 @@ export class LostMember {
    * replaced it. The probe is an update with unchanged addresses, which the cluster accepts only from the listed
    * incarnation.
    */
-  async #isOwn(url: string, { httpAddr, raftAddr }: ListedMember): Promise<boolean> {
+  async #isOwn(url: string, { httpAddr, raftAddr }: ReportedMember): Promise<boolean> {
     const { nodeId, incarnation } = this.#identity;
     if (incarnation === null) return true;
     const body = { httpAddr, raftAddr, incarnation };
@@ -171,7 +171,7 @@ export class LostMember {
     return Array.isArray(listed.body["members"]) ? { url, members: membersIn(listed) } : null;
   }
 
-  #request(method: Method, url: string, path: string, body?: object, timeoutMs = requestTimeoutMs) {
+  #request(method: CallMethod, url: string, path: string, body?: object, timeoutMs = requestTimeoutMs) {
     const { calls, signal } = this.#dependencies;
     return calls.request(method, url, path, body, { timeoutMs, signal, memberOf: this.#identity.clusterId });
   }

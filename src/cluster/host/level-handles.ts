@@ -11,7 +11,7 @@ import { explainOpenFailure } from "../../storage/directory/data-directory.ts";
 import { stateDatabaseOptions } from "../../storage/state/generation.ts";
 import { loadLevel } from "../package-files.ts";
 
-export class LevelHandles {
+export class MainLevelHandles {
   readonly #databases = new Map<string, Level<Uint8Array, Uint8Array>>();
   readonly #options: typeof stateDatabaseOptions;
 

@@ -12,7 +12,7 @@ import { loggerOf } from "../../base/logger.ts";
 import { parseCertificateHost } from "../../base/tls/certificate-host.ts";
 import { isTrustedBy } from "../../base/tls/chain.ts";
 import { type Credentials, isForHost } from "../../base/tls/credentials.ts";
-import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import type { PortTls, TlsPortName } from "../../base/tls/mode.ts";
 import { certificatesIn } from "../../base/tls/node-callers.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
 import { ReloadingCa } from "../../base/tls/reloading-ca.ts";
@@ -48,14 +48,14 @@ interface CredentialSource {
 export class NodeCredentials {
   readonly #options: CredentialOptions;
   /** With a secret, both ports have the same source. */
-  readonly #byPort: ReadonlyMap<TlsPort, CredentialSource>;
+  readonly #byPort: ReadonlyMap<TlsPortName, CredentialSource>;
   readonly #etcdClientCa: ReloadingCa | undefined;
   /** The HTTP port's credentials with `etcdClientCa`. Cached, because agents compare credentials by identity. */
   readonly #combined = new WeakMap<Credentials, Credentials>();
 
   private constructor(
     options: CredentialOptions,
-    byPort: ReadonlyMap<TlsPort, CredentialSource>,
+    byPort: ReadonlyMap<TlsPortName, CredentialSource>,
     etcdClientCa: ReloadingCa | undefined,
   ) {
     this.#etcdClientCa = etcdClientCa;
@@ -69,7 +69,7 @@ export class NodeCredentials {
     { admitsAnyNode = false }: Pick<Credentials, "admitsAnyNode"> = {},
   ): Promise<NodeCredentials> {
     const { id, secret, tls, peerTls } = options;
-    const byPort = new Map<TlsPort, CredentialSource>();
+    const byPort = new Map<TlsPortName, CredentialSource>();
     const log = loggerOf(options.log);
     const clientCa = options.etcdClientCa === undefined ? undefined : await ReloadingCa.read(options.etcdClientCa, log);
     const accessWarning = accessWarningOf(options);
@@ -99,7 +99,7 @@ export class NodeCredentials {
   }
 
   /** Returns the port's TLS mode and its latest credentials. */
-  of(port: TlsPort): PortTls {
+  of(port: TlsPortName): PortTls {
     const source = this.#byPort.get(port);
     const { mode = "required" } = (port === "http" ? this.#options.tls : this.#options.peerTls) ?? {};
     return source === undefined || mode === "off"
@@ -107,7 +107,7 @@ export class NodeCredentials {
       : { mode, credentials: this.#complete(port, source.newest) };
   }
 
-  #complete(port: TlsPort, credentials: Credentials): Credentials {
+  #complete(port: TlsPortName, credentials: Credentials): Credentials {
     const etcdClientCa = this.#etcdClientCa?.newest;
     if (port !== "http" || etcdClientCa === undefined) return credentials;
     const cached = this.#combined.get(credentials);
@@ -118,7 +118,7 @@ export class NodeCredentials {
   }
 
   /** Calls `onRenewed` after each renewal, until `close`. */
-  watch(onRenewed: (port: TlsPort, credentials: Credentials) => void): void {
+  watch(onRenewed: (port: TlsPortName, credentials: Credentials) => void): void {
     const onFailed = loggerOf(this.#options.log).error;
     for (const source of new Set(this.#byPort.values())) {
       source.watch((credentials) => {

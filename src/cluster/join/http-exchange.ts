@@ -17,7 +17,7 @@ export interface JsonResponse {
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-export type Method = "GET" | "POST" | "PATCH";
+export type CallMethod = "GET" | "POST" | "PATCH";
 
 export interface ExchangeOptions {
   readonly timeoutMs: number;
@@ -36,7 +36,7 @@ const responseBytesMax = 1 << 20;
  * the cluster, so they stay out of the trace of the call that has started the node.
  */
 export function exchangeJson(
-  method: Method,
+  method: CallMethod,
   url: string,
   body: unknown,
   options: ExchangeOptions,
@@ -45,7 +45,7 @@ export function exchangeJson(
 }
 
 async function exchange(
-  method: Method,
+  method: CallMethod,
   url: string,
   body: unknown,
   { timeoutMs, signal: callerSignal, token, clusterId, agent, headers: given }: ExchangeOptions,

@@ -14,7 +14,7 @@ import type { NodeStatus } from "../../server/status/status.ts";
 import type { DirectoryIdentity } from "../../storage/directory/data-directory.ts";
 import { isTestRunner } from "../host/process.ts";
 import { type AnnounceDependencies, dialMovedPeers, discoverMembers, type NodeLocation } from "./announce.ts";
-import { detailOf, type JsonResponse, type Method } from "./http-exchange.ts";
+import { type CallMethod, detailOf, type JsonResponse } from "./http-exchange.ts";
 import { withoutRepeats } from "./join.ts";
 import {
   endsRest,
@@ -25,7 +25,7 @@ import {
   retryMs,
   stepMember,
 } from "./member-step.ts";
-import { type ListedMember, type MemberEndpoints, membersIn, type NodeEndpoint } from "./node-calls.ts";
+import { type MemberEndpoints, membersIn, type NodeEndpoint, type ReportedMember } from "./node-calls.ts";
 import { type Observation, observationOf, unobserved } from "./observation.ts";
 
 const requestTimeoutMs = 2_000;
@@ -233,7 +233,7 @@ export class ManagedMember {
    * first request to leave goes to this node itself, which is not removed before it.
    */
   async #recipient(
-    members: readonly ListedMember[],
+    members: readonly ReportedMember[],
     hasLeader: boolean,
     signal: AbortSignal,
   ): Promise<NodeEndpoint | null> {
@@ -294,7 +294,7 @@ export class ManagedMember {
 
   /** Returns the response, or why there is none. A node of another cluster rejects the request. */
   async #send(
-    method: Method,
+    method: CallMethod,
     node: NodeEndpoint,
     path: string,
     body: unknown,

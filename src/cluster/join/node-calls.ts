@@ -19,7 +19,7 @@ import { TokenFile } from "../../base/tls/token-file.ts";
 import { tlsFailureOf, untrustedCaCodes } from "../../client/transport/tls-failure.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
 import { fieldsOf } from "../options/expectation.ts";
-import { exchangeJson, isRetryable, isTemporaryPage, type JsonResponse, type Method } from "./http-exchange.ts";
+import { type CallMethod, exchangeJson, isRetryable, isTemporaryPage, type JsonResponse } from "./http-exchange.ts";
 
 /** A node's URL as a user wrote it, or its `host:port` from the configuration. */
 export type NodeEndpoint = string;
@@ -29,7 +29,7 @@ export interface NodeResponse extends JsonResponse {
   readonly url: string;
 }
 
-export interface CallLimits {
+export interface NodeCallOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
   /** If given, a node of another cluster rejects the request. */
@@ -93,11 +93,11 @@ export class NodeCalls {
    * retried with TLS, but an `https:` URL is never downgraded.
    */
   async request(
-    method: Method,
+    method: CallMethod,
     node: NodeEndpoint,
     path: string,
     body: unknown,
-    limits: CallLimits,
+    limits: NodeCallOptions,
   ): Promise<NodeResponse> {
     const isOwn = node === this.#own?.endpoint;
     const urls = this.#urlsOf(node, isOwn);
@@ -117,16 +117,16 @@ export class NodeCalls {
   }
 
   /** Null if the request fails. */
-  tryGet(node: NodeEndpoint, path: string, limits: CallLimits): Promise<NodeResponse | null> {
+  tryGet(node: NodeEndpoint, path: string, limits: NodeCallOptions): Promise<NodeResponse | null> {
     return this.request("GET", node, path, undefined, limits).catch(() => null);
   }
 
   async #exchange(
-    method: Method,
+    method: CallMethod,
     url: string,
     path: string,
     body: unknown,
-    { timeoutMs, signal, clusterId, memberOf = clusterId, isOwn }: CallLimits & { readonly isOwn: boolean },
+    { timeoutMs, signal, clusterId, memberOf = clusterId, isOwn }: NodeCallOptions & { readonly isOwn: boolean },
   ): Promise<NodeResponse> {
     const agent = url.startsWith("https:") && (isOwn ? this.#ownAgent : this.#agents.agent);
     const options = { timeoutMs, signal, ...(agent && { agent }) };
@@ -194,7 +194,7 @@ export interface MemberEndpoints {
 }
 
 /** A member as `/status` and `/cluster/members` list it. */
-export interface ListedMember extends MemberEndpoints {
+export interface ReportedMember extends MemberEndpoints {
   readonly role: "voter" | "learner";
   /** Whether it is a learner that will be promoted once it has caught up. */
   readonly joining: boolean;
@@ -208,12 +208,12 @@ export interface ListedMember extends MemberEndpoints {
 }
 
 /** Empty if there is no response, or it lists no members. */
-export function membersIn(response: JsonResponse | null): readonly ListedMember[] {
+export function membersIn(response: JsonResponse | null): readonly ReportedMember[] {
   const members = response?.body["members"];
   return Array.isArray(members) ? members.flatMap((member) => listedMemberOf(member) ?? []) : [];
 }
 
-function listedMemberOf(value: unknown): ListedMember | null {
+function listedMemberOf(value: unknown): ReportedMember | null {
   const member: Partial<InspectedMember> = fieldsOf(value);
   const { id, httpAddr, raftAddr, matchIndex } = member;
   if (typeof id !== "string" || typeof httpAddr !== "string" || typeof raftAddr !== "string") return null;

@@ -5,9 +5,9 @@
 
 import { votersMax } from "../../raft/members/policy.ts";
 import type { Policy } from "../../raft/types.ts";
-import { type ListedMember } from "./node-calls.ts";
+import { type ReportedMember } from "./node-calls.ts";
 
-export interface ObservedMember extends Omit<ListedMember, "joining" | "matchIndex"> {
+export interface ObservedMember extends Omit<ReportedMember, "joining" | "matchIndex"> {
   /** It votes or waits to, and is not leaving. */
   readonly holdsSlot: boolean;
 }
@@ -52,7 +52,7 @@ export interface NodeFacts extends Pick<Observation, "hasLeader" | "isShortOfSpa
   readonly isVoter: boolean;
   /** Whether the node's own checks in `/readyz` pass. */
   readonly isReady: boolean;
-  readonly members: readonly Omit<ListedMember, "matchIndex">[];
+  readonly members: readonly Omit<ReportedMember, "matchIndex">[];
 }
 
 /** `outcome` is the member's final state, if it has one. */

@@ -9,7 +9,7 @@
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { type AnnounceDependencies } from "./announce.ts";
-import { type CallLimits, membersIn, type NodeEndpoint } from "./node-calls.ts";
+import { membersIn, type NodeCallOptions, type NodeEndpoint } from "./node-calls.ts";
 
 const requestTimeoutMs = 5_000;
 
@@ -52,7 +52,7 @@ export async function watchForReplacement(check: ReplacementCheck): Promise<void
 async function isReplacedAt(
   node: NodeEndpoint,
   { calls, id, incarnation }: ReplacementCheck,
-  limits: CallLimits,
+  limits: NodeCallOptions,
 ): Promise<boolean> {
   const listed = membersIn(await calls.tryGet(node, "/cluster/members", limits)).find((member) => member.id === id);
   if (listed === undefined) return false;

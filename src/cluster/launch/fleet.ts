@@ -11,7 +11,7 @@ import { describeExit, NodeProcess } from "./node-process.ts";
 import { withProgress } from "./progress.ts";
 
 /** Where one node listens and keeps its data. */
-export interface Plan {
+export interface NodePlan {
   readonly id: string;
   readonly url: string;
   readonly httpPort: number;
@@ -51,7 +51,7 @@ export class Fleet {
   }
 
   /** Resolves when all of them are ready. Throws a StartError for the first that fails. */
-  async start(plans: readonly Plan[], startArgs: (node: Plan) => readonly string[]): Promise<void> {
+  async start(plans: readonly NodePlan[], startArgs: (node: NodePlan) => readonly string[]): Promise<void> {
     const nodes = plans.map((node) => this.spawn(node, startArgs(node)));
     const waiting = new Set(nodes.map(({ id }) => id));
     const ready = nodes.map((node) => node.ready.then(() => waiting.delete(node.id)));
@@ -86,7 +86,7 @@ export class Fleet {
   }
 
   /** Starts a process for a node that has none running. */
-  spawn(node: Plan, startArgs: readonly string[]): NodeProcess {
+  spawn(node: NodePlan, startArgs: readonly string[]): NodeProcess {
     const child = new NodeProcess({
       id: node.id,
       args: [
@@ -112,6 +112,6 @@ export class Fleet {
   }
 }
 
-export function joinArgs(seed: Plan | undefined): readonly string[] {
+export function joinArgs(seed: NodePlan | undefined): readonly string[] {
   return seed === undefined ? [] : ["--join", seed.url];
 }

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { type Address, formatAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
-import { Fleet, joinArgs, type Plan } from "./fleet.ts";
+import { Fleet, joinArgs, type NodePlan } from "./fleet.ts";
 import type { LauncherLog } from "./launcher-log.ts";
 import { Faults } from "./playground/faults.ts";
 import { PlaygroundServer } from "./playground/server.ts";
@@ -83,7 +83,7 @@ function commonArgs({ logLevel, logFormat, leaseReads, ui, config }: LaunchOptio
 }
 
 /** The nodes to start. A removed node is left out, because it would never be ready. */
-async function planMembers(options: LaunchOptions): Promise<readonly Plan[]> {
+async function planMembers(options: LaunchOptions): Promise<readonly NodePlan[]> {
   const { data, log } = options;
   const [wanted, absent] = [plan(options), leftOut(options)];
   const removed = await findRemoved(data, [...wanted.filter(({ used }) => used).map(({ id }) => id), ...absent]);
@@ -97,7 +97,7 @@ async function planMembers(options: LaunchOptions): Promise<readonly Plan[]> {
   return plans;
 }
 
-function plan(options: LaunchOptions): readonly Plan[] {
+function plan(options: LaunchOptions): readonly NodePlan[] {
   return Array.from({ length: options.nodes }, (_, at) => {
     const id = `n${at + 1}`;
     const directory = join(options.data, id);
@@ -123,7 +123,7 @@ function leftOut({ data, nodes }: LaunchOptions): readonly string[] {
  * A node that is not started is still a member, and counts in every quorum. Throws a StartError if the started nodes
  * could never elect a leader; otherwise logs a warning.
  */
-function requireMajority(plans: readonly Plan[], absent: readonly string[], log: LauncherLog): void {
+function requireMajority(plans: readonly NodePlan[], absent: readonly string[], log: LauncherLog): void {
   if (absent.length === 0) return;
   const used = plans.filter((node) => node.used).length;
   const total = used + absent.length;
@@ -165,7 +165,7 @@ function readdirIfThere(directory: string): readonly string[] {
   }
 }
 
-async function requireFreePorts(plans: readonly Plan[]): Promise<void> {
+async function requireFreePorts(plans: readonly NodePlan[]): Promise<void> {
   for (const { httpPort, raftPort, etcd } of plans) {
     await requireFreePort(httpPort, "--http-port");
     await requireFreePort(raftPort, "--raft-port");
@@ -186,12 +186,12 @@ async function requireFreePort(port: number, flag: string): Promise<void> {
  * Nodes with data need each other for a quorum, so they start together, and new nodes join through one of them. If all
  * are new, the first bootstraps the cluster.
  */
-async function startAll(plans: readonly Plan[], fleet: Fleet): Promise<undefined> {
+async function startAll(plans: readonly NodePlan[], fleet: Fleet): Promise<undefined> {
   const used = plans.filter((node) => node.used);
   const firstNodes = used.length > 0 ? used : plans.slice(0, 1);
   const seed = firstNodes[0];
   // The ports may have changed since the last run, so each node gets the others' current addresses.
-  const peersOf = (node: Plan): readonly string[] =>
+  const peersOf = (node: NodePlan): readonly string[] =>
     used.filter((other) => other !== node).flatMap((other) => ["--peer", other.url]);
   await fleet.start(firstNodes, (node) => [...(node === seed ? ["--bootstrap"] : joinArgs(seed)), ...peersOf(node)]);
   await fleet.start(
@@ -202,7 +202,7 @@ async function startAll(plans: readonly Plan[], fleet: Fleet): Promise<undefined
 }
 
 function announce(
-  plans: readonly Plan[],
+  plans: readonly NodePlan[],
   { curl, scheme, hasEtcdClientCa, ui }: LaunchOptions,
   playgroundUrl?: string,
 ): void {

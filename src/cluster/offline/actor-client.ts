@@ -3,7 +3,7 @@
  * Request and response calls over a channel to an actor that runs on the calling thread.
  */
 
-import type { Channel } from "../../actors/runtime/channel.ts";
+import type { ActorChannel } from "../../actors/runtime/channel.ts";
 
 interface Waiter<Received> {
   receive(message: Received): void;
@@ -12,11 +12,11 @@ interface Waiter<Received> {
 
 /** `Received` is the type of the actor's messages, and `Sent` the type of the messages to it. */
 export class ActorClient<Received extends { readonly kind: string }, Sent> {
-  readonly #channel: Channel<Received, Sent>;
+  readonly #channel: ActorChannel<Received, Sent>;
   readonly #waiters = new Set<Waiter<Received>>();
   #failure: { readonly cause: unknown } | null = null;
 
-  constructor(channel: Channel<Received, Sent>) {
+  constructor(channel: ActorChannel<Received, Sent>) {
     this.#channel = channel;
     channel.onMessages((messages) => {
       for (const message of messages) for (const waiter of this.#waiters) waiter.receive(message);

@@ -25,7 +25,7 @@ import { salvageAdvice, wrongSum } from "../../storage/state/verify/record-sum.t
 import { StateGenerations } from "../../storage/state-generations.ts";
 import { readHealingRecord } from "../heal/record.ts";
 import { withStoppedNode } from "../host/directory-claim.ts";
-import { LevelHandles } from "../host/level-handles.ts";
+import { MainLevelHandles } from "../host/level-handles.ts";
 import { withInlineLog } from "./inline-log.ts";
 import { openJobPool } from "./job-pool.ts";
 
@@ -139,7 +139,7 @@ async function examineState(
   add: AddFinding,
 ): Promise<ExaminedState> {
   const jobs = openJobPool();
-  const levelHandles = new LevelHandles();
+  const levelHandles = new MainLevelHandles();
   try {
     const snapshots = await SnapshotDirectory.open(directory.snapshotDirectory);
     for (const id of await snapshots.list()) {

@@ -24,7 +24,7 @@ export function checkCuts(cuts: unknown): asserts cuts is LinkCuts {
 }
 
 /** Checks only the type. The cluster checks that the node exists. */
-export function checkId(id: unknown): asserts id is string {
+export function checkNodeId(id: unknown): asserts id is string {
   if (typeof id === "string") return;
   const { id: nodeId } = fieldsOf(id);
   const hint = typeof nodeId === "string" ? `: pass its id, ${describeValue(nodeId)}` : "";

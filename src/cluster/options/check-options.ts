@@ -9,7 +9,7 @@ import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { classOf } from "../../base/errors/format-value.ts";
 import { isObject } from "../../base/json/object.ts";
-import { containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
+import { containsClusterSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
 import { type ClusterOptions, perNodeOptions } from "./cluster-options.ts";
 import { nodeLimits } from "./defaults.ts";
@@ -186,7 +186,7 @@ function checkBegin(begin: Begin): void {
 
 function checkSecret(options: Pick<StartOptions, "secret" | "tls" | "peerTls" | "tokens" | "nodeToken">): void {
   const { secret, tokens = "required", nodeToken = "" } = options;
-  if (containsSecret(String(nodeToken)))
+  if (containsClusterSecret(String(nodeToken)))
     throw new StartError("nodeToken holds the cluster's secret, which must never be sent: pass it as secret");
   if (secret === undefined) return;
   try {

@@ -70,13 +70,13 @@ export interface CacheOptions {
 export type ProgramCaches = Readonly<Record<string, LoadCached | CacheOptions>>;
 
 /** Each credential is PEM content, or the path of a PEM file that is reloaded when it is replaced. */
-export interface TlsOptions extends CredentialFiles {
+export interface NodeTlsOptions extends CredentialFiles {
   /** `both` also accepts plaintext connections on the same port. Default: `required`. */
   readonly mode?: TlsMode;
 }
 
 /** Nodes authenticate each other by certificate, so `ca` is required. */
-export interface PeerTlsOptions extends TlsOptions {
+export interface PeerTlsOptions extends NodeTlsOptions {
   readonly ca: NonNullable<CredentialFiles["ca"]>;
 }
 
@@ -146,7 +146,7 @@ export interface NodeOptions {
    */
   readonly secret?: ClusterSecret | undefined;
   /** TLS for the client port. Default: none. */
-  readonly tls?: TlsOptions;
+  readonly tls?: NodeTlsOptions;
   /** Mutual TLS between nodes. */
   readonly peerTls?: PeerTlsOptions;
   /** Further names that the `Host` header may have. */

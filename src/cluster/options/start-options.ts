@@ -10,7 +10,7 @@ import { type PemSource, pathOf } from "../../base/tls/source.ts";
 import { temporaryDirectory } from "../host/temporary-directory.ts";
 import { etcdListenOf } from "./addresses.ts";
 import { defaults, defaultValueBytesMax } from "./defaults.ts";
-import type { NodeOptions, StartOptions, TlsOptions } from "./options.ts";
+import type { NodeOptions, NodeTlsOptions, StartOptions } from "./options.ts";
 import { intendedPath, isLiteralPath, isUrl, unquote } from "./user-path.ts";
 import { switchIn } from "./variables.ts";
 
@@ -69,7 +69,7 @@ function backupDirectoryOf(directory: string): string {
   throw new StartError("backups.directory is a URL, and has to be a local directory. Only auto takes s3://");
 }
 
-function withIntendedFiles<Options extends TlsOptions>(options: Options, option: string): Options {
+function withIntendedFiles<Options extends NodeTlsOptions>(options: Options, option: string): Options {
   const files: Record<string, PemSource> = {};
   for (const name of ["cert", "key", "ca"] as const) {
     const source = options[name];

@@ -48,7 +48,7 @@ export function parseBoolean(input: unknown): boolean | undefined {
   return input === false || input === "false" || input === "0" ? false : undefined;
 }
 
-export function parseCount(input: unknown): number | undefined {
+export function parseCountVariable(input: unknown): number | undefined {
   const count = typeof input === "string" && /^\d{1,15}$/.test(input) ? Number(input) : input;
   return typeof count === "number" && Number.isSafeInteger(count) && count >= 0 ? count : undefined;
 }
@@ -61,11 +61,11 @@ const sizePattern = /^(\d+)(?: ?B|(?:\.(\d+))? ?([KMGT])(B|iB?))?$/i;
  * It counts in integers, because floating point would make `4.1MB` a byte less.
  */
 export function parseBytes(input: unknown): number | undefined {
-  if (typeof input !== "string") return parseCount(input);
+  if (typeof input !== "string") return parseCountVariable(input);
   const [, whole, fraction = "", prefix = " ", suffix = ""] = sizePattern.exec(input) ?? [];
   if (whole === undefined) return undefined;
   const unit = (/i/i.test(suffix) ? 1024n : 1000n) ** BigInt(" KMGT".indexOf(prefix.toUpperCase()));
-  return parseCount(Number((BigInt(whole + fraction) * unit) / 10n ** BigInt(fraction.length)));
+  return parseCountVariable(Number((BigInt(whole + fraction) * unit) / 10n ** BigInt(fraction.length)));
 }
 
 /** Splits at commas. Undefined if an entry is empty. */

@@ -44,7 +44,7 @@ export class Api {
 
   async text(method: string, path: string, options: RequestOptions = {}): Promise<string> {
     const response = await this.send(method, path, options);
-    if (!response.ok) throw await errorOf(response);
+    if (!response.ok) throw await readResponseError(response);
     return await response.text().catch(() => failConnection(options.signal));
   }
 
@@ -74,7 +74,7 @@ function failConnection(signal: AbortSignal | undefined): never {
 }
 
 /** The error in a response that is not `ok`. A proxy's response has no code. */
-export async function errorOf(response: Response): Promise<BalsaError> {
+export async function readResponseError(response: Response): Promise<BalsaError> {
   const problem: unknown = await response.json().catch(() => null);
   if (isNodeError(problem, response.headers.get("content-type")) && isErrorCode(problem["code"]))
     return new BalsaError(problem["code"], String(problem["detail"]));
@@ -82,6 +82,6 @@ export async function errorOf(response: Response): Promise<BalsaError> {
   return new BalsaError(code, `the response has the status ${response.status}`);
 }
 
-export function codeOf(error: unknown): BalsaError["code"] | undefined {
+export function balsaCodeOf(error: unknown): BalsaError["code"] | undefined {
   return error instanceof BalsaError ? error.code : undefined;
 }

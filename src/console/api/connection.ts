@@ -5,7 +5,7 @@
 
 import type { Api } from "./api.ts";
 
-export interface Connection {
+export interface ConnectionStatus {
   readonly state: "connecting" | "ready" | "no-quorum" | "not-ready" | "lost";
   /** The node's explanation; empty if there is none. */
   readonly detail: string;
@@ -20,7 +20,7 @@ export interface Readiness {
 const timeoutMs = 4_000;
 
 /** Never rejects. */
-export async function loadConnection(api: Api, signal: AbortSignal): Promise<Connection> {
+export async function loadConnection(api: Api, signal: AbortSignal): Promise<ConnectionStatus> {
   try {
     const response = await api.send("GET", "/readyz", { signal, timeoutMs });
     const body = await response.json();
@@ -31,7 +31,7 @@ export async function loadConnection(api: Api, signal: AbortSignal): Promise<Con
   }
 }
 
-export function connectionOf({ ready, checks = [] }: Readiness): Connection {
+export function connectionOf({ ready, checks = [] }: Readiness): ConnectionStatus {
   if (ready) return { state: "ready", detail: "" };
   const leader = checks.find(({ name }) => name === "leader");
   if (leader !== undefined) return { state: "no-quorum", detail: leader.detail };

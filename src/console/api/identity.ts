@@ -8,7 +8,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { bytesIn } from "../../client/support/bytes.ts";
 import type { Api } from "./api.ts";
 
-export interface Identity {
+export interface SignedInUser {
   /** The token's name; null without a token. */
   readonly name: string | null;
   /** The node's `--tokens`. */
@@ -22,7 +22,7 @@ export interface Identity {
 }
 
 /** Throws `UNAUTHENTICATED` if the token is invalid, or if there is none and the node requires one. */
-export async function loadIdentity(api: Api, signal?: AbortSignal): Promise<Identity> {
+export async function loadIdentity(api: Api, signal?: AbortSignal): Promise<SignedInUser> {
   const body = await api.get<Readonly<Record<string, unknown>>>("/whoami", signal);
   const { kind, name, tokens } = body;
   if (kind === "anonymous" && tokens === "required")
@@ -43,10 +43,10 @@ function prefixesIn(list: unknown): Uint8Array[] {
 }
 
 /** Whether the token may read this key, and so every key with it as prefix. */
-export function mayRead({ read }: Identity, key: KeyLike): boolean {
+export function mayRead({ read }: SignedInUser, key: KeyLike): boolean {
   return read.some((prefix) => startsWith(bytesOf(key), prefix));
 }
 
-export function mayWrite({ write }: Identity, key: KeyLike): boolean {
+export function mayWrite({ write }: SignedInUser, key: KeyLike): boolean {
   return write.some((prefix) => startsWith(bytesOf(key), prefix));
 }

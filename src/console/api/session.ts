@@ -6,28 +6,31 @@
 import { type Context, createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Api } from "./api.ts";
-import type { Connection } from "./connection.ts";
+import type { ConnectionStatus } from "./connection.ts";
 import type { ConsoleClient } from "./console-client.ts";
-import type { Identity } from "./identity.ts";
+import type { SignedInUser } from "./identity.ts";
 
 /** Views are mounted again when the token changes. */
-export interface Session {
+export interface ConsoleSession {
   /** Its only endpoint is the node that served the page. */
   readonly client: ConsoleClient;
   readonly api: Api;
-  readonly identity: Identity;
+  readonly identity: SignedInUser;
 }
 
-export const SessionContext: Context<Session | null> = createContext<Session | null>(null);
-export const ConnectionContext: Context<Connection> = createContext<Connection>({ state: "connecting", detail: "" });
+export const SessionContext: Context<ConsoleSession | null> = createContext<ConsoleSession | null>(null);
+export const ConnectionContext: Context<ConnectionStatus> = createContext<ConnectionStatus>({
+  state: "connecting",
+  detail: "",
+});
 
-export function useSession(): Session {
+export function useSession(): ConsoleSession {
   const session = useContext(SessionContext);
   if (session === null) throw new Error("useSession is called outside the shell");
   return session;
 }
 
 /** The shell shows a banner for every state but `ready`. */
-export function useConnection(): Connection {
+export function useConnection(): ConnectionStatus {
   return useContext(ConnectionContext);
 }

@@ -5,16 +5,16 @@
 
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { Api, codeOf } from "../api/api.ts";
-import { type Connection, loadConnection } from "../api/connection.ts";
+import { Api, balsaCodeOf } from "../api/api.ts";
+import { type ConnectionStatus, loadConnection } from "../api/connection.ts";
 import { ConsoleClient } from "../api/console-client.ts";
-import { type Identity, loadIdentity } from "../api/identity.ts";
+import { loadIdentity, type SignedInUser } from "../api/identity.ts";
 import { ConnectionContext, SessionContext } from "../api/session.ts";
 import { usePoll } from "../api/use-poll.ts";
-import { Badge, Button, Loaded, visibleText } from "../ui/index.ts";
+import { Badge, Button, visibleText, WhenLoaded } from "../ui/index.ts";
 import { clearNotices } from "../ui/notices.tsx";
 import { discardEdits, resumeEdits, savesEnded, useEditGuard } from "../views/keys/edits.tsx";
-import { Frame } from "./frame.tsx";
+import { AppFrame } from "./frame.tsx";
 import { SignIn } from "./sign-in.tsx";
 import { readStored, writeStored } from "./storage.ts";
 import { SignOut } from "./unsaved-edits.tsx";
@@ -25,7 +25,7 @@ const electionMs = 1_500;
 /** How soon the console notices that its token has expired or was revoked. */
 const identityPollMs = 3_000;
 const anonymous = new Api(location.origin, undefined);
-const connecting: Connection = { state: "connecting", detail: "" };
+const connecting: ConnectionStatus = { state: "connecting", detail: "" };
 
 export function App(): VNode {
   const connection = useNodeConnection();
@@ -67,7 +67,7 @@ function takeLinkedToken(): string | undefined {
 }
 
 /** A node that stops being ready is reported only if that outlasts an ordinary election. */
-function useNodeConnection(): Connection {
+function useNodeConnection(): ConnectionStatus {
   const { data = connecting } = usePoll((signal) => loadConnection(anonymous, signal), connectionPollMs);
   const [shown, setShown] = useState(connecting);
   const latest = useRef(data);
@@ -102,7 +102,7 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
     isRejected,
   ]);
   const { data: identity, error } = polled;
-  const isRejectedNow = codeOf(error) === "UNAUTHENTICATED";
+  const isRejectedNow = balsaCodeOf(error) === "UNAUTHENTICATED";
   useEffect(() => {
     if (!isRejectedNow) return;
     writeStored("sessionStorage", "token", undefined);
@@ -114,16 +114,16 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
     const hasEnded = !wantsSignIn && token !== undefined;
     const onCancel = wantsSignIn ? () => setWantsSignIn(false) : hasEnded ? () => onToken(undefined) : undefined;
     return (
-      <Frame>
+      <AppFrame>
         <SignIn hasEnded={hasEnded} onSignIn={onToken} onCancel={onCancel} />
-      </Frame>
+      </AppFrame>
     );
   }
   if (session === undefined)
     return (
-      <Frame>
-        <Loaded polled={polled}>{() => null}</Loaded>
-      </Frame>
+      <AppFrame>
+        <WhenLoaded polled={polled}>{() => null}</WhenLoaded>
+      </AppFrame>
     );
   const signOut = (): void => {
     onToken(undefined);
@@ -138,7 +138,7 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
 }
 
 interface AccountProps {
-  readonly identity: Identity;
+  readonly identity: SignedInUser;
   readonly onSignIn: () => void;
   readonly onSignOut: () => void;
 }

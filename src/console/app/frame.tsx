@@ -5,7 +5,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useRef } from "preact/hooks";
-import type { Connection } from "../api/connection.ts";
+import type { ConnectionStatus } from "../api/connection.ts";
 import { useConnection } from "../api/session.ts";
 import { Button, Notice, type Tone } from "../ui/index.ts";
 import { Notices } from "../ui/notices.tsx";
@@ -17,7 +17,7 @@ interface FrameProps {
   readonly children: ComponentChildren;
 }
 
-const banners: Partial<Record<Connection["state"], { tone: Tone; title: string; text: string }>> = {
+const banners: Partial<Record<ConnectionStatus["state"], { tone: Tone; title: string; text: string }>> = {
   lost: {
     tone: "bad",
     title: "Connection lost",
@@ -31,7 +31,7 @@ const banners: Partial<Record<Connection["state"], { tone: Tone; title: string; 
   "not-ready": { tone: "warn", title: "This node is not ready", text: "Requests may fail until it is." },
 };
 
-export function Frame({ navigation, account, children }: FrameProps): VNode {
+export function AppFrame({ navigation, account, children }: FrameProps): VNode {
   const { state, detail } = useConnection();
   const main = useRef<HTMLElement>(null);
   const banner = banners[state];

@@ -5,11 +5,11 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { containsSecret } from "../../base/tls/cluster-secret.ts";
-import { Api, codeOf } from "../api/api.ts";
+import { containsClusterSecret } from "../../base/tls/cluster-secret.ts";
+import { Api, balsaCodeOf } from "../api/api.ts";
 import { loadIdentity } from "../api/identity.ts";
 import { useAction } from "../api/use-action.ts";
-import { Button, Card, Field, Notice, Problem } from "../ui/index.ts";
+import { Button, Card, Field, Notice, ProblemNotice } from "../ui/index.ts";
 import { UnsavedEdits } from "./unsaved-edits.tsx";
 
 interface SignInProps {
@@ -27,7 +27,7 @@ export function SignIn({ hasEnded, onSignIn, onCancel }: SignInProps): VNode {
     event.preventDefault();
     run(async () => {
       const token = text.trim();
-      if (containsSecret(token))
+      if (containsClusterSecret(token))
         throw new Error("This is the cluster's secret, which must never be sent. Use a token.");
       if (!/^[\x21-\x7e]+$/.test(token)) throw new Error("This token is invalid: it has spaces or special characters.");
       await loadIdentity(new Api(location.origin, token));
@@ -59,10 +59,10 @@ export function SignIn({ hasEnded, onSignIn, onCancel }: SignInProps): VNode {
             required
             autofocus
           />
-          {codeOf(error) === "UNAUTHENTICATED" ? (
+          {balsaCodeOf(error) === "UNAUTHENTICATED" ? (
             <Notice tone="bad" title="This token is invalid, expired or revoked" />
           ) : (
-            <Problem error={error} />
+            <ProblemNotice error={error} />
           )}
           <div class="row end">
             {onCancel && <Button onClick={onCancel}>Cancel</Button>}

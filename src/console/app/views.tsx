@@ -5,14 +5,14 @@
 
 import type { ComponentChildren, FunctionComponent, VNode } from "preact";
 import { useEffect, useErrorBoundary } from "preact/hooks";
-import { type Identity, useSession } from "../api/index.ts";
-import { Button, Empty, Problem, Tabs, useRoute } from "../ui/index.ts";
+import { type SignedInUser, useSession } from "../api/index.ts";
+import { Button, Empty, ProblemNotice, Tabs, useRoute } from "../ui/index.ts";
 import { AdminView } from "../views/admin/index.tsx";
 import { ChartRecorder, ClusterView } from "../views/cluster/index.tsx";
 import { CoordinationView } from "../views/coordination/index.tsx";
 import { KeysView } from "../views/keys/index.tsx";
 import { PlaygroundView, useHasPlayground } from "../views/playground/index.tsx";
-import { Frame } from "./frame.tsx";
+import { AppFrame } from "./frame.tsx";
 
 interface View {
   readonly path: string;
@@ -28,7 +28,7 @@ const views: readonly View[] = [
   { path: "playground", title: "Playground", component: PlaygroundView },
 ];
 
-function firstPathOf({ observe }: Identity): string {
+function firstPathOf({ observe }: SignedInUser): string {
   return observe ? "cluster" : "keys";
 }
 
@@ -45,7 +45,7 @@ export function Views({ account }: { readonly account: ComponentChildren }): VNo
     .filter((view) => view.path !== "playground" || hasPlayground)
     .map((view) => ({ href: `#/${view.path}`, text: view.title, isCurrent: view === current }));
   return (
-    <Frame navigation={<Tabs label="Views" tabs={tabs} />} account={account}>
+    <AppFrame navigation={<Tabs label="Views" tabs={tabs} />} account={account}>
       {identity.observe && path !== "cluster" && <ChartRecorder />}
       {current === undefined ? (
         <Empty title="There is no such page">
@@ -54,7 +54,7 @@ export function Views({ account }: { readonly account: ComponentChildren }): VNo
       ) : (
         <Guarded key={current.path} view={current} />
       )}
-    </Frame>
+    </AppFrame>
   );
 }
 
@@ -64,7 +64,7 @@ function Guarded({ view }: { readonly view: View }): VNode {
   if (error === undefined) return <view.component />;
   return (
     <div class="stack">
-      <Problem error={error} />
+      <ProblemNotice error={error} />
       <div class="row">
         <Button onClick={retry}>Try again</Button>
       </div>

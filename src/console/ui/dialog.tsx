@@ -7,8 +7,8 @@ import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { useAction, useIsMounted } from "../api/use-action.ts";
 import { Button } from "./controls.tsx";
-import { announce } from "./notices.tsx";
-import { Notice, Problem } from "./states.tsx";
+import { showNotice } from "./notices.tsx";
+import { Notice, ProblemNotice } from "./states.tsx";
 
 interface DialogProps {
   readonly title: string;
@@ -103,7 +103,7 @@ export function Confirm(props: ConfirmProps): VNode {
       <form class="stack" onSubmit={submit}>
         {props.children}
         {isBusy && !stoppable && <Notice title={sentText}>Its outcome is shown even if you close this dialog.</Notice>}
-        <Problem error={error} isWrite />
+        <ProblemNotice error={error} isWrite />
         <div class="row end">
           <Button onClick={onClose}>{isBusy ? busyDismissal : dismissal}</Button>
           <Button
@@ -122,21 +122,21 @@ export function Confirm(props: ConfirmProps): VNode {
 
 function announceOutcome(subject: ComponentChildren, work: Promise<string>): void {
   const id = `dialog ${++lastNoticeId}`;
-  announce(id, <Notice title={<>{subject}</>}>{sentText}</Notice>);
+  showNotice(id, <Notice title={<>{subject}</>}>{sentText}</Notice>);
   work.then(
     (text) =>
-      announce(
+      showNotice(
         id,
         <Notice tone="good" title={<>{subject}</>}>
           {text}
         </Notice>,
       ),
     (error: unknown) =>
-      announce(
+      showNotice(
         id,
-        <Problem error={error} isWrite>
+        <ProblemNotice error={error} isWrite>
           <p>{subject}</p>
-        </Problem>,
+        </ProblemNotice>,
       ),
   );
 }

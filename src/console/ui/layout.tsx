@@ -15,7 +15,7 @@ interface SectionProps {
 }
 
 /** The root of a view. Its children are stacked. */
-export function Page({ title, description, actions, children }: SectionProps): VNode {
+export function ViewPage({ title, description, actions, children }: SectionProps): VNode {
   return (
     <div class="page">
       <header class="section-head">

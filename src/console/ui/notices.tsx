@@ -15,14 +15,14 @@ let onChange: (() => void) | undefined;
  * Shows a `Notice` or a `Problem` in every view until the user dismisses it, or with `isBrief` for 10 s. It replaces the
  * notice with the same id, and undefined removes that.
  */
-export function announce(
+export function showNotice(
   id: string,
   notice: VNode | undefined,
   { isBrief = false }: { readonly isBrief?: boolean } = {},
 ): void {
   if (notice === undefined) notices.delete(id);
   else notices.set(id, notice);
-  if (isBrief) setTimeout(() => notices.get(id) === notice && announce(id, undefined), briefMs);
+  if (isBrief) setTimeout(() => notices.get(id) === notice && showNotice(id, undefined), briefMs);
   onChange?.();
 }
 
@@ -44,7 +44,7 @@ export function Notices(): VNode {
       {Array.from(notices, ([id, notice]) => (
         <div key={id}>
           {notice}
-          <Button small kind="quiet" onClick={() => announce(id, undefined)}>
+          <Button small kind="quiet" onClick={() => showNotice(id, undefined)}>
             Dismiss
           </Button>
         </div>

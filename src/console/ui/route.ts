@@ -5,7 +5,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 
-export interface Route {
+export interface ViewRoute {
   /** The segments of the path: `["admin", "tokens"]` for `#/admin/tokens`. */
   readonly path: readonly string[];
   readonly params: URLSearchParams;
@@ -13,7 +13,7 @@ export interface Route {
 
 type Params = Readonly<Record<string, string | undefined>>;
 
-export function parseRoute(hash: string): Route {
+export function parseRoute(hash: string): ViewRoute {
   const [, path = "", query = ""] = /^#?([^?]*)\??(.*)$/s.exec(hash) ?? [];
   return { path: path.split("/").filter((segment) => segment !== ""), params: new URLSearchParams(query) };
 }
@@ -37,7 +37,7 @@ export function replaceParams(changes: Params): void {
   navigate(hrefOf(`/${path.join("/")}`, { ...Object.fromEntries(params), ...changes }), { replace: true });
 }
 
-export function useRoute(): Route {
+export function useRoute(): ViewRoute {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
     const update = (): void => setHash(location.hash);

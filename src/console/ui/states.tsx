@@ -8,7 +8,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
 import { withoutCall } from "../../client/support/call-error.ts";
-import { codeOf } from "../api/api.ts";
+import { balsaCodeOf } from "../api/api.ts";
 import { useConnection } from "../api/session.ts";
 import type { Polled } from "../api/use-poll.ts";
 import type { Tone } from "./controls.tsx";
@@ -65,9 +65,9 @@ interface ProblemProps {
 }
 
 /** Shows nothing if `error` is undefined. With `isWrite`, it says so if the change may have been applied. */
-export function Problem({ error, isWrite, children }: ProblemProps): VNode | null {
+export function ProblemNotice({ error, isWrite, children }: ProblemProps): VNode | null {
   if (error === undefined) return null;
-  const code = codeOf(error);
+  const code = balsaCodeOf(error);
   const title = code === undefined ? "That did not work" : (titles[code] ?? errorKinds[code].title);
   const isUnknown = isWrite === true && error instanceof BalsaError && error.outcome === "unknown";
   // The client's message for these suspects `--cors-origin`, which a page of the node itself does not need.
@@ -92,18 +92,18 @@ interface LoadedProps<T> {
 }
 
 /** Shows the result of `usePoll`. The last data stays while loads fail, unless the token may no longer see it. */
-export function Loaded<T>({ polled: { data, error }, children }: LoadedProps<T>): VNode {
+export function WhenLoaded<T>({ polled: { data, error }, children }: LoadedProps<T>): VNode {
   const { state } = useConnection();
   // The shell's banner explains these.
   const isOutage = state === "lost" || state === "no-quorum";
-  if (codeOf(error) === "FORBIDDEN") return <Empty title="Not allowed with this token">{detailOf(error)}</Empty>;
+  if (balsaCodeOf(error) === "FORBIDDEN") return <Empty title="Not allowed with this token">{detailOf(error)}</Empty>;
   if (data !== undefined)
     return (
       <>
-        {!isOutage && <Problem error={error} />}
+        {!isOutage && <ProblemNotice error={error} />}
         {children(data)}
       </>
     );
   if (isOutage) return <Empty title="Not available now">This loads as soon as the cluster responds again.</Empty>;
-  return error === undefined ? <Loading /> : <Problem error={error} />;
+  return error === undefined ? <Loading /> : <ProblemNotice error={error} />;
 }

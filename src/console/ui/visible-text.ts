@@ -3,9 +3,9 @@
  * Splits bytes into plain text and escapes, so that no character is invisible or reorders its neighbours.
  */
 
-import { utf8Of } from "../../base/bytes.ts";
+import { decodeUtf8 } from "../../base/bytes.ts";
 
-export interface Segment {
+export interface TextSegment {
   readonly text: string;
   /** Whether `text` stands for other content: `\n`, `\u{202e}`, or `\xff` for a byte that is not UTF-8. */
   readonly isEscape: boolean;
@@ -33,8 +33,8 @@ export function segmentsOf(
   value: string | Uint8Array,
   multiline = false,
   cut = { start: false, end: false },
-): Segment[] {
-  const segments: Segment[] = [];
+): TextSegment[] {
+  const segments: TextSegment[] = [];
   const add = (text: string, isEscape: boolean): void => {
     const last = segments.at(-1);
     if (last?.isEscape === isEscape) segments[segments.length - 1] = { text: last.text + text, isEscape };
@@ -78,13 +78,13 @@ function escapeOf(character: string): string {
 
 /** Yields text, and each byte that belongs to no UTF-8 sequence. */
 function* decodeParts(bytes: Uint8Array): Generator<string | number> {
-  const whole = utf8Of(bytes);
+  const whole = decodeUtf8(bytes);
   if (whole !== undefined) return yield whole;
   let text = "";
   for (let at = 0; at < bytes.length;) {
     const first = bytes[at] ?? 0;
     const length = first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    const character = utf8Of(bytes.subarray(at, at + length));
+    const character = decodeUtf8(bytes.subarray(at, at + length));
     if (character === undefined) yield* [text, first];
     text = character === undefined ? "" : text + character;
     at += character === undefined ? 1 : length;

@@ -13,7 +13,7 @@ import { keyValueOf } from "../kv/responses.ts";
 import type { Handlers, RequestOf, ResponseOf, StreamCall } from "../methods.ts";
 import type { Rpc } from "../rpc.ts";
 import type { Decoded } from "../schema/types.ts";
-import { type Entry, Queue, rangeOfQueue } from "./queue.ts";
+import { type WaiterEntry, WaiterQueue, waiterRange } from "./queue.ts";
 import { watchedKey } from "./steps.ts";
 
 export const concurrencyHandlers: Handlers = {
@@ -52,37 +52,37 @@ export const concurrencyHandlers: Handlers = {
 
   Leader(context, call, { name }) {
     respondWith(context, call.request, async (queue) => {
-      const { revision, value: leader } = await queue.first(rangeOfQueue(name));
+      const { revision, value: leader } = await queue.first(waiterRange(name));
       if (leader === undefined) throw new EtcdError("unknown", "election: no leader");
       return leaderResponse(context, revision, leader);
     });
   },
 
   Observe(context, { request: stream }, { name }) {
-    observe(context, stream, rangeOfQueue(name)).catch((error: unknown) => stream.fail(error));
+    observe(context, stream, waiterRange(name)).catch((error: unknown) => stream.fail(error));
   },
 };
 
 function respondWith<Response>(
   context: EtcdContext,
   rpc: Rpc<Response>,
-  run: (queue: Queue) => Promise<NoInfer<Response>>,
+  run: (queue: WaiterQueue) => Promise<NoInfer<Response>>,
 ): void {
-  run(new Queue(context, rpc))
+  run(new WaiterQueue(context, rpc))
     .then((response) => rpc.respond(response))
     .catch((error: unknown) => rpc.fail(error));
 }
 
 /** Checks first that the caller may read the queue: otherwise it would leave a key that blocks the others. */
 function queueToJoin(call: Call, name: Uint8Array): KeyRange {
-  const range = rangeOfQueue(name);
+  const range = waiterRange(name);
   call.authorize({ kind: "read", range });
   return range;
 }
 
 async function campaign(
   context: EtcdContext,
-  queue: Queue,
+  queue: WaiterQueue,
   range: KeyRange,
   { name, lease, value }: RequestOf<"Campaign">,
 ): Promise<ResponseOf<"Campaign">> {
@@ -96,7 +96,7 @@ async function campaign(
 
 /** Sends the leader, each value that it proclaims, then the next leader. It ends only by throwing. */
 async function observe(context: EtcdContext, stream: StreamCall<"Observe">["request"], range: KeyRange): Promise<void> {
-  const queue = new Queue(context, stream);
+  const queue = new WaiterQueue(context, stream);
   let sentRevision = 0;
   for (;;) {
     let { revision, value: leader } = await queue.first(range);
@@ -118,7 +118,7 @@ function leaderResponse(context: EtcdContext, revision: number, item: KeyItem): 
   return { header: context.header(revision), kv: keyValueOf(item.key, item) };
 }
 
-function entryOf(leader: Decoded<"LeaderKey"> | undefined): Entry {
+function entryOf(leader: Decoded<"LeaderKey"> | undefined): WaiterEntry {
   if (leader === undefined) throw new EtcdError("unknown", '"leader" field must be provided');
   // No key has a negative revision, or the largest one, and a command cannot hold a negative one.
   return { key: leader.key, createRevision: leader.rev < 0 ? Number.MAX_SAFE_INTEGER : leader.rev };

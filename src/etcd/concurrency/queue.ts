@@ -17,18 +17,18 @@ import { EtcdError, etcdError } from "../errors.ts";
 import { checkKeySize } from "../kv/requests.ts";
 import { rejectionError } from "../kv/responses.ts";
 import type { RpcBase } from "../rpc.ts";
-import { type Applied, type Scanned, Steps, watchedKey } from "./steps.ts";
+import { type AppliedStep, ConcurrencySteps, type Scanned, watchedKey } from "./steps.ts";
 
 /** The lease that a request without one gets, as in etcd. Nothing keeps it alive. */
 const defaultTtlMs = 60_000;
 
-export interface Entry {
+export interface WaiterEntry {
   readonly key: Uint8Array;
   /** Tells the entry from a later one with the same key. */
   readonly createRevision: number;
 }
 
-export interface Joined extends Entry {
+export interface Joined extends WaiterEntry {
   readonly leaseId: LeaseId;
   /** Whether this call created it. */
   readonly isNew: boolean;
@@ -38,18 +38,18 @@ export interface Joined extends Entry {
   readonly value: Uint8Array;
 }
 
-export function rangeOfQueue(name: Uint8Array): KeyRange {
+export function waiterRange(name: Uint8Array): KeyRange {
   return rangeOfPrefix(Buffer.concat([name, Buffer.from("/")]));
 }
 
 /** The operations of one call. */
-export class Queue {
-  readonly steps: Steps;
+export class WaiterQueue {
+  readonly steps: ConcurrencySteps;
   readonly #rpc: RpcBase;
   readonly #keyBytesMax: number;
 
   constructor({ service, options }: EtcdContext, rpc: RpcBase) {
-    this.steps = new Steps(service, rpc);
+    this.steps = new ConcurrencySteps(service, rpc);
     this.#rpc = rpc;
     this.#keyBytesMax = options.keyBytesMax;
   }
@@ -98,7 +98,7 @@ export class Queue {
   }
 
   /** Resolves with the revision, or with undefined if the entry is gone. */
-  async update(entry: Entry, lease: bigint, value: Uint8Array): Promise<number | undefined> {
+  async update(entry: WaiterEntry, lease: bigint, value: Uint8Array): Promise<number | undefined> {
     this.#checkKey(entry.key);
     const leaseId = await this.#leaseOrNew(lease);
     const { revision, result } = await this.#ifPresent(entry, {
@@ -112,7 +112,7 @@ export class Queue {
   }
 
   /** Does nothing if the entry is gone. Resolves with the revision. */
-  async leave(entry: Entry): Promise<number> {
+  async leave(entry: WaiterEntry): Promise<number> {
     return (await this.#ifPresent(entry, { kind: "delete", key: entry.key })).revision;
   }
 
@@ -123,7 +123,7 @@ export class Queue {
       .revision;
   }
 
-  #positionOf(range: KeyRange, { key, createRevision }: Entry): Promise<Scanned<Position>> {
+  #positionOf(range: KeyRange, { key, createRevision }: WaiterEntry): Promise<Scanned<Position>> {
     return this.steps.scan<Position>({ range, values: false }, { exists: false }, (position, item) => {
       if (item.createRevision === createRevision && Buffer.compare(item.key, key) === 0)
         return { ...position, exists: true };
@@ -134,7 +134,7 @@ export class Queue {
   }
 
   async #ifPresent(
-    { key, createRevision }: Entry,
+    { key, createRevision }: WaiterEntry,
     then: TransactionOperation,
     ...failure: TransactionOperation[]
   ): Promise<AppliedAs<"txn">> {
@@ -159,14 +159,14 @@ export class Queue {
 interface Position {
   readonly exists: boolean;
   /** The last entry that was created before. */
-  readonly predecessor?: Entry;
+  readonly predecessor?: WaiterEntry;
 }
 
-interface AppliedAs<Kind extends Result["kind"]> extends Applied {
+interface AppliedAs<Kind extends Result["kind"]> extends AppliedStep {
   readonly result: Extract<Result, { kind: Kind }>;
 }
 
-function expectResult<Kind extends Result["kind"]>(kind: Kind, applied: Applied): AppliedAs<Kind> {
+function expectResult<Kind extends Result["kind"]>(kind: Kind, applied: AppliedStep): AppliedAs<Kind> {
   if (applied.result.kind === kind) return applied as AppliedAs<Kind>;
   // These two services of etcd pass on the text of an error, but not its code.
   if (applied.result.kind === "leaseNotFound") throw new EtcdError("unknown", etcdError("leaseNotFound").message);

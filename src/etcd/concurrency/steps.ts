@@ -25,7 +25,7 @@ import type { WatchedRange } from "../../server/service/watch/watcher.ts";
 import { EtcdError } from "../errors.ts";
 import type { RpcBase } from "../rpc.ts";
 
-export interface Applied {
+export interface AppliedStep {
   readonly revision: number;
   readonly result: Result;
 }
@@ -38,7 +38,7 @@ export interface Scanned<Value> {
 
 type Start<Value> = (call: Call, resolve: (value: Value) => void) => void;
 
-export class Steps {
+export class ConcurrencySteps {
   readonly #service: Service;
   readonly #rpc: RpcBase;
   /** The watch in progress. It ends with the call. */
@@ -55,7 +55,7 @@ export class Steps {
     };
   }
 
-  write(operation: Operation): Promise<Applied> {
+  write(operation: Operation): Promise<AppliedStep> {
     return this.#run((call, resolve) =>
       this.#service.kv.write(call, operation, { redirect: false, idempotency: undefined }, (_, revision, result) =>
         resolve({ revision, result }),

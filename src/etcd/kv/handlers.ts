@@ -7,12 +7,12 @@
 import { assert } from "../../base/errors/assert.ts";
 import type { Operation } from "../../kv/command.ts";
 import { rangeTransactionPartsMax } from "../../kv/limits.ts";
-import { itemOf } from "../../kv/machine/transaction-run.ts";
+import { keyItemOf } from "../../kv/machine/transaction-run.ts";
 import { hasConflictingWrites } from "../../kv/ranges/conflicts.ts";
 import {
   type BranchResults,
+  countParts,
   operationsIn,
-  partsOf,
   type RangeOperation,
   type RangePut,
   type RangeTransaction,
@@ -20,7 +20,7 @@ import {
 import type { Result } from "../../kv/result.ts";
 import type { Call } from "../../server/service/auth/access.ts";
 import { plainWrite } from "../../server/service/dispatcher.ts";
-import { linearizable, type ReadLevel } from "../../server/service/reads.ts";
+import { linearizable, type ReadFreshness } from "../../server/service/reads.ts";
 import type { EtcdContext } from "../context.ts";
 import { etcdError } from "../errors.ts";
 import type { Handlers, RequestOf, UnaryCall } from "../methods.ts";
@@ -37,7 +37,7 @@ import {
   txnResponse,
 } from "./responses.ts";
 
-const serializable: ReadLevel = { ...linearizable, stale: true };
+const serializable: ReadFreshness = { ...linearizable, stale: true };
 const unconditional = { kind: "none" } as const;
 
 export const kvHandlers: Handlers = { Range: range, Put: put, DeleteRange: deleteRange, Txn: txn, Compact: compact };
@@ -48,7 +48,7 @@ function range(context: EtcdContext, call: UnaryCall<"Range">, request: RequestO
   const level = request.serializable ? serializable : linearizable;
   if (request.rangeEnd.length === 0 && read.revision === 0 && !hasFilter(request))
     return context.service.kv.get(call, { key, level, revision: undefined }, (rpc, _options, { revision, record }) => {
-      const kvs = record === undefined || countOnly ? [] : [keyValueOf(key, itemOf(key, record, !keysOnly))];
+      const kvs = record === undefined || countOnly ? [] : [keyValueOf(key, keyItemOf(key, record, !keysOnly))];
       rpc.respond({ header: context.header(revision), kvs, count: record === undefined ? 0 : 1 });
     });
   context.service.kv.query(call, read, level, ({ revision }, result) => {
@@ -101,7 +101,7 @@ function deleteRange(context: EtcdContext, call: UnaryCall<"DeleteRange">, reque
 
 function txn(context: EtcdContext, call: UnaryCall<"Txn">, request: RequestOf<"Txn">): void {
   const transaction = parseTxn(request);
-  if (partsOf(transaction) > rangeTransactionPartsMax) throw etcdError("tooManyOps");
+  if (countParts(transaction) > rangeTransactionPartsMax) throw etcdError("tooManyOps");
   const operations = operationsIn(transaction);
   const respond = (revision: number, outcome: Branch): void =>
     respondWith(call.request, outcome.results, txnResponse(context.header(revision), request, outcome, revision));

@@ -7,13 +7,13 @@
 import { messageOf } from "../../base/errors/caught.ts";
 import { isObject } from "../../base/json/object.ts";
 import { EtcdError } from "../errors.ts";
-import { type Field, type Fields, isBytes, isDefault, type Layout } from "./layout.ts";
+import { isBytesField, isDefault, type MessageLayout, type ProtobufField, type ProtobufFields } from "./layout.ts";
 import { encodeMessage } from "./protobuf.ts";
 import { containsLists, pieceBytes, valuesOf } from "./steps.ts";
 
 /** 64-bit integers become text, bytes become base64, and defaults are omitted. */
-export function messageToJson({ fields }: Layout, message: unknown): Fields {
-  const json: Fields = {};
+export function messageToJson({ fields }: MessageLayout, message: unknown): ProtobufFields {
+  const json: ProtobufFields = {};
   if (!isObject(message)) return json;
   for (const field of fields) {
     const value = message[field.name];
@@ -26,7 +26,7 @@ export function messageToJson({ fields }: Layout, message: unknown): Fields {
 }
 
 /** The text of `messageToJson`, in pieces. Yields after each. */
-export function* messageToJsonInSteps(layout: Layout, message: unknown): Generator<void, Buffer[]> {
+export function* messageToJsonInSteps(layout: MessageLayout, message: unknown): Generator<void, Buffer[]> {
   const pieces: Buffer[] = [];
   let text = "";
   for (const part of textOf(layout, message)) {
@@ -40,7 +40,7 @@ export function* messageToJsonInSteps(layout: Layout, message: unknown): Generat
   return pieces;
 }
 
-function* textOf({ fields }: Layout, message: unknown): Generator<string, void> {
+function* textOf({ fields }: MessageLayout, message: unknown): Generator<string, void> {
   yield "{";
   let comma = "";
   for (const field of fields) {
@@ -58,15 +58,15 @@ function* textOf({ fields }: Layout, message: unknown): Generator<string, void> 
   yield "}";
 }
 
-function valueToJson({ kind, message, enumNames }: Field, value: unknown): unknown {
-  if (isBytes(value)) return Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
+function valueToJson({ kind, message, enumNames }: ProtobufField, value: unknown): unknown {
+  if (isBytesField(value)) return Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
   if (kind === "message") return messageToJson(message, value);
   if (kind === "enum") return enumNames[Number(value)] ?? value;
   return kind === "int" || kind === "id" || kind === "uid" ? String(value) : value;
 }
 
 /** The caller has bounded the nesting of `text`. Unknown fields are ignored. Throws an EtcdError. */
-export function jsonToProtobuf(layout: Layout, text: string): Buffer {
+export function jsonToProtobuf(layout: MessageLayout, text: string): Buffer {
   let json: unknown;
   try {
     json = JSON.parse(text, /:\s*-?\d{16}/.test(text) ? keepLongInteger : undefined);
@@ -81,9 +81,9 @@ function keepLongInteger(_: string, value: unknown, { source = "" }: { source?: 
   return /^-?\d{16,20}$/.test(source) ? source : value;
 }
 
-function messageFromJson({ fields }: Layout, json: unknown, what: string): Fields {
+function messageFromJson({ fields }: MessageLayout, json: unknown, what: string): ProtobufFields {
   if (!isObject(json)) throw invalid(`${what} is not an object`);
-  const message: Fields = {};
+  const message: ProtobufFields = {};
   for (const field of fields) {
     const value = json[field.jsonName] ?? (field.jsonName.includes("_") ? json[field.name] : undefined);
     if (value === undefined || value === null) continue;
@@ -94,7 +94,7 @@ function messageFromJson({ fields }: Layout, json: unknown, what: string): Field
   return message;
 }
 
-function valueFromJson(field: Field, value: unknown): unknown {
+function valueFromJson(field: ProtobufField, value: unknown): unknown {
   const { kind, jsonName, enumNames } = field;
   switch (kind) {
     case "message":
@@ -128,7 +128,7 @@ function bytesFromJson(name: string, value: unknown): Buffer {
   throw invalid(`${name} is not base64`);
 }
 
-function integerFromJson({ kind, jsonName }: Field, value: unknown): bigint {
+function integerFromJson({ kind, jsonName }: ProtobufField, value: unknown): bigint {
   const text = typeof value === "number" && Number.isSafeInteger(value) ? String(value) : value;
   if (typeof text === "string" && /^-?\d{1,20}$/.test(text)) {
     const integer = BigInt(text);

@@ -6,9 +6,9 @@
 import { enums, type MessageName, messages, oneofs } from "./table.ts";
 
 type Scalar = "int" | "id" | "uid" | "uint32" | "bool" | "string" | "bytes";
-export type Fields = Record<string, unknown>;
+export type ProtobufFields = Record<string, unknown>;
 
-export interface Field {
+export interface ProtobufField {
   readonly name: string;
   readonly jsonName: string;
   readonly number: number;
@@ -17,18 +17,18 @@ export interface Field {
   readonly kind: Scalar | "enum" | "message";
   readonly isRepeated: boolean;
   /** Empty unless the kind is `message`. */
-  readonly message: Layout;
+  readonly message: MessageLayout;
   /** Empty unless the kind is `enum`. An enum's numbers are the indexes of its names. */
   readonly enumNames: readonly string[];
   /** The other fields of its oneof. */
   readonly excludes: readonly string[];
 }
 
-export interface Layout {
-  readonly fields: Field[];
-  readonly byNumber: (Field | undefined)[];
+export interface MessageLayout {
+  readonly fields: ProtobufField[];
+  readonly byNumber: (ProtobufField | undefined)[];
   /** The message without any field. */
-  defaults: Readonly<Fields>;
+  defaults: Readonly<ProtobufFields>;
 }
 
 export const varintType = 0;
@@ -45,14 +45,14 @@ const scalarDefaults: Readonly<Record<Scalar, unknown>> = {
 };
 const emptyList: readonly never[] = Object.freeze([]);
 const enumNames = new Map(Object.entries(enums).map(([name, values]) => [name, Object.keys(values)]));
-const layouts = new Map<MessageName, Layout>();
+const layouts = new Map<MessageName, MessageLayout>();
 
 type Row = readonly [number: number, type: string, jsonName?: string];
 
-export function layoutOf(name: MessageName): Layout {
+export function messageLayoutOf(name: MessageName): MessageLayout {
   const known = layouts.get(name);
   if (known !== undefined) return known;
-  const layout: Layout = { fields: [], byNumber: [], defaults: {} };
+  const layout: MessageLayout = { fields: [], byNumber: [], defaults: {} };
   // Registered first, because a transaction contains transactions.
   layouts.set(name, layout);
   const rows: Readonly<Record<string, Row>> = messages[name];
@@ -65,7 +65,7 @@ export function layoutOf(name: MessageName): Layout {
   return layout;
 }
 
-function fieldOf(name: string, [number, declared, jsonName]: Row, oneof: readonly string[]): Field {
+function fieldOf(name: string, [number, declared, jsonName]: Row, oneof: readonly string[]): ProtobufField {
   const type = declared.replace("[]", "");
   const kind = isScalar(type) ? type : isMessage(type) ? "message" : "enum";
   const isDelimited = kind === "message" || kind === "bytes" || kind === "string";
@@ -76,13 +76,13 @@ function fieldOf(name: string, [number, declared, jsonName]: Row, oneof: readonl
     tag: (number << 3) | (isDelimited ? delimitedType : varintType),
     kind,
     isRepeated: type !== declared,
-    message: layoutOf(isMessage(type) ? type : "Empty"),
+    message: messageLayoutOf(isMessage(type) ? type : "Empty"),
     enumNames: enumNames.get(type) ?? emptyList,
     excludes: oneof.includes(name) ? oneof.filter((other) => other !== name) : emptyList,
   };
 }
 
-function defaultOf({ kind, isRepeated }: Field): unknown {
+function defaultOf({ kind, isRepeated }: ProtobufField): unknown {
   if (isRepeated) return emptyList;
   if (kind === "message") return undefined;
   return kind === "enum" ? 0 : scalarDefaults[kind];
@@ -91,11 +91,11 @@ function defaultOf({ kind, isRepeated }: Field): unknown {
 /** Neither protobuf nor the JSON mapping writes a field that has its default. */
 export function isDefault(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return !value;
-  return (isBytes(value) || Array.isArray(value)) && value.length === 0;
+  return (isBytesField(value) || Array.isArray(value)) && value.length === 0;
 }
 
 /** A message holds no other kind of view. */
-export function isBytes(value: unknown): value is Uint8Array {
+export function isBytesField(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value);
 }
 

@@ -7,7 +7,14 @@ import protobuf, { type Long, type Reader, type Writer } from "protobufjs/minima
 import { messageOf } from "../../base/errors/caught.ts";
 import { isObject } from "../../base/json/object.ts";
 import { EtcdError, etcdError } from "../errors.ts";
-import { delimitedType, type Field, type Fields, isBytes, isDefault, type Layout } from "./layout.ts";
+import {
+  delimitedType,
+  isBytesField,
+  isDefault,
+  type MessageLayout,
+  type ProtobufField,
+  type ProtobufFields,
+} from "./layout.ts";
 import { containsLists, pieceBytes, valuesOf } from "./steps.ts";
 
 /** Only transactions nest, two messages a level, and etcd's limit of 128 operations allows 128 levels. */
@@ -21,7 +28,7 @@ const bits = new DataView(new ArrayBuffer(8));
 let scratch: Writer | undefined;
 
 /** Leaves `prefixBytes` zeroes before the message. */
-export function encodeMessage(layout: Layout, message: object, prefixBytes = 0): Buffer {
+export function encodeMessage(layout: MessageLayout, message: object, prefixBytes = 0): Buffer {
   const writer = scratch ?? protobuf.Writer.create();
   // An exception must not leave half a message for the next call.
   scratch = undefined;
@@ -33,7 +40,11 @@ export function encodeMessage(layout: Layout, message: object, prefixBytes = 0):
 }
 
 /** Appends the message to `pieces`, and yields after each large piece. Returns the size of the message. */
-export function* encodeMessageInSteps(layout: Layout, message: unknown, pieces: Buffer[]): Generator<void, number> {
+export function* encodeMessageInSteps(
+  layout: MessageLayout,
+  message: unknown,
+  pieces: Buffer[],
+): Generator<void, number> {
   const writer = protobuf.Writer.create();
   let size = 0;
   let stepEnd = pieceBytes;
@@ -42,7 +53,7 @@ export function* encodeMessageInSteps(layout: Layout, message: unknown, pieces: 
     if (writer.pos > 0) pieces.push(bytesOf(writer));
     writer.reset();
   };
-  function* write({ fields }: Layout, values: unknown): Generator<void, void> {
+  function* write({ fields }: MessageLayout, values: unknown): Generator<void, void> {
     if (!isObject(values)) throw new TypeError("a message is not an object");
     for (const field of fields)
       for (const value of valuesOf(field, values[field.name])) {
@@ -55,7 +66,7 @@ export function* encodeMessageInSteps(layout: Layout, message: unknown, pieces: 
       }
   }
   /** The length precedes the message, so its piece is filled in afterwards. */
-  function* writeNested(field: Field, value: unknown): Generator<void, void> {
+  function* writeNested(field: ProtobufField, value: unknown): Generator<void, void> {
     flush();
     const at = pieces.push(Buffer.alloc(0)) - 1;
     const start = size;
@@ -76,7 +87,7 @@ function bytesOf(writer: Writer): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes);
 }
 
-function writeFields(writer: Writer, { fields }: Layout, message: unknown): void {
+function writeFields(writer: Writer, { fields }: MessageLayout, message: unknown): void {
   if (!isObject(message)) throw new TypeError("a message is not an object");
   for (const field of fields) {
     const value = message[field.name];
@@ -86,7 +97,7 @@ function writeFields(writer: Writer, { fields }: Layout, message: unknown): void
   }
 }
 
-function writeValue(writer: Writer, field: Field, value: unknown): void {
+function writeValue(writer: Writer, field: ProtobufField, value: unknown): void {
   writer.uint32(field.tag);
   if (typeof value === "number") {
     if (value >>> 0 === value) writer.uint32(value);
@@ -94,7 +105,7 @@ function writeValue(writer: Writer, field: Field, value: unknown): void {
   } else if (field.kind === "message") {
     writeFields(writer.fork(), field.message, value);
     writer.ldelim();
-  } else if (isBytes(value)) writer.bytes(value);
+  } else if (isBytesField(value)) writer.bytes(value);
   else if (typeof value === "bigint") writer.uint64(longOf(value));
   else if (typeof value === "string") writer.string(value);
   else writer.bool(value === true);
@@ -106,7 +117,7 @@ function longOf(value: bigint): Long {
 }
 
 /** Throws an EtcdError. Unknown fields are skipped. */
-export function decodeMessage(layout: Layout, bytes: Uint8Array): Fields {
+export function decodeMessage(layout: MessageLayout, bytes: Uint8Array): ProtobufFields {
   try {
     return new Decoder(bytes).readFields(layout, 0);
   } catch (error) {
@@ -123,10 +134,10 @@ class Decoder {
     this.#reader = protobuf.Reader.create(bytes);
   }
 
-  readFields({ byNumber, defaults }: Layout, depth: number): Fields {
+  readFields({ byNumber, defaults }: MessageLayout, depth: number): ProtobufFields {
     if (depth > nestingMax) throw etcdError("tooManyOps");
     const reader = this.#reader;
-    const message: Fields = { ...defaults };
+    const message: ProtobufFields = { ...defaults };
     while (reader.pos < reader.len) {
       const tag = reader.tag();
       const field = byNumber[tag >>> 3];
@@ -146,7 +157,7 @@ class Decoder {
     return message;
   }
 
-  #readItems(list: unknown[], field: Field, tag: number, depth: number): void {
+  #readItems(list: unknown[], field: ProtobufField, tag: number, depth: number): void {
     const reader = this.#reader;
     const isPacked = field.kind === "enum" && (tag & 7) === delimitedType;
     if (!isPacked) return this.#add(list, this.#readValue(field, tag, depth));
@@ -160,7 +171,7 @@ class Decoder {
     list.push(item);
   }
 
-  #readValue(field: Field, tag: number, depth: number): unknown {
+  #readValue(field: ProtobufField, tag: number, depth: number): unknown {
     if (tag !== field.tag) throw new Error(`the field ${field.jsonName} has the wire type ${tag & 7}`);
     const reader = this.#reader;
     switch (field.kind) {

@@ -3,15 +3,15 @@
  * What both codecs need to encode a large message in steps.
  */
 
-import { type Field, isDefault, type Layout } from "./layout.ts";
+import { isDefault, type MessageLayout, type ProtobufField } from "./layout.ts";
 
 /** One step encodes about this much. */
 export const pieceBytes: number = 128 * 1024;
 
-const cached = new Map<Layout, boolean>();
+const cached = new Map<MessageLayout, boolean>();
 
 /** Whether the field's messages contain a list, at any depth. Any other value is encoded in one step. */
-export function containsLists({ message }: Field): boolean {
+export function containsLists({ message }: ProtobufField): boolean {
   let contains = cached.get(message);
   if (contains === undefined) {
     // Only a list lets a message contain itself, so the recursion ends.
@@ -22,7 +22,7 @@ export function containsLists({ message }: Field): boolean {
 }
 
 /** The values to encode for a field: none, one, or the items of its list. */
-export function valuesOf({ isRepeated }: Field, value: unknown): Iterable<unknown> {
+export function valuesOf({ isRepeated }: ProtobufField, value: unknown): Iterable<unknown> {
   if (isDefault(value)) return [];
   return isRepeated && isIterable(value) ? value : [value];
 }

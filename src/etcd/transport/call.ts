@@ -11,11 +11,11 @@ import type { Service } from "../../server/service/service.ts";
 import { auditCall, auditIfDenied } from "../auth/audit.ts";
 import { EtcdError, etcdError, type GrpcCode } from "../errors.ts";
 import type { Rpc, RpcStream } from "../rpc.ts";
-import { type Fields, type Layout, layoutOf } from "../schema/layout.ts";
+import { type MessageLayout, messageLayoutOf, type ProtobufFields } from "../schema/layout.ts";
 import { decodeMessage } from "../schema/protobuf.ts";
 import type { TransportLimits } from "./limits.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
-import { deadlineExceeded, EtcdRequest, Operation } from "./operation.ts";
+import { deadlineExceeded, EtcdOperation, EtcdRequest } from "./operation.ts";
 import type { ResponsePacer } from "./pacer.ts";
 import { Shares } from "./shares.ts";
 import type { Wire } from "./wire.ts";
@@ -39,20 +39,20 @@ export interface Port {
 /** The name and the messages of a method. */
 export interface Signature {
   readonly name: string;
-  readonly request: Layout;
-  readonly response: Layout;
+  readonly request: MessageLayout;
+  readonly response: MessageLayout;
   readonly hasManyRequests: boolean;
   readonly hasManyResponses: boolean;
 }
 
 /** What a request does to keys. A read can be repeated. */
-export type Effect = "read" | "write" | "other";
+export type KeyAccess = "read" | "write" | "other";
 
 /** For pages, and calls that are rejected before their method is known. */
 const noMessages: Signature = {
   name: "other",
-  request: layoutOf("Empty"),
-  response: layoutOf("Empty"),
+  request: messageLayoutOf("Empty"),
+  response: messageLayoutOf("Empty"),
   hasManyRequests: false,
   hasManyResponses: false,
 };
@@ -66,7 +66,7 @@ const messagesPerTurn = 256;
 /** How long a client may go on sending after it has received the final status. */
 const restOfRequestMs = 5_000;
 
-export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fields, object>, OpenCall {
+export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<ProtobufFields, object>, OpenCall {
   readonly wire: Wire;
   readonly path: string;
   /** Read at once: a closed socket no longer has its address. */
@@ -80,7 +80,7 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   audit: Readonly<Record<string, string | number>> | undefined = undefined;
   onClosed: (() => void) | undefined = undefined;
   onDrained: (() => void) | undefined = undefined;
-  onMessage: ((request: Fields) => void) | undefined = undefined;
+  onMessage: ((request: ProtobufFields) => void) | undefined = undefined;
   onRequestEnd: (() => void) | undefined = undefined;
   /** Ends `abortOnRevocation`. */
   stopWatchingCredentials: (() => void) | undefined = undefined;
@@ -133,11 +133,11 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
       // An error that ended the call is logged already.
       if (this.isOpen) auditIfDenied(this.#port.audit, this, error);
     };
-    new Operation(this.service, this, authorization ?? this.authorization, onFailed).authenticate(onCall);
+    new EtcdOperation(this.service, this, authorization ?? this.authorization, onFailed).authenticate(onCall);
   }
 
   /** Calls the handler of a single request. A write first waits for those ahead of it. */
-  schedule(effect: Effect, handle: () => void): void {
+  schedule(effect: KeyAccess, handle: () => void): void {
     const start = (): void => {
       this.queuedMs = this.service.clock.monotonic() - this.startedAtMs;
       this.#controlInput();

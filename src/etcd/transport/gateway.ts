@@ -9,7 +9,7 @@ import type { Readable, Writable } from "node:stream";
 import { withoutSecrets } from "../../base/errors/secret.ts";
 import { type EtcdError, type GrpcCode, grpcCodes } from "../errors.ts";
 import { jsonToProtobuf, messageToJson, messageToJsonInSteps } from "../schema/json.ts";
-import type { Layout } from "../schema/layout.ts";
+import type { MessageLayout } from "../schema/layout.ts";
 import { JsonSplitter, messageTooLarge } from "./framing.ts";
 import type { Wire } from "./wire.ts";
 
@@ -80,18 +80,18 @@ export class GatewayWire implements Wire {
     this.#messageBytesMax = messageBytesMax;
   }
 
-  toProtobuf(layout: Layout, message: Buffer): Buffer {
+  toProtobuf(layout: MessageLayout, message: Buffer): Buffer {
     const bytes = jsonToProtobuf(layout, message.toString());
     if (bytes.length > this.#messageBytesMax) throw messageTooLarge(bytes.length, this.#messageBytesMax);
     return bytes;
   }
 
-  encode(layout: Layout, message: object, isStream: boolean): Buffer {
+  encode(layout: MessageLayout, message: object, isStream: boolean): Buffer {
     const text = JSON.stringify(messageToJson(layout, message));
     return Buffer.from(isStream ? `{"result":${text}}\n` : text);
   }
 
-  encodeInSteps(layout: Layout, message: object): Generator<void, Buffer[]> {
+  encodeInSteps(layout: MessageLayout, message: object): Generator<void, Buffer[]> {
     return messageToJsonInSteps(layout, message);
   }
 

@@ -7,7 +7,7 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from
 import type { Socket } from "node:net";
 import { withoutSecrets } from "../../base/errors/secret.ts";
 import { type EtcdError, grpcCodes } from "../errors.ts";
-import type { Layout } from "../schema/layout.ts";
+import type { MessageLayout } from "../schema/layout.ts";
 import { encodeMessage, encodeMessageInSteps } from "../schema/protobuf.ts";
 import { FrameSplitter, framePrefixBytes } from "./framing.ts";
 import type { Wire } from "./wire.ts";
@@ -45,17 +45,17 @@ export class GrpcWire implements Wire {
     this.splitter = new FrameSplitter(messageBytesMax);
   }
 
-  toProtobuf(_: Layout, message: Buffer): Buffer {
+  toProtobuf(_: MessageLayout, message: Buffer): Buffer {
     return message;
   }
 
-  encode(layout: Layout, message: object): Buffer {
+  encode(layout: MessageLayout, message: object): Buffer {
     const frame = encodeMessage(layout, message, framePrefixBytes);
     frame.writeUInt32BE(frame.length - framePrefixBytes, 1);
     return frame;
   }
 
-  *encodeInSteps(layout: Layout, message: object): Generator<void, Buffer[]> {
+  *encodeInSteps(layout: MessageLayout, message: object): Generator<void, Buffer[]> {
     const prefix = Buffer.alloc(framePrefixBytes);
     const pieces: Buffer[] = [prefix];
     prefix.writeUInt32BE(yield* encodeMessageInSteps(layout, message, pieces), 1);

@@ -30,7 +30,7 @@ import { GrpcWire, isGrpc } from "./grpc.ts";
 import { type TransportLimits, transportLimits } from "./limits.ts";
 import { OpenCalls } from "./open-calls.ts";
 import { ResponsePacer } from "./pacer.ts";
-import { Router } from "./router.ts";
+import { EtcdRouter } from "./router.ts";
 import { awaitFirstRequest } from "./url-authority.ts";
 
 export interface ListenerOptions extends GuardOptions {
@@ -61,7 +61,7 @@ export class EtcdListener {
   readonly #port: Port;
   readonly #messageBytesMax: number;
   readonly #guard: Guard;
-  readonly #router: Router;
+  readonly #router: EtcdRouter;
   /** Accepts all connections, and serves those with HTTP/1. */
   readonly #server: Server;
   readonly #serveHttp1: (socket: Socket) => void;
@@ -91,7 +91,7 @@ export class EtcdListener {
     };
     this.#messageBytesMax = context.options.requestBytesMax + limits.messageSlackBytes;
     this.#guard = new Guard(options);
-    this.#router = new Router(context, handlers, this.#port, this.#guard);
+    this.#router = new EtcdRouter(context, handlers, this.#port, this.#guard);
     this.#http2 = createHttp2Server({
       // In megabytes. Above it, node:http2 would reset every new stream while a large response is sent. `OpenCalls`
       // bounds the memory instead.

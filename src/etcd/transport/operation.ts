@@ -84,7 +84,7 @@ export function deadlineExceeded(): EtcdError {
  * Its call keeps no list of operations, because nothing tells when one is done. After the call has ended, a pending
  * operation runs to its outcome or its timeout, and its errors are dropped.
  */
-export class Operation extends EtcdRequest {
+export class EtcdOperation extends EtcdRequest {
   readonly #call: EtcdRequest;
   readonly #onError: (error: EtcdError) => void;
 

@@ -9,11 +9,11 @@ import type { Guard, GuardedRequest } from "../../server/listener/guard.ts";
 import type { Call } from "../../server/service/auth/access.ts";
 import type { EtcdContext } from "../context.ts";
 import { EtcdError, etcdError } from "../errors.ts";
-import { type Handlers, type Method, methods, pagePaths, services } from "../methods.ts";
-import type { Page } from "../rpc.ts";
-import { type Fields, layoutOf } from "../schema/layout.ts";
+import { type EtcdMethod, type Handlers, methods, pagePaths, services } from "../methods.ts";
+import type { PlainGet } from "../rpc.ts";
+import { messageLayoutOf, type ProtobufFields } from "../schema/layout.ts";
 import { enums } from "../schema/table.ts";
-import { type Effect, EtcdCall, type Port, type Signature } from "./call.ts";
+import { EtcdCall, type KeyAccess, type Port, type Signature } from "./call.ts";
 import type { GatewayWire } from "./gateway.ts";
 import { type GrpcWire, parseGrpcTimeoutMs } from "./grpc.ts";
 
@@ -36,7 +36,7 @@ const preflightHeaders = {
   "access-control-max-age": "600",
 };
 
-export class Router {
+export class EtcdRouter {
   readonly #context: EtcdContext;
   readonly #handlers: Handlers;
   readonly #port: Port;
@@ -50,15 +50,15 @@ export class Router {
     this.#port = port;
     this.#guard = guard;
     const untyped: UntypedHandlers = { Check: checkHealth, ...handlers };
-    for (const [name, [service, kind, request, response, ...jsonPaths]] of Object.entries<Method>(methods)) {
+    for (const [name, [service, kind, request, response, ...jsonPaths]] of Object.entries<EtcdMethod>(methods)) {
       const handler = untyped[name];
       if (handler === undefined) continue;
       const route: Route = {
         name,
         handler,
         isAnonymous: kind === "anonymous",
-        request: layoutOf(request),
-        response: layoutOf(response),
+        request: messageLayoutOf(request),
+        response: messageLayoutOf(response),
         hasManyRequests: kind === "bidiStream",
         hasManyResponses: kind === "bidiStream" || kind === "serverStream",
       };
@@ -116,7 +116,7 @@ export class Router {
     if (handler === undefined) throw notOffered(wire.path) ?? new EtcdError("notFound", "Not Found", "ROUTE_NOT_FOUND");
     requireMethod(wire, ["GET", "HEAD"]);
     this.#admit(call);
-    const page: Page = Object.assign(call, {
+    const page: PlainGet = Object.assign(call, {
       respond(status: number, body: string | object): void {
         if (!call.isOpen) return;
         wire.status = status;
@@ -172,18 +172,18 @@ export class Router {
 }
 
 /** etcd applies its limit to the requests that go through its log. */
-function onlyReads({ name }: Route, { success, failure }: Fields): boolean {
+function onlyReads({ name }: Route, { success, failure }: ProtobufFields): boolean {
   if (name !== "Txn") return name === "Range";
   return [success, failure].flat().every((operation) => isObject(operation) && operation["requestRange"] !== undefined);
 }
 
-function effectOf({ name }: Route, request: Fields): Effect {
+function effectOf({ name }: Route, request: ProtobufFields): KeyAccess {
   if (name === "Txn") return changesKeys(request) ? "write" : "read";
   if (name === "Put" || name === "DeleteRange") return "write";
   return name === "Range" ? "read" : "other";
 }
 
-function changesKeys({ success, failure }: Fields): boolean {
+function changesKeys({ success, failure }: ProtobufFields): boolean {
   return [success, failure].flat().some((operation) => {
     if (!isObject(operation) || operation["requestRange"] !== undefined) return false;
     const nested = operation["requestTxn"];

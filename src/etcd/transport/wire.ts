@@ -7,7 +7,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import type { EtcdError } from "../errors.ts";
-import type { Layout } from "../schema/layout.ts";
+import type { MessageLayout } from "../schema/layout.ts";
 import type { Splitter } from "./framing.ts";
 
 export interface Wire {
@@ -19,10 +19,10 @@ export interface Wire {
   /** The message that an empty body stands for; undefined if that is an error. */
   readonly emptyRequest: Buffer | undefined;
   /** Converts a message of the splitter. Throws an EtcdError. */
-  toProtobuf(layout: Layout, message: Buffer): Buffer;
-  encode(layout: Layout, message: object, isStream: boolean): Buffer;
+  toProtobuf(layout: MessageLayout, message: Buffer): Buffer;
+  encode(layout: MessageLayout, message: object, isStream: boolean): Buffer;
   /** Encodes a call's only response, and yields between its pieces. */
-  encodeInSteps(layout: Layout, message: object): Generator<void, Buffer[]>;
+  encodeInSteps(layout: MessageLayout, message: object): Generator<void, Buffer[]>;
   /** Announces the size of the whole response, before its first byte. */
   setLength(bytes: number): void;
   /** `onSent` may never be called if the call is reset. */

@@ -10,7 +10,7 @@ import { afterRevision, compareBytes } from "../../kv/rows/keys.ts";
 import type { Call } from "../../server/service/auth/access.ts";
 import type { Service } from "../../server/service/service.ts";
 import type { WatchableRevisions } from "../../server/service/watch/hub.ts";
-import type { WatchedRange, WatchOptions } from "../../server/service/watch/watcher.ts";
+import type { WatchedRange, WatcherOptions } from "../../server/service/watch/watcher.ts";
 import type { EtcdContext } from "../context.ts";
 import { type EtcdError, etcdError } from "../errors.ts";
 import type { Handlers, RequestOf } from "../methods.ts";
@@ -28,14 +28,14 @@ const queuedBytesMax = 64 * 1024;
 
 type CreateRequest = Decoded<"WatchCreateRequest">;
 
-type Barrier = Required<Pick<WatchOptions, "stale" | "hasPassedBarrier">>;
+type Barrier = Required<Pick<WatcherOptions, "stale" | "hasPassedBarrier">>;
 
 interface QueuedRequest {
   readonly request: RequestOf<"Watch">;
   readonly bytes: number;
 }
 
-export class WatchStream {
+export class EtcdWatchStream {
   readonly #context: EtcdContext;
   readonly #rpc: WatchRpc;
   readonly #output: WatchOutput;
@@ -251,7 +251,7 @@ export const watchHandlers: Handlers = {
       context.service,
       () => new ByteBudget(largeRevisionBytesMax),
     );
-    const stream = new WatchStream(context, rpc, largeRevisions);
+    const stream = new EtcdWatchStream(context, rpc, largeRevisions);
     rpc.onMessage = (request) => stream.onMessage(request);
     rpc.onClosed = () => stream.close();
   },

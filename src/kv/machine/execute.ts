@@ -6,7 +6,7 @@
  * So it stages its changes only after it has read everything. A large command yields periodically (`Steps`).
  */
 
-import type { Condition, KeyValue, Operation } from "../command.ts";
+import type { Condition, KeyValuePair, Operation } from "../command.ts";
 import { decodeCount, encodeCount } from "../count.ts";
 import { linesClusterVersion, operationsMax } from "../limits.ts";
 import type { MetadataChange } from "../metadata.ts";
@@ -34,8 +34,8 @@ import {
 import { expireKeys } from "./key-expiry.ts";
 import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
 import { rowsOfPage } from "./page-deletion.ts";
-import { leaseBytesOf } from "./staged-batch.ts";
-import { type Draft, draftTransaction } from "./transaction-run.ts";
+import { measureLeasedKey } from "./staged-batch.ts";
+import { draftTransaction, type TransactionDraft } from "./transaction-run.ts";
 
 const noCondition: Condition = { kind: "none" };
 
@@ -162,7 +162,7 @@ export function* prepare(execution: Execution, operation: Operation): Steps<Stag
   }
 }
 
-function* preparePutAll(execution: Execution, pairs: readonly KeyValue[]): Steps<Staging> {
+function* preparePutAll(execution: Execution, pairs: readonly KeyValuePair[]): Steps<Staging> {
   let replacedBytes = 0;
   for (const [ordinal, { key }] of pairs.entries()) {
     if (shouldYield(ordinal, execution.itemsPerStep)) yield null;
@@ -174,7 +174,7 @@ function* preparePutAll(execution: Execution, pairs: readonly KeyValue[]): Steps
 
 function* putAll(
   { batch, itemsPerStep, revision, time }: Execution,
-  pairs: readonly KeyValue[],
+  pairs: readonly KeyValuePair[],
 ): Steps<ExecutionOutcome> {
   for (const [ordinal, { key, value }] of pairs.entries()) {
     if (batch.ahead.flushIfFull() || shouldYield(ordinal, itemsPerStep)) yield null;
@@ -300,7 +300,7 @@ function* preparePageDeletion(execution: Execution, range: KeyRange, modRevision
   return stagingOf(execution, { changes: [{ kind: "delete", rows }], changedKeys: rows.length }, result);
 }
 
-type DraftedChanges = Pick<Draft, "changes" | "changedKeys">;
+type DraftedChanges = Pick<TransactionDraft, "changes" | "changedKeys">;
 
 function stagingOf(execution: Execution, draft: DraftedChanges, result: Result): Staging {
   const puts: LeasedPut[] = [];
@@ -339,7 +339,7 @@ function* stageDraft(execution: Execution, draft: DraftedChanges, result: Result
   return { result, changed: draft.changes.length > 0 };
 }
 
-interface LeasedPut extends KeyValue {
+interface LeasedPut extends KeyValuePair {
   readonly leaseId: LeaseId;
 }
 
@@ -353,7 +353,7 @@ function validateLeasedPuts({ batch, limits }: Execution, puts: readonly LeasedP
     const current = batch.headOf(key);
     const isAttached = current?.leaseId === leaseId;
     if (!isAttached) sum.keys++;
-    sum.bytes += isAttached ? value.length - current.valueBytes : leaseBytesOf(key, value.length);
+    sum.bytes += isAttached ? value.length - current.valueBytes : measureLeasedKey(key, value.length);
     if (sum.keys > limits.leaseKeysMax || sum.bytes > limits.leaseBytesMax) return { kind: "leaseFull", leaseId };
   }
   return null;

@@ -17,7 +17,7 @@
  * command.
  */
 
-import type { Change, EncodedChunk } from "../rows/history.ts";
+import type { EncodedChange, EncodedChunk } from "../rows/history.ts";
 import { metaKey, positionOfHistory, rowPrefixes } from "../rows/keys.ts";
 import { addNumberedRow, encodeMeta, type StateMeta } from "../rows/meta.ts";
 import type { Crc32 } from "../rows/record.ts";
@@ -69,7 +69,7 @@ export class HistoryAhead {
   }
 
   /** A record does not count if its successor is as large: the size of the entries bounds those. */
-  onChange({ key, before, after, gap }: Change): void {
+  onChange({ key, before, after, gap }: EncodedChange): void {
     if (before === null) return;
     this.#removedBytes += key.length + Math.max(0, before.length + (gap?.length ?? 0) - after.length);
   }

@@ -167,7 +167,7 @@ export function rowsOfRecord(number: number, record: IdempotencyRecord, crc32: C
 }
 
 /** What the record adds to `idempotencyBytes`: its two rows, with their keys. */
-export function recordBytesOf({ key, result }: Pick<IdempotencyRecord, "key" | "result">): number {
+export function measureRecord({ key, result }: Pick<IdempotencyRecord, "key" | "result">): number {
   return 1 + key.length + headerBytes + result.length + (queueKeyBytes + queueHeaderBytes + key.length);
 }
 

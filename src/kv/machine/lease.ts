@@ -30,7 +30,7 @@ import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { Row, RowChange, Scan } from "../rows/row.ts";
 import { changesWithin, type StagedRows } from "../rows/staged-rows.ts";
 import type { Steps } from "../rows/steps.ts";
-import type { Lease } from "../state-view.ts";
+import type { LeaseView } from "../state-view.ts";
 import { decodeLastRestart, dueTimeOf, type LeaseClock, type LeaseTimes, lastRestartRow } from "./lease-time.ts";
 
 export interface LeaseRecord extends LeaseTimes {
@@ -80,7 +80,7 @@ export function decodeLease(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
 }
 
 /** Converts a lease record to the form that readers get. */
-export function leaseOf(leaseId: LeaseId, lease: LeaseRecord, clock: LeaseClock): Lease {
+export function leaseOf(leaseId: LeaseId, lease: LeaseRecord, clock: LeaseClock): LeaseView {
   const { ttlMs, renewal, keys, implicit } = lease;
   return { leaseId, ttlMs, dueTime: dueTimeOf(lease, clock), renewal, keys, implicit };
 }

@@ -65,7 +65,7 @@ export interface DraftedState {
   hasChanged(key: Uint8Array, name: string): boolean;
 }
 
-export interface Draft {
+export interface TransactionDraft {
   readonly kind: "draft";
   readonly succeeded: boolean;
   readonly results: readonly TransactionResult[];
@@ -98,7 +98,7 @@ export function* draftTransaction(
   transaction: Transaction,
   source: RecordSource,
   options: DraftOptions,
-): Steps<Draft | Rejection> {
+): Steps<TransactionDraft | Rejection> {
   const builder = new DraftBuilder(source, options);
   const done = yield* builder.run(transaction);
   if (builder.tooLarge !== null) return { kind: "tooLarge", what: builder.tooLarge };
@@ -107,7 +107,7 @@ export function* draftTransaction(
 }
 
 /** Converts a record to the item that listings and transactions return. */
-export function itemOf(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {
+export function keyItemOf(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {
   const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
   const item = { key, value: values ? value : null, createRevision, modRevision, version, leaseId };
   return expiresAt === undefined ? item : { ...item, expiresAt };
@@ -270,7 +270,7 @@ class DraftBuilder implements DraftedState {
     this.#resultKeys++;
     const { resultBytesMax, resultKeysMax } = this.#options.limits;
     if (this.#resultBytes > resultBytesMax || this.#resultKeys > resultKeysMax) this.tooLarge = "answer";
-    return itemOf(key, record, values);
+    return keyItemOf(key, record, values);
   }
 
   /** A transaction never puts a key that it deletes, so the state before it has all keys to delete. */

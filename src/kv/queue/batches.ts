@@ -10,14 +10,14 @@ import { countsKeyOf, finallyKeyOf, itemFolder, queuesPrefix } from "../../base/
 import { expiresAtMax } from "../limits.ts";
 import { bytesOfName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
-import { flatRecordBytesMax, flatRecordOf, isCount } from "./keys.ts";
+import { flatRecordBytesMax, isCount, parseFlatRecord } from "./keys.ts";
 import type { QueueDrafts } from "./queue-drafts.ts";
-import type { Ticket } from "./tickets.ts";
+import type { ItemTicket } from "./tickets.ts";
 
-export type Outcome = "done" | "dead" | "removed";
+export type ItemOutcome = "done" | "dead" | "removed";
 
 /** The value of a batch's record. */
-interface Counts extends Readonly<Record<Outcome | "total", number>> {
+interface Counts extends Readonly<Record<ItemOutcome | "total", number>> {
   readonly token: string;
   /** How long the record stays once the batch has finished. */
   readonly keepMs: number;
@@ -32,8 +32,8 @@ export const queueNameBytesMax = 2048;
 const finallyBytesMax = 8 * 1024;
 
 /** Undefined for a value that no queue wrote. */
-export function countsOf(record: Pick<KeyRecord, "value"> | undefined): Counts | undefined {
-  const fields: Partial<Record<keyof Counts, unknown>> = flatRecordOf(record) ?? {};
+export function parseBatchCounts(record: Pick<KeyRecord, "value"> | undefined): Counts | undefined {
+  const fields: Partial<Record<keyof Counts, unknown>> = parseFlatRecord(record) ?? {};
   const { token, total, done, dead, removed, keepMs, createdAt, finally: queue = "" } = fields;
   const isQueue = typeof queue === "string" && queue.length <= queueNameBytesMax && !queue.includes("/");
   const isValid = typeof token === "string" && [total, done, dead, removed, keepMs, createdAt].every(isCount);
@@ -58,7 +58,7 @@ export class Batches {
   }
 
   /** Does nothing if the item has counted already, or its batch was removed. The caller drops the ticket's token. */
-  count({ batch, token }: Ticket, outcome: Outcome): void {
+  count({ batch, token }: ItemTicket, outcome: ItemOutcome): void {
     if (batch === undefined || token === undefined) return;
     const before = this.#read(batch);
     if (before?.token !== token || isFinished(before)) return;
@@ -85,13 +85,13 @@ export class Batches {
   }
 
   #read(batch: string): Counts | undefined {
-    return this.#written.get(batch) ?? countsOf(this.#queues.of(this.#prefix).keys.get(countsKeyOf(batch)));
+    return this.#written.get(batch) ?? parseBatchCounts(this.#queues.of(this.#prefix).keys.get(countsKeyOf(batch)));
   }
 
   #write(batch: string, counts: Counts, expiresAt?: number): void {
     const value = bytesOfName(JSON.stringify(counts));
     this.#queues.of(this.#prefix).keys.update(countsKeyOf(batch), value, expiresAt);
-    // `countsOf` rejects a larger record.
+    // `parseBatchCounts` rejects a larger record.
     this.#written.set(batch, value.length <= flatRecordBytesMax ? counts : undefined);
   }
 }

@@ -17,15 +17,15 @@ import {
   isParked,
   isSuspect,
   itemFolder,
-  leadingTimeOf,
   loweredPrefix,
+  parseLeadingTime,
+  parseWindowEnd,
   pausedKey,
   pointerFolder,
   runningBatchClusterVersion,
   runningFolder,
   timerFolder,
   waitingFolder,
-  windowEndOf,
   workerFolder,
 } from "../../base/queue-format.ts";
 import { groupsClusterVersion, linesClusterVersion, queueOptionsClusterVersion } from "../limits.ts";
@@ -36,7 +36,7 @@ import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { PositionedItem } from "./groups.ts";
 import type { NameRange } from "./heads.ts";
-import { type ItemRecord, itemRecordOf, ownFieldsOf, type QueueKeys } from "./keys.ts";
+import { type ItemRecord, ownFieldsOf, parseItemRecord, type QueueKeys } from "./keys.ts";
 import { Lines } from "./lines.ts";
 import { type QueueDraft, QueueDrafts } from "./queue-drafts.ts";
 import { RateWindow } from "./rate.ts";
@@ -169,7 +169,7 @@ class TakeRun {
     const keys = this.#keys;
     const name = `${this.#worker}/${slot}`;
     const record = keys.get(runningFolder + name);
-    const running = itemRecordOf(record);
+    const running = parseItemRecord(record);
     if (record !== undefined && running !== undefined) {
       if (record.modRevision !== finished) {
         if (typeof running["from"] === "string" && isSuspect(running["from"])) this.#acceptsSuspect = false;
@@ -233,7 +233,7 @@ class TakeRun {
       const target = keys.get(timerName)?.value ?? noBytes;
       const record = keys.get(waitingFolder + name);
       keys.delete(timerName);
-      const id = itemRecordOf(record)?.id;
+      const id = parseItemRecord(record)?.id;
       if (record === undefined || id === undefined || target.length === 0 || target.length > nameBytesMax) continue;
       const renamed = waitingFolder + keyName(target);
       if (keys.get(renamed) !== undefined) continue;
@@ -270,7 +270,7 @@ class TakeRun {
     const position = waitingName.slice(waitingFolder.length);
     if (!this.#isDue(position) || (isSuspect(position) && !this.#acceptsSuspect)) return undefined;
     const stored = this.#keys.get(waitingName);
-    const fields = itemRecordOf(stored);
+    const fields = parseItemRecord(stored);
     if (stored === undefined || fields === undefined) return undefined;
     const { id, attempts } = fields;
     if (typeof attempts !== "number" || !Number.isSafeInteger(attempts)) return undefined;
@@ -299,10 +299,10 @@ class TakeRun {
   /** An item without a delay is always due, whatever its adder's clock. Notes the time of one that is not. */
   #isDue(name: string): boolean {
     if (!isDelayed(name)) return true;
-    let time = leadingTimeOf(name);
+    let time = parseLeadingTime(name);
     let parkedMs = Number.POSITIVE_INFINITY;
     if (isParked(name) && this.#keys.clusterVersion >= groupRateClusterVersion) {
-      parkedMs = windowEndOf(name) - this.#keys.time;
+      parkedMs = parseWindowEnd(name) - this.#keys.time;
       if (!Number.isSafeInteger(parkedMs) || parkedMs <= 0) return true;
       time += estimateSlackMs;
     }

@@ -25,7 +25,7 @@ export interface RateFields {
 type Fields = ItemRecord | Readonly<Partial<Record<keyof RateFields | "windowEnd" | "started" | "revision", unknown>>>;
 
 /** Undefined unless the fields have a valid rate. */
-export function rateFieldsOf({ rateMax, ratePerMs }: Fields): RateFields | undefined {
+export function parseRateFields({ rateMax, ratePerMs }: Fields): RateFields | undefined {
   if (typeof rateMax !== "number" || !Number.isSafeInteger(rateMax) || rateMax < 1) return undefined;
   return isCount(ratePerMs) && ratePerMs >= 1 && ratePerMs <= leaseTtlMsMax ? { rateMax, ratePerMs } : undefined;
 }
@@ -45,7 +45,7 @@ export class GroupRate {
 
   /** The rate of a ticket, or with `modRevision` that of a group's record. Undefined if it has none. */
   static of(keys: QueueKeys, fields: Fields, modRevision?: number): GroupRate | undefined {
-    const limit = keys.clusterVersion >= groupRateClusterVersion ? rateFieldsOf(fields) : undefined;
+    const limit = keys.clusterVersion >= groupRateClusterVersion ? parseRateFields(fields) : undefined;
     if (limit === undefined) return undefined;
     const rate = new GroupRate(keys, limit);
     const { windowEnd, started, revision } = fields;

@@ -33,9 +33,9 @@ import {
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import { GroupRate } from "./group-rate.ts";
-import { isCount, itemRecordOf, type QueueKeys } from "./keys.ts";
+import { isCount, parseItemRecord, type QueueKeys } from "./keys.ts";
 import type { QueueDraft } from "./queue-drafts.ts";
-import { hasPlace, isConcurrency, readTicket, type Ticket, writeTicket } from "./tickets.ts";
+import { hasPlace, type ItemTicket, isConcurrency, readTicket, writeTicket } from "./tickets.ts";
 import type { WaitingItem, WaitingKeys } from "./waiting.ts";
 
 /** The value of `group/<group>`, without what a rate adds. */
@@ -69,7 +69,7 @@ export interface PositionedItem extends WaitingItem {
 }
 
 interface ItemBehind extends WaitingItem {
-  readonly ticket: Ticket;
+  readonly ticket: ItemTicket;
 }
 
 /**
@@ -93,7 +93,7 @@ export class Groups {
   }
 
   /** For a new item. It sets the limits of a group that is not idle, and joins unless it is delayed. */
-  *add(id: string, ticket: Ticket): Steps<void> {
+  *add(id: string, ticket: ItemTicket): Steps<void> {
     const { group: name, concurrency = 1 } = ticket;
     if (name === undefined) return;
     const position = this.#positionOf(id);
@@ -108,7 +108,7 @@ export class Groups {
   }
 
   /** For a due item that a take has found. Returns whether it starts; otherwise it has gone behind. */
-  *start(item: PositionedItem, ticket: Ticket): Steps<boolean> {
+  *start(item: PositionedItem, ticket: ItemTicket): Steps<boolean> {
     const { group: name, place } = ticket;
     if (name === undefined) return true;
     const group = this.#open(name, ticket);
@@ -123,7 +123,7 @@ export class Groups {
   }
 
   /** For an item whose waiting key, running key, value or ticket is deleted. */
-  *leave(id: string, ticket: Ticket, wasRunning: boolean): Steps<void> {
+  *leave(id: string, ticket: ItemTicket, wasRunning: boolean): Steps<void> {
     const { group: name, place } = ticket;
     if (name === undefined || place === undefined) return;
     const group = this.#open(name, ticket);
@@ -141,7 +141,7 @@ export class Groups {
   }
 
   /** Gives the item the group's next number. Returns whether it has a place, and so keeps its position. */
-  *#join(group: Group, item: PositionedItem, ticket: Ticket): Steps<boolean> {
+  *#join(group: Group, item: PositionedItem, ticket: ItemTicket): Steps<boolean> {
     // A deletion of a range, or through etcd's API, frees no place. The group must not wait for those items forever.
     if (!hasFreePlace(group) && group.id !== "" && this.#hasLostLastItem(group))
       Object.assign(group, { places: 0, running: 0, isParked: false });
@@ -175,7 +175,7 @@ export class Groups {
   }
 
   /** After a limit was lowered, or for a parked item that is found too early. The item keeps its number, and so its turn. */
-  #demote(group: Group, item: PositionedItem, ticket: Ticket, place: number): void {
+  #demote(group: Group, item: PositionedItem, ticket: ItemTicket, place: number): void {
     this.#freePlace(group, item.id);
     const number = place > group.last || this.#keys.has(keyBehind(group, place)) ? ++group.last : place;
     group.first = Math.min(group.first, number);
@@ -217,7 +217,7 @@ export class Groups {
   *#nextOf(group: Group): Steps<ItemBehind | undefined> {
     const itemAt = (number: number): ItemBehind | undefined => {
       const record = this.#keys.get(keyBehind(group, number));
-      const fields = itemRecordOf(record);
+      const fields = parseItemRecord(record);
       if (record === undefined || fields === undefined || !Number.isSafeInteger(fields["attempts"])) return undefined;
       const ticket = readTicket(this.#keys, fields.id);
       return ticket?.group === group.name ? { id: fields.id, record: record.value, ticket } : undefined;
@@ -237,7 +237,7 @@ export class Groups {
     return undefined;
   }
 
-  #place(group: Group, id: string, ticket: Ticket, number: number): void {
+  #place(group: Group, id: string, ticket: ItemTicket, number: number): void {
     group.id = id;
     group.places++;
     group.first = number + 1;
@@ -250,7 +250,7 @@ export class Groups {
     if (group.id === id) Object.assign(group, { id: "", isParked: false });
   }
 
-  #putBehind(group: Group, item: PositionedItem, ticket: Ticket, number: number): void {
+  #putBehind(group: Group, item: PositionedItem, ticket: ItemTicket, number: number): void {
     const marks = marksOf(item.position) || undefined;
     this.#keys.delete(waitingFolder + item.position);
     this.#waiting.put(item, positionBehind(lineOfGroup(group.name), group.since, number));
@@ -259,7 +259,7 @@ export class Groups {
   }
 
   /** An idle group gets the ticket's concurrency, and a group without a rate gets the ticket's. */
-  #open(name: string, ticket: Ticket): Group {
+  #open(name: string, ticket: ItemTicket): Group {
     const group = this.#groups.get(name) ?? this.#read(name) ?? this.#idle(name, ticket.concurrency ?? 1);
     this.#groups.set(name, group);
     group.rate ??= GroupRate.of(this.#keys, ticket);
@@ -273,7 +273,7 @@ export class Groups {
 
   #read(name: string): Group | undefined {
     const record = this.#keys.get(groupFolder + name);
-    const fields = itemRecordOf(record);
+    const fields = parseItemRecord(record);
     if (fields === undefined) return undefined;
     const { id, concurrency, places, running, since, first, last } = fields;
     if (!isConcurrency(concurrency) || !isCount(places) || !isCount(running)) return undefined;

@@ -186,7 +186,7 @@ export interface ItemRecord {
 const recordBytesMax = 64 * 1024;
 
 /** Undefined for a value that no queue wrote. */
-export function itemRecordOf(record: Pick<KeyRecord, "value"> | undefined): ItemRecord | undefined {
+export function parseItemRecord(record: Pick<KeyRecord, "value"> | undefined): ItemRecord | undefined {
   if (record === undefined || record.value.length > recordBytesMax) return undefined;
   try {
     const fields = JSON.parse(keyName(record.value)) as Partial<ItemRecord> | null;
@@ -202,7 +202,7 @@ export const flatRecordBytesMax = 4096;
 const flatRecordPattern = /^\{[ -Z^-z|~]*\}$/;
 
 /** The fields of a ticket or of a batch's record, which survive being encoded again. Undefined for any other value. */
-export function flatRecordOf(
+export function parseFlatRecord(
   record: Pick<KeyRecord, "value"> | undefined,
 ): Readonly<Record<string, unknown>> | undefined {
   if (record === undefined || record.value.length > flatRecordBytesMax) return undefined;

@@ -24,9 +24,9 @@ import {
 } from "../../base/queue-format.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
-import { isCount, itemRecordOf, type QueueKeys } from "./keys.ts";
+import { isCount, parseItemRecord, type QueueKeys } from "./keys.ts";
 import type { QueueDraft } from "./queue-drafts.ts";
-import { namePattern } from "./tickets.ts";
+import { ticketNamePattern } from "./tickets.ts";
 import type { WaitingItem, WaitingKeys } from "./waiting.ts";
 
 /** The value of `line/<line>`: the front's id and number, and the highest number in the line. */
@@ -43,15 +43,15 @@ export interface LineItem extends WaitingItem {
 }
 
 /** Undefined unless `record` is the value of a waiting key, and names a line. */
-export function lineItemOf(record: Uint8Array): LineItem | undefined {
-  const fields = itemRecordOf({ value: record });
+export function parseLineItem(record: Uint8Array): LineItem | undefined {
+  const fields = parseItemRecord({ value: record });
   const line = (fields?.["own"] as { readonly line?: unknown } | null | undefined)?.line;
-  if (fields === undefined || typeof line !== "string" || !namePattern.test(line)) return undefined;
+  if (fields === undefined || typeof line !== "string" || !ticketNamePattern.test(line)) return undefined;
   return Number.isSafeInteger(fields["attempts"]) ? { id: fields.id, line, record } : undefined;
 }
 
 /** The length of the longest key that the item may get, without its queue's prefix. */
-export function nameBytesOf({ id, line }: LineItem): number {
+export function measureLongestName({ id, line }: LineItem): number {
   return Math.max((leadFolder + id).length, (waitingFolder + positionBehind(line, Number.MAX_SAFE_INTEGER, 0)).length);
 }
 
@@ -114,7 +114,7 @@ export class Lines {
     const keyOf = (number: number): string => waitingFolder + positionBehind(name, since, number);
     const itemAt = (number: number) => {
       const record = this.#keys.get(keyOf(number));
-      const item = record && lineItemOf(record.value);
+      const item = record && parseLineItem(record.value);
       return item?.line === name ? { ...item, number } : undefined;
     };
     return (
@@ -130,7 +130,7 @@ export class Lines {
   }
 
   #read(name: string): Line | undefined {
-    const fields = itemRecordOf(this.#keys.get(lineFolder + name));
+    const fields = parseItemRecord(this.#keys.get(lineFolder + name));
     if (fields === undefined) return undefined;
     const { id, since, first, last } = fields;
     return typeof since === "number" && isNumber(first) && isNumber(last) ? { id, since, first, last } : undefined;

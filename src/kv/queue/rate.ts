@@ -13,20 +13,20 @@ import type { Execution } from "../machine/execution.ts";
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import type { QueueKeys } from "./keys.ts";
-import type { Rate } from "./take.ts";
+import type { TakeRate } from "./take.ts";
 
 const windowPattern = /^\{"start":(\d+),"perMs":(\d+),"taken":(\d+),"revision":(\d+)\}$/;
 const windowBytesMax = 128;
 
 export class RateWindow {
   readonly #keys: QueueKeys;
-  readonly #rate: Rate;
+  readonly #rate: TakeRate;
   readonly #time: number;
   readonly #revision: number;
   readonly #start: number;
   #taken: number;
 
-  constructor(keys: QueueKeys, rate: Rate, { time, revision }: Execution) {
+  constructor(keys: QueueKeys, rate: TakeRate, { time, revision }: Execution) {
     const open = openWindowOf(keys.get(rateKey), rate, time);
     this.#keys = keys;
     this.#rate = rate;
@@ -56,7 +56,7 @@ export class RateWindow {
 
 function openWindowOf(
   record: KeyRecord | undefined,
-  rate: Rate,
+  rate: TakeRate,
   time: number,
 ): { readonly start: number; readonly taken: number } | undefined {
   if (record === undefined || record.value.length > windowBytesMax) return undefined;

@@ -23,7 +23,7 @@ export interface FreeSlot {
 }
 
 /** All takes with a rate together take at most `max` items in a window of `perMs`. Both are at least 1. */
-export interface Rate {
+export interface TakeRate {
   readonly max: number;
   readonly perMs: number;
 }
@@ -52,7 +52,7 @@ export interface Take {
   readonly attemptsMax: number;
   readonly backoffMs: number;
   /** Since cluster version 13. */
-  readonly rate?: Rate;
+  readonly rate?: TakeRate;
 }
 
 export interface TakenItem {

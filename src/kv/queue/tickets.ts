@@ -7,14 +7,14 @@
 import { groupConcurrencyMax, itemFolder, ticketFolder } from "../../base/queue-format.ts";
 import { bytesOfName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
-import { flatRecordOf, isCount, type QueueKeys } from "./keys.ts";
+import { isCount, parseFlatRecord, type QueueKeys } from "./keys.ts";
 
 /** The value of `ticket/<id>`. */
-export interface Ticket {
+export interface ItemTicket {
   /** Comes with `concurrency`, the limit that the item was added with, or had at its last place. */
   readonly group?: string | undefined;
   readonly concurrency?: number | undefined;
-  /** Like `concurrency`, for the group's rate. `rateFieldsOf` checks them. Since cluster version 18. */
+  /** Like `concurrency`, for the group's rate. `parseRateFields` checks them. Since cluster version 18. */
   readonly rateMax?: unknown;
   readonly ratePerMs?: unknown;
   /** The item's number in its group, while it has a place. */
@@ -27,27 +27,27 @@ export interface Ticket {
 }
 
 /** An id of up to 256 bytes, in base64url. */
-export const namePattern: RegExp = /^[\w-]{1,342}$/;
+export const ticketNamePattern: RegExp = /^[\w-]{1,342}$/;
 
 /** Undefined for a value that no queue wrote. */
-export function ticketOf(record: Pick<KeyRecord, "value"> | undefined): Ticket | undefined {
-  const fields = flatRecordOf(record);
+export function parseTicket(record: Pick<KeyRecord, "value"> | undefined): ItemTicket | undefined {
+  const fields = parseFlatRecord(record);
   if (fields === undefined) return undefined;
   const { group, concurrency, place, marks, batch, token } = fields;
   const isValid =
-    (group === undefined || (matches(group, namePattern) && isConcurrency(concurrency))) &&
+    (group === undefined || (matches(group, ticketNamePattern) && isConcurrency(concurrency))) &&
     (place === undefined || isCount(place)) &&
     (marks === undefined || matches(marks, /^(-postponed)?(-suspect)?$/)) &&
-    (batch === undefined || matches(batch, namePattern)) &&
+    (batch === undefined || matches(batch, ticketNamePattern)) &&
     (token === undefined || typeof token === "string");
   return isValid ? fields : undefined;
 }
 
-export function readTicket(keys: QueueKeys, id: string): Ticket | undefined {
-  return keys.parsed(ticketFolder + id, ticketOf);
+export function readTicket(keys: QueueKeys, id: string): ItemTicket | undefined {
+  return keys.parsed(ticketFolder + id, parseTicket);
 }
 
-export function writeTicket(keys: QueueKeys, id: string, ticket: Ticket): void {
+export function writeTicket(keys: QueueKeys, id: string, ticket: ItemTicket): void {
   keys.update(ticketFolder + id, bytesOfName(JSON.stringify(ticket)));
 }
 

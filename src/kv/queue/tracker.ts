@@ -8,14 +8,14 @@ import { batchFolder, countsKeyOf, endOfFolder, queuesPrefix, ticketFolder } fro
 import { keyName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
-import { Batches, countsOf, type Outcome, queueNameBytesMax } from "./batches.ts";
-import { rateFieldsOf } from "./group-rate.ts";
+import { Batches, type ItemOutcome, parseBatchCounts, queueNameBytesMax } from "./batches.ts";
+import { parseRateFields } from "./group-rate.ts";
 import { Groups, type PositionedItem } from "./groups.ts";
 import type { NameRange } from "./heads.ts";
 import type { QueueKeys } from "./keys.ts";
 import type { QueueDrafts } from "./queue-drafts.ts";
 import { queuePrefixLengthOf } from "./take.ts";
-import { namePattern, readTicket, ticketOf, writeTicket } from "./tickets.ts";
+import { parseTicket, readTicket, ticketNamePattern, writeTicket } from "./tickets.ts";
 
 const ticketRange: NameRange = [ticketFolder, endOfFolder(ticketFolder)];
 /** With a longer prefix, a group's keys could exceed the limit on keys. */
@@ -26,10 +26,11 @@ export function isTrackable(key: Uint8Array, value: Uint8Array): boolean {
   const prefixBytes = queuePrefixLengthOf(key);
   if (prefixBytes === undefined || prefixBytes > prefixBytesMax) return false;
   const name = keyName(key).slice(prefixBytes);
-  if (!name.startsWith(ticketFolder)) return batchOfKey(name) !== undefined && countsOf({ value }) !== undefined;
-  const ticket = ticketOf({ value });
+  if (!name.startsWith(ticketFolder))
+    return batchOfKey(name) !== undefined && parseBatchCounts({ value }) !== undefined;
+  const ticket = parseTicket({ value });
   if (ticket === undefined || ticket.place !== undefined) return false;
-  return (ticket.rateMax ?? ticket.ratePerMs) === undefined || rateFieldsOf(ticket) !== undefined;
+  return (ticket.rateMax ?? ticket.ratePerMs) === undefined || parseRateFields(ticket) !== undefined;
 }
 
 /** Whether the queue had tickets before the command. The result is cached, so other queues read no key for an item. */
@@ -74,12 +75,12 @@ export class Tracker {
 
   /** For an item whose ticket is deleted. `stored` is that key's value before the command. */
   *dropTicket(id: string, stored: Pick<KeyRecord, "value"> | undefined): Steps<void> {
-    const ticket = ticketOf(stored);
+    const ticket = parseTicket(stored);
     if (ticket !== undefined) yield* this.#groups.leave(id, ticket, false);
   }
 
   /** For an item that is dead, or whose value is deleted. A dead item keeps its group for a `retry`. */
-  *end(id: string, outcome: Outcome): Steps<void> {
+  *end(id: string, outcome: ItemOutcome): Steps<void> {
     const ticket = readTicket(this.#keys, id);
     if (ticket === undefined) return;
     this.#batches.count(ticket, outcome);
@@ -94,5 +95,5 @@ export class Tracker {
 function batchOfKey(name: string): string | undefined {
   if (!name.startsWith(batchFolder)) return undefined;
   const batch = name.slice(batchFolder.length, name.lastIndexOf("/"));
-  return namePattern.test(batch) && name === countsKeyOf(batch) ? batch : undefined;
+  return ticketNamePattern.test(batch) && name === countsKeyOf(batch) ? batch : undefined;
 }

@@ -12,15 +12,15 @@
 import { deadFolder, itemFolder, runningFolder, ticketFolder, waitingFolder } from "../../base/queue-format.ts";
 import { groupsClusterVersion } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
-import type { Draft } from "../machine/transaction-run.ts";
+import type { TransactionDraft } from "../machine/transaction-run.ts";
 import type { TransactionResult } from "../result.ts";
 import { keyName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Transaction, TransactionOperation } from "../transaction.ts";
 import { groupRepairClusterVersion } from "./groups.ts";
-import { itemRecordOf } from "./keys.ts";
-import { type LineItem, Lines, lineItemOf } from "./lines.ts";
+import { parseItemRecord } from "./keys.ts";
+import { type LineItem, Lines, parseLineItem } from "./lines.ts";
 import { QueueDrafts } from "./queue-drafts.ts";
 import { queuePrefixLengthOf } from "./take.ts";
 import { hasTickets, Tracker } from "./tracker.ts";
@@ -37,7 +37,7 @@ type LineStep = { readonly prefix: string } & (
   | { readonly kind: "leave"; readonly id: string }
 );
 
-type Changes = Pick<Draft, "changes" | "changedKeys">;
+type Changes = Pick<TransactionDraft, "changes" | "changedKeys">;
 
 /** Undefined for an operation that cannot change a line, and for a malformed join. */
 export function lineStepOf(operation: TransactionOperation): LineStep | undefined {
@@ -60,7 +60,7 @@ export function mayChangeQueues({ success, failure }: Transaction): boolean {
 export function* withQueueChanges(
   execution: Execution,
   transaction: Transaction,
-  draft: Draft,
+  draft: TransactionDraft,
   now: number,
 ): Steps<Changes | null> {
   const writes = executedWrites(transaction, draft);
@@ -88,7 +88,7 @@ function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, write
       yield* tracker.dropTicket(name.slice(ticketFolder.length), batch.present(operation.key));
     const ran = new Set<string>();
     for (const { name, operation } of writes.filter(vacates)) {
-      const id = itemRecordOf(batch.present(operation.key))?.id;
+      const id = parseItemRecord(batch.present(operation.key))?.id;
       if (id === undefined) continue;
       if (name.startsWith(runningFolder)) ran.add(id);
       yield* tracker.vacate(id, ran.has(id));
@@ -106,7 +106,7 @@ function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, write
 }
 
 /** The node's change of a key replaces a put without a lease, as when a new item goes behind in its group. */
-function merged(draft: Draft, queues: QueueDrafts): Changes | null {
+function merged(draft: TransactionDraft, queues: QueueDrafts): Changes | null {
   const replaced = new Set<KeyRecord>();
   for (const { key, name } of queues.changedKeys()) {
     if (!draft.state.hasChanged(key, name)) continue;
@@ -130,7 +130,7 @@ function queueWriteOf(operation: TransactionOperation): QueueWrite | undefined {
 function lineStepOfWrite(write: QueueWrite): LineStep | undefined {
   const { prefix, name, operation } = write;
   if (operation.kind === "put" && operation.joinsLine === true) {
-    const item = name.startsWith(waitingFolder) ? lineItemOf(operation.value) : undefined;
+    const item = name.startsWith(waitingFolder) ? parseLineItem(operation.value) : undefined;
     return item && { kind: "join", prefix, item, position: name.slice(waitingFolder.length) };
   }
   const id = endedIdOf(write);

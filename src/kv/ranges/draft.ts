@@ -7,7 +7,7 @@
  */
 
 import { type Execution, replacesTooMuch } from "../machine/execution.ts";
-import { type DraftedChange, forEachRecord, itemOf, type Keyed } from "../machine/transaction-run.ts";
+import { type DraftedChange, forEachRecord, type Keyed, keyItemOf } from "../machine/transaction-run.ts";
 import type { Rejection } from "../result.ts";
 import { compareBytes, type KeyRange, keyName } from "../rows/keys.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
@@ -209,14 +209,14 @@ class RangeDraftBuilder {
     if (this.#keptBytes > limits.keptBytesMax) this.#exceeded ??= "keptValues";
     this.#replacedBytes += old?.valueBytes ?? 0;
     if (replacesTooMuch(this.#execution, this.#replacedBytes)) this.#exceeded ??= "replacement";
-    return previous && whole !== undefined ? this.#returned(itemOf(key, whole, true)) : null;
+    return previous && whole !== undefined ? this.#returned(keyItemOf(key, whole, true)) : null;
   }
 
   *#select(read: RangeRead): Steps<Selected> {
     const selector = new Selector(read);
     const values = needsValues(read);
     const visit = ({ key, value: record }: Keyed<KeyRecord>): boolean => {
-      selector.add(itemOf(key, record, values));
+      selector.add(keyItemOf(key, record, values));
       return this.#fitsResult(selector.bytes);
     };
     yield* this.#scan(read.range, visit);
@@ -237,7 +237,7 @@ class RangeDraftBuilder {
       deleted.bytes += key.length + record.value.length;
       if (deleted.keys > deletedKeysMax || deleted.bytes > deletedBytesMax) this.#exceeded ??= "deletion";
       rows.add(key, deleted.bytes > this.#execution.batch.draftBytesMax ? null : record.row);
-      if (previous) items.push(this.#returned(itemOf(key, record, true)));
+      if (previous) items.push(this.#returned(keyItemOf(key, record, true)));
       return true;
     });
     if (this.#exceeded !== null) rows.release();
@@ -250,7 +250,7 @@ class RangeDraftBuilder {
       this.#puts.delete(put);
       this.#changes.delete(put);
       this.#changes.add({ kind: "deleteAfterPut", key: put.key });
-      if (previous) items.push(this.#returned(itemOf(put.key, put.record, true)));
+      if (previous) items.push(this.#returned(keyItemOf(put.key, put.record, true)));
     }
     if (puts.length > 0) items.sort((one, other) => compareBytes(one.key, other.key));
     return { kind: "delete", deleted: rows.length + puts.length, previous: items };

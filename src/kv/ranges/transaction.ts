@@ -79,18 +79,18 @@ export function changesKeys(result: Outline): boolean {
 }
 
 /** The longest of its three lists, plus the greatest width of a nested transaction. */
-export function widthOf({ compares, success, failure }: RangeTransaction): number {
+export function measureWidth({ compares, success, failure }: RangeTransaction): number {
   let nested = 0;
   for (const operation of [...success, ...failure])
-    if (operation.kind === "txn") nested = Math.max(nested, widthOf(operation.transaction));
+    if (operation.kind === "txn") nested = Math.max(nested, measureWidth(operation.transaction));
   return Math.max(compares.length, success.length, failure.length) + nested;
 }
 
 /** Counts compares and operations in both branches and in nested transactions. A nested one is an operation too. */
-export function partsOf({ compares, success, failure }: RangeTransaction): number {
+export function countParts({ compares, success, failure }: RangeTransaction): number {
   let parts = compares.length;
   for (const operation of [...success, ...failure])
-    parts += operation.kind === "txn" ? 1 + partsOf(operation.transaction) : 1;
+    parts += operation.kind === "txn" ? 1 + countParts(operation.transaction) : 1;
   return parts;
 }
 

@@ -5,7 +5,7 @@
 
 import type { TransferRequest } from "../message.ts";
 import { send } from "../outbox.ts";
-import { revokeLease } from "../reads/lease.ts";
+import { revokeReadLease } from "../reads/lease.ts";
 import { progressOfMember } from "../replication/commit.ts";
 import { makeDue, type Progress } from "../replication/progress.ts";
 import { recordTimeAfter, unrecordedMsMax } from "../replication/time-record.ts";
@@ -43,7 +43,7 @@ export function beginTransfer(state: RaftState, transferee: NodeId): void {
 /** Tells the target to campaign once its log matches the leader's. Returns false if it lags or is not the target. */
 export function completeTransfer(state: RaftState, progress: Progress): boolean {
   if (progress.id !== state.leadership.transferee || progress.matchIndex !== state.log.lastIndex) return false;
-  revokeLease(state);
+  revokeReadLease(state);
   send(state, { kind: "timeoutNowRequest", from: state.id, to: progress.id, term: state.currentTerm });
   return true;
 }

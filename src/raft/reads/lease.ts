@@ -11,14 +11,14 @@ import { assert } from "../assert.ts";
 import { quorumReached } from "../members/quorum.ts";
 import type { RaftOptions } from "../options.ts";
 import { hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
-import type { Lease, RaftState } from "../state.ts";
+import type { RaftState, ReadLease } from "../state.ts";
 import type { Term } from "../types.ts";
 
 /** The lease as a fraction of the vote hold. The rest allows for clock drift. */
 const leaseFraction = 0.9;
 
 /** Null without leases. A node that has been in any term may have started a vote hold just before it stopped. */
-export function createLease(options: RaftOptions, currentTerm: Term): Lease | null {
+export function createLease(options: RaftOptions, currentTerm: Term): ReadLease | null {
   if (options.voteHoldMs === 0) return null;
   const voteHeldUntilMs = currentTerm === 0 ? 0 : Number.POSITIVE_INFINITY;
   return { nowMs: null, voteHeldUntilMs, rounds: [], isRevoked: false };
@@ -68,7 +68,7 @@ export function holdsLease(state: RaftState): boolean {
  * Called before a voter is told to campaign. That message may arrive at any later time, so the lease ends for this
  * term.
  */
-export function revokeLease({ lease }: RaftState): void {
+export function revokeReadLease({ lease }: RaftState): void {
   if (lease !== null) lease.isRevoked = true;
 }
 

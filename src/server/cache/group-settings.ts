@@ -6,7 +6,7 @@
 import { originUrl } from "../../base/cache/group-rules.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { parsePlainDurationMs, toPlainDuration } from "../../base/json/duration.ts";
-import { badRequest, Fields } from "../parse/fields.ts";
+import { Fields, invalidRequest } from "../parse/fields.ts";
 import { textOrBase64 } from "../parse/item-json.ts";
 import { parseJsonObject } from "../parse/json-text.ts";
 
@@ -76,13 +76,13 @@ function settingsOf(value: object): GroupSettings {
   const fields = Fields.of(value, "the group", names);
   const source = sourceOf(fields.get("source"));
   const bytesMax = fields.wholeNumber("bytesMax") ?? groupDefaults.bytesMax;
-  if (bytesMax === 0) throw badRequest("bytesMax of the group takes a whole number from 1");
+  if (bytesMax === 0) throw invalidRequest("bytesMax of the group takes a whole number from 1");
   const ttl = parseDurationField(fields, "ttl", durationMsMax);
   const staleWhileRevalidate = parseDurationField(fields, "staleWhileRevalidate", durationMsMax);
   const timeout = parseDurationField(fields, "timeout", timeoutMsMax);
   const followCacheControl = fields.flag("followCacheControl");
   if (staleWhileRevalidate !== undefined && ttl === undefined && !followCacheControl)
-    throw badRequest("staleWhileRevalidate of the group needs a ttl: without one, no value ever expires");
+    throw invalidRequest("staleWhileRevalidate of the group needs a ttl: without one, no value ever expires");
   return {
     bytesMax,
     ...(ttl === undefined ? {} : { ttl }),
@@ -100,23 +100,23 @@ function parseDurationField(fields: Fields, name: string, msMax: number): string
   const ms = parsePlainDurationMs(text) ?? 0;
   // The text is stored as a whole number with one unit.
   if (ms >= 1 && ms <= msMax) return toPlainDuration(text);
-  throw badRequest(
+  throw invalidRequest(
     `${name} of the group takes a duration from 1ms to ${msMax === durationMsMax ? "365d" : "60s"}, such as 30s`,
   );
 }
 
 function sourceOf(value: unknown): GroupSource {
-  if (value === undefined) throw badRequest('the group has no source, as {"store":{"prefix":"p/"}}');
+  if (value === undefined) throw invalidRequest('the group has no source, as {"store":{"prefix":"p/"}}');
   const source = Fields.of(value, "source", ["store", "origin"]);
   if (source.only(["store", "origin"]) === "store") {
     const prefix = Fields.of(source.get("store"), "store", ["prefix", "prefixBase64"]).bytes("prefix");
-    if (prefix === undefined) throw badRequest("store has no prefix; an empty one means all keys");
+    if (prefix === undefined) throw invalidRequest("store has no prefix; an empty one means all keys");
     // A copy, so that the group retains no buffer pool.
     return { kind: "store", prefix: new Uint8Array(prefix) };
   }
   const url = originUrl(Fields.of(source.get("origin"), "origin", ["url"]).text("url") ?? "");
   if (url !== null) return { kind: "origin", url };
-  throw badRequest(
+  throw invalidRequest(
     "url of origin takes a folder of an HTTP server that ends in /, as http://host/path/, without user and query",
   );
 }

@@ -47,7 +47,7 @@ export interface GroupCounts {
   readonly bytes: number;
 }
 
-export interface Group {
+export interface CacheGroup {
   readonly counts: GroupCounts;
   /** Synchronous if the value is in memory. */
   read(request: CacheRead): CacheResponse | Promise<CacheResponse>;

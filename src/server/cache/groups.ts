@@ -7,7 +7,7 @@ import type { MetadataView } from "../../actors/ingress/metadata.ts";
 import type { ProgramCache } from "../../actors/protocol/config.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import type { HttpCaller } from "../peers/http-call.ts";
-import { emptyCounters, type Group, type GroupCounters, type GroupCounts } from "./group.ts";
+import { type CacheGroup, emptyCounters, type GroupCounters, type GroupCounts } from "./group.ts";
 import { durationMs, type GroupSettings, groupDefaults, groupObject, readGroup } from "./group-settings.ts";
 import { originSource } from "./origin-source.ts";
 import { OwnedGroup } from "./owned-group.ts";
@@ -29,8 +29,8 @@ export interface GroupDependencies {
   readonly valueBytesMax: number;
 }
 
-export interface Entry {
-  readonly group: Group;
+export interface GroupEntry {
+  readonly group: CacheGroup;
   /** The settings as `GET /cache/<group>` returns them. */
   readonly settings: object;
   /** The store's prefix, for a group over the store. */
@@ -46,7 +46,7 @@ export interface NamedCounts extends GroupCounts {
 
 export class CacheGroups {
   readonly #dependencies: GroupDependencies;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, GroupEntry>();
   readonly #unsubscribe: () => void;
 
   constructor(dependencies: GroupDependencies) {
@@ -56,7 +56,7 @@ export class CacheGroups {
     this.#syncWithMetadata();
   }
 
-  get(name: string): Entry | undefined {
+  get(name: string): GroupEntry | undefined {
     return this.#entries.get(name);
   }
 
@@ -86,7 +86,7 @@ export class CacheGroups {
     return this.#dependencies.metadata.appliedIndex >= index;
   }
 
-  #sorted(): readonly (readonly [string, Entry])[] {
+  #sorted(): readonly (readonly [string, GroupEntry])[] {
     return [...this.#entries].sort(([one], [other]) => (one < other ? -1 : 1));
   }
 
@@ -104,10 +104,10 @@ export class CacheGroups {
     }
   }
 
-  #createClusterGroup(name: string, settings: GroupSettings, index: number, counters: GroupCounters): Entry {
+  #createClusterGroup(name: string, settings: GroupSettings, index: number, counters: GroupCounters): GroupEntry {
     const { view, peers, caller, cacheOrigins: allowed, keyBytesMax, valueBytesMax } = this.#dependencies;
     const { source, bytesMax } = settings;
-    const shared: Omit<Entry, "group" | "prefix"> = { settings: groupObject(settings), counters, index };
+    const shared: Omit<GroupEntry, "group" | "prefix"> = { settings: groupObject(settings), counters, index };
     if (source.kind === "store") {
       const { prefix } = source;
       return { ...shared, group: new StoreGroup({ bytesMax, prefix, keyBytesMax }, view, counters), prefix };
@@ -124,7 +124,7 @@ export class CacheGroups {
     return { ...shared, group, prefix: null };
   }
 
-  #createProgramGroup({ name, ...bounds }: ProgramCache): Entry {
+  #createProgramGroup({ name, ...bounds }: ProgramCache): GroupEntry {
     const { peers, loadFromProgram } = this.#dependencies;
     const counters = emptyCounters();
     const ttlMs = bounds.ttlMs ?? Number.POSITIVE_INFINITY;
@@ -137,6 +137,6 @@ export class CacheGroups {
   }
 }
 
-function describe(name: string, { settings, group }: Entry): object {
+function describe(name: string, { settings, group }: GroupEntry): object {
   return { name, ...settings, ...group.counts };
 }

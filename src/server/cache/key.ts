@@ -5,7 +5,7 @@
  * In the caches, a key is a latin1 string with one character per byte, so a Map finds it without a copy.
  */
 
-import { badRequest } from "../parse/fields.ts";
+import { invalidRequest } from "../parse/fields.ts";
 import { decodePath } from "../parse/percent.ts";
 
 const prefix = "/_geecache/";
@@ -21,7 +21,7 @@ export interface CachePath {
 /** Throws BAD_REQUEST for a path without group or key. `path` begins with the prefix, or is it without its last `/`. */
 export function parseCachePath(path: string): CachePath {
   const slash = path.indexOf("/", prefix.length);
-  if (slash < 0 || slash === prefix.length || slash === path.length - 1) throw badRequest("bad request");
+  if (slash < 0 || slash === prefix.length || slash === path.length - 1) throw invalidRequest("bad request");
   const group = path.slice(prefix.length, slash);
   const key = path.slice(slash + 1);
   return path.includes("%") ? { group: decodePath(group), key: decodePath(key, "latin1") } : { group, key };

@@ -7,10 +7,10 @@
  */
 
 import { Loads, withTimeout } from "../../base/cache/loads.ts";
-import { type CacheBounds, join, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
-import type { CacheMember, CacheRead, CacheResponse, Group, GroupCounters, GroupCounts } from "./group.ts";
+import { type CacheBounds, joinLoad, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
+import type { CacheGroup, CacheMember, CacheRead, CacheResponse, GroupCounters, GroupCounts } from "./group.ts";
 import type { Peers } from "./peers.ts";
-import { type Content, loadedOf, type Source } from "./source.ts";
+import { type CachedContent, type CacheLoader, loadedOf } from "./source.ts";
 
 export interface OwnedGroupOptions extends Omit<CacheBounds, "missingMs"> {
   readonly name: string;
@@ -27,20 +27,20 @@ const missingMs = 1_000;
 /** How long a hot key of another owner is cached here. */
 const hotKeyTtlMs = 2_000;
 
-export class OwnedGroup implements Group {
+export class OwnedGroup implements CacheGroup {
   readonly #options: OwnedGroupOptions;
-  readonly #source: Source;
+  readonly #source: CacheLoader;
   readonly #peers: Peers;
   readonly #counters: GroupCounters;
-  readonly #cache: ReadThrough<Content>;
+  readonly #cache: ReadThrough<CachedContent>;
   /**
    * Loads from the source. Peers wait only for these, so two nodes that each take the other for the owner cannot
    * deadlock.
    */
-  readonly #loads = new Loads<Loaded<Content>>();
+  readonly #loads = new Loads<Loaded<CachedContent>>();
   readonly #hot = new HotKeys();
 
-  constructor(options: OwnedGroupOptions, source: Source, peers: Peers, counters: GroupCounters) {
+  constructor(options: OwnedGroupOptions, source: CacheLoader, peers: Peers, counters: GroupCounters) {
     this.#options = options;
     this.#source = source;
     this.#peers = peers;
@@ -90,18 +90,21 @@ export class OwnedGroup implements Group {
   }
 
   /** Loads from the owner, or from the source if this node is the owner or the owner does not respond. */
-  async #load(request: CacheRead): Promise<Loaded<Content>> {
+  async #load(request: CacheRead): Promise<Loaded<CachedContent>> {
     const owner = this.#peers.ownerOf(request.key);
     return (owner && (await this.#loadFromOwner(owner, request))) ?? (await this.#loadLocally(request.key));
   }
 
   /** Like `#load`, but never shares another load at this node. */
-  async #loadUnshared(request: CacheRead): Promise<Loaded<Content>> {
+  async #loadUnshared(request: CacheRead): Promise<Loaded<CachedContent>> {
     const owner = this.#peers.ownerOf(request.key);
     return (owner && (await this.#loadFromOwner(owner, request))) ?? (await this.#loadFromSource(request.key));
   }
 
-  async #loadFromOwner(owner: CacheMember, { key, authorization }: CacheRead): Promise<Loaded<Content> | undefined> {
+  async #loadFromOwner(
+    owner: CacheMember,
+    { key, authorization }: CacheRead,
+  ): Promise<Loaded<CachedContent> | undefined> {
     const { name: group, index: groupIndex, timeoutMs, followCacheControl = false } = this.#options;
     // The owner may wait for a load whose result it cannot share, and then load again.
     const owned = await this.#peers.load(owner, { group, groupIndex, key, authorization }, 2 * timeoutMs);
@@ -117,15 +120,15 @@ export class OwnedGroup implements Group {
     return { ...loadedOf(value, metadata), keepMs, isSingleUse };
   }
 
-  #loadLocally(key: string): Promise<Loaded<Content>> {
+  #loadLocally(key: string): Promise<Loaded<CachedContent>> {
     const inFlight = this.#loads.get(key);
-    const load = (): Promise<Loaded<Content>> => this.#loadFromSource(key);
+    const load = (): Promise<Loaded<CachedContent>> => this.#loadFromSource(key);
     if (inFlight === undefined) return this.#loads.start(key, load, (loaded) => this.#cache.set(key, loaded));
     this.#counters.deduplicatedLoads++;
-    return join(inFlight, load);
+    return joinLoad(inFlight, load);
   }
 
-  async #loadFromSource(key: string): Promise<Loaded<Content>> {
+  async #loadFromSource(key: string): Promise<Loaded<CachedContent>> {
     this.#counters.loads++;
     try {
       return await this.#source(key);
@@ -136,7 +139,7 @@ export class OwnedGroup implements Group {
   }
 }
 
-function responseOf(content: Content | null, freshMs: number): CacheResponse {
+function responseOf(content: CachedContent | null, freshMs: number): CacheResponse {
   return { value: content?.bytes ?? null, revision: 0, freshMs, metadata: content };
 }
 

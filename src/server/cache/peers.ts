@@ -12,9 +12,9 @@ import { type HttpCall } from "../peers/http-call.ts";
 import { MemberCaller } from "../peers/member-caller.ts";
 import {
   credentialAdvice,
-  isRejected,
   type PeerCredentialOptions,
   PeerCredentials,
+  rejectsCredentials,
 } from "../peers/peer-credentials.ts";
 import { type ProbeResult, UnreachableMembers } from "./down-members.ts";
 import type { CacheMember, InvalidateRequest, PeerRequest } from "./group.ts";
@@ -121,7 +121,7 @@ export class Peers {
         const { id } = member;
         const response = this.#unreachable.isSilent(id) ? undefined : await this.#sendInvalidation(member, request);
         if (isInvalidated(response)) return [];
-        if (response !== undefined && isRejected(response)) rejecting.push(id);
+        if (response !== undefined && rejectsCredentials(response)) rejecting.push(id);
         // A process that has ended has no cache. A member that rejects the invalidation is running, and is reported.
         return this.#unreachable.has(id) && !this.#unreachable.queueInvalidation(id, request) ? [] : id;
       }),

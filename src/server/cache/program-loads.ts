@@ -8,7 +8,7 @@ import type { LoadResult, LoadValue } from "../../actors/protocol/main-ingress.t
 import { withTimeout } from "../../base/cache/loads.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { keyBytes } from "./key.ts";
-import { loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
+import { type CacheLoader, loadedOf, sourceFailed, sourceTooSlow } from "./source.ts";
 
 interface PendingLoad {
   resolve(value: Uint8Array | null): void;
@@ -56,7 +56,7 @@ export class ProgramLoads {
 export type LoadFromProgram = (group: string, key: string, timeoutMs: number) => Promise<Uint8Array | null>;
 
 /** The function takes a string, so a key that is not UTF-8 counts as missing. */
-export function programSource(group: string, timeoutMs: number, loadFromProgram: LoadFromProgram): Source {
+export function programSource(group: string, timeoutMs: number, loadFromProgram: LoadFromProgram): CacheLoader {
   return async (key) => {
     const bytes = Buffer.from(keyBytes(key));
     if (!isUtf8(bytes)) return loadedOf(null);

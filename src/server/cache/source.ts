@@ -17,15 +17,15 @@ export interface ValueMetadata {
   readonly isPrivate?: boolean;
 }
 
-export interface Content extends ValueMetadata {
+export interface CachedContent extends ValueMetadata {
   readonly bytes: Uint8Array;
 }
 
 /** Loads a key. The value is null when there is no such key. Rejects with SOURCE_FAILED, FORBIDDEN or TIMEOUT. */
-export type Source = (key: string) => Promise<Loaded<Content>>;
+export type CacheLoader = (key: string) => Promise<Loaded<CachedContent>>;
 
 /** `bytes` is null if there is no such key. */
-export function loadedOf(bytes: Uint8Array | null, metadata: ValueMetadata = {}): Loaded<Content> {
+export function loadedOf(bytes: Uint8Array | null, metadata: ValueMetadata = {}): Loaded<CachedContent> {
   if (bytes === null) return { value: null, bytes: 0 };
   return { value: { bytes, ...metadata }, bytes: bytes.length + (metadata.contentType?.length ?? 0) };
 }

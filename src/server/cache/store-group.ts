@@ -12,7 +12,7 @@
 import { LruValues } from "../../base/cache/cached-values.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import { checkedKey } from "../parse/fields.ts";
-import type { CacheRead, CacheResponse, Group, GroupCounters, GroupCounts } from "./group.ts";
+import type { CacheGroup, CacheRead, CacheResponse, GroupCounters, GroupCounts } from "./group.ts";
 import { keyBytes } from "./key.ts";
 
 export interface StoreGroupOptions {
@@ -28,7 +28,7 @@ interface CachedRecord {
   revision: number;
 }
 
-export class StoreGroup implements Group {
+export class StoreGroup implements CacheGroup {
   readonly #options: StoreGroupOptions;
   readonly #view: () => StateView;
   readonly #counters: GroupCounters;

@@ -4,14 +4,14 @@
  */
 
 import type { IncomingMessage } from "node:http";
-import type { Scope } from "../service/auth/access.ts";
+import type { AccessScope } from "../service/auth/access.ts";
 import { getBackup } from "./admin/backups.ts";
 import {
   createMember,
   deleteMember,
+  getMembers,
   joinMember,
   listEndpoints,
-  listMembers,
   listStatuses,
   promoteMember,
   removeMember,
@@ -36,14 +36,14 @@ import { type Context, type ExchangeCall, type Target } from "./context.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import { type Method, withHead } from "./exchange/message.ts";
 import { parseQuery } from "./exchange/query.ts";
-import { countKeys } from "./keys/key-counts.ts";
+import { getKeyCounts } from "./keys/key-counts.ts";
 import { listHistory } from "./keys/key-history.ts";
 import { listKeys } from "./keys/key-lists.ts";
 import { getKey } from "./keys/key-reads.ts";
 import { getLease, grantLease, keepLeaseAlive, listLeases, revokeLease } from "./leases/leases.ts";
 import { type ListedEndpoint, openApiDocument } from "./openapi/document.ts";
-import { addItem, getItem } from "./queue/items.ts";
-import { watchKeys, watchRanges } from "./watch/watches.ts";
+import { addItem, showItem } from "./queue/items.ts";
+import { postWatch, watchKeys } from "./watch/watches.ts";
 import { compactHistory, deleteKey, deleteRange, incrementKey, putKey, putKeys } from "./writes/key-writes.ts";
 import { openWriteSession } from "./writes/sessions.ts";
 import { takeItems } from "./writes/take.ts";
@@ -51,7 +51,7 @@ import { runTransaction } from "./writes/transactions.ts";
 
 /** `scope` only decides what is rejected early, and what is audited. The service checks the permissions. */
 export interface GuardedEndpoint {
-  readonly scope: Scope;
+  readonly scope: AccessScope;
   readonly handler: (context: Context, call: ExchangeCall, target: Target) => void;
   /** Responds, in place of a 401, to a request that needs credentials and has none. */
   readonly withoutCredentials?: OpenEndpoint["handler"];
@@ -85,23 +85,23 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/key/*": { methods: { GET: data(getKey), PUT: data(putKey), DELETE: data(deleteKey) } },
   "/key": { methods: { POST: data(putKeys) } },
   "/keys": { methods: { GET: data(listKeys), DELETE: data(deleteRange) } },
-  "/count": { methods: { GET: data(countKeys) } },
+  "/count": { methods: { GET: data(getKeyCounts) } },
   "/history": { methods: { GET: data(listHistory) } },
   "/increment/*": { methods: { POST: data(incrementKey) } },
   "/txn": { methods: { POST: data(runTransaction) } },
   "/queue/take": { methods: { POST: data(takeItems) } },
-  "/queue/:id/items": { methods: { GET: data(getItem), POST: data(addItem) } },
+  "/queue/:id/items": { methods: { GET: data(showItem), POST: data(addItem) } },
   "/batch": { methods: { POST: data(runBatch) } },
   "/compact": { methods: { POST: admin(compactHistory) } },
   "/lease": { methods: { GET: data(listLeases), POST: data(grantLease) } },
   "/lease/:id": { methods: { GET: data(getLease), DELETE: data(revokeLease) } },
   "/lease/:id/keepalive": { methods: { POST: data(keepLeaseAlive) } },
   "/session": { methods: { POST: data(openWriteSession) } },
-  "/watch": { methods: { GET: data(watchKeys), POST: data(watchRanges) } },
+  "/watch": { methods: { GET: data(watchKeys), POST: data(postWatch) } },
   "/channel": { methods: { PUT: data(publishMessages), POST: data(subscribeToMessages) } },
   "/join": { methods: { POST: admin(joinMember) } },
   "/remove": { methods: { POST: admin(removeMember) } },
-  "/cluster/members": { methods: { GET: observe(listMembers), POST: admin(createMember) }, observes: true },
+  "/cluster/members": { methods: { GET: observe(getMembers), POST: admin(createMember) }, observes: true },
   "/cluster/members/:id": { methods: { PATCH: admin(updateMember), DELETE: admin(deleteMember) } },
   "/cluster/members/:id/promote": { methods: { POST: admin(promoteMember) } },
   "/cluster/endpoints": { methods: { GET: data(listEndpoints) } },

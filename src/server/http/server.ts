@@ -18,7 +18,7 @@ import { canInterceptConnections, interceptConnections } from "../listener/serve
 import type { Service } from "../service/service.ts";
 import { Meter } from "../status/meter.ts";
 import { Acceptor } from "./connection/acceptor.ts";
-import { type Arrival, Connection } from "./connection/connection.ts";
+import { HttpConnection, type IncomingCall } from "./connection/connection.ts";
 import { Connections, tooManyConnections } from "./connection/connections.ts";
 import { Exchange, type Recorders } from "./exchange/exchange.ts";
 import { isStreamed } from "./exchange/message.ts";
@@ -197,9 +197,9 @@ export class HttpServer {
     });
   }
 
-  #onConnection(socket: Socket): Connection {
-    const onReady = (arrival: Arrival): void => this.#onRequest(connection, arrival);
-    const connection = new Connection(socket, { pipelinedMax: this.#options.pipelinedMax, onReady });
+  #onConnection(socket: Socket): HttpConnection {
+    const onReady = (arrival: IncomingCall): void => this.#onRequest(connection, arrival);
+    const connection = new HttpConnection(socket, { pipelinedMax: this.#options.pipelinedMax, onReady });
     this.#connections.add(socket, connection);
     socket.once("close", () => {
       this.#connections.delete(connection.socket);
@@ -211,7 +211,7 @@ export class HttpServer {
     return connection;
   }
 
-  #onArrival(arrival: Arrival): void {
+  #onArrival(arrival: IncomingCall): void {
     const { socket } = arrival.request;
     const connection = this.#connections.get(socket);
     if (connection === undefined || connection.isEnding) return;
@@ -223,7 +223,7 @@ export class HttpServer {
     this.#onRequest(connection, arrival);
   }
 
-  #onRequest(connection: Connection, arrival: Arrival): void {
+  #onRequest(connection: HttpConnection, arrival: IncomingCall): void {
     const exchange = this.#createExchange(arrival);
     if (arrival.response.socket === null) connection.holdPipelined(exchange);
     this.#router.onRequest(exchange);
@@ -231,7 +231,7 @@ export class HttpServer {
   }
 
   /** Handles the only request of an overflow connection. */
-  #onOverflowRequest(connection: Connection, arrival: Arrival): void {
+  #onOverflowRequest(connection: HttpConnection, arrival: IncomingCall): void {
     connection.ignoreFurtherRequests();
     const exchange = this.#createExchange(arrival);
     exchange.closing = true;
@@ -240,7 +240,7 @@ export class HttpServer {
     if (!exchange.responded) connection.hold(exchange);
   }
 
-  #createExchange({ request, response, awaitsContinue }: Arrival): Exchange {
+  #createExchange({ request, response, awaitsContinue }: IncomingCall): Exchange {
     if (request.url?.charCodeAt(0) !== slash && isStreamed(request)) normalizeAbsoluteForm(request);
     const exchange = new Exchange(request, response, performance.now(), this.#recorders);
     exchange.awaitsContinue = awaitsContinue;
@@ -267,7 +267,7 @@ export class HttpServer {
 }
 
 /** Whether a response is pending, or not fully sent. */
-function isBusy(socket: Socket, connection: Connection): boolean {
+function isBusy(socket: Socket, connection: HttpConnection): boolean {
   return connection.isBusy || socket.writableLength > 0;
 }
 

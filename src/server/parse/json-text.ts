@@ -9,7 +9,7 @@ import { inspectNames, type JsonBounds } from "../../base/json/repeated-name.ts"
 import { nestsDeeperThan } from "../../base/json/scan.ts";
 import { decodeText } from "../../base/text/decode.ts";
 import { formatPosition } from "../../base/text/position.ts";
-import { badRequest, quoteName } from "./fields.ts";
+import { invalidRequest, quoteName } from "./fields.ts";
 
 /** Twice what the largest valid body of any route needs. */
 const bounds: JsonBounds = { marksMax: 50_000, depthMax: 128 };
@@ -23,14 +23,15 @@ const searchedMax = 2 ** 16;
 export function parseJsonObject(body: Uint8Array): object {
   const text = textOf(body);
   const names = inspectNames(text, bounds);
-  if (names.kind === "tooDeep") throw badRequest(`the body nests objects and lists more than ${bounds.depthMax} deep`);
-  if (names.kind === "tooMany") throw badRequest("the body has more fields and values than any request takes");
+  if (names.kind === "tooDeep")
+    throw invalidRequest(`the body nests objects and lists more than ${bounds.depthMax} deep`);
+  if (names.kind === "tooMany") throw invalidRequest("the body has more fields and values than any request takes");
   const parsed = parseJsonText(text, searchedMax);
-  if (parsed.kind === "fault") throw badRequest(`the body is not JSON: ${parsed.why}`);
+  if (parsed.kind === "fault") throw invalidRequest(`the body is not JSON: ${parsed.why}`);
   const { value } = parsed;
-  if (!isObject(value)) throw badRequest("the body is not a JSON object");
+  if (!isObject(value)) throw invalidRequest("the body is not a JSON object");
   if (names.kind === "repeated")
-    throw badRequest(
+    throw invalidRequest(
       `the body names ${quoteName(names.name)} twice in one object, again at ${formatPosition(text, names.at)}`,
     );
   return value;
@@ -42,18 +43,19 @@ export function parseJsonObject(body: Uint8Array): object {
  */
 export function checkedJsonText(body: Uint8Array, depthMax: number): string {
   const text = textOf(body);
-  if (nestsDeeperThan(depthMax, body)) throw badRequest(`the body nests objects and lists more than ${depthMax} deep`);
-  if (text === "") throw badRequest("the body is not JSON: it is empty");
+  if (nestsDeeperThan(depthMax, body))
+    throw invalidRequest(`the body nests objects and lists more than ${depthMax} deep`);
+  if (text === "") throw invalidRequest("the body is not JSON: it is empty");
   const parsed = parseJsonText(text, searchedMax);
-  if (parsed.kind === "fault") throw badRequest(`the body is not JSON: ${parsed.why}`);
+  if (parsed.kind === "fault") throw invalidRequest(`the body is not JSON: ${parsed.why}`);
   return text;
 }
 
 function textOf(body: Uint8Array): string {
   const decoded = decodeText(body);
-  if (decoded.kind === "fault") throw badRequest(`the body is not JSON: ${decoded.why}`);
+  if (decoded.kind === "fault") throw invalidRequest(`the body is not JSON: ${decoded.why}`);
   if (decoded.isUtf8) return decoded.text;
-  throw badRequest("the body is not JSON: it is UTF-16, and JSON is sent as UTF-8");
+  throw invalidRequest("the body is not JSON: it is UTF-16, and JSON is sent as UTF-8");
 }
 
 /** Accepts only an empty body or an empty object. */
@@ -64,8 +66,8 @@ export function parseEmptyBody(body: Uint8Array): void {
 export function parseFields(body: Uint8Array, allowed: readonly string[]): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const [name, value] of Object.entries(parseJsonObject(body))) {
-    if (!allowed.includes(name)) throw badRequest(`the field ${quoteName(name)} is unknown here`);
-    if (typeof value !== "string") throw badRequest(`the field ${name} is not a string`);
+    if (!allowed.includes(name)) throw invalidRequest(`the field ${quoteName(name)} is unknown here`);
+    if (typeof value !== "string") throw invalidRequest(`the field ${name} is not a string`);
     fields.set(name, value);
   }
   return fields;

@@ -3,7 +3,7 @@
  * Decodes percent-encoding (RFC 3986 §2.1), exactly once.
  */
 
-import { badRequest } from "./fields.ts";
+import { invalidRequest } from "./fields.ts";
 
 const percent = 0x25;
 
@@ -30,7 +30,7 @@ export function percentDecode(text: string): Buffer | undefined {
 /** Decodes a part of a path. Throws BAD_REQUEST if it is malformed. */
 export function decodePath(text: string, encoding: "utf8" | "latin1" = "utf8"): string {
   const bytes = percentDecode(text);
-  if (bytes === undefined) throw badRequest("a % in the path is not followed by two hexadecimal digits");
+  if (bytes === undefined) throw invalidRequest("a % in the path is not followed by two hexadecimal digits");
   return bytes.toString(encoding);
 }
 

@@ -10,7 +10,7 @@ import { isPlainResponse } from "../../base/errors/plain-response.ts";
 import { CallError, type HttpCallResponse } from "../../base/http/buffered-call.ts";
 import { parseJsonFields } from "../../base/json/lenient.ts";
 import { hasBalsaErrorType, mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
-import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import type { PortTls, TlsPortName } from "../../base/tls/mode.ts";
 import { NodeAgents } from "../../base/tls/node-agents.ts";
 import { type HttpCall, HttpCaller, keepAliveOptions } from "./http-call.ts";
 
@@ -22,7 +22,7 @@ export class MemberCaller {
   readonly #agents: NodeAgents;
 
   /** `credentialsOf` returns the TLS settings of this node's ports. It calls other nodes the way that they call it. */
-  constructor(clusterId: string, credentialsOf: (port: TlsPort) => PortTls, connectionsMax: number) {
+  constructor(clusterId: string, credentialsOf: (port: TlsPortName) => PortTls, connectionsMax: number) {
     this.#clusterId = clusterId;
     this.#caller = new HttpCaller(connectionsMax);
     this.#agents = new NodeAgents(credentialsOf, keepAliveOptions(connectionsMax));

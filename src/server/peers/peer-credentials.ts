@@ -5,7 +5,7 @@
 
 import type { TokenMode } from "../../actors/protocol/config.ts";
 import type { HttpCallResponse } from "../../base/http/buffered-call.ts";
-import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import type { PortTls, TlsPortName } from "../../base/tls/mode.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
 
 export interface PeerCredentialOptions {
@@ -13,14 +13,14 @@ export interface PeerCredentialOptions {
   readonly nodeToken?: string | undefined;
   readonly nodeTokenFile?: string | undefined;
   /** The TLS settings of this node's ports. It calls other nodes the same way that they call it. */
-  readonly credentialsOf: (port: TlsPort) => PortTls;
+  readonly credentialsOf: (port: TlsPortName) => PortTls;
   readonly warn: (message: string) => void;
 }
 
 export const credentialAdvice =
   "give this node a certificate (--peer-tls-cert, with HTTPS) or an admin's token (--token-file, nodeToken)";
 
-export function isRejected({ status }: HttpCallResponse): boolean {
+export function rejectsCredentials({ status }: HttpCallResponse): boolean {
   return status === 401 || status === 403;
 }
 
@@ -64,12 +64,12 @@ export class PeerCredentials {
     const sentToken = this.#token;
     const [first, ...others] = this.#candidates(callerAuthorization);
     let response = await request(first);
-    for (const authorization of others) if (isRejected(response)) response = await request(authorization);
-    if (isRejected(response) && this.#tokenFile !== undefined) {
+    for (const authorization of others) if (rejectsCredentials(response)) response = await request(authorization);
+    if (rejectsCredentials(response) && this.#tokenFile !== undefined) {
       this.#token = await this.#tokenFile.read();
       if (this.#token !== sentToken) response = await request(`Bearer ${this.#token}`);
     }
-    if (!isRejected(response)) this.#rejecting.delete(memberId);
+    if (!rejectsCredentials(response)) this.#rejecting.delete(memberId);
     else if (!this.#rejecting.has(memberId)) {
       this.#rejecting.add(memberId);
       this.#warn(`${memberId} rejects this node's cache requests (status ${response.status}): ${credentialAdvice}`);

@@ -4,9 +4,9 @@
  * reading looks only at the keys that have changed.
  */
 
-import { textOf, utf8Of } from "../../base/bytes.ts";
+import { decodeUtf8, textOf } from "../../base/bytes.ts";
 import { endOfBehind, endOfFolder } from "../../base/queue-format.ts";
-import { type QueueLayout, runningOf, waitingOf } from "../../client/recipes/queue/layout.ts";
+import { parseRunning, parseWaiting, type QueueLayout } from "../../client/recipes/queue/layout.ts";
 import type { StoredRecord } from "../../client/recipes/queue/orphans.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
@@ -35,7 +35,7 @@ export class FrontChanges {
     const { leads, waiting, behind } = this.#layout;
     const isLead = name.startsWith(leads);
     if (!isLead && (!name.startsWith(waiting) || name.startsWith(behind))) return;
-    const text = utf8Of(key);
+    const text = decodeUtf8(key);
     if (text === undefined) return;
     if (isLead) {
       const id = text.slice(leads.length);
@@ -55,7 +55,7 @@ export class FrontChanges {
     // An import writes the keys of a front in separate transactions.
     for (const id of this.#ids) {
       const pointer = await reader.get(layout.pointers + id);
-      this.#written.add(layout.waiting + ((pointer && utf8Of(pointer)) ?? id));
+      this.#written.add(layout.waiting + ((pointer && decodeUtf8(pointer)) ?? id));
     }
     for (const key of this.#written) {
       if (await isFailedFront(reader, layout, await reader.get(key))) this.#fronts.add(key);
@@ -88,7 +88,7 @@ export async function countRunningFronts(
 ): Promise<number> {
   let count = 0;
   for (const { key, value } of records) {
-    const running = runningOf(value);
+    const running = parseRunning(value);
     if (running === undefined || (running.attempt <= 1 && isAlive(layout.workerOf(textOf(key))))) continue;
     if (await isFront(reader, layout, running.id)) count += 1;
   }
@@ -96,7 +96,7 @@ export async function countRunningFronts(
 }
 
 async function isFailedFront(reader: PacedReader, layout: QueueLayout, value?: Uint8Array): Promise<boolean> {
-  const waiting = value && waitingOf(value);
+  const waiting = value && parseWaiting(value);
   return waiting !== undefined && waiting.attempts > 0 && (await isFront(reader, layout, waiting.id));
 }
 

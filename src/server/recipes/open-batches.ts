@@ -5,7 +5,7 @@
 
 import { textOf } from "../../base/bytes.ts";
 import { batchFolder } from "../../base/queue-format.ts";
-import { batchRecordOf, progressOf } from "../../client/recipes/queue/batches/record.ts";
+import { batchProgressOf, parseBatchRecord } from "../../client/recipes/queue/batches/record.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
 /** When each unfinished batch was created, by the key of its record. Readings update it in place, like `FailedFronts`. */
@@ -36,7 +36,7 @@ export function oldestTimeOf(batches: OpenBatches): number {
 }
 
 function note(batches: OpenBatches, key: string, value: Uint8Array | undefined): void {
-  const record = batchRecordOf(value);
-  if (record === undefined || progressOf(record, undefined).finished) batches.delete(key);
+  const record = parseBatchRecord(value);
+  if (record === undefined || batchProgressOf(record, undefined).finished) batches.delete(key);
   else batches.set(key, record.createdAt);
 }

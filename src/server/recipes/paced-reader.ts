@@ -4,7 +4,7 @@
  */
 
 import type { ServerClock } from "../../base/async/server-clock.ts";
-import { bytesOf, startsWith, utf8Of } from "../../base/bytes.ts";
+import { bytesOf, decodeUtf8, startsWith } from "../../base/bytes.ts";
 import { afterPrefix, folderBelow, noBytes } from "../../client/inspect/key-bytes.ts";
 import { type Named, namedOf, nameIn, type Recipe } from "../../client/inspect/scan.ts";
 import type { StoredRecord } from "../../client/recipes/queue/orphans.ts";
@@ -110,7 +110,7 @@ export class PacedReader {
       for (let rowsMax = stepRowsMin; ; rowsMax = Math.min(2 * rowsMax, stepRowsMax)) {
         await this.pause();
         const { items, done } = await cursor.next({ rowsMax, bytesMax: stepBytesMax });
-        yield* items.filter(({ key }) => utf8Of(key) !== undefined);
+        yield* items.filter(({ key }) => decodeUtf8(key) !== undefined);
         if (done) return;
       }
     } finally {

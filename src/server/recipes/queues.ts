@@ -4,7 +4,7 @@
  * it adjusts the counts by the keys that were created and deleted, and skips each queue that has not changed.
  */
 
-import { textOf, utf8Of } from "../../base/bytes.ts";
+import { decodeUtf8, textOf } from "../../base/bytes.ts";
 import { batchFolder, deadFolder, leadFolder, waitingFolder } from "../../base/queue-format.ts";
 import { folderBelow } from "../../client/inspect/key-bytes.ts";
 import { queueFigures } from "../../client/inspect/queue-figures.ts";
@@ -130,7 +130,7 @@ async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueRe
     if (!isInRange(key, allQueues)) return;
     changes.hasAny = true;
     const folder = folderBelow(allQueues.from, key);
-    const queue = folder && byPrefix.get(utf8Of(folder) ?? "");
+    const queue = folder && byPrefix.get(decodeUtf8(folder) ?? "");
     if (queue === undefined) return;
     const changed = changes.queues.get(queue) ?? {
       keys: { ...queue.keys },

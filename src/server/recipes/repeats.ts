@@ -5,7 +5,7 @@
 
 import { textOf } from "../../base/bytes.ts";
 import type { QueueLayout } from "../../client/recipes/queue/layout.ts";
-import { itemIdOf, progressOf, RepeatKeys, ruleOf } from "../../client/recipes/queue/repeats/records.ts";
+import { itemIdOf, parseRepeatProgress, parseRule, RepeatKeys } from "../../client/recipes/queue/repeats/records.ts";
 import { floorOf } from "../../client/recipes/schedule/record.ts";
 import { storedTickAfter } from "../../client/recipes/schedule/ticks.ts";
 import type { PacedReader } from "./paced-reader.ts";
@@ -16,7 +16,7 @@ export async function readRepeatTick(reader: PacedReader, layout: QueueLayout): 
   const tickAfter = cachedTicks();
   let earliest = Number.POSITIVE_INFINITY;
   for await (const { key, value } of reader.records(keys.progress)) {
-    const progress = progressOf(value);
+    const progress = parseRepeatProgress(value);
     if (progress === undefined) continue;
     const { since, added = 0, due, reportAt } = progress;
     // Workers set `reportAt` when they drop a tick. Without it, `due` is the next tick.
@@ -25,7 +25,7 @@ export async function readRepeatTick(reader: PacedReader, layout: QueueLayout): 
     if ((hasDropped ? droppedAfter : due) >= earliest) continue;
     const id = textOf(key).slice(keys.progress.length);
     const stored = await reader.get(keys.rules + id);
-    const rule = stored && ruleOf(stored);
+    const rule = stored && parseRule(stored);
     // The progress of a removed repeat outlives its rule.
     if (rule === undefined) continue;
     if (!hasDropped) earliest = due;

@@ -5,7 +5,7 @@
 
 import type { Named } from "../../client/inspect/scan.ts";
 import { isFailing } from "../../client/recipes/schedule/failing.ts";
-import { parseScheduleRecord, scheduleKeysOf, unclaimedTickOf } from "../../client/recipes/schedule/record.ts";
+import { parseScheduleRecord, parseUnclaimedTick, scheduleKeysOf } from "../../client/recipes/schedule/record.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
 export interface ScheduleReading extends Named {
@@ -28,7 +28,7 @@ export async function readSchedules(reader: PacedReader, limit: number): Promise
     // The last error of a removed schedule outlives its state.
     if (state === undefined) continue;
     total += 1;
-    const dueTime = rows.length < limit ? unclaimedTickOf(state) : undefined;
+    const dueTime = rows.length < limit ? parseUnclaimedTick(state) : undefined;
     if (dueTime !== undefined) rows.push({ ...named, dueTime, isFailing: await readFailing(reader, named, state) });
   }
   return { rows, total };

@@ -9,7 +9,7 @@ import type { IngressRequest, ReadinessCheck, Ticket } from "../../actors/ingres
 import type { Relayed } from "../../actors/protocol/ingress-raft.ts";
 import type { LogFields, RecoveryOrder } from "../../actors/runtime/context.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
-import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import type { PortTls, TlsPortName } from "../../base/tls/mode.ts";
 import type { KeyRange } from "../../kv/rows/keys.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import type { CacheMember } from "../cache/group.ts";
@@ -49,7 +49,7 @@ export interface Backend {
   /** Delivers one outcome through the ticket, unless `cancel` comes first. Never delivers it synchronously. */
   submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void;
   /** The current TLS settings of one of this node's ports. */
-  credentialsOf(port: TlsPort): PortTls;
+  credentialsOf(port: TlsPortName): PortTls;
   /** The members in the applied configuration. Includes this node unless it was removed. */
   members(): readonly CacheMember[];
   /** Loads a value through a function of the embedding program; null if the key does not exist. */

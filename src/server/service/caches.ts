@@ -7,19 +7,19 @@ import type { IngressRequest } from "../../actors/ingress/request.ts";
 import { isAllowedOrigin } from "../../base/cache/group-rules.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { environmentProxy } from "../../base/http/environment-proxy.ts";
-import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import type { PortTls, TlsPortName } from "../../base/tls/mode.ts";
 import type { MetadataChange } from "../../kv/metadata.ts";
 import { rangeOfKey } from "../../kv/permission.ts";
-import type { CacheResponse, Group, PeerRequest } from "../cache/group.ts";
+import type { CacheGroup, CacheResponse, PeerRequest } from "../cache/group.ts";
 import { type GroupSettings, groupObject } from "../cache/group-settings.ts";
-import { CacheGroups, type Entry, type NamedCounts } from "../cache/groups.ts";
+import { CacheGroups, type GroupEntry, type NamedCounts } from "../cache/groups.ts";
 import { keyBytes } from "../cache/key.ts";
 import { originForbidden } from "../cache/origin-source.ts";
 import { Peers, silenceMs } from "../cache/peers.ts";
-import { badRequest } from "../parse/fields.ts";
+import { invalidRequest } from "../parse/fields.ts";
 import { HttpCaller } from "../peers/http-call.ts";
 import type { Call } from "./auth/access.ts";
-import type { Dispatcher, WriteOptions } from "./dispatcher.ts";
+import type { Dispatcher, DispatchOptions } from "./dispatcher.ts";
 import { errorOfResult } from "./errors.ts";
 import { openView } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
@@ -72,7 +72,7 @@ export class CacheService {
     const { backend, options } = dispatcher;
     this.#dispatcher = dispatcher;
     const members = (): ReturnType<typeof backend.members> => backend.members();
-    const credentialsOf = (port: TlsPort): PortTls => backend.credentialsOf(port);
+    const credentialsOf = (port: TlsPortName): PortTls => backend.credentialsOf(port);
     // Half for origins and half for peers, with TLS or without.
     const connectionsMax = Math.max(1, Math.floor(options.cacheConnectionsMax / 2));
     this.#caller = new HttpCaller(connectionsMax, environmentProxy());
@@ -151,13 +151,13 @@ export class CacheService {
   precheckPutGroup(call: Call, name: string): void {
     call.authorize({ kind: "admin" });
     if (this.#groups.isProgramGroup(name))
-      throw badRequest(`the values of the group ${name} come from this node's program`);
+      throw invalidRequest(`the values of the group ${name} come from this node's program`);
   }
 
   putGroup(
     call: Call,
     { name, settings, expected = "any" }: GroupPut,
-    options: WriteOptions,
+    options: DispatchOptions,
     onPut: (existed: boolean) => void,
   ): void {
     this.precheckPutGroup(call, name);
@@ -168,9 +168,9 @@ export class CacheService {
     this.#writeGroup(call, name, { value, expected }, options, onPut);
   }
 
-  deleteGroup(call: Call, name: string, options: WriteOptions, onDeleted: () => void): void {
+  deleteGroup(call: Call, name: string, options: DispatchOptions, onDeleted: () => void): void {
     call.authorize({ kind: "admin" });
-    if (this.#groups.isProgramGroup(name)) throw badRequest(`the group ${name} ends with this node's program`);
+    if (this.#groups.isProgramGroup(name)) throw invalidRequest(`the group ${name} ends with this node's program`);
     this.#writeGroup(call, name, { value: null, expected: "any" }, options, (existed) => {
       if (!existed) throw noSuchGroup(name);
       onDeleted();
@@ -182,7 +182,7 @@ export class CacheService {
     call: Call,
     name: string,
     change: Pick<MetadataChange, "value" | "expected">,
-    options: WriteOptions,
+    options: DispatchOptions,
     onWritten: (existed: boolean) => void,
   ): void {
     const operation = { kind: "metadata", space: "caches", name: Buffer.from(name), ...change } as const;
@@ -229,14 +229,14 @@ export class CacheService {
    * Returns the members that may still have the key. A node that has invalidated it may reload it from one that has not
    * yet, so the invalidation is sent in two rounds.
    */
-  async #invalidatePeers(group: Group, request: PeerRequest): Promise<readonly string[]> {
+  async #invalidatePeers(group: CacheGroup, request: PeerRequest): Promise<readonly string[]> {
     const first = await this.#peers.invalidate(request);
     group.invalidate(request.key);
     return [...new Set([...first, ...(await this.#peers.invalidate(request))])];
   }
 
   /** Throws FORBIDDEN if the request's token may not read the key, and then NO_SUCH_GROUP. */
-  #authorizedGroup(call: Call, { group, key }: CacheTarget): Entry {
+  #authorizedGroup(call: Call, { group, key }: CacheTarget): GroupEntry {
     const entry = this.#groups.get(group);
     if (!call.isUnrestricted) {
       const prefix = entry?.prefix ?? Buffer.from(`_geecache/${group}/`);

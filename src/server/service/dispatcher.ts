@@ -4,7 +4,7 @@
  * It is internal to the service. Protocols never get it.
  */
 
-import { type IngressRequest, type Milestones, type Outcome, Ticket } from "../../actors/ingress/request.ts";
+import { type IngressRequest, type Milestones, type RequestOutcome, Ticket } from "../../actors/ingress/request.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Idempotency, Operation } from "../../kv/command.ts";
 import type { Result } from "../../kv/result.ts";
@@ -23,25 +23,25 @@ import type { ServiceRequest } from "./request.ts";
 /** Receives an outcome that is neither an error nor a redirect. May throw a BalsaError, which is sent to the client. */
 type OnOutcome<Request extends ServiceRequest, Argument> = (
   request: Request,
-  outcome: Outcome,
+  outcome: RequestOutcome,
   argument: Argument,
 ) => void;
 
 /** Receives the result of a write. If it changed nothing, `errorOfResult` has the error. May throw a BalsaError. */
 export type OnApplied<Request> = (request: Request, revision: number, result: Result) => void;
 
-export interface WriteOptions {
+export interface DispatchOptions {
   /** Whether a follower redirects the client to the leader, instead of forwarding the write. */
   readonly redirect: boolean;
   /** Undefined if a repeated request is executed again. */
   readonly idempotency: Idempotency | undefined;
 }
 
-export const plainWrite: WriteOptions = { redirect: false, idempotency: undefined };
+export const plainWrite: DispatchOptions = { redirect: false, idempotency: undefined };
 
 interface Waiter {
   readonly request: ServiceRequest;
-  deliver(outcome: Outcome): void;
+  deliver(outcome: RequestOutcome): void;
 }
 
 /** A handler with its argument, so that a request needs no closure. Not a literal: see `IdMap`. */
@@ -56,7 +56,7 @@ class HandlerCall<Request extends ServiceRequest, Argument> implements Waiter {
     this.#argument = argument;
   }
 
-  deliver(outcome: Outcome): void {
+  deliver(outcome: RequestOutcome): void {
     this.#onOutcome(this.request, outcome, this.#argument);
   }
 }
@@ -73,21 +73,21 @@ class CallTicket extends Ticket {
     this.waiter = waiter;
   }
 
-  override onOutcome(outcome: Outcome, milestones: Milestones | null): void {
+  override onOutcome(outcome: RequestOutcome, milestones: Milestones | null): void {
     this.#dispatcher.deliver(this, outcome, milestones);
   }
 }
 
 /** The ticket of a request that the node itself makes. */
 export class CallbackTicket extends Ticket {
-  readonly #callback: (outcome: Outcome) => void;
+  readonly #callback: (outcome: RequestOutcome) => void;
 
-  constructor(callback: (outcome: Outcome) => void) {
+  constructor(callback: (outcome: RequestOutcome) => void) {
     super();
     this.#callback = callback;
   }
 
-  override onOutcome(outcome: Outcome): void {
+  override onOutcome(outcome: RequestOutcome): void {
     this.#callback(outcome);
   }
 }
@@ -160,7 +160,7 @@ export class Dispatcher {
   write<Request extends ServiceRequest>(
     call: Call<Request>,
     operation: Operation,
-    { redirect, idempotency }: WriteOptions,
+    { redirect, idempotency }: DispatchOptions,
     onApplied: OnApplied<Request>,
   ): void {
     this.audit?.start(call.request, operation);
@@ -218,7 +218,7 @@ export class Dispatcher {
   }
 
   /** Does nothing if the request was cancelled. */
-  deliver(ticket: CallTicket, outcome: Outcome, milestones: Milestones | null): void {
+  deliver(ticket: CallTicket, outcome: RequestOutcome, milestones: Milestones | null): void {
     const waiter = this.#detach(ticket);
     if (waiter === undefined) return;
     const { request } = waiter;
@@ -267,10 +267,14 @@ function authorizedWrite(call: Call, operation: Operation, redirect: boolean): I
   return { kind: "write", operation, redirect, principal: principalOf(call.grant) };
 }
 
-function deliverReadable(_: ServiceRequest, outcome: Outcome, onReadable: () => void): void {
+function deliverReadable(_: ServiceRequest, outcome: RequestOutcome, onReadable: () => void): void {
   if (outcome.kind === "readable") onReadable();
 }
 
-export function deliverApplied<Request>(request: Request, outcome: Outcome, onApplied: OnApplied<Request>): void {
+export function deliverApplied<Request>(
+  request: Request,
+  outcome: RequestOutcome,
+  onApplied: OnApplied<Request>,
+): void {
   if (outcome.kind === "applied") onApplied(request, outcome.revision, outcome.result);
 }

@@ -4,12 +4,12 @@
  * other keys.
  */
 
-import type { PastChange, ReadView } from "../../kv/state-view.ts";
-import { badRequest } from "../parse/fields.ts";
+import type { PastKeyChange, ReadView } from "../../kv/state-view.ts";
+import { invalidRequest } from "../parse/fields.ts";
 import type { Call } from "./auth/access.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { compactedDetail, StateError } from "./errors.ts";
-import { type PageSink, type ReadHeader, type ReadLevel, yieldToOthers } from "./reads.ts";
+import { type PageSink, type ReadFreshness, type ReadHeader, yieldToOthers } from "./reads.ts";
 
 /** How much is read and serialized without yielding. */
 const step = { changesMax: 32, bytesMax: 128 * 1024 };
@@ -22,15 +22,15 @@ export interface HistoryPosition {
   readonly next: number;
 }
 
-export interface HistoryOptions {
+export interface KeyHistoryOptions {
   readonly key: Uint8Array;
-  readonly level: ReadLevel;
+  readonly level: ReadFreshness;
   /** Undefined for the first page. */
   readonly position: HistoryPosition | undefined;
 }
 
 export interface AgedChange {
-  readonly change: PastChange;
+  readonly change: PastKeyChange;
   /** A lower bound on the time since the change; undefined if it is unknown. */
   readonly ageMs: number | undefined;
 }
@@ -76,7 +76,7 @@ export async function fillHistory(
     await yieldToOthers(dispatcher);
   }
   if (next <= since) return undefined;
-  if (next > after) throw badRequest("the cursor names a change that this key does not have");
+  if (next > after) throw invalidRequest("the cursor names a change that this key does not have");
   throw new StateError("COMPACTED", compactedDetail(view.compactedRevision), view.revision);
 }
 

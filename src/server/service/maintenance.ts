@@ -12,7 +12,7 @@ import type { ReadView } from "../../kv/state-view.ts";
 import { type BackupSource, backupChunks } from "../../storage/backup/chunks.ts";
 import type { Access, Call } from "./auth/access.ts";
 import type { Dispatcher } from "./dispatcher.ts";
-import { type ReadHeader, type ReadLevel, type ViewReads, yieldToOthers } from "./reads.ts";
+import { type ReadFreshness, type ReadHeader, type ViewReads, yieldToOthers } from "./reads.ts";
 
 /** Maximum concurrent backups and hashes. Each holds a read view, which pins disk space, until it ends. */
 const backupsMax = 4;
@@ -20,7 +20,7 @@ const backupsMax = 4;
 export const backupMsMax: number = 2 * 60 * 60 * 1000;
 
 export interface BackupOptions {
-  readonly level: ReadLevel;
+  readonly level: ReadFreshness;
   readonly withTokens: boolean;
 }
 
@@ -59,7 +59,7 @@ export interface KeysHash {
   readonly compactedRevision: number;
 }
 
-const localState: ReadLevel = { stale: true, byLease: false, maxAgeMs: Number.POSITIVE_INFINITY, redirect: false };
+const localState: ReadFreshness = { stale: true, byLease: false, maxAgeMs: Number.POSITIVE_INFINITY, redirect: false };
 
 export class MaintenanceService {
   readonly #dispatcher: Dispatcher;

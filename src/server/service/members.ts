@@ -4,13 +4,13 @@
  */
 
 import { listMembers, type MemberDescription } from "../../actors/ingress/members/list.ts";
-import type { IngressRequest, MemberEdit, Outcome } from "../../actors/ingress/request.ts";
+import type { IngressRequest, MemberEdit, RequestOutcome } from "../../actors/ingress/request.ts";
 import { CallError, type HttpCallResponse } from "../../base/http/buffered-call.ts";
 import { parseJsonFields } from "../../base/json/lenient.ts";
 import { type AccessRequest, isAllowed } from "../../kv/permission.ts";
 import type { CacheMember } from "../cache/group.ts";
 import { MemberCaller } from "../peers/member-caller.ts";
-import { credentialAdvice, isRejected, PeerCredentials } from "../peers/peer-credentials.ts";
+import { credentialAdvice, PeerCredentials, rejectsCredentials } from "../peers/peer-credentials.ts";
 import type { Call } from "./auth/access.ts";
 import { type Dispatcher, linearizableRead } from "./dispatcher.ts";
 import type { ServiceRequest } from "./request.ts";
@@ -132,7 +132,7 @@ export class MemberService {
   }
 }
 
-function deliverDone(_: ServiceRequest, outcome: Outcome, onDone: OnMembers): void {
+function deliverDone(_: ServiceRequest, outcome: RequestOutcome, onDone: OnMembers): void {
   if (outcome.kind === "done") onDone(outcome.body, outcome.created);
 }
 
@@ -215,7 +215,7 @@ class MemberStatuses {
 }
 
 function reportOf(response: HttpCallResponse, id: string, clusterId: string): Report {
-  if (isRejected(response)) return failure("failed", `it rejects this node's credentials: ${credentialAdvice}`);
+  if (rejectsCredentials(response)) return failure("failed", `it rejects this node's credentials: ${credentialAdvice}`);
   const body = parseJsonFields(Buffer.from(response.body).toString());
   if (response.status !== 200)
     return failure("failed", typeof body["detail"] === "string" ? body["detail"] : `status ${response.status}`);

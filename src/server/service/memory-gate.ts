@@ -17,7 +17,7 @@ import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
 import { type ReadView, ReadViewClosedError } from "../../kv/state-view.ts";
 import type { TransactionOperation } from "../../kv/transaction.ts";
-import { badRequest } from "../parse/fields.ts";
+import { invalidRequest } from "../parse/fields.ts";
 import type { Backend } from "./backend.ts";
 
 const mebibyte = 1024 * 1024;
@@ -106,7 +106,7 @@ export class MemoryGate {
       if (view === undefined) return;
       await this.#checkLeases(write.operation, view);
       if ((await this.#bytesOf(write.operation, view, write)) <= this.#bytesMax) return;
-      throw badRequest(
+      throw invalidRequest(
         `it would hold more than ${Math.floor(this.#bytesMax / mebibyte)} MiB of deleted keys and returned values, too much for this node's memory: read in a separate request, and delete smaller ranges, or in pages with deleteRange(range, { atomic: false }) or balsa del --no-atomic`,
       );
     } catch (error) {
@@ -132,7 +132,7 @@ export class MemoryGate {
         for (const key of keys) bytes += key.length;
       } while (keys.length > 0 && bytes <= bytesMax);
       if (bytes > bytesMax)
-        throw badRequest(
+        throw invalidRequest(
           `lease ${leaseId} would have more than ${Math.floor(bytesMax / mebibyte)} MiB of keys, too much for this node's memory when the lease ends: use several leases, shorter keys, or put(key, value, { expires })`,
         );
     }

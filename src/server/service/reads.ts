@@ -23,7 +23,7 @@ const yieldMs = 1;
 const attemptsMax = 3;
 
 /** How fresh a read must be, and which node serves it. */
-export interface ReadLevel {
+export interface ReadFreshness {
   readonly stale: boolean;
   /** Whether the read may rely on the leader's lease. */
   readonly byLease: boolean;
@@ -32,7 +32,7 @@ export interface ReadLevel {
   readonly redirect: boolean;
 }
 
-export const linearizable: ReadLevel = { stale: false, byLease: false, maxAgeMs: Infinity, redirect: false };
+export const linearizable: ReadFreshness = { stale: false, byLease: false, maxAgeMs: Infinity, redirect: false };
 
 /** Which state a result comes from. */
 export interface ReadHeader {
@@ -51,7 +51,7 @@ export interface PageSink<Item> {
 type OnView = (readView: ReadView, ageMs: number) => Promise<void>;
 
 interface ViewRead {
-  readonly level: ReadLevel;
+  readonly level: ReadFreshness;
   /** The revision to read at; undefined for the current one. */
   readonly revision?: number | undefined;
   /** What the read accesses. Authorized on submission, and again before reading. */
@@ -118,7 +118,7 @@ export class ViewReads {
 }
 
 /** What a read must wait for. Undefined if this node's state can be read now. */
-export function barrierFor(backend: Backend, level: ReadLevel, minRevision: number): IngressRequest | undefined {
+export function barrierFor(backend: Backend, level: ReadFreshness, minRevision: number): IngressRequest | undefined {
   const { stale, byLease, redirect } = level;
   if (byLease) return { kind: "leaseRead", minRevision, redirect };
   if (!stale && minRevision === 0 && !redirect) return linearizableRead;
@@ -128,7 +128,7 @@ export function barrierFor(backend: Backend, level: ReadLevel, minRevision: numb
 }
 
 /** Opens a read view for `onView`, and closes it afterwards. Throws TOO_STALE. */
-async function withReadView(backend: Backend, level: ReadLevel, onView: OnView): Promise<void> {
+async function withReadView(backend: Backend, level: ReadFreshness, onView: OnView): Promise<void> {
   const view = openView(backend.view());
   const ageMs = level.stale ? ageOf(backend, level.maxAgeMs) : -1;
   const readView = view.readView();

@@ -21,7 +21,7 @@ const expiredRetentionMs = 24 * 60 * 60 * 1000;
 const deletedMax = 16;
 
 /** A token without the hash of its secret. */
-export interface TokenInfo extends Omit<Token, "hash"> {
+export interface ListedToken extends Omit<Token, "hash"> {
   readonly name: string;
 }
 
@@ -37,7 +37,7 @@ export class TokenService {
     return this.#dispatcher.options.tokens;
   }
 
-  create(call: Call, { name, endsAtMs, permissions }: TokenInfo, onCreated: (secret: string) => void): void {
+  create(call: Call, { name, endsAtMs, permissions }: ListedToken, onCreated: (secret: string) => void): void {
     call.authorize({ kind: "admin" });
     this.#deleteExpired(call, name);
     const secret = makeSecret();
@@ -51,7 +51,7 @@ export class TokenService {
   }
 
   /** Lists this node's copy of the tokens, which is at least as fresh as its state. */
-  list(call: Call): readonly TokenInfo[] {
+  list(call: Call): readonly ListedToken[] {
     call.authorize({ kind: "admin" });
     call.requireCurrent();
     const tokens = [...this.#dispatcher.backend.metadata.list("tokens")].flatMap(([name, { value }]) => {

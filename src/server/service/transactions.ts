@@ -27,9 +27,9 @@ import {
 import { compareBytes, type KeyRange } from "../../kv/rows/keys.ts";
 import { type ReadView, ReadViewClosedError } from "../../kv/state-view.ts";
 import { isEmptyRange } from "../../kv/transaction.ts";
-import { badRequest } from "../parse/fields.ts";
+import { invalidRequest } from "../parse/fields.ts";
 import type { Call } from "./auth/access.ts";
-import type { Dispatcher, OnApplied, WriteOptions } from "./dispatcher.ts";
+import type { Dispatcher, DispatchOptions, OnApplied } from "./dispatcher.ts";
 import type { ServiceOptions } from "./options.ts";
 import { RangeCounts } from "./ranges/counts.ts";
 import { Query } from "./ranges/query.ts";
@@ -60,7 +60,7 @@ export class TransactionService {
   write<Request extends ServiceRequest>(
     call: Call<Request>,
     transaction: RangeTransaction,
-    options: WriteOptions,
+    options: DispatchOptions,
     onApplied: OnApplied<Request>,
   ): void {
     this.#dispatcher.audit?.start(call.request, { kind: "rangeTxn", transaction });
@@ -123,7 +123,7 @@ export class TransactionService {
       for (const [read, revision] of reads) {
         // The read was ordered before any compaction since, so it may use history that is compacted but still stored.
         if (revision < view.historyFrom || revision > view.revision)
-          throw badRequest(`revision ${revision} is not stored`);
+          throw invalidRequest(`revision ${revision} is not stored`);
         // A query takes revision 0 for the current one. The store was empty then.
         const { items, count, more } = revision === 0 ? nothing : await query.select({ ...read, revision });
         found.set(read, { items: [...items], count, more });
@@ -142,7 +142,7 @@ export class TransactionService {
   #propose<Request extends ServiceRequest>(
     call: Call<Request>,
     transaction: RangeTransaction,
-    options: WriteOptions,
+    options: DispatchOptions,
     onApplied: OnApplied<Request>,
   ): void {
     const operation = { kind: "rangeTxn", transaction } as const;
@@ -204,7 +204,7 @@ function readsOnPath({ succeeded, results }: BranchResults, { success, failure }
 function assertWithinLimits(scannedKeys: number, resultBytes: number): void {
   const { scannedKeysMax, resultBytesMax } = machineLimits;
   if (scannedKeys <= scannedKeysMax && resultBytes <= resultBytesMax) return;
-  throw badRequest(
+  throw invalidRequest(
     `a transaction that writes may read ${scannedKeysMax} keys of past revisions, and return ${resultBytesMax} bytes of them: read them in a request of their own`,
   );
 }

@@ -6,10 +6,10 @@
 import { X509Certificate } from "node:crypto";
 import { expiringMsOf } from "../../base/tls/chain.ts";
 import { expiryMsOfCredentials } from "../../base/tls/credentials.ts";
-import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import type { PortTls, TlsPortName } from "../../base/tls/mode.ts";
 import { type Family, gauge } from "./family.ts";
 
-type Ports = Readonly<Record<TlsPort, PortTls>>;
+type Ports = Readonly<Record<TlsPortName, PortTls>>;
 
 /** For `GET /status`. */
 export function describeTls({ http, peer }: Ports): object {

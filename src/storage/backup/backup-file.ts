@@ -20,16 +20,16 @@ import {
   type BackupKey,
   type BackupLease,
   type BackupTotals,
+  blockChecksum,
   blockHeadBytes,
   blockKinds,
-  checksumOf,
-  digestOf,
   formatVersion,
+  hashParts,
   lineBytesMax,
   magicPrefix,
   payloadBytesMax,
 } from "./format.ts";
-import { type BackupFormatError, type BackupInput, type BackupStream, Source } from "./source.ts";
+import { BackupBytes, type BackupFormatError, type BackupInput, type BackupStream } from "./source.ts";
 import { readTrailer } from "./trailer.ts";
 
 export { BackupFormatError } from "./source.ts";
@@ -43,9 +43,9 @@ export class BackupFile {
   readonly header: BackupHeader;
   /** Undefined for a pipe. */
   readonly bytes: number | undefined;
-  readonly #source: Source;
+  readonly #source: BackupBytes;
 
-  private constructor(source: Source, header: BackupHeader) {
+  private constructor(source: BackupBytes, header: BackupHeader) {
     this.#source = source;
     this.header = header;
     this.bytes = source.size;
@@ -55,7 +55,7 @@ export class BackupFile {
    * Throws `BackupFormatError` if the input does not start like a backup, and the system's error if it cannot be read.
    */
   static async open(input: BackupInput): Promise<BackupFile> {
-    const source = await Source.open(input);
+    const source = await BackupBytes.open(input);
     try {
       return new BackupFile(source, await readHeader(source));
     } catch (cause) {
@@ -96,7 +96,7 @@ export class BackupFile {
       } else if (kind === blockKinds.metadata) {
         yield {
           kind: "settings",
-          settings: list.map((item) => metadataItemOf(item) ?? fail(blockError("holds an invalid metadata item"))),
+          settings: list.map((item) => parseMetadataItem(item) ?? fail(blockError("holds an invalid metadata item"))),
         };
       } else if (kind === blockKinds.revoked) {
         revoked = list.map((id) => (isNodeId(id) ? id : fail(blockError("holds an invalid node id"))));
@@ -161,7 +161,7 @@ export async function copyBackup(
   return await readBackup({ ...from, read }, () => undefined);
 }
 
-async function readHeader(source: Source): Promise<BackupHeader> {
+async function readHeader(source: BackupBytes): Promise<BackupHeader> {
   const first = await source.peek(lineBytesMax);
   if (first.byteLength === 0) throw source.formatError("is empty");
   const magic = Buffer.from(magicPrefix);
@@ -182,7 +182,7 @@ function otherFormatOf(first: Buffer): string {
 }
 
 /** Consumes a line, and returns it without the newline. */
-export async function takeLine(source: Source): Promise<string> {
+export async function takeLine(source: BackupBytes): Promise<string> {
   const found = await source.peek(lineBytesMax);
   const end = found.indexOf("\n");
   if (end >= 0) return (await source.take(end + 1)).toString("utf8", 0, end);
@@ -206,7 +206,7 @@ export function parseBackupHeader(line: string): BackupHeader | undefined {
   };
 }
 
-export async function readBlock(source: Source): Promise<{ readonly kind: number; readonly payload: Uint8Array }> {
+export async function readBlock(source: BackupBytes): Promise<{ readonly kind: number; readonly payload: Uint8Array }> {
   const at = source.offset;
   const head = await source.take(blockHeadBytes);
   const kind = head.readUInt8(0);
@@ -216,7 +216,7 @@ export async function readBlock(source: Source): Promise<{ readonly kind: number
   if (bytes > payloadBytesMax)
     throw source.formatError(`is damaged: the block at byte ${at} has an impossible length, ${bytes} bytes`);
   const payload = await source.take(bytes, at);
-  if (checksumOf(kind, payload) !== head.readUInt32BE(5))
+  if (blockChecksum(kind, payload) !== head.readUInt32BE(5))
     throw source.formatError(`is damaged: the checksum of the block at byte ${at} is wrong`);
   return { kind, payload };
 }
@@ -254,7 +254,7 @@ export function parseBackupLease(item: unknown): BackupLease | undefined {
   return isValid ? { leaseId, ttlMs, implicit, remainingMs } : undefined;
 }
 
-export function metadataItemOf(item: unknown): PlainMetadataItem | undefined {
+export function parseMetadataItem(item: unknown): PlainMetadataItem | undefined {
   if (!Array.isArray(item) || item.length !== 3) return undefined;
   const [code, name, value]: unknown[] = item;
   const space = metadataSpaces.find((each) => metadataSpaceCodes[each] === code);
@@ -265,7 +265,7 @@ export function metadataItemOf(item: unknown): PlainMetadataItem | undefined {
 function partsOf(item: unknown): readonly Uint8Array[] | undefined {
   if (!Array.isArray(item) || !item.every(isBytes)) return undefined;
   const [digest, ...parts] = item;
-  return digest !== undefined && digestOf(parts).equals(digest) ? parts : undefined;
+  return digest !== undefined && hashParts(parts).equals(digest) ? parts : undefined;
 }
 
 function fail(error: Error): never {

@@ -10,10 +10,10 @@ import { isNonNegativeInteger } from "../snapshot/format.ts";
 import {
   type BackupBlock,
   listIn,
-  metadataItemOf,
   parseBackupHeader,
   parseBackupKey,
   parseBackupLease,
+  parseMetadataItem,
   readBlock,
   takeLine,
 } from "./backup-file.ts";
@@ -26,7 +26,7 @@ import {
   compareLeaseIds,
 } from "./changes-format.ts";
 import { type BackupLease, blockKinds } from "./format.ts";
-import { type BackupInput, Source } from "./source.ts";
+import { BackupBytes, type BackupInput } from "./source.ts";
 
 export type ChangesBlock =
   { readonly kind: "keys"; readonly keys: readonly ChangedKey[] } | Exclude<BackupBlock, { readonly kind: "keys" }>;
@@ -36,16 +36,16 @@ const skipBytes = 64 * 1024;
 
 export class ChangesFile {
   readonly header: ChangesHeader;
-  readonly #source: Source;
+  readonly #source: BackupBytes;
 
-  private constructor(source: Source, header: ChangesHeader) {
+  private constructor(source: BackupBytes, header: ChangesHeader) {
     this.#source = source;
     this.header = header;
   }
 
   /** Throws `BackupFormatError` if the input does not start like a change file, and the system's error for I/O. */
   static async open(input: BackupInput): Promise<ChangesFile> {
-    const source = await Source.open(input);
+    const source = await BackupBytes.open(input);
     try {
       return new ChangesFile(source, await readHeader(source));
     } catch (cause) {
@@ -80,7 +80,7 @@ export class ChangesFile {
         lastLease = leases.at(-1) ?? lastLease;
         yield { kind: "leases", leases };
       } else if (kind === blockKinds.metadata) {
-        const settings = list.map((item) => metadataItemOf(item) ?? fail("holds an invalid metadata item"));
+        const settings = list.map((item) => parseMetadataItem(item) ?? fail("holds an invalid metadata item"));
         yield { kind: "settings", settings };
       } else return list.length === 0 ? await readDigest(source) : fail("is no valid end");
     }
@@ -116,7 +116,7 @@ function changedKeyOf(item: unknown): ChangedKey | undefined {
   return isBytes(key) && key.length > 0 ? { key, value: null } : undefined;
 }
 
-async function readHeader(source: Source): Promise<ChangesHeader> {
+async function readHeader(source: BackupBytes): Promise<ChangesHeader> {
   const first = (await source.peek(changesMagicPrefix.length)).toString("latin1");
   if (first === "") throw source.formatError("is empty");
   if (!changesMagicPrefix.startsWith(first)) throw source.formatError("is not a change file");
@@ -146,7 +146,7 @@ function changesHeaderOf(line: string): ChangesHeader | undefined {
   return isHeader ? { ...common, appliedTerm, stateHash, afterIndex, afterRevision } : undefined;
 }
 
-async function skipToDigest(source: Source): Promise<void> {
+async function skipToDigest(source: BackupBytes): Promise<void> {
   for (;;) {
     const bytes = (await source.peek(skipBytes)).length - changesDigestBytes;
     if (bytes <= 0) return;
@@ -154,7 +154,7 @@ async function skipToDigest(source: Source): Promise<void> {
   }
 }
 
-async function readDigest(source: Source): Promise<void> {
+async function readDigest(source: BackupBytes): Promise<void> {
   const digest = source.digest();
   if (!digest.equals(await source.take(changesDigestBytes)))
     throw source.formatError(

@@ -11,7 +11,7 @@ import { crc32 } from "node:zlib";
 import { afterRevision, bytesOfName, keyName } from "../../kv/rows/keys.ts";
 import { type LeaseId, leaseIdOf } from "../../kv/rows/lease-id.ts";
 import { encodeDeleted, encodeValue, recordOfRow } from "../../kv/rows/record.ts";
-import { type Lease, type ReadView, ReadViewClosedError } from "../../kv/state-view.ts";
+import { type LeaseView, type ReadView, ReadViewClosedError } from "../../kv/state-view.ts";
 import {
   blocksOf,
   type ChangedKey,
@@ -145,7 +145,7 @@ async function* readLeases(
   view: ReadView,
   wanted: ReadonlySet<LeaseId>,
   pause: () => Promise<void>,
-): AsyncGenerator<readonly Lease[], void, void> {
+): AsyncGenerator<readonly LeaseView[], void, void> {
   let readThrough: LeaseId = 0;
   for (const leaseId of await sortInSteps(wanted, compareLeaseIds, pause)) {
     if (compareLeaseIds(leaseId, readThrough) <= 0) continue;

@@ -82,10 +82,10 @@ export const payloadBytesMax: number = 64 * 1024 * 1024;
 /** The limit for each of the two header lines, including its newline. */
 export const lineBytesMax = 4096;
 
-export function checksumOf(kind: number, payload: Uint8Array): number {
+export function blockChecksum(kind: number, payload: Uint8Array): number {
   return crc32(payload, crc32(Uint8Array.of(kind)));
 }
 
-export function digestOf(parts: readonly Uint8Array[]): Buffer {
+export function hashParts(parts: readonly Uint8Array[]): Buffer {
   return parts.reduce((hash, part) => hash.update(part), createHash("sha256")).digest();
 }

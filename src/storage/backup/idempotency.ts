@@ -15,12 +15,12 @@ import { decodeUntrusted, encode } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
 import { idempotencyKeyBytesMax, machineLimits, requestHashBytes } from "../../kv/limits.ts";
-import { type IdempotencyRecord, recordBytesOf } from "../../kv/machine/idempotency.ts";
+import { type IdempotencyRecord, measureRecord } from "../../kv/machine/idempotency.ts";
 import type { MetadataItem, PlainMetadataItem } from "../../kv/metadata.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
 import { keyName } from "../../kv/rows/keys.ts";
 import { isNonNegativeInteger } from "../snapshot/format.ts";
-import { digestOf } from "./format.ts";
+import { hashParts } from "./format.ts";
 
 /** By their size in the state. They take less in the file. */
 export const savedRecordBytesMax: number = 4 * 1024 * 1024;
@@ -48,7 +48,7 @@ export async function encodeIdempotency(
     const items: unknown[] = [];
     for (const record of records) {
       const ageMs = Math.max(0, Math.floor(clusterTime - record.time));
-      bytes += recordBytesOf(record);
+      bytes += measureRecord(record);
       if (ageMs >= machineLimits.sessionAgeMin || bytes > savedRecordBytesMax) break;
       items.push([record.key, record.requestHash, record.revision, record.result, ageMs]);
     }
@@ -67,7 +67,7 @@ export function decodeIdempotency([tokens, ...parts]: readonly Uint8Array[]): Sa
   for (const part of parts) {
     const read = itemsOf(part, recordOf);
     if (read === undefined) return undefined;
-    bytes = read.reduce((sum, record) => sum + recordBytesOf(record), bytes);
+    bytes = read.reduce((sum, record) => sum + measureRecord(record), bytes);
     if (bytes > savedRecordBytesMax) return undefined;
     records.push(...read);
   }
@@ -80,7 +80,7 @@ export function tokenNameOf(token: PlainMetadataItem): string {
 }
 
 function tagOf({ name, value }: PlainMetadataItem): Uint8Array {
-  return digestOf([name, value]).subarray(0, tagBytes);
+  return hashParts([name, value]).subarray(0, tagBytes);
 }
 
 function itemsOf<Item>(part: Uint8Array, parse: (fields: readonly unknown[]) => Item | undefined): Item[] | undefined {

@@ -41,7 +41,7 @@ export function nameOfBackup(input: BackupInput): string {
   return typeof input === "string" ? input : input.name;
 }
 
-export class Source {
+export class BackupBytes {
   readonly size: number | undefined;
   offset = 0;
   readonly #name: string;
@@ -56,10 +56,10 @@ export class Source {
     this.size = size;
   }
 
-  static async open(input: BackupInput): Promise<Source> {
-    if (typeof input !== "string") return new Source(input);
+  static async open(input: BackupInput): Promise<BackupBytes> {
+    if (typeof input !== "string") return new BackupBytes(input);
     const read = (): AsyncIterable<Uint8Array> => createReadStream(input, { highWaterMark: readBytes });
-    return new Source({ name: input, size: (await stat(input)).size, read });
+    return new BackupBytes({ name: input, size: (await stat(input)).size, read });
   }
 
   formatError(what: string): BackupFormatError {

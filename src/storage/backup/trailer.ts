@@ -5,7 +5,7 @@
  */
 
 import { createHash } from "node:crypto";
-import type { Source } from "./source.ts";
+import type { BackupBytes } from "./source.ts";
 
 const sectorBytes = 512;
 const digestBytes = 32;
@@ -29,7 +29,7 @@ export async function* withTrailer(chunks: AsyncIterable<Buffer>): AsyncGenerato
 }
 
 /** Call it after the last block. Throws `BackupFormatError` unless nothing follows, or exactly a valid trailer. */
-export async function readTrailer(source: Source): Promise<void> {
+export async function readTrailer(source: BackupBytes): Promise<void> {
   const end = source.offset;
   const padding = paddingAfter(end);
   const trailerBytes = padding.byteLength + digestBytes;

@@ -32,7 +32,7 @@ import {
   writeFileDurably,
   writeSyncedFile,
 } from "../disk/files.ts";
-import { checksumOf, encodeWithChecksum } from "../log/checksum.ts";
+import { encodeWithChecksum, jsonChecksum } from "../log/checksum.ts";
 import { requireReadable } from "./readable.ts";
 import { unwritableError } from "./unwritable.ts";
 
@@ -272,7 +272,7 @@ function parseIdentity(file: string, text: string): IdentityFile {
   const knownVersions = [identityVersion, identityVersionBeforeSegments];
   const isKnown = knownVersions.some((version) => version === formatVersion);
   const verifiesAs = (version: number): boolean =>
-    found["checksum"] === checksumOf({ formatVersion: version, nodeId, clusterId, incarnation, begin });
+    found["checksum"] === jsonChecksum({ formatVersion: version, nodeId, clusterId, incarnation, begin });
   // If the checksum is that of a known version, only the number is damaged.
   if (typeof formatVersion === "number" && !isKnown && !knownVersions.some(verifiesAs)) {
     throw new StartError(`${file} has format version ${formatVersion}, this node reads ${identityVersion}`);

@@ -15,7 +15,7 @@ import type {
   ProcessStart,
 } from "../../raft/rollback/record.ts";
 import { errorCode, writeFileDurably } from "../disk/files.ts";
-import { checksumOf, encodeWithChecksum } from "../log/checksum.ts";
+import { encodeWithChecksum, jsonChecksum } from "../log/checksum.ts";
 import { DirectoryWatch, type HeldDirectory } from "./directory-watch.ts";
 
 const formatVersion = 1;
@@ -62,7 +62,7 @@ export class PeerRecordFile implements PeerRecordStorage {
       throw cause;
     }
     const { checksum: storedChecksum, ...contents } = parseJsonFields(text);
-    if (storedChecksum !== checksumOf(contents) || contents["incarnation"] !== this.#incarnation) return null;
+    if (storedChecksum !== jsonChecksum(contents) || contents["incarnation"] !== this.#incarnation) return null;
     if (contents["formatVersion"] !== formatVersion) return null;
     // The checksum matches, so this class wrote the file.
     return fromStored(contents as unknown as StoredRecords);

@@ -27,7 +27,7 @@ export interface DiskSpace {
 }
 
 /** The space of the file system that holds `path`; null if unknown, as on some network file systems. */
-export async function diskSpaceOf(path: string): Promise<DiskSpace | null> {
+export async function measureDiskSpace(path: string): Promise<DiskSpace | null> {
   try {
     const { bavail, blocks, bsize } = await statfs(path);
     return blocks === 0 ? null : { availableBytes: bavail * bsize, totalBytes: blocks * bsize };

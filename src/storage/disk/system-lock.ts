@@ -27,7 +27,7 @@ export interface SystemLock {
   readonly release: () => void;
 }
 
-export interface LockOptions {
+export interface SystemLockOptions {
   /** Releases the lock at once, also while it is being taken. For a thread that will not return to its event loop. */
   readonly abandoned?: AbortSignal | undefined;
   /** For tests. */
@@ -43,7 +43,7 @@ const socketNameBytes = 108;
 /**
  * Returns null if the directory is locked already, by any process or thread. Throws a StartError if it cannot be opened.
  */
-export async function tryLockDirectory(path: string, options: LockOptions = {}): Promise<SystemLock | null> {
+export async function tryLockDirectory(path: string, options: SystemLockOptions = {}): Promise<SystemLock | null> {
   try {
     if (process.platform === "linux") return await lockOnLinux(path, options);
     if (bsdPlatforms.includes(process.platform)) return lockOnBsd(path, options);
@@ -63,7 +63,7 @@ function releaser(abandoned: AbortSignal | undefined, release: () => void): () =
   };
 }
 
-function lockOnBsd(path: string, { abandoned }: LockOptions): SystemLock | null {
+function lockOnBsd(path: string, { abandoned }: SystemLockOptions): SystemLock | null {
   try {
     const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | openWithLock);
     return { weakness: null, descriptor, release: releaser(abandoned, () => closeSync(descriptor)) };
@@ -78,7 +78,7 @@ function lockOnBsd(path: string, { abandoned }: LockOptions): SystemLock | null 
  * Only one server can listen on a named pipe. The name comes from the directory's real path, which cannot change while
  * files in it are open. File ids would not do: some file systems of Windows have none.
  */
-async function lockOnWindows(path: string, { abandoned }: LockOptions): Promise<SystemLock | null> {
+async function lockOnWindows(path: string, { abandoned }: SystemLockOptions): Promise<SystemLock | null> {
   const name = createHash("sha256").update(realpathSync.native(path).toLowerCase()).digest("hex");
   const pipe = `\\\\.\\pipe\\balsa-directory-${name}`;
   // Wine 8 would admit a second server.
@@ -104,7 +104,7 @@ function hasServer(pipe: string): boolean {
 /** Takes both locks, so that a process with the `flock` program and one without it exclude each other. */
 async function lockOnLinux(
   path: string,
-  { abandoned, flockProgram = "flock" }: LockOptions,
+  { abandoned, flockProgram = "flock" }: SystemLockOptions,
 ): Promise<SystemLock | null> {
   const descriptor = openSync(path, constants.O_RDONLY | constants.O_DIRECTORY);
   const server = createServer((socket) => socket.destroy()).unref();

@@ -14,7 +14,17 @@ import type {
   Policy,
   SnapshotMetadata,
 } from "../../raft/types.ts";
-import { addressOf, booleanOf, enumOf, incarnationOf, listOf, nodeIdOf, recordOf, tupleOf, uintOf } from "./field.ts";
+import {
+  parseAddressField,
+  parseBooleanField,
+  parseEnum,
+  parseIncarnation,
+  parseListField,
+  parseMap,
+  parseNodeId,
+  parseTuple,
+  parseUint,
+} from "./field.ts";
 
 /** The most members in a cluster, including learners. */
 export const membersMax = 256;
@@ -26,49 +36,49 @@ const standings = ["voter", "learner", "leaving"] as const;
 /** Parses a change as `packEntry` writes it: maps with exactly the fields of the type. */
 export function parseConfigurationChange(value: unknown): ConfigurationChange {
   const has = (field: string): boolean => typeof value === "object" && value !== null && Object.hasOwn(value, field);
-  const change = recordOf(value, ["steps", "transition", ...["level", "policy"].filter(has)], "change");
-  const steps = listOf(change["steps"], "steps");
+  const change = parseMap(value, ["steps", "transition", ...["level", "policy"].filter(has)], "change");
+  const steps = parseListField(change["steps"], "steps");
   if (steps.length > membersMax) throw new CodecError(`more than ${membersMax} steps`, 0);
   return {
     steps: steps.map(parseStep),
-    transition: enumOf(change["transition"], transitions, "transition"),
-    ...(has("level") ? { level: uintOf(change["level"], "level") } : null),
+    transition: parseEnum(change["transition"], transitions, "transition"),
+    ...(has("level") ? { level: parseUint(change["level"], "level") } : null),
     ...(has("policy") ? { policy: parsePolicy(change["policy"]) } : null),
   };
 }
 
 export function parsePolicy(value: unknown): Policy {
-  const { expect, dropAfterMs } = recordOf(value, ["expect", "dropAfterMs"], "policy");
-  return { expect: uintOf(expect, "expect"), dropAfterMs: uintOf(dropAfterMs, "dropAfterMs") };
+  const { expect, dropAfterMs } = parseMap(value, ["expect", "dropAfterMs"], "policy");
+  return { expect: parseUint(expect, "expect"), dropAfterMs: parseUint(dropAfterMs, "dropAfterMs") };
 }
 
 function parseStep(value: unknown): ConfigurationStep {
   const isMap = typeof value === "object" && value !== null && Object.hasOwn(value, "kind");
-  const kind = enumOf(isMap ? (value as { kind: unknown }).kind : undefined, stepKinds, "step");
+  const kind = parseEnum(isMap ? (value as { kind: unknown }).kind : undefined, stepKinds, "step");
   if (kind === "remove") return parseRemoval(value as object);
-  const step = recordOf(value, ["kind", "nodeId", "member"], "step");
-  return { kind, nodeId: nodeIdOf(step.nodeId, "nodeId"), member: parseMember(step.member) };
+  const step = parseMap(value, ["kind", "nodeId", "member"], "step");
+  return { kind, nodeId: parseNodeId(step.nodeId, "nodeId"), member: parseMember(step.member) };
 }
 
 function parseRemoval(value: object): ConfigurationStep {
   const revokes = Object.hasOwn(value, "revokes");
-  const step = recordOf(value, ["kind", "nodeId", ...(revokes ? ["revokes"] : [])], "step");
+  const step = parseMap(value, ["kind", "nodeId", ...(revokes ? ["revokes"] : [])], "step");
   if (revokes && step["revokes"] !== true) throw new CodecError("revokes is not true", 0);
-  return { kind: "remove", nodeId: nodeIdOf(step["nodeId"], "nodeId"), ...(revokes ? { revokes } : null) };
+  return { kind: "remove", nodeId: parseNodeId(step["nodeId"], "nodeId"), ...(revokes ? { revokes } : null) };
 }
 
 function parseMember(value: unknown): Member {
-  const member = recordOf(value, ["httpAddr", "raftAddr", "incarnation", "standing"], "member");
+  const member = parseMap(value, ["httpAddr", "raftAddr", "incarnation", "standing"], "member");
   return memberOf([member.httpAddr, member.raftAddr, member.incarnation, member.standing]);
 }
 
 function memberOf(fields: readonly unknown[]): Member {
   const [httpAddr, raftAddr, incarnation, standing] = fields;
   return {
-    httpAddr: addressOf(httpAddr, "httpAddr"),
-    raftAddr: addressOf(raftAddr, "raftAddr"),
-    incarnation: incarnationOf(incarnation, "incarnation"),
-    standing: enumOf(standing, standings, "standing"),
+    httpAddr: parseAddressField(httpAddr, "httpAddr"),
+    raftAddr: parseAddressField(raftAddr, "raftAddr"),
+    incarnation: parseIncarnation(incarnation, "incarnation"),
+    standing: parseEnum(standing, standings, "standing"),
   };
 }
 
@@ -94,43 +104,43 @@ export function configurationToWire(configuration: Configuration): unknown {
 
 /** Checks that the lists are sorted without duplicates, and that `members` has exactly the ids in them. */
 export function configurationFromWire(value: unknown): Configuration {
-  const length = Math.min(Math.max(listOf(value, "configuration").length, 6), 9);
-  const [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, level, revoked, policy] = tupleOf(
+  const length = Math.min(Math.max(parseListField(value, "configuration").length, 6), 9);
+  const [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, level, revoked, policy] = parseTuple(
     value,
     length,
     "configuration",
   );
   const lists = {
-    voters: idsOf(voters, "voters"),
-    votersOutgoing: idsOf(votersOutgoing, "votersOutgoing"),
-    learners: idsOf(learners, "learners"),
-    learnersNext: idsOf(learnersNext, "learnersNext"),
+    voters: parseNodeIds(voters, "voters"),
+    votersOutgoing: parseNodeIds(votersOutgoing, "votersOutgoing"),
+    learners: parseNodeIds(learners, "learners"),
+    learnersNext: parseNodeIds(learnersNext, "learnersNext"),
   };
   const members = new Map<NodeId, Member>();
-  for (const row of listOf(rows, "members")) {
-    const [id, ...fields] = tupleOf(row, 5, "member");
-    members.set(nodeIdOf(id, "member"), memberOf(fields));
+  for (const row of parseListField(rows, "members")) {
+    const [id, ...fields] = parseTuple(row, 5, "member");
+    members.set(parseNodeId(id, "member"), memberOf(fields));
   }
   const named = new Set(Object.values(lists).flat());
-  const memberRows = listOf(rows, "members").length;
+  const memberRows = parseListField(rows, "members").length;
   if (memberRows !== members.size || named.size !== members.size || ![...named].every((id) => members.has(id))) {
     throw new CodecError("members are not those that the lists name", 0);
   }
-  const revokedIds = length > 7 ? listOf(revoked, "revoked").map((id) => nodeIdOf(id, "revoked")) : [];
+  const revokedIds = length > 7 ? parseListField(revoked, "revoked").map((id) => parseNodeId(id, "revoked")) : [];
   return {
     ...lists,
-    autoLeave: booleanOf(autoLeave, "autoLeave"),
+    autoLeave: parseBooleanField(autoLeave, "autoLeave"),
     members: Object.fromEntries(members),
-    ...(length > 6 ? { level: uintOf(level, "level") } : null),
+    ...(length > 6 ? { level: parseUint(level, "level") } : null),
     ...(revokedIds.length > 0 ? { revoked: revokedIds } : null),
     ...(length > 8 ? { policy: parsePolicy(policy) } : null),
   };
 }
 
-export function idsOf(value: unknown, name: string): readonly NodeId[] {
-  const ids = listOf(value, name);
+export function parseNodeIds(value: unknown, name: string): readonly NodeId[] {
+  const ids = parseListField(value, name);
   if (ids.length > membersMax) throw new CodecError(`${name} names more than ${membersMax}`, 0);
-  const parsed = ids.map((id) => nodeIdOf(id, name));
+  const parsed = ids.map((id) => parseNodeId(id, name));
   for (let at = 1; at < parsed.length; at += 1) {
     if (!((parsed[at - 1] ?? "") < (parsed[at] ?? ""))) throw new CodecError(`${name} is not sorted`, 0);
   }
@@ -143,11 +153,11 @@ export function snapshotToWire(snapshot: SnapshotMetadata): unknown {
 }
 
 export function snapshotFromWire(value: unknown): SnapshotMetadata {
-  const [lastIncludedIndex, lastIncludedTerm, lastIncludedTime, configuration] = tupleOf(value, 4, "snapshot");
+  const [lastIncludedIndex, lastIncludedTerm, lastIncludedTime, configuration] = parseTuple(value, 4, "snapshot");
   return {
-    lastIncludedIndex: uintOf(lastIncludedIndex, "lastIncludedIndex"),
-    lastIncludedTerm: uintOf(lastIncludedTerm, "lastIncludedTerm"),
-    lastIncludedTime: uintOf(lastIncludedTime, "lastIncludedTime"),
+    lastIncludedIndex: parseUint(lastIncludedIndex, "lastIncludedIndex"),
+    lastIncludedTerm: parseUint(lastIncludedTerm, "lastIncludedTerm"),
+    lastIncludedTime: parseUint(lastIncludedTime, "lastIncludedTime"),
     configuration: configurationFromWire(configuration),
   };
 }

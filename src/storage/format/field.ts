@@ -12,65 +12,65 @@ import type { NodeId } from "../../raft/types.ts";
 const addressPattern = /^[A-Za-z0-9._:[\]%-]{0,320}$/;
 
 /** An integer from 0 to 2^53 - 1: a term, an index, a count. */
-export function uintOf(value: unknown, name: string): number {
+export function parseUint(value: unknown, name: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
   throw fieldError(name, "a whole number from 0 to 2^53 - 1");
 }
 
 /** An integer of either sign, for an id that the sender chose and that is only echoed. */
-export function integerOf(value: unknown, name: string): number {
+export function parseInteger(value: unknown, name: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value)) return value;
   throw fieldError(name, "a whole number");
 }
 
-export function booleanOf(value: unknown, name: string): boolean {
+export function parseBooleanField(value: unknown, name: string): boolean {
   if (typeof value === "boolean") return value;
   throw fieldError(name, "true or false");
 }
 
-export function byteArrayOf(value: unknown, name: string): Uint8Array {
+export function parseByteArray(value: unknown, name: string): Uint8Array {
   if (isBytes(value)) return value;
   throw fieldError(name, "a byte string");
 }
 
-export function listOf(value: unknown, name: string): readonly unknown[] {
+export function parseListField(value: unknown, name: string): readonly unknown[] {
   if (Array.isArray(value)) return value as readonly unknown[];
   throw fieldError(name, "a list");
 }
 
 /** A list of exactly `length` items. */
-export function tupleOf(value: unknown, length: number, name: string): readonly unknown[] {
-  const list = listOf(value, name);
+export function parseTuple(value: unknown, length: number, name: string): readonly unknown[] {
+  const list = parseListField(value, name);
   if (list.length === length) return list;
   throw fieldError(name, `${length} items long`);
 }
 
-export function nodeIdOf(value: unknown, name: string): NodeId {
+export function parseNodeId(value: unknown, name: string): NodeId {
   if (isNodeId(value)) return value;
   throw fieldError(name, "a node id");
 }
 
 /** `host:port` or empty. Only the characters are checked, not whether it can be dialled. */
-export function addressOf(value: unknown, name: string): string {
+export function parseAddressField(value: unknown, name: string): string {
   if (typeof value === "string" && addressPattern.test(value)) return value;
   throw fieldError(name, "an address");
 }
 
 /** The id of a data directory; empty if not known yet. */
-export function incarnationOf(value: unknown, name: string): string {
+export function parseIncarnation(value: unknown, name: string): string {
   if (isIncarnation(value)) return value;
   throw fieldError(name, "an incarnation");
 }
 
 /** One of the given strings. */
-export function enumOf<Choice extends string>(value: unknown, choices: readonly Choice[], name: string): Choice {
+export function parseEnum<Choice extends string>(value: unknown, choices: readonly Choice[], name: string): Choice {
   const choice = choices.find((each) => each === value);
   if (choice !== undefined) return choice;
   throw fieldError(name, `one of ${choices.join(", ")}`);
 }
 
 /** A map with exactly these fields. */
-export function recordOf<Field extends string>(
+export function parseMap<Field extends string>(
   value: unknown,
   fields: readonly Field[],
   name: string,

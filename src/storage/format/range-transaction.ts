@@ -9,12 +9,12 @@ import { operationsMax, rangeTransactionPartsMax } from "../../kv/limits.ts";
 import type { RangeCompare } from "../../kv/ranges/compare.ts";
 import { sortTargets } from "../../kv/ranges/selection.ts";
 import {
-  partsOf,
+  countParts,
+  measureWidth,
   type RangeOperation,
   type RangePut,
   type RangeRead,
   type RangeTransaction,
-  widthOf,
 } from "../../kv/ranges/transaction.ts";
 import { compareOperators, numberTargets } from "../../kv/transaction.ts";
 import { CommandFormatError, type CommandReader, expectLength, writeLeaseId } from "./command-reader.ts";
@@ -39,8 +39,12 @@ export function writeRangeTransaction(writer: CborWriter, { compares, success, f
 /** The inverse of `writeRangeTransaction`. Checks the limits of limits.ts, too. */
 export function readRangeTransaction(items: CommandReader): RangeTransaction {
   const transaction = readNested(items, 0);
-  items.checkLimit("operations or compares in a list and the lists around it", widthOf(transaction), operationsMax);
-  items.checkLimit("operations and compares in the transaction", partsOf(transaction), rangeTransactionPartsMax);
+  items.checkLimit(
+    "operations or compares in a list and the lists around it",
+    measureWidth(transaction),
+    operationsMax,
+  );
+  items.checkLimit("operations and compares in the transaction", countParts(transaction), rangeTransactionPartsMax);
   return transaction;
 }
 

@@ -5,7 +5,7 @@
  */
 
 import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
-import { type FreeSlot, type Rate, runningLimitMax, type Take, takeSlotsMax } from "../../kv/queue/take.ts";
+import { type FreeSlot, runningLimitMax, type Take, type TakeRate, takeSlotsMax } from "../../kv/queue/take.ts";
 import { CommandFormatError, type CommandReader, writeLeaseId } from "./command-reader.ts";
 
 const slash = 0x2f;
@@ -50,7 +50,7 @@ export function readTake(items: CommandReader): Take {
   return take;
 }
 
-export function readRate(items: CommandReader): Rate {
+export function readRate(items: CommandReader): TakeRate {
   const rate = { max: items.uint(), perMs: items.uint() };
   if (rate.max === 0 || rate.perMs === 0) throw new CommandFormatError(`its rate is ${rate.max} in ${rate.perMs} ms`);
   return rate;

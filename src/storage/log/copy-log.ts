@@ -6,7 +6,7 @@
 import { link, mkdir, readdir, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { copyPart } from "../disk/files.ts";
-import { segmentNumberOf } from "./segments/segment-set.ts";
+import { parseSegmentNumber } from "./segments/segment-set.ts";
 
 /**
  * Only the last segment can still change, even if the node starts again. So the copy shares the others as hard links
@@ -19,7 +19,7 @@ export async function copyLog(from: string, to: string, signal?: AbortSignal): P
   await mkdir(join(to, "segments"), { recursive: true });
   for (const name of await readdir(from))
     if (name !== "segments") await copyPart(join(from, name), join(to, name), signal);
-  const segments = names.filter((name) => segmentNumberOf(name) !== null).sort();
+  const segments = names.filter((name) => parseSegmentNumber(name) !== null).sort();
   for (const name of segments) {
     const [source, target] = [await realpath(join(from, "segments", name)), join(to, "segments", name)];
     if (name === segments.at(-1)) await copyPart(source, target, signal);

@@ -13,7 +13,7 @@ import { type FileHandle, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
-import { diskSpaceOf, floorBytesOf } from "../disk/disk-space.ts";
+import { floorBytesOf, measureDiskSpace } from "../disk/disk-space.ts";
 import {
   errorCode,
   makeDirectoryDurably,
@@ -37,13 +37,13 @@ const zeros: Buffer = Buffer.alloc(4096);
 export class DiskLogFiles implements LogFiles {
   readonly location: string;
   readonly #descriptors = new Map<string, number>();
-  readonly #spaceOf: typeof diskSpaceOf;
+  readonly #spaceOf: typeof measureDiskSpace;
   readonly #beforePathUse: () => void;
 
   /** `beforePathUse` runs before a file is created, opened, renamed or removed. It throws to prevent that. */
   constructor(
     directory: string,
-    spaceOf: typeof diskSpaceOf = diskSpaceOf,
+    spaceOf: typeof measureDiskSpace = measureDiskSpace,
     beforePathUse: () => void = () => undefined,
   ) {
     this.#beforePathUse = beforePathUse;

@@ -8,7 +8,7 @@ import { countBefore } from "../../kv/rows/sorted.ts";
 import type { LogIndex } from "../../raft/types.ts";
 
 /** A byte offset into the concatenation of all live segments, without the unused space at their ends. */
-export type Address = number;
+export type RecordAddress = number;
 
 /**
  * The records above the start. Their indexes have no gaps, and their addresses have gaps only where records were
@@ -19,7 +19,7 @@ export class RecordAddresses {
   /** The first index of each record, ascending. */
   #firstIndexes: LogIndex[] = [];
   /** Also ascending, because a replacement is written after what it replaces. */
-  #addresses: Address[] = [];
+  #addresses: RecordAddress[] = [];
   #lastIndex: LogIndex;
 
   constructor(startIndex: LogIndex) {
@@ -31,12 +31,12 @@ export class RecordAddresses {
   }
 
   /** The address of the first record; null if there is none. */
-  get firstAddress(): Address | null {
+  get firstAddress(): RecordAddress | null {
     return this.#addresses[0] ?? null;
   }
 
   /** Adds a record whose last entry is `lastIndex`. */
-  append(lastIndex: LogIndex, address: Address): void {
+  append(lastIndex: LogIndex, address: RecordAddress): void {
     assert(lastIndex > this.#lastIndex, "a record holds an entry");
     this.#firstIndexes.push(this.#lastIndex + 1);
     this.#addresses.push(address);
@@ -44,7 +44,7 @@ export class RecordAddresses {
   }
 
   /** Sets the addresses of the records that were just written. The first of them may already be compacted. */
-  setLastAddresses(addresses: readonly Address[]): void {
+  setLastAddresses(addresses: readonly RecordAddress[]): void {
     const count = Math.min(addresses.length, this.#addresses.length);
     this.#addresses.splice(this.#addresses.length - count, count, ...addresses.slice(addresses.length - count));
   }
@@ -57,7 +57,7 @@ export class RecordAddresses {
   }
 
   /** The address of the record that starts with this entry. */
-  addressOf(first: LogIndex): Address {
+  addressOf(first: LogIndex): RecordAddress {
     const position = this.#positionOf(first);
     const address = this.#addresses[position];
     assert(address !== undefined && this.#firstIndexes[position] === first, "a record begins with the entry");

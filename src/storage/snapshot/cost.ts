@@ -15,7 +15,7 @@ export interface SnapshotContents {
 }
 
 /** In bytes before compression. */
-export function snapshotCostOf(contents: SnapshotContents): number {
+export function estimateSnapshotCost(contents: SnapshotContents): number {
   const { stateBytes, historyBytes, idempotencyBytes, writeSessionBytes } = contents;
   return fixedBytes + stateBytes + historyBytes + idempotencyBytes + writeSessionBytes;
 }

@@ -51,7 +51,7 @@ export class SnapshotFormatError extends Error {
 }
 
 export const fixedHeadBytes = 16;
-export const blockHeadBytes = 28;
+export const snapshotBlockHeadBytes = 28;
 /** The size of the trailer after the 4 zero bytes that end the blocks. */
 export const trailerRestBytes = 44;
 export const blockDigestBytes = 16;
@@ -90,7 +90,7 @@ export function encodeHead({ metadata, meta }: SnapshotHeader): Uint8Array {
 }
 
 /** The length of the header that follows the first `fixedHeadBytes`. Throws `SnapshotFormatError`. */
-export function headerBytesOf(fixedHead: Uint8Array): number {
+export function readHeaderLength(fixedHead: Uint8Array): number {
   if (fixedHead.length !== fixedHeadBytes || magic.some((byte, at) => fixedHead[at] !== byte))
     throw new SnapshotFormatError("it does not begin as one");
   const view = new DataView(fixedHead.buffer, fixedHead.byteOffset);
@@ -123,7 +123,7 @@ export function decodeHeader(header: Uint8Array): SnapshotHeader {
 }
 
 export function encodeBlockHead(head: BlockHead): Uint8Array {
-  const bytes = new Uint8Array(blockHeadBytes);
+  const bytes = new Uint8Array(snapshotBlockHeadBytes);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, head.deflatedBytes);
   view.setUint32(4, head.inflatedBytes);
@@ -143,7 +143,7 @@ export function decodeBlockHead(bytes: Uint8Array): BlockHead {
     deflatedBytes,
     inflatedBytes,
     rows: view.getUint32(8),
-    digest: bytes.subarray(12, blockHeadBytes),
+    digest: bytes.subarray(12, snapshotBlockHeadBytes),
   };
 }
 
@@ -157,7 +157,7 @@ export function encodeTotals({ blocks, rows }: Totals): Uint8Array {
 }
 
 /** Packs rows in the format of a block. Its memory can be reused for the next block. */
-export class PackedRows {
+export class BlockRows {
   #memory: Uint8Array<ArrayBuffer>;
   #view: DataView;
   #end = 0;
@@ -207,7 +207,7 @@ export class PackedRows {
   }
 }
 
-/** The inverse of `PackedRows`; rows are views of `packed`. Throws `SnapshotFormatError`. */
+/** The inverse of `BlockRows`; rows are views of `packed`. Throws `SnapshotFormatError`. */
 export function unpackRows(packed: Uint8Array): Row[] {
   const rows: Row[] = [];
   const view = new DataView(packed.buffer, packed.byteOffset, packed.length);

@@ -11,14 +11,14 @@ import { deflateRaw, inflateRawSync } from "node:zlib";
 import {
   type BlockHead,
   blockDigestBytes,
-  blockHeadBytes,
   decodeBlockHead,
   decodeHeader,
   encodeTotals,
   fixedHeadBytes,
-  headerBytesOf,
+  readHeaderLength,
   SnapshotFormatError,
   type SnapshotHeader,
+  snapshotBlockHeadBytes,
   trailerRestBytes,
 } from "./format.ts";
 
@@ -118,16 +118,16 @@ function inspect(file: number): SnapshotHeader {
   };
 
   const fixedHead = take(fixedHeadBytes);
-  const header = take(headerBytesOf(fixedHead));
+  const header = take(readHeaderLength(fixedHead));
   fileHash.update(fixedHead).update(header);
   let blocks = 0;
   let rows = 0;
   for (;;) {
     const length = take(4);
     if (length.every((byte) => byte === 0)) break;
-    const headBytes = new Uint8Array(blockHeadBytes);
+    const headBytes = new Uint8Array(snapshotBlockHeadBytes);
     headBytes.set(length);
-    headBytes.set(take(blockHeadBytes - 4), 4);
+    headBytes.set(take(snapshotBlockHeadBytes - 4), 4);
     const head = decodeBlockHead(headBytes);
     if (!isSame(takeDigest(head.deflatedBytes), head.digest))
       throw new SnapshotFormatError(`the checksum of block ${blocks + 1} is wrong`);

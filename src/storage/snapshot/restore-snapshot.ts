@@ -12,12 +12,12 @@ import type { RowChange } from "../../kv/rows/row.ts";
 import { orStorageError } from "../disk/files.ts";
 import {
   type BlockHead,
-  blockHeadBytes,
   decodeBlockHead,
   decodeHeader,
   fixedHeadBytes,
-  headerBytesOf,
+  readHeaderLength,
   type SnapshotHeader,
+  snapshotBlockHeadBytes,
   unpackRows,
 } from "./format.ts";
 import { jobsForSnapshot, type SnapshotJobs } from "./jobs.ts";
@@ -42,7 +42,7 @@ export async function restoreSnapshot(
   let writing = Promise.resolve();
   try {
     const source = new Source(path, file);
-    const header = decodeHeader(await source.take(headerBytesOf(await source.take(fixedHeadBytes))));
+    const header = decodeHeader(await source.take(readHeaderLength(await source.take(fixedHeadBytes))));
     const { appliedIndex } = header.meta;
     let blocks = 0;
     let inflating = inflate(await readBlock(source), jobs);
@@ -82,9 +82,9 @@ interface Block {
 async function readBlock(source: Source): Promise<Block | null> {
   const length = await source.take(4);
   if (length.every((byte) => byte === 0)) return null;
-  const headBytes = new Uint8Array(blockHeadBytes);
+  const headBytes = new Uint8Array(snapshotBlockHeadBytes);
   headBytes.set(length);
-  headBytes.set(await source.take(blockHeadBytes - 4), 4);
+  headBytes.set(await source.take(snapshotBlockHeadBytes - 4), 4);
   const head = decodeBlockHead(headBytes);
   return { head, deflated: await source.take(head.deflatedBytes) };
 }

@@ -9,12 +9,12 @@ import { isAhead } from "../../kv/machine/history-ahead.ts";
 import { errorCode, withFile } from "../disk/files.ts";
 import type { StateSnapshot } from "../state/state-storage.ts";
 import {
+  BlockRows,
   blockBytesTarget,
   encodeBlockHead,
   encodeHead,
   encodeTotals,
   isSnapshotRow,
-  PackedRows,
   type SnapshotHeader,
 } from "./format.ts";
 import type { DeflatedBlock } from "./job.ts";
@@ -25,7 +25,7 @@ export type SnapshotRows = Pick<StateSnapshot, "next">;
 
 /** A block that is being deflated. */
 interface PendingBlock {
-  readonly rows: PackedRows;
+  readonly rows: BlockRows;
   readonly deflating: Promise<DeflatedBlock>;
 }
 
@@ -94,7 +94,7 @@ async function writeBlocks(
   isStopped: () => boolean,
 ): Promise<void> {
   const pending: PendingBlock[] = [];
-  let block = new PackedRows(blockMemoryBytes);
+  let block = new BlockRows(blockMemoryBytes);
   const deflate = (): void => {
     const deflating = jobs.deflateBlock(block.bytes);
     // It is awaited only after later blocks have been read. An unhandled rejection before then would stop the thread.
@@ -112,7 +112,7 @@ async function writeBlocks(
         if (block.byteLength < blockBytesTarget) continue;
         deflate();
         const written = pending.length < blocksInFlightMax ? undefined : await writer.writeBlock(pending.shift());
-        block = written ?? new PackedRows(blockMemoryBytes);
+        block = written ?? new BlockRows(blockMemoryBytes);
       }
     }
     if (block.count > 0) deflate();
@@ -141,7 +141,7 @@ class SnapshotWriter {
   }
 
   /** Returns the block's cleared buffer for reuse. */
-  async writeBlock(block: PendingBlock | undefined): Promise<PackedRows | undefined> {
+  async writeBlock(block: PendingBlock | undefined): Promise<BlockRows | undefined> {
     if (block === undefined) return undefined;
     const { rows } = block;
     const { deflated, digest } = await block.deflating;

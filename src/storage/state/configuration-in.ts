@@ -5,7 +5,7 @@
 
 import { crc32 } from "node:zlib";
 import { decode } from "../../base/cbor/codec.ts";
-import { configurationOf } from "../../kv/machine/machine.ts";
+import { decodeConfigurationRow } from "../../kv/machine/machine.ts";
 import { configurationKey, metaKey } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
 import type { RowReader } from "../../kv/rows/row.ts";
@@ -14,7 +14,7 @@ import type { Configuration } from "../../raft/types.ts";
 /** Null before the first membership change. */
 export function configurationIn(rows: Pick<RowReader, "get">): Configuration | null {
   const row = rows.get(configurationKey);
-  return row === undefined ? null : (decode(configurationOf(row, crc32)) as Configuration);
+  return row === undefined ? null : (decode(decodeConfigurationRow(row, crc32)) as Configuration);
 }
 
 /** 0 for an empty state. */

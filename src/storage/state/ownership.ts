@@ -12,7 +12,7 @@ import { crc32 } from "node:zlib";
 import type { Configuration, EntryId, SnapshotMetadata } from "../../raft/types.ts";
 import type { NodeIdentity } from "../directory/data-directory.ts";
 import { readTextIfPresent, removeDurably, writeFileDurably } from "../disk/files.ts";
-import { decodeHeader, fixedHeadBytes, headerBytesOf, SnapshotFormatError } from "../snapshot/format.ts";
+import { decodeHeader, fixedHeadBytes, readHeaderLength, SnapshotFormatError } from "../snapshot/format.ts";
 import type { SnapshotDirectory } from "../snapshot/snapshot-directory.ts";
 
 const fileName = "CLUSTER";
@@ -83,7 +83,7 @@ export async function removeForeignSnapshots(
 async function readMetadata(snapshots: SnapshotDirectory, id: EntryId): Promise<SnapshotMetadata | null> {
   try {
     const head = await snapshots.readChunk(id, 0, fixedHeadBytes);
-    const header = head === null ? null : await snapshots.readChunk(id, fixedHeadBytes, headerBytesOf(head.bytes));
+    const header = head === null ? null : await snapshots.readChunk(id, fixedHeadBytes, readHeaderLength(head.bytes));
     return header === null ? null : decodeHeader(header.bytes).metadata;
   } catch (cause) {
     if (cause instanceof SnapshotFormatError) return null;

@@ -5,7 +5,7 @@ import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { exchangeJson, type Method } from "../../../src/cluster/join/http-exchange.ts";
+import { type CallMethod, exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
 import { type BalsaNode, type StartOptions, startNode } from "../../../src/index.ts";
 import { revocationClusterVersion } from "../../../src/raft/members/configuration.ts";
 import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
@@ -55,7 +55,7 @@ describe("the certificate of a removed node", function () {
     return agent;
   }
 
-  async function statusOf(agent: Agent, method: Method, path: string, body?: object): Promise<number> {
+  async function statusOf(agent: Agent, method: CallMethod, path: string, body?: object): Promise<number> {
     return (await exchangeJson(method, `${nodeOf("n1").httpUrl}${path}`, body, { timeoutMs: 10_000, agent })).status;
   }
 

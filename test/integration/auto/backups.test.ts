@@ -4,7 +4,7 @@ import { cp, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { expect } from "chai";
-import { formatBackupName, rankBackups, seriesOf, tagOf } from "../../../src/auto/decide/backup-name.ts";
+import { formatBackupName, rankBackups, seriesOf, shortHash } from "../../../src/auto/decide/backup-name.ts";
 import { InstanceDirectory } from "../../../src/auto/directory.ts";
 import { newSecret, secretCaPem } from "../../../src/base/tls/secret-credentials.ts";
 import type { AutoInstance } from "../../../src/index.ts";
@@ -60,7 +60,7 @@ describe("the backups of auto", function () {
 
   it("bring back tokens and revoked node ids", async () => {
     // A managed cluster revokes no id itself. It inherits them, here from a first backup.
-    const [encoder, clusterId, node] = [new BackupEncoder(), "a".repeat(32), tagOf("n1")];
+    const [encoder, clusterId, node] = [new BackupEncoder(), "a".repeat(32), shortHash("n1")];
     const facts = { line: 1, generation: 1, clusterId, term: 1, index: 1, timeMs: 0, final: { node, voters: [node] } };
     const head = encoder.head({ clusterId, revision: 1, time: new Date(0).toISOString(), appliedIndex: 1 });
     await mkdir(directory, { mode: 0o700 });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import { loggerOf } from "../../../src/base/logger.ts";
-import { type BackupSource, runBackupSchedule } from "../../../src/cluster/backup/backup-schedule.ts";
+import { runBackupSchedule, type ScheduledBackupSource } from "../../../src/cluster/backup/backup-schedule.ts";
 import { startNode } from "../../../src/index.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
 import { BackupEncoder } from "../../../src/storage/backup/chunks.ts";
@@ -34,7 +34,7 @@ describe("scheduled backups", () => {
     const cancellation = new AbortController();
     let nowMs = startMs;
     const [atHours, logged, newest]: [number[], string[], number[]] = [[], [], []];
-    const source: BackupSource = {
+    const source: ScheduledBackupSource = {
       nodeId: "n1",
       signal: cancellation.signal,
       log: loggerOf(({ level }) => void logged.push(level)),

@@ -9,7 +9,7 @@ import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { resolveConflicts } from "../../../src/cli/backup/existing-keys.ts";
 import { KeyLoader } from "../../../src/cli/import/key-loader.ts";
-import { type Progress, RepeatKeys } from "../../../src/client/recipes/queue/repeats/records.ts";
+import { RepeatKeys, type RepeatProgress } from "../../../src/client/recipes/queue/repeats/records.ts";
 import { type BalsaClient, type BalsaNode, startNode, textOf } from "../../../src/index.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
@@ -147,7 +147,7 @@ describe("a restore into a running cluster", () => {
 
     /** As if a worker had last handled the tick of this year. */
     async function setLastTick(id: string, year: number): Promise<void> {
-      const progress = await client.getJson<Progress>(keys.progress + id);
+      const progress = await client.getJson<RepeatProgress>(keys.progress + id);
       const [last, due] = [Date.parse(timeOf(year)), Date.parse(timeOf(year + 1))];
       await client.delete(keys.entry(progress?.due ?? 0, id));
       await putAll({ [keys.progress + id]: { since: 0, last, due }, [keys.entry(due, id)]: "" });
@@ -156,7 +156,7 @@ describe("a restore into a running cluster", () => {
     async function stored(): Promise<Record<string, unknown[]>> {
       const found: Record<string, unknown[]> = {};
       for await (const { id, cron, value } of client.queue("q").repeats()) {
-        const last = (await client.getJson<Progress>(keys.progress + id))?.last;
+        const last = (await client.getJson<RepeatProgress>(keys.progress + id))?.last;
         const { expires } = (await client.getItem(keys.progress + id)) ?? {};
         found[id] = [cron, value, last && new Date(last).getUTCFullYear(), ...(expires ? [expires] : [])];
       }

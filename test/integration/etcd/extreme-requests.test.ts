@@ -10,7 +10,12 @@ import { after, before, describe, it } from "mocha";
 import { Random } from "../../../scripts/stage/random.ts";
 import { grpcCodes } from "../../../src/etcd/errors.ts";
 import { type MethodName, methods } from "../../../src/etcd/methods.ts";
-import { type Field, type Fields, type Layout, layoutOf } from "../../../src/etcd/schema/layout.ts";
+import {
+  type MessageLayout,
+  messageLayoutOf,
+  type ProtobufField,
+  type ProtobufFields,
+} from "../../../src/etcd/schema/layout.ts";
 import { base64, callGrpc } from "../../support/etcd/method-call.ts";
 import { sharedEtcdNode } from "../../support/etcd/node.ts";
 
@@ -35,8 +40,8 @@ const integers = [
 ];
 const texts = ["", "\0", "a", "a", "a/", "a/1", "b", "\xff", "\xff\xff", "k".repeat(4096), "k".repeat(70_000)];
 
-function randomMessage(random: Random, { fields }: Layout, depth: number): Fields {
-  const message: Fields = {};
+function randomMessage(random: Random, { fields }: MessageLayout, depth: number): ProtobufFields {
+  const message: ProtobufFields = {};
   for (const field of fields) {
     const isOmitted = field.name === "key" ? random.below(10) === 0 : random.below(field.kind === "bool" ? 4 : 2) > 0;
     if (isOmitted || (field.kind === "message" && depth > 3)) continue;
@@ -46,7 +51,7 @@ function randomMessage(random: Random, { fields }: Layout, depth: number): Field
   return message;
 }
 
-function randomValue(random: Random, { kind, message }: Field, depth: number): unknown {
+function randomValue(random: Random, { kind, message }: ProtobufField, depth: number): unknown {
   if (kind === "message") return randomMessage(random, message, depth + 1);
   if (kind === "bool") return true;
   if (kind === "enum") return random.below(7) - 1;
@@ -87,7 +92,7 @@ describe("a node's port for etcd's clients", () => {
     const random = new Random(37);
     const failures: string[] = [];
     const send = async (name: MethodName): Promise<void> => {
-      const request = randomMessage(random, layoutOf(methods[name][2]), 0);
+      const request = randomMessage(random, messageLayoutOf(methods[name][2]), 0);
       const metadata = waiting.includes(name) ? { "grpc-timeout": "200m" } : {};
       const { code, message } = await callGrpc(session, name, request, metadata).status;
       if (code === grpcCodes.internal || code === grpcCodes.canceled)

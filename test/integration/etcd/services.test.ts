@@ -9,7 +9,7 @@ import { Readable } from "node:stream";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import type { MethodName } from "../../../src/etcd/methods.ts";
-import type { Fields } from "../../../src/etcd/schema/layout.ts";
+import type { ProtobufFields } from "../../../src/etcd/schema/layout.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
 import { base64, callGrpc, type GrpcCall } from "../../support/etcd/method-call.ts";
 import { sharedEtcdNode } from "../../support/etcd/node.ts";
@@ -28,7 +28,7 @@ describe("etcd's API", function () {
 
   const call = (name: MethodName, request: object): GrpcCall => callGrpc(session, name, request);
 
-  async function resultOf(pending: GrpcCall): Promise<Fields> {
+  async function resultOf(pending: GrpcCall): Promise<ProtobufFields> {
     expect(await pending.status).to.include({ code: 0 });
     return pending.responses[0] ?? {};
   }
@@ -116,8 +116,8 @@ describe("etcd's API", function () {
   });
 
   describe("Election", () => {
-    const valueIn = (response: Fields): string =>
-      Buffer.from(String((response["kv"] as Fields)["value"]), "base64").toString();
+    const valueIn = (response: ProtobufFields): string =>
+      Buffer.from(String((response["kv"] as ProtobufFields)["value"]), "base64").toString();
 
     it("shows an observer each leader and each of its values", async () => {
       const name = base64("vote");
@@ -147,7 +147,7 @@ describe("etcd's API", function () {
       const { leader } = await resultOf(pending);
       expect(await resultOf(call("Campaign", { name, lease, value: base64("b") }))).to.deep.include({ leader });
       for (const rev of [1, -1, "9223372036854775807"])
-        await resultOf(call("Resign", { leader: { ...(leader as Fields), rev } }));
+        await resultOf(call("Resign", { leader: { ...(leader as ProtobufFields), rev } }));
       expect(valueIn(await resultOf(call("Leader", { name })))).to.equal("b");
       expect(await errorOf(call("Resign", {}))).to.equal('2 "leader" field must be provided');
     });

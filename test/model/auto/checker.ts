@@ -3,7 +3,7 @@
  * The safety checks of the simulation of `auto`.
  */
 
-import type { InstanceRecord, NodeIdentity, Vote } from "../../../src/auto/decide/types.ts";
+import type { InstanceRecord, NodeIncarnation, Vote } from "../../../src/auto/decide/types.ts";
 import { type CoreNode, textOf } from "../../support/core-node.ts";
 
 export type Invariant =
@@ -55,7 +55,7 @@ export class Checker {
     }
   }
 
-  nodeCreated({ nodeId, incarnation }: NodeIdentity): void {
+  nodeCreated({ nodeId, incarnation }: NodeIncarnation): void {
     for (const name of [nodeId, incarnation]) {
       if (this.#identities.has(name)) this.fail("fresh identity", `a second node is ${name}`);
       this.#identities.add(name);

@@ -7,9 +7,9 @@ import type { Random } from "../../../scripts/stage/random.ts";
 import type * as decision from "../../../src/auto/decide/decide.ts";
 import { formatRecord, parseRecord } from "../../../src/auto/decide/format.ts";
 import {
-  type Action,
   type Expect,
   emptyRecord,
+  type InstanceAction,
   type InstanceRecord,
   type InstanceStatus,
   type Poll,
@@ -18,7 +18,7 @@ import {
 import { type Checker, Violation } from "./checker.ts";
 import type { Nodes, SimNode } from "./nodes.ts";
 
-export type Logic = Pick<typeof decision, "decide" | "statusOf">;
+export type Logic = Pick<typeof decision, "decide" | "instanceStatusOf">;
 
 /** What the hosts of one run share. */
 export interface World {
@@ -49,7 +49,7 @@ export class Host {
   polls: Map<string, Poll> = new Map();
   /** The statuses that it has shown at its current address, oldest first. */
   shown: InstanceStatus[] = [];
-  action: Action = { kind: "wait", reason: "not started" };
+  action: InstanceAction = { kind: "wait", reason: "not started" };
   readonly #world: World;
   #unusedId: string;
   #recordAtMs = 0;
@@ -131,14 +131,14 @@ export class Host {
       const situation = this.#situation();
       this.action = logic.decide(situation);
       const isDone = !this.#act(this.action);
-      this.shown.push(logic.statusOf(isDone ? situation : this.#situation()));
+      this.shown.push(logic.instanceStatusOf(isDone ? situation : this.#situation()));
       if (isDone) return;
       afterStep(this);
     }
   }
 
   /** Returns whether the action changed the disk. */
-  #act(action: Action): boolean {
+  #act(action: InstanceAction): boolean {
     const { checker, nodes, nowMs } = this.#world;
     const place = { host: this.index, ...this.#addresses };
     switch (action.kind) {

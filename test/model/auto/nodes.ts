@@ -3,7 +3,7 @@
  * The nodes of simulated instances: real Raft cores, and the requests that a managed node makes of its leader.
  */
 
-import type { Founding, NodeIdentity, NodeView } from "../../../src/auto/decide/types.ts";
+import type { FoundingProposal, HostedNodeView, NodeIncarnation } from "../../../src/auto/decide/types.ts";
 import { applyChange, isVoter } from "../../../src/raft/members/configuration.ts";
 import { found } from "../../../src/raft/start.ts";
 import {
@@ -58,9 +58,9 @@ export class Nodes {
   }
 
   create(
-    identity: NodeIdentity,
+    identity: NodeIncarnation,
     place: { readonly clusterId: string; readonly host: number; readonly httpAddr: string; readonly raftAddr: string },
-    founding?: Founding,
+    founding?: FoundingProposal,
   ): SimNode {
     this.#checker.nodeCreated(identity);
     const { nodeId, incarnation } = identity;
@@ -108,7 +108,7 @@ export class Nodes {
     this.#pending = [];
   }
 
-  viewOf(node: SimNode): NodeView {
+  viewOf(node: SimNode): HostedNodeView {
     const { core, clusterId, end } = node;
     const { configuration } = core.disk;
     const state = end ?? (isVoter(configuration, core.id) ? "voter" : "joining");

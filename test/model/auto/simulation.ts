@@ -5,7 +5,7 @@
 
 import { Random } from "../../../scripts/stage/random.ts";
 import * as realLogic from "../../../src/auto/decide/decide.ts";
-import type { Expect, Founding, Participant, Poll } from "../../../src/auto/decide/types.ts";
+import type { Expect, FoundingProposal, Participant, Poll } from "../../../src/auto/decide/types.ts";
 import { Checker, type Invariant } from "./checker.ts";
 import { Host, type Logic, noResponse, type World } from "./host.ts";
 import { isMajority, Nodes } from "./nodes.ts";
@@ -257,7 +257,7 @@ class Run {
   }
 
   /** The foundings that a host may still promise, because a stale status shows them. */
-  #openOffers(): Founding[] {
+  #openOffers(): FoundingProposal[] {
     const statuses = this.#hosts.flatMap(({ shown, polls }) => [
       ...shown.slice(-stalenessMax),
       ...[...polls.values()].flatMap((poll) => ("status" in poll ? poll.status : [])),

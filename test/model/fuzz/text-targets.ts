@@ -9,7 +9,7 @@ import { parseJoin } from "../../../src/server/http/admin/members.ts";
 import { parseMinRevision, parseTimeoutMs } from "../../../src/server/http/exchange/header.ts";
 import { parseReadQuery } from "../../../src/server/http/exchange/query.ts";
 import { wantsNdjson } from "../../../src/server/http/keys/accept.ts";
-import { decodeCursor, digestOf, encodeCursor } from "../../../src/server/http/keys/cursor.ts";
+import { decodeCursor, encodeCursor, hashListingQuery } from "../../../src/server/http/keys/cursor.ts";
 import { isUnchanged } from "../../../src/server/http/keys/entity-tag.ts";
 import { parseKeyPath } from "../../../src/server/http/keys/key.ts";
 import { parseByteRange } from "../../../src/server/http/keys/key-reads.ts";
@@ -30,7 +30,7 @@ const limits = { keyBytesMax: 4096, valueBytesMax: 1024 * 1024 };
 const nested =
   '{"then":[{"txn":{"if":[],"then":[{"delete":{"start":"b","end":"c"}}],"else":[{"put":{"key":"q","value":""}}]}}]}';
 const listing = { range: { from: Buffer.from("a"), to: Buffer.from("b") }, order: "asc", values: true } as const;
-const cursor = encodeCursor({ ...listing, revision: 7, digest: digestOf(listing) });
+const cursor = encodeCursor({ ...listing, revision: 7, digest: hashListingQuery(listing) });
 
 /** A target whose input is text as node:http provides it: one character per byte. */
 function textTarget(name: string, valid: readonly string[], parse: (text: string) => unknown): Target {

@@ -10,7 +10,7 @@ import {
   parseSnapshotAck,
   parseSnapshotChunk,
 } from "../../../src/actors/transport/snapshot-frame.ts";
-import { encodeFrame, lengthBytes } from "../../../src/actors/transport/wire/frame.ts";
+import { encodeFrame, frameLengthBytes } from "../../../src/actors/transport/wire/frame.ts";
 import {
   encodeHandshake,
   encodeHandshakeResponse,
@@ -146,20 +146,20 @@ export const wireTargets: readonly Target[] = [
   },
   {
     name: "hellos",
-    valid: [encodeHandshake(hello).subarray(lengthBytes)],
+    valid: [encodeHandshake(hello).subarray(frameLengthBytes)],
     read: (bytes) => {
       const parsed = parseHandshake(bytes);
       return "code" in parsed ? rejected : parsed;
     },
     write: (parsed: ReturnType<typeof parseHandshake>) =>
-      "code" in parsed ? new Uint8Array(0) : encodeHandshake(parsed).subarray(lengthBytes),
+      "code" in parsed ? new Uint8Array(0) : encodeHandshake(parsed).subarray(frameLengthBytes),
   },
   {
     name: "answers to hellos",
     valid: [
       encodeHandshakeResponse({ accepted: true, nodeId: "n1", incarnation: hello.incarnation, clusterVersionMax: 1 }),
       encodeHandshakeResponse({ accepted: false, code: "wrongCluster", detail: "it is of another cluster" }),
-    ].map((frame) => frame.subarray(lengthBytes)),
+    ].map((frame) => frame.subarray(frameLengthBytes)),
     // Invalid input parses as a rejection without a version.
     read: (bytes) => {
       const response = parseHandshakeResponse(bytes);
@@ -168,24 +168,26 @@ export const wireTargets: readonly Target[] = [
   },
   {
     name: "chunks of snapshots",
-    valid: encodeSnapshotChunk({ offset: 5, bytes: value, last: true }, 1_000).map((frame) => frame.slice(lengthBytes)),
+    valid: encodeSnapshotChunk({ offset: 5, bytes: value, last: true }, 1_000).map((frame) =>
+      frame.slice(frameLengthBytes),
+    ),
     read: (bytes) => orRejected(malformed, () => parseSnapshotChunk(bytes, context)),
-    write: (chunk) => Buffer.concat(encodeSnapshotChunk(chunk, 1_000_000)).subarray(lengthBytes),
+    write: (chunk) => Buffer.concat(encodeSnapshotChunk(chunk, 1_000_000)).subarray(frameLengthBytes),
   },
   {
     name: "answers to chunks",
-    valid: [encodeSnapshotAck({ offset: 2 ** 40, accepted: true }).subarray(lengthBytes)],
+    valid: [encodeSnapshotAck({ offset: 2 ** 40, accepted: true }).subarray(frameLengthBytes)],
     read: (bytes) => orRejected(malformed, () => parseSnapshotAck(bytes, context)),
-    write: (ack) => encodeSnapshotAck(ack).subarray(lengthBytes),
+    write: (ack) => encodeSnapshotAck(ack).subarray(frameLengthBytes),
   },
   {
     name: "receipts",
-    valid: [encodeReceipt({ cause: "messages", term: 2 ** 40 }).subarray(lengthBytes)],
+    valid: [encodeReceipt({ cause: "messages", term: 2 ** 40 }).subarray(frameLengthBytes)],
     read: (bytes) => orRejected(malformed, () => parseReceipt(bytes, context.limits)),
-    write: (receipt) => encodeReceipt(receipt).subarray(lengthBytes),
+    write: (receipt) => encodeReceipt(receipt).subarray(frameLengthBytes),
   },
 ];
 
 function bodyOf(wires: readonly unknown[]): Uint8Array {
-  return encodeFrame(wires).subarray(lengthBytes);
+  return encodeFrame(wires).subarray(frameLengthBytes);
 }

@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
 import { isHeader, templateOf } from "../../../src/server/http/openapi/document.ts";
-import { type Content, operations } from "../../../src/server/http/openapi/operations.ts";
+import { type MediaSchemas, operations } from "../../../src/server/http/openapi/operations.ts";
 import { everyEndpoint } from "../../../src/server/http/routes.ts";
 import { type Field, samples } from "../../model/fuzz/boundary-requests.ts";
 
@@ -34,7 +34,7 @@ describe("/openapi.json", () => {
 
   after(() => node.close());
 
-  function expectValid(value: unknown, content: Content | undefined, what: string): void {
+  function expectValid(value: unknown, content: MediaSchemas | undefined, what: string): void {
     const schema = content?.["application/json"];
     expect(schema, what).to.not.equal(undefined);
     const validate = ajv.compile({ ...schema, components: document.components });

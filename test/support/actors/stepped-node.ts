@@ -6,7 +6,7 @@
 
 import { crc32 } from "node:zlib";
 import { ingressDefaults } from "../../../src/actors/ingress/context.ts";
-import type { IngressRequest, Outcome } from "../../../src/actors/ingress/request.ts";
+import type { IngressRequest, RequestOutcome } from "../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../src/actors/ingress/step.ts";
 import { createLogActor, type LogActor, type LogInput, logActorOptions } from "../../../src/actors/log/log-actor.ts";
 import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
@@ -20,7 +20,7 @@ import type {
 import type { RaftActorEffects, RaftActorInput } from "../../../src/actors/raft/input.ts";
 import type { ChangeWatch } from "../../../src/actors/raft/report/change-watch.ts";
 import { publishCounters } from "../../../src/actors/raft/report/publish.ts";
-import { type Comparison, createRaftActor, type RaftActorState } from "../../../src/actors/raft/state.ts";
+import { createRaftActor, type HashComparison, type RaftActorState } from "../../../src/actors/raft/state.ts";
 import { stepRaftActor as turnRaft } from "../../../src/actors/raft/step/step.ts";
 import { createCounterMemory, SharedCounters } from "../../../src/actors/runtime/shared-counters.ts";
 import type { StoreInput } from "../../../src/actors/store/input.ts";
@@ -63,7 +63,7 @@ export class SteppedNode {
   /** Messages that this node has sent and the network has not picked up. */
   readonly sent: InFlight[] = [];
   /** By request id. */
-  readonly responses: Map<number, Outcome> = new Map();
+  readonly responses: Map<number, RequestOutcome> = new Map();
   /** While true, the store handles none of its inputs. */
   isStoreHung = false;
   /** While true, a scan for due keys never ends, as behind a large backlog. */
@@ -164,7 +164,7 @@ export class SteppedNode {
     return this.#store.expiry.now;
   }
 
-  get comparison(): Comparison {
+  get comparison(): HashComparison {
     return this.#raft.comparison;
   }
 

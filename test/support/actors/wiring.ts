@@ -4,9 +4,9 @@
  * and differ in how a channel delivers and when an actor steps.
  */
 
-import type { Effects as IngressEffects } from "../../../src/actors/ingress/outbox.ts";
+import type { IngressEffects } from "../../../src/actors/ingress/outbox.ts";
 import type { IngressInput } from "../../../src/actors/ingress/step.ts";
-import { type LogActor, type LogInput, step } from "../../../src/actors/log/log-actor.ts";
+import { type LogActor, type LogInput, stepLogActor } from "../../../src/actors/log/log-actor.ts";
 import type { IngressToRaft, RaftToIngress } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { LogToRaft, RaftToLog } from "../../../src/actors/protocol/raft-log.ts";
 import type { RaftToStore, StoreToRaft } from "../../../src/actors/protocol/raft-store.ts";
@@ -75,7 +75,7 @@ export class Wiring {
 
 /** One step of the log actor on a disk without delays. Consumes `inputs`, and refills it with the disk's results. */
 export async function stepLog(actor: LogActor, disk: SegmentLog, inputs: LogInput[], wiring: Wiring): Promise<void> {
-  const { reads, write, replies } = step(actor, inputs.splice(0));
+  const { reads, write, replies } = stepLogActor(actor, inputs.splice(0));
   wiring.logToRaft(replies);
   for (const range of reads) inputs.push({ kind: "entriesRead", from: range.from, entries: await disk.read(range) });
   if (write !== null) inputs.push({ kind: "written", bytes: (await disk.write(write)).bytes });

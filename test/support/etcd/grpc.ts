@@ -5,7 +5,7 @@
 
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http2";
 import { type MethodName, methods, services } from "../../../src/etcd/methods.ts";
-import { type Fields, layoutOf } from "../../../src/etcd/schema/layout.ts";
+import { messageLayoutOf, type ProtobufFields } from "../../../src/etcd/schema/layout.ts";
 import { decodeMessage, encodeMessage } from "../../../src/etcd/schema/protobuf.ts";
 import { FrameSplitter } from "../../../src/etcd/transport/framing.ts";
 
@@ -17,7 +17,7 @@ export function frameOf(message: Buffer): Buffer {
 
 export class RawCall {
   readonly stream: ClientHttp2Stream;
-  readonly responses: Fields[] = [];
+  readonly responses: ProtobufFields[] = [];
   /** The code and the message, such as `3 etcdserver: key not found`; `reset` if the stream closes without them. */
   readonly status: Promise<string>;
   readonly #name: MethodName;
@@ -32,7 +32,7 @@ export class RawCall {
     this.stream.on("data", (chunk: Buffer) => {
       splitter.push(chunk);
       for (let message = splitter.next(); message !== undefined; message = splitter.next())
-        this.responses.push(decodeMessage(layoutOf(response), message));
+        this.responses.push(decodeMessage(messageLayoutOf(response), message));
     });
     let status = "reset";
     const onHeaders = ({ "grpc-status": code, "grpc-message": text = "" }: IncomingHttpHeaders): void => {
@@ -45,7 +45,7 @@ export class RawCall {
   }
 
   send(request: object): this {
-    this.stream.write(frameOf(encodeMessage(layoutOf(methods[this.#name][2]), request)));
+    this.stream.write(frameOf(encodeMessage(messageLayoutOf(methods[this.#name][2]), request)));
     return this;
   }
 

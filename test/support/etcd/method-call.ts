@@ -6,7 +6,7 @@
 import type { ClientHttp2Session, IncomingHttpHeaders } from "node:http2";
 import { type MethodName, methods, services } from "../../../src/etcd/methods.ts";
 import { jsonToProtobuf, messageToJson } from "../../../src/etcd/schema/json.ts";
-import { type Fields, layoutOf } from "../../../src/etcd/schema/layout.ts";
+import { messageLayoutOf, type ProtobufFields } from "../../../src/etcd/schema/layout.ts";
 import { decodeMessage } from "../../../src/etcd/schema/protobuf.ts";
 
 export interface Status {
@@ -16,9 +16,9 @@ export interface Status {
 
 export interface GrpcCall {
   /** The responses so far. */
-  readonly responses: readonly Fields[];
+  readonly responses: readonly ProtobufFields[];
   /** The first response, or undefined if the call ends without one. */
-  readonly first: Promise<Fields | undefined>;
+  readonly first: Promise<ProtobufFields | undefined>;
   readonly status: Promise<Status>;
   cancel(): void;
 }
@@ -35,7 +35,7 @@ export function callGrpc(
   const [service, , requestType, responseType] = methods[name];
   const path = `/${services[service]}/${name}`;
   const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...metadata });
-  const body = jsonToProtobuf(layoutOf(requestType), JSON.stringify(request));
+  const body = jsonToProtobuf(messageLayoutOf(requestType), JSON.stringify(request));
   const prefix = Buffer.alloc(prefixBytes);
   prefix.writeUInt32BE(body.length, 1);
   stream.end(Buffer.concat([prefix, body]));
@@ -49,10 +49,10 @@ export function callGrpc(
     status = { code: 1, message };
   });
 
-  const layout = layoutOf(responseType);
-  const responses: Fields[] = [];
+  const layout = messageLayoutOf(responseType);
+  const responses: ProtobufFields[] = [];
   let unread = Buffer.alloc(0);
-  const first = new Promise<Fields | undefined>((resolve) => {
+  const first = new Promise<ProtobufFields | undefined>((resolve) => {
     stream.on("close", () => resolve(undefined));
     stream.on("data", (chunk: Buffer) => {
       unread = Buffer.concat([unread, chunk]);

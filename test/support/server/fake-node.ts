@@ -14,7 +14,7 @@ import type {
   Relayed,
 } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { IngressToStore, StoreToIngress, WireResult } from "../../../src/actors/protocol/store-ingress.ts";
-import { Channel } from "../../../src/actors/runtime/channel.ts";
+import { ActorChannel } from "../../../src/actors/runtime/channel.ts";
 import { monotonicMs } from "../../../src/actors/runtime/clock.ts";
 import type { ActorContext, LogFields, RunningActor } from "../../../src/actors/runtime/context.ts";
 import { createCounterMemory, SharedCounters } from "../../../src/actors/runtime/shared-counters.ts";
@@ -102,15 +102,15 @@ export class FakeNode {
   isStarting = false;
   port = 0;
   readonly #channels = { raft: new MessageChannel(), store: new MessageChannel() };
-  readonly #raft: Channel<IngressToRaft, RaftToIngress>;
-  readonly #store: Channel<IngressToStore, StoreToIngress>;
+  readonly #raft: ActorChannel<IngressToRaft, RaftToIngress>;
+  readonly #store: ActorChannel<IngressToStore, StoreToIngress>;
   #actor: RunningActor | undefined;
   #appliedIndex = 0;
   #entered: (() => void) | undefined;
 
   private constructor() {
-    this.#raft = new Channel(this.#channels.raft.port1, this.counters, { own: "raft", peer: "ingress" });
-    this.#store = new Channel(this.#channels.store.port1, this.counters, { own: "store", peer: "ingress" });
+    this.#raft = new ActorChannel(this.#channels.raft.port1, this.counters, { own: "raft", peer: "ingress" });
+    this.#store = new ActorChannel(this.#channels.store.port1, this.counters, { own: "store", peer: "ingress" });
   }
 
   /** Resolves once the listener is bound, the state is open and leadership is announced. */
@@ -148,10 +148,10 @@ export class FakeNode {
       name: "ingress",
       config,
       counters: this.counters,
-      channel: <Received, Sent>(peer: string): Channel<Received, Sent> => {
+      channel: <Received, Sent>(peer: string): ActorChannel<Received, Sent> => {
         const port = ports[peer];
         if (port === undefined) throw new RangeError(peer);
-        return new Channel<Received, Sent>(port, this.counters, { own: "ingress", peer });
+        return new ActorChannel<Received, Sent>(port, this.counters, { own: "ingress", peer });
       },
       supervisor: {
         acquire: () => Promise.resolve(),

@@ -4,7 +4,7 @@
  */
 
 import { ClusterMetadata } from "../../../src/actors/ingress/metadata.ts";
-import type { IngressRequest, Outcome, ReadinessCheck, Ticket } from "../../../src/actors/ingress/request.ts";
+import type { IngressRequest, ReadinessCheck, RequestOutcome, Ticket } from "../../../src/actors/ingress/request.ts";
 import { emptyConfiguration } from "../../../src/raft/types.ts";
 import { type HttpOptions, httpDefaults } from "../../../src/server/http/exchange/options.ts";
 import { HttpServer } from "../../../src/server/http/server.ts";
@@ -66,7 +66,7 @@ export class ManualBackend implements Backend {
     this.onSubmit();
   }
   /** Requests are counted from 1. */
-  respond(requestId: number, outcome: Outcome): void {
+  respond(requestId: number, outcome: RequestOutcome): void {
     this.submitted[requestId - 1]?.ticket.onOutcome(outcome, null);
   }
   cancel(ticket: Ticket): void {

@@ -1,14 +1,14 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { formatBackupName, seriesOf } from "../../../src/auto/decide/backup-name.ts";
-import { alarmOf, decide, statusOf } from "../../../src/auto/decide/decide.ts";
+import { alarmOf, decide, instanceStatusOf } from "../../../src/auto/decide/decide.ts";
 import { formatRecord, parseRecord, parseStatus } from "../../../src/auto/decide/format.ts";
 import { awaitsOtherVoters } from "../../../src/auto/decide/founding.ts";
 import {
-  type Founding,
+  type FoundingProposal,
+  type HostedNodeView,
   type InstanceRecord,
   identityOf,
-  type NodeView,
   type Poll,
   type Promised,
   type Situation,
@@ -29,7 +29,7 @@ import {
   voter,
 } from "./fixtures.ts";
 
-const founding: Founding = {
+const founding: FoundingProposal = {
   clusterId: ours,
   voters: [1, 2, 3].map((n) => ({ id: idOf(n), round: 1, ...identityOf(recordOf(n)), ...addressesOf(n) })),
   clients: [],
@@ -106,7 +106,7 @@ describe("an empty instance", () => {
   for (const [words, situation] of obstacles) {
     it(`waits, and shows no candidates: ${words}`, () => {
       expect(reason(situation)).to.include(words);
-      expect(statusOf(situation).candidates).to.equal(null);
+      expect(instanceStatusOf(situation).candidates).to.equal(null);
     });
   }
 
@@ -168,9 +168,9 @@ describe("an instance that has promised", () => {
 });
 
 describe("an instance of a cluster", () => {
-  const leader = (changes: Partial<NodeView> = {}): Poll => hosting(9, [], changes);
+  const leader = (changes: Partial<HostedNodeView> = {}): Poll => hosting(9, [], changes);
   const client = { record: recordOf(2, settled), isNewcomer: false };
-  const running = (changes: Partial<NodeView>): Partial<Situation> => ({
+  const running = (changes: Partial<HostedNodeView>): Partial<Situation> => ({
     record: recordOf(2, member),
     node: { ...voter, ...changes },
   });
@@ -293,7 +293,7 @@ describe("the formats of an instance", () => {
     const facts = { line: 1, generation: 1, clusterId: theirs, term: 2, index: 9, timeMs: 1e12, final: null };
     const backup = formatBackupName(seriesOf("shop", false), facts);
     const lineage = { line: 1, generation: 2, restore: { backup, isComplete: true, startMs: 2e12 } };
-    function hidden(changes: Partial<Founding>, instance = 1): boolean[] {
+    function hidden(changes: Partial<FoundingProposal>, instance = 1): boolean[] {
       const own = { ...founding, lineage, clusterVersionMax: 17, ...changes };
       return [promised, settled].map((each) => {
         const record = recordOf(instance, { ...each, founding: own });
@@ -321,7 +321,7 @@ describe("the formats of an instance", () => {
   });
 
   it("name what is wrong", () => {
-    const parse = (changes: Partial<Founding>) => () =>
+    const parse = (changes: Partial<FoundingProposal>) => () =>
       parseRecord(formatRecord(recordOf(1, { ...promised, founding: { ...founding, ...changes } })));
     expect(parse({ clusterId: "x" })).to.throw("record.stage.founding.clusterId must be 32 hex digits");
     expect(parse({ voters: [] })).to.throw("must have at least 3 voters");

@@ -1,12 +1,12 @@
 import { expect } from "chai";
-import { decide, statusOf } from "../../../src/auto/decide/decide.ts";
-import type { Action, NodeView, Poll, Situation } from "../../../src/auto/decide/types.ts";
+import { decide, instanceStatusOf } from "../../../src/auto/decide/decide.ts";
+import type { HostedNodeView, InstanceAction, Poll, Situation } from "../../../src/auto/decide/types.ts";
 import { clusterVersionLimit, versionError } from "../../../src/auto/decide/versions.ts";
 import { at, down, hosting, member, peer, processOf, recordOf, settled } from "./fixtures.ts";
 
 const five = [1, 2, 3, 4, 5];
-const votersWith = (node: Partial<NodeView> = {}): Poll[] => five.map((n) => hosting(n, five, node));
-const standby = (n: number, readyAtMs: number | null, node: Partial<NodeView> = {}): Poll =>
+const votersWith = (node: Partial<HostedNodeView> = {}): Poll[] => five.map((n) => hosting(n, five, node));
+const standby = (n: number, readyAtMs: number | null, node: Partial<HostedNodeView> = {}): Poll =>
   hosting(n, five, { state: "standby", heldSlots: 7, ...node }, { startedAtMs: 100 - n, readyAtMs });
 
 /** Instance 9, without a node, with two standbys allowed. It started at 1000. */
@@ -15,7 +15,7 @@ function newcomer(others: readonly Poll[], changes: Partial<Situation> = {}): Si
   return { ...situation, options: { ...situation.options, standbys: 2 } };
 }
 
-function withNode(node: Partial<NodeView>, voters: readonly number[]): Partial<Situation> {
+function withNode(node: Partial<HostedNodeView>, voters: readonly number[]): Partial<Situation> {
   return { record: recordOf(9, member), node: hosting(9, voters, node).status.node };
 }
 
@@ -42,7 +42,7 @@ describe("a newcomer's readiness", () => {
   });
 
   it("comes for a standby once it has caught up, and five vote", () => {
-    const own = (node: Partial<NodeView>, voters = five) => withNode({ state: "standby", ...node }, voters);
+    const own = (node: Partial<HostedNodeView>, voters = five) => withNode({ state: "standby", ...node }, voters);
     expect(waitOf(newcomer(votersWith(), own({ isCaughtUp: false })))).to.equal("this node is catching up");
     expect(waitOf(newcomer(votersWith(), own({}, [1, 2, 3, 4])))).to.equal("this node is catching up");
     expect(waitOf(newcomer(votersWith(), own({})))).to.equal(null);
@@ -98,7 +98,7 @@ describe("an instance beside five voters", () => {
   it("takes no slot after it was asked to stop", () => {
     const closing = newcomer(votersWith({ freeSlots: 1 }), { process: { ...processOf(9), mode: "closing" } });
     expect(decide(closing).kind).to.equal("client");
-    expect(statusOf(closing).wantsSlot).to.equal(false);
+    expect(instanceStatusOf(closing).wantsSlot).to.equal(false);
   });
 });
 
@@ -129,7 +129,12 @@ describe("the cluster version under auto", () => {
 });
 
 describe("two processes with one node identity", () => {
-  function decideBeside(own: Partial<NodeView>, twin: Partial<NodeView>, twinAgeMs = 0, voters = [9, 2, 3]): Action {
+  function decideBeside(
+    own: Partial<HostedNodeView>,
+    twin: Partial<HostedNodeView>,
+    twinAgeMs = 0,
+    voters = [9, 2, 3],
+  ): InstanceAction {
     return decide(
       newcomer([hosting(8, voters, { id: "n9", ...twin })], { ...withNode(own, voters), isNewcomer: false, twinAgeMs }),
     );

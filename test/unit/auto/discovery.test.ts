@@ -3,14 +3,14 @@ import dns from "node:dns";
 import { once } from "node:events";
 import { expect } from "chai";
 import { type Answer, decode, encode } from "dns-packet";
-import { PeerList, peerSourceOf } from "../../../src/auto/discovery.ts";
+import { PeerList, parsePeerSource } from "../../../src/auto/discovery.ts";
 import { searchNames } from "../../../src/auto/dns.ts";
 import { listFailureOf, stableMsOf } from "../../../src/auto/loop/list.ts";
 import { StartError } from "../../../src/index.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
 
 async function read(peers: unknown): Promise<PeerList> {
-  const list = new PeerList(peerSourceOf(peers));
+  const list = new PeerList(parsePeerSource(peers));
   await list.refresh();
   return list;
 }
@@ -55,7 +55,7 @@ describe("a list of peers", () => {
 
   it("gives up on a function that hangs", async () => {
     const clock = useFakeClock();
-    const list = new PeerList(peerSourceOf(() => new Promise(() => undefined)));
+    const list = new PeerList(parsePeerSource(() => new Promise(() => undefined)));
     const reading = list.refresh();
     expect(listFailureOf(list.state)).to.equal("the first read of the list of peers has not ended");
     clock.tick(10_000);

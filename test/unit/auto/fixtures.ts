@@ -1,19 +1,19 @@
 import {
   emptyRecord,
+  type HostedNodeView,
   type InstanceRecord,
   type InstanceStatus,
-  type NodeView,
   type Participant,
   type Poll,
   type ProcessView,
-  type Settled,
+  type SettledStage,
   type Situation,
   type Stage,
 } from "../../../src/auto/decide/types.ts";
 
 export const ours: string = "a".repeat(32);
 export const theirs: string = "b".repeat(32);
-export const settled: Settled = {
+export const settled: SettledStage = {
   kind: "settled",
   clusterId: ours,
   expect: 3,
@@ -21,8 +21,8 @@ export const settled: Settled = {
   founding: null,
   hadNode: false,
 };
-export const member: Settled = { ...settled, hadNode: true };
-export const voter: NodeView = {
+export const member: SettledStage = { ...settled, hadNode: true };
+export const voter: HostedNodeView = {
   clusterId: ours,
   state: "voter",
   hasLeader: true,
@@ -99,7 +99,7 @@ export function at(n: number, others: readonly Poll[], changes: Partial<Situatio
 export function hosting(
   n: number,
   voters: readonly number[],
-  node: Partial<NodeView> = {},
+  node: Partial<HostedNodeView> = {},
   changes: Partial<InstanceStatus> = {},
 ): { address: string; status: InstanceStatus } {
   const view = { ...voter, id: `n${n}`, voters: voters.map((each) => addressesOf(each).raftAddr), ...node };

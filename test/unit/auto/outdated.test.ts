@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { decide, statusOf } from "../../../src/auto/decide/decide.ts";
+import { decide, instanceStatusOf } from "../../../src/auto/decide/decide.ts";
 import { outdatedRecordIn } from "../../../src/auto/decide/format.ts";
 import type { Situation } from "../../../src/auto/decide/types.ts";
 import { versionError } from "../../../src/auto/decide/versions.ts";
@@ -22,7 +22,7 @@ describe("a listed instance that is too old", () => {
   it("prevents a founding", () => {
     const situation = at(1, [peer(2), peer(3), outdated(4)]);
     expect(reasonOf(situation)).to.equal("3 of 4 peers answer; app-4:8091 runs a Balsa that is too old");
-    expect(statusOf(situation).candidates).to.equal(null);
+    expect(instanceStatusOf(situation).candidates).to.equal(null);
   });
 
   it("keeps a newcomer from being ready, and from founding an empty cluster after it has gone", () => {

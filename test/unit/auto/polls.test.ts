@@ -110,7 +110,7 @@ describe("the peers that each round polls", () => {
   const voting = [1, 2, 3, 4, 5];
   const voters = voting.map((n) => hosting(n, voting));
   const standby = hosting(6, voting, { state: "standby" });
-  const resting = { hasNode: false, isSeeking: false };
+  const resting = { hasNode: false, needsSlot: false };
 
   function urgent(polls: readonly Poll[], poller: Poller = resting): string {
     const addresses = polls.filter(urgentPolls(polls, poller)).map(({ address }) => address);
@@ -133,8 +133,8 @@ describe("the peers that each round polls", () => {
     expect(urgent([hosting(1, voting, {}, { mode: "closing" }), ...others])).to.equal("123456");
   });
 
-  it("are all for an instance that seeks a slot, or sees no leader", () => {
-    expect(urgent([...voters, standby, clientAt(7)], { hasNode: false, isSeeking: true })).to.equal("1234567");
+  it("are all for an instance that needs a slot, or sees no leader", () => {
+    expect(urgent([...voters, standby, clientAt(7)], { hasNode: false, needsSlot: true })).to.equal("1234567");
     expect(urgent([hosting(1, voting, { hasLeader: false }), clientAt(7)])).to.equal("17");
   });
 });

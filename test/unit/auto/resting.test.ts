@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { initialBackups } from "../../../src/auto/backups/state.ts";
 import { seriesOf } from "../../../src/auto/decide/backup-name.ts";
-import type { Effect, Input } from "../../../src/auto/loop/effects.ts";
+import type { LoopEffect, LoopInput } from "../../../src/auto/loop/effects.ts";
 import { type ListState, newList, recordRead } from "../../../src/auto/loop/list.ts";
 import { newNode } from "../../../src/auto/loop/node.ts";
 import { newPollBook, recordResponse } from "../../../src/auto/loop/poll-book.ts";
@@ -20,7 +20,7 @@ class Loop {
   readonly state: LoopState;
   nowMs = 0;
   readonly #polls = [1, 2, 3].map((n) => hosting(n, [1, 2, 3]));
-  #effects: Effect[] = [];
+  #effects: LoopEffect[] = [];
 
   constructor(source: ListState["source"] = "fixed") {
     const timing = { tickMs: 100, electionTimeoutMs: 1_000 };
@@ -46,7 +46,7 @@ class Loop {
   }
 
   /** Returns the effects since the last call. */
-  pass(ms: number): Effect[] {
+  pass(ms: number): LoopEffect[] {
     const endMs = this.nowMs + ms;
     while (this.state.dueAtMs <= endMs) {
       this.nowMs = Math.max(this.nowMs, this.state.dueAtMs);
@@ -56,7 +56,7 @@ class Loop {
     return this.#effects.splice(0);
   }
 
-  step(input: Input): void {
+  step(input: LoopInput): void {
     const { state, nowMs } = this;
     const effects = stepLoop(state, input, { nowMs, wallMs: nowMs, unusedId: ours, progress: null });
     this.#effects.push(...effects);
@@ -72,9 +72,9 @@ class Loop {
   }
 }
 
-const countOf = (effects: readonly Effect[], kind: Effect["kind"]): number =>
+const countOf = (effects: readonly LoopEffect[], kind: LoopEffect["kind"]): number =>
   effects.filter((effect) => effect.kind === kind).length;
-const marksOf = (effects: readonly Effect[]): boolean[] =>
+const marksOf = (effects: readonly LoopEffect[]): boolean[] =>
   effects.flatMap((effect) => (effect.kind === "poll" ? [effect.isQuiet] : []));
 
 describe("a resting instance", () => {
@@ -101,7 +101,7 @@ describe("a resting instance", () => {
     expect(loop.state.isResting).to.equal(true);
   });
 
-  const changes: Readonly<Record<string, Input>> = {
+  const changes: Readonly<Record<string, LoopInput>> = {
     "a changed poll": { kind: "pollChanged" },
     "a changed observation": { kind: "nodeObserved", observation: { ...ready, freeSlots: 1 }, logEnd },
     "a signal": { kind: "markClosing" },
@@ -117,7 +117,7 @@ describe("a resting instance", () => {
     });
   }
 
-  const lasting: Readonly<Record<string, Input>> = {
+  const lasting: Readonly<Record<string, LoopInput>> = {
     "without a leader": { kind: "nodeObserved", observation: { ...ready, hasLeader: false }, logEnd },
     "while its state is old": { kind: "nodeObserved", observation: { ...ready, isCaughtUp: false }, logEnd },
     "while it closes": { kind: "markClosing" },

@@ -2,10 +2,10 @@ import { expect } from "chai";
 import { changeKeyOf, queueKeyKindOf, reservedPrefix, ruleKeyOf, signalKeyOf } from "../../../src/base/recipe-keys.ts";
 import { QueueLayout } from "../../../src/client/recipes/queue/layout.ts";
 import { RepeatKeys } from "../../../src/client/recipes/queue/repeats/records.ts";
-import { prefixOf } from "../../../src/client/tasks/options.ts";
+import { recipePrefixOf } from "../../../src/client/tasks/options.ts";
 
 describe("the keys of recipes", () => {
-  const layout = new QueueLayout(prefixOf("queue", "mails/eu"));
+  const layout = new QueueLayout(recipePrefixOf("queue", "mails/eu"));
 
   it("classifies every key and prefix of a queue's layout", () => {
     const names = Object.entries(layout).filter(([name]) => name !== "prefix");

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { LogPrinter, logLevelOf } from "../../../src/cli/io/log-line.ts";
+import { LogPrinter, parseLogLevel } from "../../../src/cli/io/log-line.ts";
 
 describe("a log line in JSON", () => {
   const lines: string[] = [];
@@ -74,7 +74,7 @@ describe("the level of a log", () => {
   }
 
   it("is info when it is invalid", () => {
-    expect(logLevelOf("loud")).to.equal("info");
-    expect(logLevelOf("warn")).to.equal("warn");
+    expect(parseLogLevel("loud")).to.equal("info");
+    expect(parseLogLevel("warn")).to.equal("warn");
   });
 });

@@ -7,7 +7,7 @@ import { listingOutputOf } from "../../../src/cli/io/open-client.ts";
 import { printBytes, printJson } from "../../../src/cli/io/print.ts";
 import { ChangePrinter, ItemPrinter } from "../../../src/cli/io/print-items.ts";
 import { printTable } from "../../../src/cli/io/table.ts";
-import { hasColor, widthOf } from "../../../src/cli/io/terminal.ts";
+import { countColumns, hasColor } from "../../../src/cli/io/terminal.ts";
 import type { Item } from "../../../src/client/index.ts";
 import { captureOutput } from "../../support/captured-output.ts";
 
@@ -56,7 +56,7 @@ describe("output on a terminal", () => {
       "🇩🇪": 2,
     };
     for (const [text, width] of Object.entries({ ...widths, "👩\u200d💻": 2, "❤\ufe0f": 2, "©1": 2, 𝐀: 1 }))
-      expect(widthOf(text), text).to.equal(width);
+      expect(countColumns(text), text).to.equal(width);
   });
 
   it("aligns a table by width, with or without colour", async () => {

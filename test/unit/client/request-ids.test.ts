@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient, type ClientOptions } from "../../../src/client/balsa-client.ts";
-import { RequestIds, sessionNumbersMax, WriteSession } from "../../../src/client/call/request-ids.ts";
+import { NumberedWrites, RequestIds, sessionNumbersMax } from "../../../src/client/call/request-ids.ts";
 import { sessionNumbersMax as acceptedMax } from "../../../src/kv/limits.ts";
 import {
   type FakeNode,
@@ -219,7 +219,7 @@ describe("a write that the cluster has no capacity to record", () => {
 describe("a session of the client", () => {
   it("has at most as many numbers in flight as the cluster accepts", () => {
     expect(sessionNumbersMax).to.equal(acceptedMax);
-    const session = new WriteSession("s");
+    const session = new NumberedWrites("s");
     const stuck = session.assign();
     let last = stuck;
     while (session.isOpen) {

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
-import { Api, codeOf } from "../../../src/console/api/api.ts";
+import { Api, balsaCodeOf } from "../../../src/console/api/api.ts";
 import { connectionOf, loadConnection } from "../../../src/console/api/connection.ts";
 import { loadIdentity, mayRead, mayWrite } from "../../../src/console/api/identity.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
@@ -25,8 +25,8 @@ describe("the console's requests", () => {
 
   it("ask for a sign-in where a token is required", async () => {
     const api = await connect("required");
-    expect(await loadIdentity(api).catch(codeOf)).to.equal("UNAUTHENTICATED");
-    expect(await api.get("/status").catch(codeOf)).to.equal("UNAUTHENTICATED");
+    expect(await loadIdentity(api).catch(balsaCodeOf)).to.equal("UNAUTHENTICATED");
+    expect(await api.get("/status").catch(balsaCodeOf)).to.equal("UNAUTHENTICATED");
   });
 
   it("report a node that has stopped as lost, with an unknown outcome", async () => {

@@ -5,29 +5,29 @@
 
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
-import { alarmsOf } from "../../../src/console/views/cluster/alarms.ts";
+import { shownAlarms } from "../../../src/console/views/cluster/alarms.ts";
 import {
   type ClusterState,
   healthOf,
   logCells,
   type MemberReport,
-  type NodeStatus,
   nextState,
   quorumOf,
+  type StatusBody,
 } from "../../../src/console/views/cluster/cluster-state.ts";
 import { eventsBetween } from "../../../src/console/views/cluster/events.ts";
-import { cardHeight, layoutOf, linkBetween } from "../../../src/console/views/cluster/layout.ts";
+import { cardHeight, layOutDiagram, linkBetween } from "../../../src/console/views/cluster/layout.ts";
 
-type Given = Partial<NodeStatus> | "stopped" | "silent" | "failed";
+type Given = Partial<StatusBody> | "stopped" | "silent" | "failed";
 
 const members = ["n1", "n2", "n3", "n4"].map((id) => ({ id, role: id === "n4" ? "learner" : "voter" }) as const);
-const at = (index: number): Partial<NodeStatus> => ({ lastLogIndex: index, commitIndex: index, appliedIndex: index });
-const follows = (id: string, term = 1, index = 10): Partial<NodeStatus> => ({ leader: { id }, term, ...at(index) });
-const leads = (id: string, term = 1, index = 10): Partial<NodeStatus> => ({
+const at = (index: number): Partial<StatusBody> => ({ lastLogIndex: index, commitIndex: index, appliedIndex: index });
+const follows = (id: string, term = 1, index = 10): Partial<StatusBody> => ({ leader: { id }, term, ...at(index) });
+const leads = (id: string, term = 1, index = 10): Partial<StatusBody> => ({
   ...follows(id, term, index),
   role: "leader",
 });
-const campaigns: Partial<NodeStatus> = { role: "preCandidate" };
+const campaigns: Partial<StatusBody> = { role: "preCandidate" };
 
 function reportOf(given: Given, position: number): MemberReport {
   const member = { id: `n${position + 1}`, httpAddr: `host${position + 1}:80` };
@@ -53,7 +53,7 @@ describe("console: the state of the cluster", () => {
   }
 
   const linksOf = ({ nodes }: ClusterState): string[] => nodes.map(({ link }) => link);
-  const titlesOf = (state: ClusterState): string[] => alarmsOf(state).map(({ text }) => text);
+  const titlesOf = (state: ClusterState): string[] => shownAlarms(state).map(({ text }) => text);
 
   it("shows an election after the leader was killed, whose lag is then unknown", () => {
     expect(healthOf(poll(leads("n1"), follows("n1"), follows("n1")))).to.equal("healthy");
@@ -129,17 +129,17 @@ describe("console: the state of the cluster", () => {
   it("names the nodes to start when a majority is down", () => {
     const state = poll("stopped", campaigns, "silent", {});
     expect(healthOf(state)).to.equal("no-quorum");
-    expect(alarmsOf(state)[0]?.detail).to.include("needs 2 of 3 voters. Start n1, n3");
+    expect(shownAlarms(state)[0]?.detail).to.include("needs 2 of 3 voters. Start n1, n3");
   });
 
   it("raises an alarm for a node that is down, silent or cut off, until the leader's replaces it", () => {
     expect(titlesOf(poll(leads("n1"), follows("n1"), follows("n1"), "stopped"))).to.deep.equal(["n4 is unreachable"]);
     expect(titlesOf(poll(leads("n1"), follows("n1"), "silent"))).to.deep.equal(["n3 is unreachable"]);
     expect(titlesOf(poll(leads("n1"), follows("n1"), campaigns))).to.deep.equal([]);
-    expect(alarmsOf(poll(leads("n1"), follows("n1"), campaigns))[0]?.detail).to.include("no link to the leader");
+    expect(shownAlarms(poll(leads("n1"), follows("n1"), campaigns))[0]?.detail).to.include("no link to the leader");
     const alarms = [{ kind: "voter-unreachable", nodes: ["n3"], detail: "the leader's advice" }];
     const state = poll({ ...leads("n1"), alarms }, follows("n1"), "stopped");
-    expect(alarmsOf(state).map(({ detail }) => detail)).to.deep.equal(["The leader's advice."]);
+    expect(shownAlarms(state).map(({ detail }) => detail)).to.deep.equal(["The leader's advice."]);
     expect(titlesOf(poll("stopped", campaigns, "silent"))).to.deep.equal(["A majority is down"]);
   });
 
@@ -150,7 +150,7 @@ describe("console: the state of the cluster", () => {
 
   it("points to the leader if the page's own node is cut off, or was removed", () => {
     poll(leads("n1"), campaigns, follows("n1"));
-    expect(alarmsOf(poll(leads("n1"), campaigns, follows("n1")))[0]?.detail).to.include("use n1 at host1:80");
+    expect(shownAlarms(poll(leads("n1"), campaigns, follows("n1")))[0]?.detail).to.include("use n1 at host1:80");
     expect(titlesOf(poll(leads("n1")))).to.deep.equal(["n2 is not a member"]);
     expect(events).to.deep.equal(["n2 was removed", "n3 was removed"]);
   });
@@ -160,7 +160,7 @@ describe("console: the state of the cluster", () => {
     const unknown = { kind: "constructor", nodes: [], detail: "n1 has a newer release" };
     const state = poll({ ...leads("n1"), alarms: [unknown, full] }, { ...follows("n1"), alarms: [full] });
     expect(titlesOf(state)).to.deep.equal(["Disk nearly full on n3", "constructor"]);
-    expect(alarmsOf(state)[0]?.detail).to.match(/^The disks are nearly full\. Free space/);
+    expect(shownAlarms(state)[0]?.detail).to.match(/^The disks are nearly full\. Free space/);
   });
 });
 
@@ -168,7 +168,7 @@ describe("console: the layout of the cluster's picture", () => {
   it("keeps every card inside the picture and apart from the others", () => {
     for (let count = 1; count <= 12; count++) {
       for (const width of [280, 343, 570, 700, 900, 1_600]) {
-        const layout = layoutOf(count, width);
+        const layout = layOutDiagram(count, width);
         const { centres, cardWidth, height } = layout;
         const fits = centres.every(
           (a) =>
@@ -188,7 +188,10 @@ describe("console: the layout of the cluster's picture", () => {
 
   it("uses a ring for usual clusters on a wide screen, and a column on a phone", () => {
     for (const count of [1, 2, 3, 4, 5, 7]) {
-      expect([layoutOf(count, 840).kind, layoutOf(count, 310).kind], `${count}`).to.deep.equal(["ring", "column"]);
+      expect([layOutDiagram(count, 840).kind, layOutDiagram(count, 310).kind], `${count}`).to.deep.equal([
+        "ring",
+        "column",
+      ]);
     }
   });
 });

@@ -8,7 +8,7 @@ import { beforeEach, describe, it } from "mocha";
 import type { ReadinessCheck } from "../../../src/actors/ingress/request.ts";
 import { maintenanceHandlers } from "../../../src/etcd/cluster/maintenance.ts";
 import { createContext, type EtcdContext } from "../../../src/etcd/context.ts";
-import type { Page } from "../../../src/etcd/rpc.ts";
+import type { PlainGet } from "../../../src/etcd/rpc.ts";
 import { type Invoke, putOperation, TestNode } from "../server/service/support.ts";
 
 class CheckedNode extends TestNode {
@@ -30,10 +30,10 @@ describe("etcd's API: maintenance", () => {
 
   function health(query = ""): readonly unknown[] {
     let response: readonly unknown[] = [];
-    const respond: Page["respond"] = (...parts) => {
+    const respond: PlainGet["respond"] = (...parts) => {
       response = parts;
     };
-    maintenanceHandlers["/health"]?.(context, { respond } as Page, new URLSearchParams(query));
+    maintenanceHandlers["/health"]?.(context, { respond } as PlainGet, new URLSearchParams(query));
     return response;
   }
 

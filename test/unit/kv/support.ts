@@ -9,8 +9,8 @@ import type { Command, Condition, Operation } from "../../../src/kv/command.ts";
 import { type MachineLimits, machineLimits } from "../../../src/kv/limits.ts";
 import {
   type AppliedBatch,
+  type ApplyOptions,
   applyBatch,
-  type BatchOptions,
   type MachineEntry,
   type OwnResult,
   type StateHashCheckpoint,
@@ -37,7 +37,7 @@ export function text(of: Uint8Array): string {
 }
 
 /** The options for applying a batch, without `readAhead` and `trim`. */
-export function options(limits: MachineLimits = machineLimits): Omit<BatchOptions, "readAhead" | "trim"> {
+export function options(limits: MachineLimits = machineLimits): Omit<ApplyOptions, "readAhead" | "trim"> {
   return { origin, crc32, codec: { encode, decode }, limits, changesMax: 4096, itemsPerStep: 2 };
 }
 

@@ -4,15 +4,15 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../src/base/errors/balsa-error.ts";
 import type { FreeSpace } from "../../../src/raft/types.ts";
-import { classifyFreeSpace, diskSpaceOf, isDiskFull, reserveOf } from "../../../src/storage/disk/disk-space.ts";
+import { classifyFreeSpace, isDiskFull, measureDiskSpace, reserveOf } from "../../../src/storage/disk/disk-space.ts";
 
 describe("disk space", () => {
   it("is what the file system reports, or null if it reports nothing", async () => {
     const { blocks, bsize } = statfsSync(tmpdir());
-    const space = await diskSpaceOf(tmpdir());
+    const space = await measureDiskSpace(tmpdir());
     expect(space?.totalBytes).to.equal(blocks * bsize);
     expect(space?.availableBytes).to.be.within(0, blocks * bsize);
-    expect(await diskSpaceOf("/nowhere/at/all")).to.equal(null);
+    expect(await measureDiskSpace("/nowhere/at/all")).to.equal(null);
   });
 
   it("is recognised as exhausted by the system's error code at any depth, and by LevelDB's message", () => {

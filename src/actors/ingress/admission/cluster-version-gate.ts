@@ -13,7 +13,7 @@ import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import type { IngressContext } from "../context.ts";
 import type { ConfigurationBarriers } from "../members/configuration-barriers.ts";
 import type { Barrier } from "../read-index.ts";
-import { type Rejection, rejection } from "../request.ts";
+import { type RequestRejection, rejection } from "../request.ts";
 
 /** How long a leader has to raise the version, once it has committed an entry. */
 const raiseMsMax = 1_000;
@@ -27,7 +27,7 @@ export function isVersionRaised({ limits, node }: View): boolean {
 }
 
 /** The error for a request that was never proposed, although a leader is known. */
-export function notRaised({ limits, node }: View): Rejection {
+export function notRaised({ limits, node }: View): RequestRejection {
   const { configuration, leaderId } = node.leadership;
   // A newcomer has no configuration until its copy of the data is complete, whatever the cluster's version.
   if (configuration.voters.length === 0)

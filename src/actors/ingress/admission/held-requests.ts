@@ -4,8 +4,8 @@
  */
 
 import type { IngressContext } from "../context.ts";
-import { type IngressRequest, type Rejection, shuttingDown, type Ticket } from "../request.ts";
-import type { Holder, Wait } from "../waits.ts";
+import { type IngressRequest, type RequestRejection, shuttingDown, type Ticket } from "../request.ts";
+import type { Wait, WaitHolder } from "../waits.ts";
 
 export interface HeldRequest<Request extends IngressRequest = IngressRequest> extends Wait {
   readonly request: Request;
@@ -13,12 +13,12 @@ export interface HeldRequest<Request extends IngressRequest = IngressRequest> ex
   readonly requestDeadlineMs: number;
 }
 
-export class HeldRequests<Request extends IngressRequest = IngressRequest> implements Holder {
+export class HeldRequests<Request extends IngressRequest = IngressRequest> implements WaitHolder {
   readonly #context: IngressContext;
-  readonly #rejectionOf: (request: Request) => Rejection;
+  readonly #rejectionOf: (request: Request) => RequestRejection;
 
   /** `rejectionOf` returns the error for a request whose hold has timed out. */
-  constructor(context: IngressContext, rejectionOf: (request: Request) => Rejection) {
+  constructor(context: IngressContext, rejectionOf: (request: Request) => RequestRejection) {
     this.#context = context;
     this.#rejectionOf = rejectionOf;
   }

@@ -10,8 +10,8 @@ import { clusterVersionMax } from "../../../storage/format/cluster-version.ts";
 import type { IngressContext } from "../context.ts";
 import type { ConfigurationBarriers } from "../members/configuration-barriers.ts";
 import type { Barrier } from "../read-index.ts";
-import { type IngressRequest, type Rejection, rejection, shuttingDown, type Ticket } from "../request.ts";
-import type { Holder } from "../waits.ts";
+import { type IngressRequest, type RequestRejection, rejection, shuttingDown, type Ticket } from "../request.ts";
+import type { WaitHolder } from "../waits.ts";
 import type { HeldRequest } from "./held-requests.ts";
 
 /** How long a leader has to hear from every member, and to raise the version. */
@@ -23,7 +23,7 @@ interface VersionWait extends HeldRequest {
   readonly barrier: Barrier | null;
 }
 
-export class VersionWaits implements Holder {
+export class VersionWaits implements WaitHolder {
   readonly #context: IngressContext;
   readonly #configurations: ConfigurationBarriers;
   #leaderSinceMs = 0;
@@ -89,7 +89,7 @@ function requirementOfRequest(request: IngressRequest): Requirement | undefined 
   return requirementOf(request.operation.transaction);
 }
 
-function rejectionOf({ feature, version }: Requirement): Rejection {
+function rejectionOf({ feature, version }: Requirement): RequestRejection {
   return rejection(
     "ROUTE_NOT_FOUND",
     `${feature} need cluster version ${version}: upgrade every member to Balsa 0.15 or later, and start or ` +

@@ -11,7 +11,7 @@ import type { LeadershipChanged, MemberProgress } from "../../protocol/ingress-r
 import type { JoiningMember, MemberChange } from "../request.ts";
 import { describeMember } from "./list.ts";
 
-export type Decision =
+export type MemberDecision =
   | { readonly kind: "done"; readonly body: object }
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly detail: string }
   | { readonly kind: "propose"; readonly step: ConfigurationStep }
@@ -42,9 +42,9 @@ const membersMax = 100;
  */
 const riskGraceMs = 2_000;
 
-const wait: Decision = { kind: "wait" };
+const wait: MemberDecision = { kind: "wait" };
 
-export function decide(change: MemberChange, inputs: DecisionInputs): Decision {
+export function decideMemberChange(change: MemberChange, inputs: DecisionInputs): MemberDecision {
   const { caller } = change;
   if (caller !== undefined && isRevoked(inputs.leadership.configuration, caller)) {
     // After a proposal, 401 would wrongly say that nothing was applied.
@@ -63,7 +63,7 @@ export function decide(change: MemberChange, inputs: DecisionInputs): Decision {
   }
 }
 
-function decideJoin(joining: JoiningMember, inputs: DecisionInputs): Decision {
+function decideJoin(joining: JoiningMember, inputs: DecisionInputs): MemberDecision {
   const { configuration } = inputs.leadership;
   const { nodeId } = joining;
   const existing = memberOf(configuration, nodeId);
@@ -105,7 +105,7 @@ function mayShareAddress({ policy }: Configuration, { incarnation }: { readonly 
   return policy !== undefined && incarnation !== "";
 }
 
-function decidePromote(nodeId: string, inputs: DecisionInputs): Decision {
+function decidePromote(nodeId: string, inputs: DecisionInputs): MemberDecision {
   const { configuration } = inputs.leadership;
   const existing = memberOf(configuration, nodeId);
   if (existing === null) return unknown(nodeId);
@@ -115,7 +115,7 @@ function decidePromote(nodeId: string, inputs: DecisionInputs): Decision {
 }
 
 /** The leader promotes the learner once it has caught up. An unreachable learner never becomes a voter. */
-function awaitPromotion(nodeId: string, { leadership, progress, unreachableMsMax }: DecisionInputs): Decision {
+function awaitPromotion(nodeId: string, { leadership, progress, unreachableMsMax }: DecisionInputs): MemberDecision {
   const reported = progress?.get(nodeId);
   if (reported === undefined) return wait;
   const raftAddr = memberOf(leadership.configuration, nodeId)?.raftAddr ?? "";
@@ -140,7 +140,7 @@ function removalStep({ nodeId, caller }: Removal, configuration: Configuration):
   return { kind: "remove", nodeId, ...(mayRejoin ? null : { revokes: true }) };
 }
 
-function decideRemove(removal: Removal, { leadership, progress, silent, accepted }: DecisionInputs): Decision {
+function decideRemove(removal: Removal, { leadership, progress, silent, accepted }: DecisionInputs): MemberDecision {
   const { nodeId } = removal;
   const { configuration, leaderId } = leadership;
   const step = removalStep(removal, configuration);
@@ -166,7 +166,7 @@ function decideRemove(removal: Removal, { leadership, progress, silent, accepted
  * Null once a majority of `voterCount` is alive and has responded since the request. Health alone is not enough, because
  * a voter stays healthy for an election timeout after it has failed.
  */
-function awaitMajority(alive: readonly string[], voterCount: number, silent: readonly string[]): Decision | null {
+function awaitMajority(alive: readonly string[], voterCount: number, silent: readonly string[]): MemberDecision | null {
   const awaited = alive.filter((id) => silent.includes(id));
   if ((alive.length - awaited.length) * 2 > voterCount) return null;
   const detail = `the quorum would depend on voters that have not responded since the request: ${awaited.join(", ")}`;
@@ -176,13 +176,13 @@ function awaitMajority(alive: readonly string[], voterCount: number, silent: rea
 /**
  * For the removal of a node that is not a member: success if this request proposed it, and otherwise MEMBER_NOT_FOUND.
  */
-export function decideAbsent(nodeId: string, accepted: boolean): Decision {
+export function decideAbsent(nodeId: string, accepted: boolean): MemberDecision {
   return accepted ? { kind: "done", body: { id: nodeId } } : unknown(nodeId);
 }
 
 type Update = Extract<MemberChange, { kind: "update" }>;
 
-function decideUpdate(change: Update, inputs: DecisionInputs): Decision {
+function decideUpdate(change: Update, inputs: DecisionInputs): MemberDecision {
   const { configuration } = inputs.leadership;
   const { nodeId } = change;
   const existing = memberOf(configuration, nodeId);
@@ -235,7 +235,7 @@ function standingAfter({ standing }: Member, { intent }: Update): Member["standi
 function riskOfMove(
   { nodeId, incarnation }: Update,
   { leadership, progress, silent, accepted }: DecisionInputs,
-): Decision | null {
+): MemberDecision | null {
   const { voters } = leadership.configuration;
   if (incarnation !== "" || accepted || voters.length === 1 || !voters.includes(nodeId)) return null;
   if (progress === null) return wait;
@@ -287,14 +287,14 @@ function replaceAdvice(
   );
 }
 
-function done({ leadership }: DecisionInputs, nodeId: string): Decision {
+function done({ leadership }: DecisionInputs, nodeId: string): MemberDecision {
   return { kind: "done", body: describeMember(leadership, nodeId) };
 }
 
-function unknown(nodeId: string): Decision {
+function unknown(nodeId: string): MemberDecision {
   return { kind: "refused", code: "MEMBER_NOT_FOUND", detail: `no member is called ${nodeId}` };
 }
 
-function exists(detail: string): Decision {
+function exists(detail: string): MemberDecision {
   return { kind: "refused", code: "MEMBER_EXISTS", detail };
 }

@@ -8,7 +8,7 @@ import type { Inspected, MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { IngressContext } from "../context.ts";
 import type { Barrier } from "../read-index.ts";
 import type { Ticket } from "../request.ts";
-import type { Holder, Wait } from "../waits.ts";
+import type { Wait, WaitHolder } from "../waits.ts";
 import { type ConfigurationBarriers, catchUpMsMax } from "./configuration-barriers.ts";
 import { describeMembers, type MemberList } from "./list.ts";
 
@@ -19,7 +19,7 @@ interface PendingList extends Wait {
 
 type OnProgress = (progress: readonly MemberProgress[]) => void;
 
-export class Inspections implements Holder {
+export class Inspections implements WaitHolder {
   readonly #context: IngressContext;
   readonly #configurations: ConfigurationBarriers;
   readonly #pending = new Set<PendingList>();

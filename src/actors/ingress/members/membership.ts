@@ -24,9 +24,9 @@ import { isVersionRaised, notRaised } from "../admission/cluster-version-gate.ts
 import type { IngressContext } from "../context.ts";
 import type { Barrier } from "../read-index.ts";
 import type { MemberChange, Ticket } from "../request.ts";
-import type { Holder, Wait } from "../waits.ts";
+import type { Wait, WaitHolder } from "../waits.ts";
 import type { ConfigurationBarriers } from "./configuration-barriers.ts";
-import { type Decision, decide, decideAbsent } from "./decision.ts";
+import { decideAbsent, decideMemberChange, type MemberDecision } from "./decision.ts";
 import type { LeaderView } from "./leader-view.ts";
 
 /** Maximum changes that wait at one node. The cluster applies them one at a time. */
@@ -61,7 +61,7 @@ interface PendingChange extends Wait {
   nextTransferMs: number;
   transfers: number;
   /** What blocks the change, and since when; null if nothing does. */
-  held: Extract<Decision, { kind: "hold" }> | null;
+  held: Extract<MemberDecision, { kind: "hold" }> | null;
   heldSinceMs: number;
   lastRejection: ProposalRejected["reason"] | null;
 }
@@ -72,7 +72,7 @@ export interface ChangeOptions {
   readonly unreachableMsMax: number;
 }
 
-export class Membership implements Holder {
+export class Membership implements WaitHolder {
   readonly #context: IngressContext;
   readonly #configurations: ConfigurationBarriers;
   readonly #view: LeaderView;
@@ -190,10 +190,10 @@ export class Membership implements Holder {
     const progress = this.#view.since(admittedMs);
     const silent = this.#view.silentSince(admittedMs);
     const accepted = pending.accepted > 0;
-    this.#carryOut(pending, decide(change, { leadership, progress, silent, accepted, unreachableMsMax }));
+    this.#carryOut(pending, decideMemberChange(change, { leadership, progress, silent, accepted, unreachableMsMax }));
   }
 
-  #carryOut(pending: PendingChange, decision: Decision): void {
+  #carryOut(pending: PendingChange, decision: MemberDecision): void {
     if (decision.kind !== "hold") pending.held = null;
     switch (decision.kind) {
       case "done":
@@ -254,7 +254,7 @@ export class Membership implements Holder {
     out.toRaft.push({ kind: "transferLeadership", transferee });
   }
 
-  #hold(pending: PendingChange, decision: Extract<Decision, { kind: "hold" }>): void {
+  #hold(pending: PendingChange, decision: Extract<MemberDecision, { kind: "hold" }>): void {
     // This error says that nothing was applied, which is unknown while a proposal is in flight.
     if (decision.code === "QUORUM_AT_RISK" && pending.proposalId !== 0) return;
     const { nowMs } = this.#context.node;

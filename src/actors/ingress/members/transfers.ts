@@ -11,7 +11,7 @@ import type { MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { IngressContext } from "../context.ts";
 import type { Barrier, ConfirmedReads } from "../read-index.ts";
 import type { Ticket } from "../request.ts";
-import type { Holder, Wait } from "../waits.ts";
+import type { Wait, WaitHolder } from "../waits.ts";
 import { type ConfigurationBarriers, catchUpMsMax } from "./configuration-barriers.ts";
 import type { Inspections } from "./inspections.ts";
 import type { LeaderView } from "./leader-view.ts";
@@ -51,7 +51,7 @@ interface PendingTransfer extends Wait {
   isCaughtUp: boolean;
 }
 
-export class Transfers implements Holder {
+export class Transfers implements WaitHolder {
   readonly #context: IngressContext;
   readonly #reads: ConfirmedReads;
   readonly #configurations: ConfigurationBarriers;

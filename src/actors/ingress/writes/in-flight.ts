@@ -5,7 +5,7 @@
 
 import { IdMap } from "../../../base/async/id-map.ts";
 import { assert } from "../../../base/errors/assert.ts";
-import type { Batch, PendingWrite } from "./batch.ts";
+import type { PendingWrite, WriteBatch } from "./batch.ts";
 
 export interface InFlightLimits {
   readonly proposalsInFlightMax: number;
@@ -14,7 +14,7 @@ export interface InFlightLimits {
 
 export class InFlightBatches {
   readonly #limits: InFlightLimits;
-  readonly #batches = new IdMap<Batch>();
+  readonly #batches = new IdMap<WriteBatch>();
   #slots = 0;
   #bytes = 0;
   #newestId = 0;
@@ -37,23 +37,23 @@ export class InFlightBatches {
     return this.#slots < this.#limits.proposalsInFlightMax && this.#bytes < this.#limits.proposedBytesMax;
   }
 
-  get(proposalId: number): Batch | undefined {
+  get(proposalId: number): WriteBatch | undefined {
     return this.#batches.get(proposalId);
   }
 
   /** Oldest first. */
-  values(): Iterable<Batch> {
+  values(): Iterable<WriteBatch> {
     return this.#batches.values();
   }
 
-  add(batch: Batch): void {
+  add(batch: WriteBatch): void {
     this.#newestId = batch.proposalId;
     this.#batches.add(batch.proposalId, batch);
     this.#setUsage(batch, batch.open, batch.openBytes);
   }
 
   /** Raft has accepted the batch. From now on, each decided write frees its slot at once. */
-  onAccepted(batch: Batch, nowMs: number): void {
+  onAccepted(batch: WriteBatch, nowMs: number): void {
     if (batch.accepted) return;
     batch.accepted = true;
     batch.acceptedAtMs = nowMs;
@@ -64,19 +64,19 @@ export class InFlightBatches {
    * Removes a decided write. Its slot is freed once raft has accepted the batch: until then raft may still have to read
    * it.
    */
-  removeWrite(batch: Batch, { command }: PendingWrite): void {
+  removeWrite(batch: WriteBatch, { command }: PendingWrite): void {
     batch.open--;
     batch.openBytes -= command.length;
     if (batch.accepted) this.#setUsage(batch, batch.open, batch.openBytes);
   }
 
   /** Removes a batch that raft no longer has. */
-  drop(batch: Batch): void {
+  drop(batch: WriteBatch): void {
     this.#batches.delete(batch.proposalId);
     this.#setUsage(batch, 0, 0);
   }
 
-  #setUsage(batch: Batch, slots: number, bytes: number): void {
+  #setUsage(batch: WriteBatch, slots: number, bytes: number): void {
     this.#slots += slots - batch.slots;
     this.#bytes += bytes - batch.bytes;
     batch.slots = slots;

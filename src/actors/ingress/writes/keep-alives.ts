@@ -8,7 +8,7 @@ import { keepAliveLeasesMax } from "../../../kv/limits.ts";
 import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import type { IngressContext } from "../context.ts";
 import type { Ticket } from "../request.ts";
-import type { Holder, Wait } from "../waits.ts";
+import type { Wait, WaitHolder } from "../waits.ts";
 import type { PendingWrite } from "./batch.ts";
 import { deadlineRejection } from "./outcome.ts";
 import { leaseChangedBy, type Proposals } from "./proposals.ts";
@@ -21,7 +21,7 @@ interface PendingKeepAlive extends Wait {
 
 const notProposed = { batch: null, inDoubt: false, rejected: false };
 
-export class KeepAlives implements Holder {
+export class KeepAlives implements WaitHolder {
   readonly #context: IngressContext;
   readonly #writes: Proposals;
   /** The keep-alives of this step. */

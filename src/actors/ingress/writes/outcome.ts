@@ -9,15 +9,24 @@ import { seeSymptom } from "../../../base/errors/symptoms.ts";
 import type { Result, Rejection as ResultRefusal } from "../../../kv/result.ts";
 import { isVersionRaised, notRaised } from "../admission/cluster-version-gate.ts";
 import type { IngressContext } from "../context.ts";
-import { type Outcome, type Rejection, rejection, shuttingDown } from "../request.ts";
+import { type RequestOutcome, type RequestRejection, rejection, shuttingDown } from "../request.ts";
 import type { PendingWrite } from "./batch.ts";
 
-export const queueFull: Rejection = rejection("OVERLOADED", "too many bytes wait to be written at this node");
-export const queuedTooLong: Rejection = rejection("OVERLOADED", "too many bytes were ahead of the write at this node");
-export const leaderFull: Rejection = rejection("OVERLOADED", "the leader has reached its limit of uncommitted bytes");
-export const overtaken: Rejection = rejection("LEADERSHIP_LOST", "a snapshot overtook the write");
-export const removedBefore: Rejection = rejection("NO_LEADER", "this node was removed from the cluster: ask a member");
-export const removedMeanwhile: Rejection = rejection(
+export const queueFull: RequestRejection = rejection("OVERLOADED", "too many bytes wait to be written at this node");
+export const queuedTooLong: RequestRejection = rejection(
+  "OVERLOADED",
+  "too many bytes were ahead of the write at this node",
+);
+export const leaderFull: RequestRejection = rejection(
+  "OVERLOADED",
+  "the leader has reached its limit of uncommitted bytes",
+);
+export const overtaken: RequestRejection = rejection("LEADERSHIP_LOST", "a snapshot overtook the write");
+export const removedBefore: RequestRejection = rejection(
+  "NO_LEADER",
+  "this node was removed from the cluster: ask a member",
+);
+export const removedMeanwhile: RequestRejection = rejection(
   "LEADERSHIP_LOST",
   "this node was removed from the cluster meanwhile",
 );
@@ -47,12 +56,12 @@ const appliesToOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partia
 };
 
 /** The outcome of a write whose result has arrived. */
-export function outcomeOf({ inDoubt }: PendingWrite, revision: number, result: Result): Outcome {
+export function outcomeOf({ inDoubt }: PendingWrite, revision: number, result: Result): RequestOutcome {
   return inDoubt && appliesToOneCopy[result.kind] === true ? overtaken : { kind: "applied", revision, result };
 }
 
 /** Replaces a "not applied" error with LEADERSHIP_LOST if the write may have been executed. */
-export function rejectionFor({ inDoubt }: PendingWrite, error: Rejection): Rejection {
+export function rejectionFor({ inDoubt }: PendingWrite, error: RequestRejection): RequestRejection {
   const isUncertain = inDoubt && errorKinds[error.code].outcome === "not-applied";
   return isUncertain ? rejection("LEADERSHIP_LOST", error.detail) : error;
 }
@@ -62,7 +71,7 @@ export function deadlineRejection(
   write: Pick<PendingWrite, "batch" | "inDoubt" | "rejected">,
   context: Pick<IngressContext, "limits" | "node">,
   stopping: boolean,
-): Rejection {
+): RequestRejection {
   if (write.batch !== null || write.inDoubt) return timedOut;
   if (stopping) return shuttingDown;
   if (write.rejected || context.node.leadership.leaderId === null) return leaderless;

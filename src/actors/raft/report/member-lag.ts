@@ -9,7 +9,7 @@
 import type { LogIndex } from "../../../raft/types.ts";
 
 /** A member's distance from its leader at one instant. */
-export interface Gap {
+export interface LeaderGap {
   /** The last entry that the member has both stored and applied. */
   readonly position: LogIndex;
   /** The leader's applied index. */
@@ -22,17 +22,21 @@ export interface Gap {
 
 export interface Lag {
   /** The gap at the start of the current window. */
-  start: Gap;
+  start: LeaderGap;
   elapsedMs: number;
   /** Stays true until the member reaches a target, so that the alarm does not flap while it catches up. */
   isLagging: boolean;
 }
 
-export function createLag(start: Gap): Lag {
+export function createLag(start: LeaderGap): Lag {
   return { start, elapsedMs: 0, isLagging: false };
 }
 
-export function advanceLag(lag: Lag, gap: Gap, time: { readonly passedMs: number; readonly windowMs: number }): void {
+export function advanceLag(
+  lag: Lag,
+  gap: LeaderGap,
+  time: { readonly passedMs: number; readonly windowMs: number },
+): void {
   lag.elapsedMs += time.passedMs;
   if (gap.position >= lag.start.target) lag.isLagging = false;
   else if (lag.elapsedMs < time.windowMs) return;
@@ -42,7 +46,7 @@ export function advanceLag(lag: Lag, gap: Gap, time: { readonly passedMs: number
 }
 
 /** Compares bytes, because entries differ in size. Only their number is known once the log is compacted. */
-function hasGained(before: Gap, after: Gap): boolean {
+function hasGained(before: LeaderGap, after: LeaderGap): boolean {
   if (before.isInLog && after.isInLog) return after.bytes < before.bytes;
   return after.target - after.position < before.target - before.position;
 }

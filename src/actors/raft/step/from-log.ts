@@ -15,7 +15,7 @@ import { logBytesWithin } from "./spare-space.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
 /** Whether the message may wait for the next step, because it has no immediate consequence. */
-export function mayDefer({ core }: RaftActorState, message: LogToRaft): boolean {
+export function mayDeferLogMessage({ core }: RaftActorState, message: LogToRaft): boolean {
   return message.kind === "persisted" && core !== null && isRoutineWrite(core, message.lastIndex);
 }
 

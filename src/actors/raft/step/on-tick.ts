@@ -18,7 +18,7 @@ import { expireInspections } from "./inspection.ts";
 import { tickSpace } from "./space.ts";
 import { tickSpare } from "./spare-space.ts";
 
-export function onTick(
+export function onActorTick(
   state: RaftActorState,
   effects: RaftActorEffects,
   { nowMs, leases, hasHeartbeat }: Pick<StepSample, "nowMs" | "leases"> & { readonly hasHeartbeat: boolean },

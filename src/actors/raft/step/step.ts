@@ -19,7 +19,7 @@ import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, t
 import { isBarred, onBarredMessage } from "../revoked-peers.ts";
 import type { RaftActorState } from "../state.ts";
 import { applyEffects } from "./apply-effects.ts";
-import { logAllowanceDuringCopy, onSnapshotCost, prepareCatchUp, tickHistory } from "./catch-up.ts";
+import { logAllowanceDuringCopy, onSnapshotEstimate, prepareCatchUp, tickHistory } from "./catch-up.ts";
 import { onLeadershipChanged } from "./comparison.ts";
 import { onIngress } from "./from-ingress.ts";
 import { onLog, onLogAllowance } from "./from-log.ts";
@@ -27,7 +27,7 @@ import { onService } from "./from-peer.ts";
 import { onAppliedIndex, onStore } from "./from-store.ts";
 import { reportToLeader, sendAwaitNotice } from "./health.ts";
 import { recordLeaderIncarnation } from "./known-incarnation.ts";
-import { confirmFreshness, onTick } from "./on-tick.ts";
+import { confirmFreshness, onActorTick } from "./on-tick.ts";
 import { removeOldSnapshots, takeSnapshotWhenShrunk } from "./snapshot-files.ts";
 import { protectLastSpace } from "./space.ts";
 import { bootWhenOpened } from "./start-core.ts";
@@ -91,7 +91,7 @@ function processInputs(
   for (const input of inputs) if (input.kind === "fromIngress") onIngress(state, input.message, effects, sample);
   const { nowMs, leases } = sample;
   const hasHeartbeat = inputs.some(isHeartbeat);
-  if (hasTick) onTick(state, effects, { nowMs, leases, hasHeartbeat });
+  if (hasTick) onActorTick(state, effects, { nowMs, leases, hasHeartbeat });
   else if (hasHeartbeat) confirmFreshness(state, nowMs, hasHeartbeat);
   return { hasTick, hasHeartbeat, isDeferralOver };
 }
@@ -113,7 +113,7 @@ function finishStep(
     tickWallClock(state, core, effects, { nowMs, wallMs });
     if (history !== undefined) tickHistory(state, core, history, effects);
   }
-  onSnapshotCost(state, sample.snapshotCost ?? 0, sample.changesPerEntry ?? 0);
+  onSnapshotEstimate(state, sample.snapshotCost ?? 0, sample.changesPerEntry ?? 0);
   if (stateAwaited) sendAwaitNotice(state, core, effects, nowMs);
 
   // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.

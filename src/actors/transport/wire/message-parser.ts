@@ -10,14 +10,14 @@ import type { NodeId } from "../../../raft/types.ts";
 import { parseConfigurationChange, snapshotFromWire } from "../../../storage/format/configuration.ts";
 import { entriesFromPeer } from "../../../storage/format/entries.ts";
 import {
-  booleanOf,
-  byteArrayOf,
-  enumOf,
-  integerOf,
-  listOf,
-  nodeIdOf,
-  tupleOf,
-  uintOf,
+  parseBooleanField,
+  parseByteArray,
+  parseEnum,
+  parseInteger,
+  parseListField,
+  parseNodeId,
+  parseTuple,
+  parseUint,
 } from "../../../storage/format/field.ts";
 import type { LinkLimits } from "./limits.ts";
 import { messageKinds, messageToWire, proposalKinds, proposalRejections } from "./message-writer.ts";
@@ -51,7 +51,7 @@ export function parsePeerMessage(
   link: { readonly from: NodeId; readonly to: NodeId },
   limits: Pick<LinkLimits, "entries">,
 ): PeerMessage {
-  const wire = listOf(value, "message");
+  const wire = parseListField(value, "message");
   const service = serviceFromWire(wire);
   if (service !== undefined) return { kind: "service", message: service };
   if (wire[0] !== messageKinds.appendEntriesRequest) {
@@ -61,7 +61,7 @@ export function parsePeerMessage(
   }
   // Check sender and recipient before parsing the entries, which may be many.
   if (wire[1] !== link.from || wire[2] !== link.to) checkDirection(envelopeOf(wire), link);
-  return { kind: "core", message: messageFromWire(wire, limits), entries: byteArrayOf(wire[7], "entries") };
+  return { kind: "core", message: messageFromWire(wire, limits), entries: parseByteArray(wire[7], "entries") };
 }
 
 function checkDirection(message: Envelope, link: { readonly from: NodeId; readonly to: NodeId }): void {
@@ -77,7 +77,7 @@ function checkDirection(message: Envelope, link: { readonly from: NodeId; readon
  * `CodecError`.
  */
 export function messageFromWire(value: unknown, limits: Pick<LinkLimits, "entries">): Message {
-  const wire = listOf(value, "message");
+  const wire = parseListField(value, "message");
   const parse = parsersByCode.get(wire[0]);
   if (parse === undefined) throw new CodecError("an unknown kind of message", 0);
   return parse(wire, limits);
@@ -88,101 +88,101 @@ type Parser<Parsed = Message> = (wire: readonly unknown[], limits: Pick<LinkLimi
 const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { readonly kind: Kind }>> } = {
   appendEntriesRequest: appendEntriesFrom,
   appendEntriesMatched(wire) {
-    const matchIndex = uintOf(tupleOf(wire, 5, "appendEntriesMatched")[4], "matchIndex");
+    const matchIndex = parseUint(parseTuple(wire, 5, "appendEntriesMatched")[4], "matchIndex");
     const { from, to, term } = envelopeOf(wire);
     return { kind: "appendEntriesMatched", from, to, term, matchIndex };
   },
   appendEntriesRejected(wire) {
-    const [, , , , prevLogIndex, term, index] = tupleOf(wire, 7, "appendEntriesRejected");
-    const hint = { term: uintOf(term, "hint.term"), index: uintOf(index, "hint.index") };
+    const [, , , , prevLogIndex, term, index] = parseTuple(wire, 7, "appendEntriesRejected");
+    const hint = { term: parseUint(term, "hint.term"), index: parseUint(index, "hint.index") };
     return {
       kind: "appendEntriesRejected",
       ...envelopeOf(wire),
-      prevLogIndex: uintOf(prevLogIndex, "prevLogIndex"),
+      prevLogIndex: parseUint(prevLogIndex, "prevLogIndex"),
       hint,
     };
   },
   heartbeatRequest(wire) {
-    tupleOf(wire, 6, "heartbeatRequest");
+    parseTuple(wire, 6, "heartbeatRequest");
     const { from, to, term } = envelopeOf(wire);
-    const leaderCommit = uintOf(wire[4], "leaderCommit");
-    return { kind: "heartbeatRequest", from, to, term, leaderCommit, readRound: uintOf(wire[5], "readRound") };
+    const leaderCommit = parseUint(wire[4], "leaderCommit");
+    return { kind: "heartbeatRequest", from, to, term, leaderCommit, readRound: parseUint(wire[5], "readRound") };
   },
   heartbeatResponse(wire) {
-    const readRound = uintOf(tupleOf(wire, 5, "heartbeatResponse")[4], "readRound");
+    const readRound = parseUint(parseTuple(wire, 5, "heartbeatResponse")[4], "readRound");
     const { from, to, term } = envelopeOf(wire);
     return { kind: "heartbeatResponse", from, to, term, readRound };
   },
   installSnapshotRequest(wire) {
-    const [, , , , snapshot] = tupleOf(wire, 5, "installSnapshotRequest");
+    const [, , , , snapshot] = parseTuple(wire, 5, "installSnapshotRequest");
     return { kind: "installSnapshotRequest", ...envelopeOf(wire), snapshot: snapshotFromWire(snapshot) };
   },
   preVoteRequest(wire) {
-    tupleOf(wire, 8, "preVoteRequest");
+    parseTuple(wire, 8, "preVoteRequest");
     return { kind: "preVoteRequest", ...envelopeOf(wire), ...committedOf(wire), ...lastLogOf(wire) };
   },
   requestVoteRequest(wire) {
-    const [, , , , , , , , leadershipTransfer] = tupleOf(wire, 9, "requestVoteRequest");
+    const [, , , , , , , , leadershipTransfer] = parseTuple(wire, 9, "requestVoteRequest");
     return {
       kind: "requestVoteRequest",
       ...envelopeOf(wire),
       ...committedOf(wire),
       ...lastLogOf(wire),
-      leadershipTransfer: booleanOf(leadershipTransfer, "leadershipTransfer"),
+      leadershipTransfer: parseBooleanField(leadershipTransfer, "leadershipTransfer"),
     };
   },
   preVoteResponse(wire) {
-    const voteGranted = booleanOf(tupleOf(wire, 7, "preVoteResponse")[6], "voteGranted");
+    const voteGranted = parseBooleanField(parseTuple(wire, 7, "preVoteResponse")[6], "voteGranted");
     return { kind: "preVoteResponse", ...envelopeOf(wire), ...committedOf(wire), voteGranted };
   },
   requestVoteResponse(wire) {
-    const voteGranted = booleanOf(tupleOf(wire, 7, "requestVoteResponse")[6], "voteGranted");
+    const voteGranted = parseBooleanField(parseTuple(wire, 7, "requestVoteResponse")[6], "voteGranted");
     return { kind: "requestVoteResponse", ...envelopeOf(wire), ...committedOf(wire), voteGranted };
   },
   timeoutNowRequest(wire) {
-    tupleOf(wire, 4, "timeoutNowRequest");
+    parseTuple(wire, 4, "timeoutNowRequest");
     return { kind: "timeoutNowRequest", ...envelopeOf(wire) };
   },
   transferRequest(wire) {
-    const [, , , , transferee] = tupleOf(wire, 5, "transferRequest");
-    return { kind: "transferRequest", ...envelopeOf(wire), transferee: nodeIdOf(transferee, "transferee") };
+    const [, , , , transferee] = parseTuple(wire, 5, "transferRequest");
+    return { kind: "transferRequest", ...envelopeOf(wire), transferee: parseNodeId(transferee, "transferee") };
   },
   forwardedProposal(wire) {
     const proposal = proposalFrom(wire);
     return {
       kind: "forwardedProposal",
       ...envelopeOf(wire),
-      proposalId: integerOf(wire[4], "proposalId"),
+      proposalId: parseInteger(wire[4], "proposalId"),
       proposal,
     };
   },
   forwardedProposalRejected(wire) {
-    const [, , , , proposalId, reason] = tupleOf(wire, 6, "forwardedProposalRejected");
+    const [, , , , proposalId, reason] = parseTuple(wire, 6, "forwardedProposalRejected");
     return {
       kind: "forwardedProposalRejected",
       ...envelopeOf(wire),
-      proposalId: integerOf(proposalId, "proposalId"),
-      reason: enumOf(reason, proposalRejections, "reason"),
+      proposalId: parseInteger(proposalId, "proposalId"),
+      reason: parseEnum(reason, proposalRejections, "reason"),
     };
   },
   readIndexRequest(wire) {
-    const readId = integerOf(tupleOf(wire, 5, "readIndexRequest")[4], "readId");
+    const readId = parseInteger(parseTuple(wire, 5, "readIndexRequest")[4], "readId");
     const { from, to, term } = envelopeOf(wire);
     return { kind: "readIndexRequest", from, to, term, readId };
   },
   leaseReadRequest(wire) {
-    const [, , , , readId] = tupleOf(wire, 5, "leaseReadRequest");
-    return { kind: "leaseReadRequest", ...envelopeOf(wire), readId: integerOf(readId, "readId") };
+    const [, , , , readId] = parseTuple(wire, 5, "leaseReadRequest");
+    return { kind: "leaseReadRequest", ...envelopeOf(wire), readId: parseInteger(readId, "readId") };
   },
   readIndexResponse(wire) {
-    tupleOf(wire, 6, "readIndexResponse");
+    parseTuple(wire, 6, "readIndexResponse");
     const { from, to, term } = envelopeOf(wire);
-    const readId = integerOf(wire[4], "readId");
-    return { kind: "readIndexResponse", from, to, term, readId, readIndex: uintOf(wire[5], "readIndex") };
+    const readId = parseInteger(wire[4], "readId");
+    return { kind: "readIndexResponse", from, to, term, readId, readIndex: parseUint(wire[5], "readIndex") };
   },
   removalNotice(wire) {
-    const [, , , , appliedIndex] = tupleOf(wire, 5, "removalNotice");
-    return { kind: "removalNotice", ...envelopeOf(wire), appliedIndex: uintOf(appliedIndex, "appliedIndex") };
+    const [, , , , appliedIndex] = parseTuple(wire, 5, "removalNotice");
+    return { kind: "removalNotice", ...envelopeOf(wire), appliedIndex: parseUint(appliedIndex, "appliedIndex") };
   },
   rollbackCheckRequest(wire) {
     return { ...envelopeOf(wire), ...rollbackCheckRequestFrom(wire) };
@@ -200,12 +200,12 @@ const parsersByCode = new Map<unknown, Parser>(
 );
 
 function appendEntriesFrom(value: readonly unknown[], limits: Pick<LinkLimits, "entries">): AppendEntriesRequest {
-  const wire = tupleOf(value, 8, "appendEntriesRequest");
+  const wire = parseTuple(value, 8, "appendEntriesRequest");
   const { from, to, term } = envelopeOf(wire);
-  const prevLogIndex = uintOf(wire[4], "prevLogIndex");
-  const prevLogTerm = uintOf(wire[5], "prevLogTerm");
-  const leaderCommit = uintOf(wire[6], "leaderCommit");
-  const entries = entriesFromPeer(byteArrayOf(wire[7], "entries"), prevLogIndex + 1, limits.entries);
+  const prevLogIndex = parseUint(wire[4], "prevLogIndex");
+  const prevLogTerm = parseUint(wire[5], "prevLogTerm");
+  const leaderCommit = parseUint(wire[6], "leaderCommit");
+  const entries = entriesFromPeer(parseByteArray(wire[7], "entries"), prevLogIndex + 1, limits.entries);
   // Terms in a leader's log never decrease, and never exceed the leader's own (§5.3).
   const first = entries[0];
   const last = entries.at(-1);
@@ -216,18 +216,18 @@ function appendEntriesFrom(value: readonly unknown[], limits: Pick<LinkLimits, "
 
 function proposalFrom(wire: readonly unknown[]): Proposal {
   if (wire[5] === proposalKinds.configuration) {
-    const [, , , , , , change] = tupleOf(wire, 7, "forwardedProposal");
+    const [, , , , , , change] = parseTuple(wire, 7, "forwardedProposal");
     return { kind: "configuration", change: parseConfigurationChange(change) };
   }
   if (wire[5] !== proposalKinds.commands) throw new CodecError("an unknown kind of proposal", 0);
-  const [, , , , , , slab, ends] = tupleOf(wire, 8, "forwardedProposal");
-  return { kind: "commands", commands: commandsOf(byteArrayOf(slab, "slab"), listOf(ends, "ends")) };
+  const [, , , , , , slab, ends] = parseTuple(wire, 8, "forwardedProposal");
+  return { kind: "commands", commands: commandsOf(parseByteArray(slab, "slab"), parseListField(ends, "ends")) };
 }
 
 function commandsOf(slab: Uint8Array, ends: readonly unknown[]): readonly Uint8Array[] {
   let start = 0;
   const commands = ends.map((value) => {
-    const end = uintOf(value, "end");
+    const end = parseUint(value, "end");
     if (end < start || end > slab.length) throw new CodecError("a command outside its slab", 0);
     const command = slab.subarray(start, end);
     start = end;
@@ -238,13 +238,13 @@ function commandsOf(slab: Uint8Array, ends: readonly unknown[]): readonly Uint8A
 }
 
 function envelopeOf(wire: readonly unknown[]): Envelope {
-  return { from: nodeIdOf(wire[1], "from"), to: nodeIdOf(wire[2], "to"), term: uintOf(wire[3], "term") };
+  return { from: parseNodeId(wire[1], "from"), to: parseNodeId(wire[2], "to"), term: parseUint(wire[3], "term") };
 }
 
 function lastLogOf(wire: readonly unknown[]): { readonly lastLogIndex: number; readonly lastLogTerm: number } {
-  return { lastLogIndex: uintOf(wire[6], "lastLogIndex"), lastLogTerm: uintOf(wire[7], "lastLogTerm") };
+  return { lastLogIndex: parseUint(wire[6], "lastLogIndex"), lastLogTerm: parseUint(wire[7], "lastLogTerm") };
 }
 
 function committedOf(wire: readonly unknown[]): Pick<CampaignMessage, "committed"> {
-  return { committed: { index: uintOf(wire[4], "committed.index"), term: uintOf(wire[5], "committed.term") } };
+  return { committed: { index: parseUint(wire[4], "committed.index"), term: parseUint(wire[5], "committed.term") } };
 }

@@ -9,7 +9,7 @@
 import { decodeUntrusted } from "../../../base/cbor/codec.ts";
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import type { Term } from "../../../raft/types.ts";
-import { listOf, uintOf } from "../../../storage/format/field.ts";
+import { parseListField, parseUint } from "../../../storage/format/field.ts";
 import { encodeFrame } from "./frame.ts";
 import type { LinkLimits } from "./limits.ts";
 
@@ -28,8 +28,8 @@ export function encodeReceipt({ cause, term }: Receipt): Uint8Array {
 
 /** Throws `CodecError`. */
 export function parseReceipt(frame: Uint8Array, limits: LinkLimits): Receipt {
-  const [position = 0, term = 0] = listOf(decodeUntrusted(frame, limits.codec), "receipt");
-  const cause = causes[uintOf(position, "cause")];
+  const [position = 0, term = 0] = parseListField(decodeUntrusted(frame, limits.codec), "receipt");
+  const cause = causes[parseUint(position, "cause")];
   if (cause === undefined) throw new CodecError("not the cause of a receipt", 0);
-  return { cause, term: uintOf(term, "term") };
+  return { cause, term: parseUint(term, "term") };
 }

@@ -13,7 +13,14 @@ import type {
 } from "../../../raft/message.ts";
 import type { History, ProcessStart } from "../../../raft/rollback/record.ts";
 import { membersMax } from "../../../storage/format/configuration.ts";
-import { booleanOf, incarnationOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
+import {
+  parseBooleanField,
+  parseIncarnation,
+  parseListField,
+  parseNodeId,
+  parseTuple,
+  parseUint,
+} from "../../../storage/format/field.ts";
 
 /** More terms than any node stores in its history. */
 const historyTermsMax = 256;
@@ -58,50 +65,50 @@ export function rollbackMessageToWire(message: RollbackMessage): readonly unknow
  * Throws `CodecError` for anything that `rollbackMessageToWire` does not write, as do the response and notice parsers.
  */
 export function rollbackCheckRequestFrom(wire: readonly unknown[]): WithoutEnvelope<RollbackCheckRequest> {
-  const [, , , , lastIndex, start, startsBefore, isRolledBack] = tupleOf(wire, 8, "rollbackCheckRequest");
+  const [, , , , lastIndex, start, startsBefore, isRolledBack] = parseTuple(wire, 8, "rollbackCheckRequest");
   return {
     kind: "rollbackCheckRequest",
-    lastIndex: uintOf(lastIndex, "lastIndex"),
+    lastIndex: parseUint(lastIndex, "lastIndex"),
     start: startFrom(start) ?? { number: 0, token: 0 },
     startsBefore: membersOf(startsBefore, "startsBefore").flatMap((value) => startFrom(value) ?? []),
-    isRolledBack: booleanOf(isRolledBack, "isSetBack"),
+    isRolledBack: parseBooleanField(isRolledBack, "isSetBack"),
   };
 }
 
 export function rollbackCheckResponseFrom(wire: readonly unknown[]): WithoutEnvelope<RollbackCheckResponse> {
-  const [, , , , token, hasLostData, durableTerm, durableIndex, recordedStart, lastTerm, lastIndex, ...more] = tupleOf(
-    wire,
-    wire.length > 14 ? 15 : 14,
-    "rollbackCheckResponse",
-  );
+  const [, , , , token, hasLostData, durableTerm, durableIndex, recordedStart, lastTerm, lastIndex, ...more] =
+    parseTuple(wire, wire.length > 14 ? 15 : 14, "rollbackCheckResponse");
   const [committedTerm, committedIndex, voters, history] = more;
   return {
     kind: "rollbackCheckResponse",
-    token: uintOf(token, "token"),
-    hasLostData: booleanOf(hasLostData, "holdsLess"),
-    durablePosition: { term: uintOf(durableTerm, "reach.term"), index: uintOf(durableIndex, "reach.index") },
+    token: parseUint(token, "token"),
+    hasLostData: parseBooleanField(hasLostData, "holdsLess"),
+    durablePosition: { term: parseUint(durableTerm, "reach.term"), index: parseUint(durableIndex, "reach.index") },
     recordedStart: startFrom(recordedStart),
-    last: { term: uintOf(lastTerm, "last.term"), index: uintOf(lastIndex, "last.index") },
+    last: { term: parseUint(lastTerm, "last.term"), index: parseUint(lastIndex, "last.index") },
     committed: {
-      term: uintOf(committedTerm, "committed.term"),
-      index: uintOf(committedIndex, "committed.index"),
+      term: parseUint(committedTerm, "committed.term"),
+      index: parseUint(committedIndex, "committed.index"),
     },
     voters: membersOf(voters, "voters").map((value) => {
-      const [nodeId, incarnation] = tupleOf(value, 2, "voter");
-      return { nodeId: nodeIdOf(nodeId, "voter id"), incarnation: incarnationOf(incarnation, "voter incarnation") };
+      const [nodeId, incarnation] = parseTuple(value, 2, "voter");
+      return {
+        nodeId: parseNodeId(nodeId, "voter id"),
+        incarnation: parseIncarnation(incarnation, "voter incarnation"),
+      };
     }),
     ...(wire.length > 14 ? { history: historyFrom(history) } : {}),
   };
 }
 
 export function peerRecordsNoticeFrom(wire: readonly unknown[]): WithoutEnvelope<PeerRecordsNotice> {
-  const [, , , , value, history] = tupleOf(wire, wire.length > 5 ? 6 : 5, "peerRecordsNotice");
+  const [, , , , value, history] = parseTuple(wire, wire.length > 5 ? 6 : 5, "peerRecordsNotice");
   const durablePositions = membersOf(value, "reaches").map((row) => {
-    const [nodeId, incarnation, index] = tupleOf(row, 3, "reach");
+    const [nodeId, incarnation, index] = parseTuple(row, 3, "reach");
     return {
-      nodeId: nodeIdOf(nodeId, "reach id"),
-      incarnation: incarnationOf(incarnation, "reach incarnation"),
-      index: uintOf(index, "reach index"),
+      nodeId: parseNodeId(nodeId, "reach id"),
+      incarnation: parseIncarnation(incarnation, "reach incarnation"),
+      index: parseUint(index, "reach index"),
     };
   });
   return { kind: "peerRecordsNotice", durablePositions, ...(wire.length > 5 ? { history: historyFrom(history) } : {}) };
@@ -120,27 +127,27 @@ function historyToWire(history: History | undefined): readonly unknown[] {
 }
 
 function historyFrom(value: unknown): History {
-  const [ownToken, committedTerm, committedIndex, list, isAlone] = tupleOf(value, 5, "history");
-  const rows = listOf(list, "history terms");
+  const [ownToken, committedTerm, committedIndex, list, isAlone] = parseTuple(value, 5, "history");
+  const rows = parseListField(list, "history terms");
   if (rows.length > historyTermsMax) throw new CodecError(`a history of more than ${historyTermsMax} terms`, 0);
   return {
-    token: uintOf(ownToken, "history token"),
-    committed: { term: uintOf(committedTerm, "history term"), index: uintOf(committedIndex, "history index") },
-    isAlone: booleanOf(isAlone, "history isAlone"),
+    token: parseUint(ownToken, "history token"),
+    committed: { term: parseUint(committedTerm, "history term"), index: parseUint(committedIndex, "history index") },
+    isAlone: parseBooleanField(isAlone, "history isAlone"),
     terms: rows.map((row) => {
-      const [term, token, firstIndex, previousTerm] = tupleOf(row, 4, "committed term");
+      const [term, token, firstIndex, previousTerm] = parseTuple(row, 4, "committed term");
       return {
-        term: uintOf(term, "committed term"),
-        token: uintOf(token, "committed term token"),
-        firstIndex: uintOf(firstIndex, "firstIndex"),
-        previousTerm: uintOf(previousTerm, "previousTerm"),
+        term: parseUint(term, "committed term"),
+        token: parseUint(token, "committed term token"),
+        firstIndex: parseUint(firstIndex, "firstIndex"),
+        previousTerm: parseUint(previousTerm, "previousTerm"),
       };
     }),
   };
 }
 
 function membersOf(value: unknown, name: string): readonly unknown[] {
-  const list = listOf(value, name);
+  const list = parseListField(value, name);
   if (list.length > membersMax) throw new CodecError(`${name} of more than ${membersMax} members`, 0);
   return list;
 }
@@ -151,7 +158,7 @@ function startToWire(start: ProcessStart | null): readonly [number: number, toke
 }
 
 function startFrom(value: unknown): ProcessStart | null {
-  const [number, token] = tupleOf(value, 2, "start");
-  const start = { number: uintOf(number, "start number"), token: uintOf(token, "start token") };
+  const [number, token] = parseTuple(value, 2, "start");
+  const start = { number: parseUint(number, "start number"), token: parseUint(token, "start token") };
   return start.number === 0 ? null : start;
 }

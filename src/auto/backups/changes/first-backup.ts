@@ -12,7 +12,7 @@
  */
 
 import { peersOf } from "../../decide/survey.ts";
-import type { Settled } from "../../decide/types.ts";
+import type { SettledStage } from "../../decide/types.ts";
 import { assessmentOf } from "../files.ts";
 import { latestPeriodic } from "../history/history.ts";
 import type { BackupsStep } from "../state.ts";
@@ -42,6 +42,6 @@ export function awaitedFirstBackup(step: BackupsStep): string | null {
 }
 
 /** Such a founding needs no quiet destination, although a long download gives it one. */
-function isFromFinalBackups({ lineage }: Settled): boolean {
+function isFromFinalBackups({ lineage }: SettledStage): boolean {
   return lineage?.origin?.parent?.isComplete === true;
 }

@@ -8,12 +8,12 @@ import { abandonedSuffix, type NamedBackup } from "../../decide/backup-name.ts";
 import { comparePositions, type LogPosition } from "../../decide/types.ts";
 import {
   ancestry,
+  type BackupHistory,
   type ClusterHistory,
   compareRanks,
-  type History,
   isDismissed,
   latestPeriodic,
-  readHistory,
+  parseBackupHistory,
   restorableCluster,
 } from "../history/history.ts";
 import { allChanges, type Chain, chainFrom, changesOf, endOf } from "./chain.ts";
@@ -28,7 +28,7 @@ const none: Names = new Set();
  * none. Open conflicts are not considered.
  */
 export function foundingChain(names: Iterable<string>, unusable: Names = none): Chain | null {
-  const history = readHistory(names);
+  const history = parseBackupHistory(names);
   const cluster = restorableCluster(history);
   return cluster === undefined ? null : chainAhead(history.names, cluster, unusable);
 }
@@ -76,7 +76,7 @@ export interface LackedChanges {
 }
 
 /** Those of the highest rank first. */
-export function lackedChanges(history: History, own: ClusterHistory, unusable: Names): LackedChanges[] {
+export function lackedChanges(history: BackupHistory, own: ClusterHistory, unusable: Names): LackedChanges[] {
   const withChanges = new Set(allChanges(history.names).map(({ clusterId }) => clusterId));
   if (withChanges.size === 0) return [];
   const included = new Map(ancestry(history, own).map(({ origin }) => [origin?.parent?.clusterId, origin?.parent]));
@@ -92,7 +92,7 @@ export function lackedChanges(history: History, own: ClusterHistory, unusable: N
 }
 
 function lateChanges(
-  history: History,
+  history: BackupHistory,
   cluster: ClusterHistory,
   included: LogPosition | null | undefined,
   unusable: Names,
@@ -105,7 +105,7 @@ function lateChanges(
   return lackedAmong(files, chain, cluster.backups, false);
 }
 
-function abandonedChanges(history: History, cluster: ClusterHistory, unusable: Names): LackedChanges | null {
+function abandonedChanges(history: BackupHistory, cluster: ClusterHistory, unusable: Names): LackedChanges | null {
   const { files: unmarked, abandoned: marked } = changesOf(history.names, cluster.clusterId);
   const periodic = cluster.abandoned.filter(({ final }) => final === null);
   // Positions recur after each rollback, so the time tells an earlier rollback's backup from this one's.

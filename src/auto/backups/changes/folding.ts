@@ -21,7 +21,7 @@
 
 import { abandonedSuffix } from "../../decide/backup-name.ts";
 import { quietMsMin } from "../../decide/restore.ts";
-import { applyChange, assessmentOf, ensureListedAfter, ensureMarkers } from "../files.ts";
+import { assessmentOf, ensureListedAfter, ensureMarkers, recordFileChange } from "../files.ts";
 import type { Assessment } from "../history/assess.ts";
 import type { BackupsInput, BackupsState, BackupsStep } from "../state.ts";
 import type { Chain } from "./chain.ts";
@@ -112,7 +112,7 @@ export function onFolded(step: BackupsStep, { name, result }: Extract<BackupsInp
     return onFoldFailed(step, chain, `that backup is damaged: ${result.reason}. Replace it, or move it away`);
   folding.failed = null;
   if (result.kind === "written") {
-    applyChange(files, name, "added");
+    recordFileChange(files, name, "added");
     effects.push({ kind: "log", level: "info", message: foldedNotice(config, chain) });
   } else if (result.kind === "damaged") {
     folding.unusable.add(result.file);

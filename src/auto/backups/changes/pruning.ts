@@ -17,7 +17,7 @@
 import { abandonedSuffix } from "../../decide/backup-name.ts";
 import { comparePositions, type LogPosition } from "../../decide/types.ts";
 import type { Assessment } from "../history/assess.ts";
-import { ancestry, type ClusterHistory, type History, latestPeriodic } from "../history/history.ts";
+import { ancestry, type BackupHistory, type ClusterHistory, latestPeriodic } from "../history/history.ts";
 import type { BackupsStep } from "../state.ts";
 import { allChanges } from "./chain.ts";
 import type { NamedChanges } from "./names.ts";
@@ -50,7 +50,7 @@ export function expiredChanges({ state, shipper }: BackupsStep, { history, confl
 }
 
 /** For each ancestor, the position from which its child has started. */
-function includedPositions(history: History, cluster: ClusterHistory): Map<string, LogPosition> {
+function includedPositions(history: BackupHistory, cluster: ClusterHistory): Map<string, LogPosition> {
   const parents = ancestry(history, cluster).flatMap(({ origin }) => origin?.parent ?? []);
   return new Map(parents.map((parent) => [parent.clusterId, parent]));
 }

@@ -19,7 +19,7 @@
 
 import type { NamedBackup } from "../../decide/backup-name.ts";
 import { silenceMsOf } from "../attempts.ts";
-import { applyChange, assessmentOf, ensureListedAfter } from "../files.ts";
+import { assessmentOf, ensureListedAfter, recordFileChange } from "../files.ts";
 import { type ClusterHistory, latestPeriodic } from "../history/history.ts";
 import type { BackupsInput, BackupsStep, ShipperView, ShippingState } from "../state.ts";
 import { type Chain, chainFrom, changesOf, endOf } from "./chain.ts";
@@ -170,7 +170,7 @@ export function onShipped(step: BackupsStep, { id, result }: Extract<BackupsInpu
   const upload = shipping.uploads.get(id);
   shipping.uploads.delete(id);
   if (result.kind === "written") {
-    applyChange(files, result.name, "added");
+    recordFileChange(files, result.name, "added");
     if (step.shipper?.role === "leader") shipping.sizes.set(result.name, result.bytes);
     shipping.failures = 0;
   }

@@ -5,7 +5,7 @@
  * "Backups").
  */
 
-import { lateSuffix, type NamedBackup, resumedSuffix, tagOf } from "../../decide/backup-name.ts";
+import { lateSuffix, type NamedBackup, resumedSuffix, shortHash } from "../../decide/backup-name.ts";
 import { originOf } from "../../decide/restore.ts";
 import type { BackupView, Lineage } from "../../decide/types.ts";
 import { changesSuffix, foldNamesOf } from "../changes/names.ts";
@@ -19,19 +19,19 @@ import {
   openConflicts,
 } from "./descent.ts";
 import {
+  type BackupHistory,
   type ClusterHistory,
   compareRanks,
-  type History,
   hasRunWithRestore,
   highestRank,
   isDismissed,
   latestPeriodic,
   markersAmong,
-  readHistory,
+  parseBackupHistory,
   restorableCluster,
   withMarkers,
 } from "./history.ts";
-import type { Listing } from "./listing.ts";
+import type { BackupListing } from "./listing.ts";
 import { formatMarker, type Marker } from "./markers.ts";
 import type { RecentLimits, RecentStates } from "./recent-states.ts";
 import { expiredMarkers, intervalBackups, retentionOf } from "./retention.ts";
@@ -62,7 +62,7 @@ export interface AssessedMember {
 }
 
 export interface Assessment {
-  readonly history: History;
+  readonly history: BackupHistory;
   /** The two clusters that an operator has to choose from; null if there is no conflict. */
   readonly conflict: readonly ClusterHistory[] | null;
   readonly founding: FoundingAssessment;
@@ -112,8 +112,8 @@ export interface MemberAssessment {
   readonly recent: RecentStates;
 }
 
-export function assess(listing: Listing, options: AssessOptions): Assessment {
-  const history = readHistory(listing.names);
+export function assess(listing: BackupListing, options: AssessOptions): Assessment {
+  const history = parseBackupHistory(listing.names);
   const [conflict] = conflictsOf(history, options);
   return {
     history,
@@ -123,15 +123,19 @@ export function assess(listing: Listing, options: AssessOptions): Assessment {
   };
 }
 
-function conflictsOf(history: History, { isAlone, isRestoreImplied }: AssessOptions): Conflict[] {
+function conflictsOf(history: BackupHistory, { isAlone, isRestoreImplied }: AssessOptions): Conflict[] {
   return isAlone && isRestoreImplied === true ? conflictsOfRestorable(history) : openConflicts(history);
 }
 
-function assessFounding(own: History, listing: Listing, { isAlone, foundingId }: AssessOptions): FoundingAssessment {
+function assessFounding(
+  own: BackupHistory,
+  listing: BackupListing,
+  { isAlone, foundingId }: AssessOptions,
+): FoundingAssessment {
   const counted = own.markers.filter(({ clusterId }) => clusterId !== foundingId && own.clusters.has(clusterId));
   const history = counted.length === own.markers.length ? own : withMarkers(own, counted);
   const names = [...history.names];
-  const other = readHistory(listing.otherSeries);
+  const other = parseBackupHistory(listing.otherSeries);
   const isBorrowed = isAlone && restorableCluster(history) === undefined;
   const source = isBorrowed ? partWithoutOrigins(other) : history;
   const parent = restorableCluster(source);
@@ -146,7 +150,7 @@ function assessFounding(own: History, listing: Listing, { isAlone, foundingId }:
     newerAlone: alone !== undefined && alone.timeMs > (parent?.backups[0]?.timeMs ?? 0) ? alone : undefined,
     highestRank: Math.max(highestRank(history), highestRank(source)),
     isEmpty: names.length === 0 && parent === undefined,
-    fingerprint: tagOf(withoutFolds(names).sort().join() + (listing.hidden || "")),
+    fingerprint: shortHash(withoutFolds(names).sort().join() + (listing.hidden || "")),
   };
 }
 
@@ -157,13 +161,16 @@ function withoutFolds(names: readonly string[]): string[] {
 }
 
 /** The files of the clusters that only release 0.4 has run. */
-function partWithoutOrigins({ names, markers }: History): History {
+function partWithoutOrigins({ names, markers }: BackupHistory): BackupHistory {
   const newer = new Set(markers.filter(({ kind }) => kind !== "started").map(({ clusterId }) => clusterId));
-  return readHistory([...names].filter((name) => !name.split(/[.-]/).some((field) => newer.has(field))));
+  return parseBackupHistory([...names].filter((name) => !name.split(/[.-]/).some((field) => newer.has(field))));
 }
 
 /** The cluster's most advanced backup, and the latest final backup of each of its nodes. */
-function shownBackups(history: History, cluster: ClusterHistory | undefined): Pick<BackupView, "names" | "resumed"> {
+function shownBackups(
+  history: BackupHistory,
+  cluster: ClusterHistory | undefined,
+): Pick<BackupView, "names" | "resumed"> {
   const shown = (cluster?.backups ?? []).filter(({ final }, at) => at === 0 || final !== null);
   const backups = [...new Map(shown.toReversed().map((backup) => [backup.final?.node, backup])).values()];
   const [latest] = history.clusters.values();
@@ -172,7 +179,7 @@ function shownBackups(history: History, cluster: ClusterHistory | undefined): Pi
 }
 
 /** The tags of the nodes that have not started again since their latest final backup. */
-export function stoppedVoters(history: History, { backups }: ClusterHistory): string[] {
+export function stoppedVoters(history: BackupHistory, { backups }: ClusterHistory): string[] {
   const latest = new Map(backups.toReversed().map((backup) => [backup.final?.node, backup]));
   return [...latest].flatMap(([node, backup]) => (node === undefined || hasResumed(history, backup) ? [] : [node]));
 }
@@ -181,20 +188,20 @@ export function stoppedVoters(history: History, { backups }: ClusterHistory): st
  * Whether the node has started again since this final backup. It cannot mark a backup that arrives after its start, but
  * its keep-alive file then has a later time, by its own clock.
  */
-function hasResumed({ names, markers }: History, { name, clusterId, final, timeMs }: NamedBackup): boolean {
+function hasResumed({ names, markers }: BackupHistory, { name, clusterId, final, timeMs }: NamedBackup): boolean {
   const isLater = (marker: Marker): boolean =>
     marker.kind === "alive" && marker.clusterId === clusterId && marker.node === final?.node && marker.count > timeMs;
   return names.has(name + resumedSuffix) || markers.some(isLater);
 }
 
 function assessMember(
-  listed: History,
-  listing: Listing,
+  listed: BackupHistory,
+  listing: BackupListing,
   options: AssessOptions,
   member: AssessedMember,
 ): MemberAssessment {
   const { series, restore, keep, everyMs } = options;
-  const node = tagOf(member.nodeId);
+  const node = shortHash(member.nodeId);
   const { origin, started } = missingMarkers(listed, series, member);
   const missing = markersAmong([...origin, ...started]);
   const history = missing.length === 0 ? listed : withMarkers(listed, [...listed.markers, ...missing]);
@@ -215,7 +222,7 @@ function assessMember(
   const unmarked = (backups: readonly NamedBackup[], suffix: string): string[] =>
     backups.map(({ name }) => name + suffix).filter((name) => !history.names.has(name));
   const ownFinals = cluster.backups.filter(({ final }) => final?.node === node);
-  const pruner = { ...member, cluster, node, voters: member.voters.map(tagOf), keep, everyMs, contested };
+  const pruner = { ...member, cluster, node, voters: member.voters.map(shortHash), keep, everyMs, contested };
   const latest = latestPeriodic(cluster);
   const { expired, recent } = retentionOf(history, prunable, pruner);
   return {
@@ -255,7 +262,7 @@ function isOnlyMarked({ hasRun, origin, backups, rank, generation }: ClusterHist
 
 /** The origin marker and the start marker of the member's cluster, unless they are listed. */
 export function missingMarkers(
-  { clusters, markers }: History,
+  { clusters, markers }: BackupHistory,
   series: string,
   { clusterId, lineage }: Pick<AssessedMember, "clusterId" | "lineage">,
 ): Record<"origin" | "started", string[]> {
@@ -275,7 +282,7 @@ function unlistedCluster({ clusterId }: AssessedMember): ClusterHistory {
 }
 
 function conflictMarkers(
-  history: History,
+  history: BackupHistory,
   series: string,
   { clusterId }: ClusterHistory,
   successor: ClusterHistory | undefined,

@@ -11,7 +11,7 @@
 import { abandonedSuffix, lateSuffix, type NamedBackup, parseBackupName, seriesOf } from "../../decide/backup-name.ts";
 import { comparePositions } from "../../decide/types.ts";
 import { changesSuffix, type NamedChanges, parseChangesName } from "../changes/names.ts";
-import { type Listing, sortListing } from "./listing.ts";
+import { type BackupListing, sortListing } from "./listing.ts";
 import { parseMarker } from "./markers.ts";
 
 export interface CondenseOptions {
@@ -46,7 +46,7 @@ interface Version {
 export function* condensedListing(
   files: readonly string[],
   options: CondenseOptions,
-): Sliced<Omit<Listing, "ownOlder">> {
+): Sliced<Omit<BackupListing, "ownOlder">> {
   const { name, isAlone, keep, everyMs, supersededMax = supersededDefault } = options;
   // The periods of `keep` backups must not hold so many files that they never all appear.
   const periodMs = Math.min(hourMs, everyMs * Math.ceil(supersededMax / keep));

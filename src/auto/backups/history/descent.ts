@@ -8,9 +8,9 @@ import { lateSuffix, type NamedBackup, resumedSuffix } from "../../decide/backup
 import { comparePositions, type Lineage, type LogPosition } from "../../decide/types.ts";
 import {
   ancestry,
+  type BackupHistory,
   type ClusterHistory,
   compareRanks,
-  type History,
   hasRunWithRestore,
   isDismissed,
   restorableCluster,
@@ -20,7 +20,7 @@ import {
  * The backups that may hold acknowledged writes which this cluster lacks, those of the highest rank first. A backup
  * counts unless the origin markers prove that the cluster includes it.
  */
-export function lackedBackups(history: History, cluster: ClusterHistory): NamedBackup[] {
+export function lackedBackups(history: BackupHistory, cluster: ClusterHistory): NamedBackup[] {
   const chain = ancestry(history, cluster);
   const children = new Map(chain.map((child) => [child.origin?.parent?.clusterId, child]));
   const precedesOrigins = pastWithoutOrigins(chain);
@@ -41,7 +41,11 @@ export function lackedBackups(history: History, cluster: ClusterHistory): NamedB
  * The position up to which `cluster` includes every log of `ancestor`; null if the origin markers prove none. After a
  * rollback of its disks, the ancestor has used its positions twice, so they prove nothing.
  */
-export function includedEnd(history: History, cluster: ClusterHistory, ancestor: ClusterHistory): LogPosition | null {
+export function includedEnd(
+  history: BackupHistory,
+  cluster: ClusterHistory,
+  ancestor: ClusterHistory,
+): LogPosition | null {
   const parents = ancestry(history, cluster).flatMap(({ origin }) => origin?.parent ?? []);
   const end = parents.find(({ clusterId }) => clusterId === ancestor.clusterId);
   const isRolledBack =
@@ -59,7 +63,12 @@ export function includedEnd(history: History, cluster: ClusterHistory, ancestor:
  * The argument fails if `owner` has run again, since it may then have committed more. A later periodic backup or a
  * `.resumed` marker shows that it has. An operator's choice of `owner` means that it may have.
  */
-function isSurplus(backup: NamedBackup, owner: ClusterHistory, child: ClusterHistory, { names }: History): boolean {
+function isSurplus(
+  backup: NamedBackup,
+  owner: ClusterHistory,
+  child: ClusterHistory,
+  { names }: BackupHistory,
+): boolean {
   const parent = child.origin?.parent ?? null;
   if (parent === null || !parent.isComplete || backup.final === null) return false;
   const hasResumed = owner.backups.some((other) =>
@@ -75,7 +84,7 @@ function isSurplus(backup: NamedBackup, owner: ClusterHistory, child: ClusterHis
  * disk was then rolled back, and it stopped before it could mark that backup as abandoned. A founding restores the
  * earlier backup, which has the higher position, and lacks the writes since the rollback.
  */
-function followsRollback(backup: NamedBackup, { backups }: ClusterHistory, { names }: History): boolean {
+function followsRollback(backup: NamedBackup, { backups }: ClusterHistory, { names }: BackupHistory): boolean {
   const { final, name, timeMs } = backup;
   if (final === null || names.has(name + resumedSuffix)) return false;
   const isOwn = (other: NamedBackup): boolean => other.final?.node === final.node || final.voters.length === 1;
@@ -87,7 +96,7 @@ function followsRollback(backup: NamedBackup, { backups }: ClusterHistory, { nam
  * may have been pruned, but each backup's name has its line. Line 0 stands for an unknown one.
  */
 export function isOfLine(
-  history: History,
+  history: BackupHistory,
   other: ClusterHistory,
   member: { readonly clusterId: string; readonly lineage: Lineage | undefined },
 ): boolean {
@@ -141,7 +150,7 @@ export interface Conflict {
 }
 
 /** The conflicts that no choice has settled. */
-export function openConflicts(history: History): Conflict[] {
+export function openConflicts(history: BackupHistory): Conflict[] {
   const { clusters, markers } = history;
   const settled = latestChoice(history);
   const marked = markers.flatMap((marker) => {
@@ -163,7 +172,7 @@ export function openConflicts(history: History): Conflict[] {
  * The open conflicts that put the cluster to restore in doubt: it continues one side, and both have run with `restore`.
  * An instance that starts empty beside a conflict never settles it. If all counted, it would start empty at every deploy.
  */
-export function conflictsOfRestorable(history: History): Conflict[] {
+export function conflictsOfRestorable(history: BackupHistory): Conflict[] {
   const restorable = restorableCluster(history);
   const chain = restorable === undefined ? [] : ancestry(history, restorable);
   return openConflicts(history).filter(
@@ -195,7 +204,7 @@ function countBelow(rising: readonly ClusterHistory[], generation: number): numb
 }
 
 /** The generation of the latest choice; 0 if there is none. */
-export function latestChoice({ markers }: History): number {
+export function latestChoice({ markers }: BackupHistory): number {
   return markers.reduce(
     (latest, marker) => (marker.kind === "chosen" ? Math.max(latest, marker.generation) : latest),
     0,
@@ -203,7 +212,7 @@ export function latestChoice({ markers }: History): number {
 }
 
 /** The two clusters that an operator chooses from: each side of the conflict, or its latest descendant. */
-export function alternativesOf(history: History, { earlier, later }: Conflict): ClusterHistory[] {
+export function alternativesOf(history: BackupHistory, { earlier, later }: Conflict): ClusterHistory[] {
   const rising = [...history.clusters.values()].sort((a, b) => a.generation - b.generation);
   // A parent has a lower generation than its children, so its side is known before theirs.
   const sides = new Map([earlier, later].map((side) => [side.clusterId, side]));

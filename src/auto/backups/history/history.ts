@@ -4,7 +4,7 @@
  */
 
 import { abandonedSuffix, type NamedBackup, rankBackups } from "../../decide/backup-name.ts";
-import { comparePositions, type LogPosition, type Origin } from "../../decide/types.ts";
+import { type ClusterOrigin, comparePositions, type LogPosition } from "../../decide/types.ts";
 import { formatMarker, type Marker, parseMarker } from "./markers.ts";
 
 export interface ClusterHistory {
@@ -13,7 +13,7 @@ export interface ClusterHistory {
   /** Its generation, or that of the latest choice of it. The highest rank is the current cluster. */
   readonly rank: number;
   /** Undefined if it has no origin marker, as a cluster of release 0.4. */
-  readonly origin: Origin | undefined;
+  readonly origin: ClusterOrigin | undefined;
   /** False for a founding that has written only its origin marker. It is about to start or to withdraw, or has crashed. */
   readonly hasRun: boolean;
   /** The most advanced first. */
@@ -27,7 +27,7 @@ const stopMsMax = 30_000;
 
 export type NamedMarker = Marker & { readonly name: string };
 
-export interface History {
+export interface BackupHistory {
   readonly names: ReadonlySet<string>;
   /** By cluster id, the highest rank first. Withdrawn foundings are left out. */
   readonly clusters: ReadonlyMap<string, ClusterHistory>;
@@ -37,13 +37,16 @@ export interface History {
 }
 
 /** `listed` are the files of one series. */
-export function readHistory(listed: Iterable<string>): History {
+export function parseBackupHistory(listed: Iterable<string>): BackupHistory {
   const names = new Set(listed);
   return historyOf(names, rankBackups(names), markersAmong(names));
 }
 
 /** The history with these markers in place of its own. It parses no backup's name again. */
-export function withMarkers({ names, markers: own, clusters }: History, markers: readonly NamedMarker[]): History {
+export function withMarkers(
+  { names, markers: own, clusters }: BackupHistory,
+  markers: readonly NamedMarker[],
+): BackupHistory {
   const changed = new Set(names);
   for (const { name } of own) changed.delete(name);
   for (const { name } of markers) changed.add(name);
@@ -65,7 +68,7 @@ function historyOf(
   names: ReadonlySet<string>,
   backups: readonly NamedBackup[],
   unsorted: readonly NamedMarker[],
-): History {
+): BackupHistory {
   const markers = unsorted.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const marked = [...names].filter((name) => name.endsWith(abandonedSuffix));
   const abandoned = new Set(marked.map((name) => name.slice(0, -abandonedSuffix.length)));
@@ -118,7 +121,7 @@ export function latestPeriodic({ backups }: ClusterHistory): NamedBackup | undef
 }
 
 /** The cluster, its parent, and so on, as far as the origin markers reach. */
-export function ancestry({ clusters }: History, cluster: ClusterHistory): ClusterHistory[] {
+export function ancestry({ clusters }: BackupHistory, cluster: ClusterHistory): ClusterHistory[] {
   const chain = new Set<ClusterHistory>();
   let next: ClusterHistory | undefined = cluster;
   while (next !== undefined && !chain.has(next)) {
@@ -129,17 +132,17 @@ export function ancestry({ clusters }: History, cluster: ClusterHistory): Cluste
 }
 
 /** The ids that origin markers name as a parent. Those clusters have run, even if all their other files were pruned. */
-export function parentIds({ clusters }: History): Set<string> {
+export function parentIds({ clusters }: BackupHistory): Set<string> {
   return new Set([...clusters.values()].flatMap(({ origin }) => origin?.parent?.clusterId ?? []));
 }
 
 /** The cluster of the highest rank that has run. */
-export function currentCluster({ clusters }: History): ClusterHistory | undefined {
+export function currentCluster({ clusters }: BackupHistory): ClusterHistory | undefined {
   return [...clusters.values()].find(({ hasRun }) => hasRun);
 }
 
 /** The cluster whose backups a founding restores: the current one, or else its nearest ancestor with a backup. */
-export function restorableCluster(history: History): ClusterHistory | undefined {
+export function restorableCluster(history: BackupHistory): ClusterHistory | undefined {
   const current = currentCluster(history);
   const candidates = [...(current === undefined ? [] : ancestry(history, current)), ...history.clusters.values()];
   return candidates.find(({ backups }) => backups.length > 0);
@@ -149,7 +152,7 @@ export function restorableCluster(history: History): ClusterHistory | undefined 
  * Whether the cluster has run with `restore`, or the current cluster has continued it with `restore`. Only such a cluster
  * writes `.started`, keep-alive files and final backups.
  */
-export function hasRunWithRestore(history: History, cluster: ClusterHistory): boolean {
+export function hasRunWithRestore(history: BackupHistory, cluster: ClusterHistory): boolean {
   const chain = ancestry(history, currentCluster(history) ?? cluster);
   const marked = new Set(
     history.markers.map(({ kind, clusterId }) => ["started", "alive"].includes(kind) && clusterId),
@@ -160,13 +163,13 @@ export function hasRunWithRestore(history: History, cluster: ClusterHistory): bo
 }
 
 /** A new cluster or choice must exceed this generation. 0 for an empty series. */
-export function highestRank({ clusters }: History): number {
+export function highestRank({ clusters }: BackupHistory): number {
   const [first] = clusters.values();
   return first?.rank ?? 0;
 }
 
 /** The file that makes this cluster the current one, and settles all conflicts so far. */
-export function choiceMarker(series: string, history: History, clusterId: string): string {
+export function choiceMarker(series: string, history: BackupHistory, clusterId: string): string {
   return formatMarker(series, { kind: "chosen", generation: highestRank(history) + 1, clusterId });
 }
 
@@ -180,7 +183,7 @@ export function dismissalMarker(series: string, { clusterId, term, index }: Name
  * must not silence the next. So it covers no abandoned backup that was saved after the dismissed one, except for the final
  * backups that other voters saved in the same stop.
  */
-export function isDismissed({ dismissals, clusters, names }: History, backup: NamedBackup): boolean {
+export function isDismissed({ dismissals, clusters, names }: BackupHistory, backup: NamedBackup): boolean {
   const covering = (dismissals.get(backup.clusterId) ?? []).filter((end) => comparePositions(backup, end) <= 0);
   if (!names.has(backup.name + abandonedSuffix)) return covering.length > 0;
   const isOfSameRun = ({ timeMs, final }: NamedBackup): boolean =>

@@ -5,7 +5,7 @@
 
 import { isNodeBackupName, seriesOf } from "../../decide/backup-name.ts";
 
-export interface Listing {
+export interface BackupListing {
   /** The files of the instance's series. */
   readonly names: readonly string[];
   /** The files of the name's other series: that of instances with peers for one that runs alone, and the reverse. */
@@ -20,7 +20,7 @@ export interface Listing {
   readonly isShortOfSpace?: boolean;
 }
 
-export function sortListing(files: readonly string[], name: string, isAlone: boolean): Omit<Listing, "ownOlder"> {
+export function sortListing(files: readonly string[], name: string, isAlone: boolean): Omit<BackupListing, "ownOlder"> {
   const filesOf = (prefix: string): string[] => files.filter((file) => file.startsWith(prefix));
   const timeOf = (file: string): string => file.slice(file.lastIndexOf("-"));
   return {

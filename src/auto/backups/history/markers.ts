@@ -12,7 +12,7 @@
  *     <series>.<cluster id>.<term>.<index>.dismissed      its backups up to this position raise no alarm
  */
 
-import type { Origin, Parent } from "../../decide/types.ts";
+import type { ClusterOrigin, Parent } from "../../decide/types.ts";
 
 interface OfCluster {
   readonly clusterId: string;
@@ -23,7 +23,7 @@ interface OfGeneration extends OfCluster {
 }
 
 export type Marker =
-  | ({ readonly kind: "origin"; readonly origin: Origin } & OfGeneration)
+  | ({ readonly kind: "origin"; readonly origin: ClusterOrigin } & OfGeneration)
   | ({ readonly kind: "withdrawn" | "started" | "chosen" } & OfGeneration)
   | ({ readonly kind: "alive"; readonly node: string; readonly count: number } & OfCluster)
   | ({ readonly kind: "conflict"; readonly otherId: string } & OfGeneration)

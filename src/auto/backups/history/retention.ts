@@ -10,9 +10,9 @@
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../../decide/backup-name.ts";
 import { comparePositions } from "../../decide/types.ts";
 import {
+  type BackupHistory,
   type ClusterHistory,
   compareRanks,
-  type History,
   latestPeriodic,
   type NamedMarker,
   parentIds,
@@ -53,7 +53,7 @@ export interface Retention {
  * `included` are the backups whose writes the cluster has, the most advanced first. Nothing is deleted before the cluster
  * has a periodic backup.
  */
-export function retentionOf(history: History, included: readonly NamedBackup[], pruner: Pruner): Retention {
+export function retentionOf(history: BackupHistory, included: readonly NamedBackup[], pruner: Pruner): Retention {
   const latest = latestPeriodic(pruner.cluster);
   if (latest === undefined) return { expired: [], recent: noRecentStates };
   const regular = regularBackups(history, included, latest, pruner);
@@ -64,7 +64,7 @@ export function retentionOf(history: History, included: readonly NamedBackup[], 
 
 /** The backups that stay whatever space they take. */
 function regularBackups(
-  history: History,
+  history: BackupHistory,
   included: readonly NamedBackup[],
   latest: NamedBackup,
   { cluster, node, voters, keep, everyMs }: Pruner,
@@ -112,7 +112,11 @@ export interface MarkerPruner extends Pick<Pruner, "cluster" | "node"> {
 }
 
 /** The markers that nothing in the listing needs any more. Choices, conflicts and dismissals always stay. */
-export function expiredMarkers(history: History, included: readonly NamedBackup[], pruner: MarkerPruner): string[] {
+export function expiredMarkers(
+  history: BackupHistory,
+  included: readonly NamedBackup[],
+  pruner: MarkerPruner,
+): string[] {
   const { names, clusters } = history;
   const { cluster, node, alive, stale, contested } = pruner;
   const hasBackup = cluster.backups.length > 0;

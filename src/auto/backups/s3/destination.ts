@@ -6,7 +6,7 @@
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { intendedPath, isUrl, unquote } from "../../../cluster/options/user-path.ts";
-import { folderAt, isBucketUrl, urlOf } from "./folder.ts";
+import { folderAt, formatS3Url, isBucketUrl } from "./folder.ts";
 
 /** Returns a directory, or `s3://bucket/prefix`. Throws a StartError that begins with `setting`. */
 export function intendedDestination(input: string, setting: string): string {
@@ -18,7 +18,7 @@ export function intendedDestination(input: string, setting: string): string {
         "use s3:// and set AWS_ENDPOINT_URL",
     );
   try {
-    return urlOf(folderAt(text));
+    return formatS3Url(folderAt(text));
   } catch (cause) {
     throw new StartError(`${setting}: ${messageOf(cause)}`);
   }

@@ -31,7 +31,7 @@ export interface S3Object {
 const prefixBytesMax = 768;
 
 /** Throws `BAD_REQUEST` for invalid arguments. */
-export function folderOf(client: unknown, options: S3BackupOptions | undefined): Folder {
+export function parseS3Folder(client: unknown, options: S3BackupOptions | undefined): Folder {
   try {
     if (!isObject(client) || !("send" in client))
       throw badRequest("the first argument has to be an S3Client of @aws-sdk/client-s3");
@@ -59,7 +59,7 @@ export function folderAt(url: string): Folder {
   return { bucket, prefix: normalizePrefix(segments.join("/")) };
 }
 
-export function urlOf({ bucket, prefix }: Folder): string {
+export function formatS3Url({ bucket, prefix }: Folder): string {
   return `s3://${bucket}/${prefix}`.replace(/\/$/, "");
 }
 
@@ -92,7 +92,7 @@ export function isFileName(name: string): boolean {
 }
 
 /** Throws `BAD_REQUEST` for a name that a listing would not return. */
-export function objectOf({ bucket, prefix }: Folder, name: string): S3Object {
+export function s3ObjectOf({ bucket, prefix }: Folder, name: string): S3Object {
   if (!isFileName(name))
     throw badRequest(`the file name ${formatValue(name)} has to consist of letters, digits, ".", "_" and "-"`);
   return { Bucket: bucket, Key: prefix + name };

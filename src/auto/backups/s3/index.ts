@@ -8,7 +8,7 @@ import * as sdk from "@aws-sdk/client-s3";
 import { checkArguments } from "../../../client/check/arguments.ts";
 import type { BackupStore } from "../options.ts";
 import { copyable } from "./copy.ts";
-import { folderOf, type S3BackupOptions } from "./folder.ts";
+import { parseS3Folder, type S3BackupOptions } from "./folder.ts";
 import { bucketStore } from "./store.ts";
 
 export type { S3BackupOptions };
@@ -31,7 +31,7 @@ export type { S3BackupOptions };
  */
 export function s3Backups(client: S3Client, options: S3BackupOptions): BackupStore {
   checkArguments(arguments, 2, "s3Backups(client, { bucket, prefix })");
-  const [folder, s3] = [folderOf(client, options), { sdk, client }];
+  const [folder, s3] = [parseS3Folder(client, options), { sdk, client }];
   return copyable(
     bucketStore(folder, () => s3),
     folder,

@@ -8,7 +8,7 @@ import type { ReadableStream } from "node:stream/web";
 import type { ListObjectsV2Output } from "@aws-sdk/client-s3";
 import { onAbort } from "../../../base/async/abort.ts";
 import { isError } from "../../../base/errors/caught.ts";
-import { type Folder, isFileName, objectOf, urlOf } from "./folder.ts";
+import { type Folder, formatS3Url, isFileName, s3ObjectOf } from "./folder.ts";
 import { endpointAdvice, hedged, request, type S3 } from "./request.ts";
 import { upload } from "./upload.ts";
 import { type PacedStore, resetPace, UploadPace } from "./upload-pace.ts";
@@ -20,14 +20,14 @@ const listingFields = ["IsTruncated", "NextContinuationToken", "KeyCount", "Cont
 export function bucketStore(folder: Folder, connect: () => S3): PacedStore {
   const pace = new UploadPace();
   return {
-    location: urlOf(folder),
+    location: formatS3Url(folder),
     async *list(signal) {
       yield* list(connect(), folder, signal);
     },
     async *read(name, signal) {
       yield* read(connect(), folder, name, signal);
     },
-    write: async (name, chunks, signal) => await upload(connect(), objectOf(folder, name), chunks, pace, signal),
+    write: async (name, chunks, signal) => await upload(connect(), s3ObjectOf(folder, name), chunks, pace, signal),
     delete: async (name, signal) => await remove(connect(), folder, name, signal),
     [resetPace]: () => pace.reset(),
   };
@@ -64,7 +64,7 @@ function hasNextPage({ IsTruncated, NextContinuationToken = "" }: ListObjectsV2O
 }
 
 async function* read(s3: S3, folder: Folder, name: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-  const object = objectOf(folder, name);
+  const object = s3ObjectOf(folder, name);
   const body = await request(s3, "read", object, signal, async (abortSignal) => {
     const { Body } = await s3.client.send(new s3.sdk.GetObjectCommand(object), { abortSignal });
     // A client that uses `fetch` returns a web stream.
@@ -88,7 +88,7 @@ async function* read(s3: S3, folder: Folder, name: string, signal: AbortSignal):
 }
 
 async function remove(s3: S3, folder: Folder, name: string, signal: AbortSignal): Promise<void> {
-  const object = objectOf(folder, name);
+  const object = s3ObjectOf(folder, name);
   await request(s3, "delete", object, signal, async (abortSignal) => {
     try {
       await s3.client.send(new s3.sdk.DeleteObjectCommand(object), { abortSignal });

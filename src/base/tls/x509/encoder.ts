@@ -12,7 +12,7 @@ export interface AlternativeName {
   readonly value: string;
 }
 
-export interface Subject {
+export interface CertificateSubject {
   readonly commonName: string;
   /** The private key. */
   readonly key: KeyObject;
@@ -20,7 +20,7 @@ export interface Subject {
   readonly notAfter: Date;
 }
 
-export interface EndEntity extends Subject {
+export interface EndEntity extends CertificateSubject {
   readonly alternativeNames: readonly AlternativeName[];
   /** Every end entity is also a client. */
   readonly isServer: boolean;
@@ -40,7 +40,7 @@ const rsaWithSha256 = new x509.AlgorithmIdentifier({ algorithm: "1.2.840.113549.
 const nameFields = { dns: "dNSName", ip: "iPAddress", uri: "uniformResourceIdentifier" } as const;
 
 /** A self-signed CA that may sign only end entities, as PEM. */
-export function encodeCa(subject: Subject): string {
+export function encodeCa(subject: CertificateSubject): string {
   const usage = x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign;
   const body = createBody(subject, [
     extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true, pathLenConstraint: 0 }), true),
@@ -73,7 +73,7 @@ export function encodeEndEntity(subject: EndEntity, issuer: Issuer): string {
 }
 
 /** The signed part of a certificate, without its issuer. Adds the identifier of the key to `extensions`. */
-function createBody(subject: Subject, extensions: readonly x509.Extension[]): x509.TBSCertificate {
+function createBody(subject: CertificateSubject, extensions: readonly x509.Extension[]): x509.TBSCertificate {
   const publicDer = createPublicKey(subject.key).export({ type: "spki", format: "der" });
   const publicKey = AsnConvert.parse(publicDer, x509.SubjectPublicKeyInfo);
   // Section 4.2.1.2, method 1.

@@ -10,7 +10,7 @@ import { checkArguments } from "../../check/arguments.ts";
 import { checkOptions } from "../../check/options.ts";
 import { badRequest, runCall } from "../../support/call-error.ts";
 import { encodeJson } from "../../support/json-value.ts";
-import { checkFunction, prefixOf } from "../../tasks/options.ts";
+import { checkFunction, recipePrefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { Task } from "../../tasks/task.ts";
 import type { Publisher } from "./publisher.ts";
@@ -99,7 +99,7 @@ export function channel<T>(context: ChannelContext, name: string, given?: Channe
   const channelOptions = typeof given === "number" || given === null ? undefined : given;
   checkOptions("channel", channelOptions, { known: ["durable"] });
   const isDurable = isDurableIn(channelOptions);
-  const key = channelKeyOf(prefixOf("channel", name));
+  const key = channelKeyOf(recipePrefixOf("channel", name));
   const label = `channel(${formatValue(name)})`;
   const methods: Channel<T> = {
     async publish(value) {

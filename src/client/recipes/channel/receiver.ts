@@ -12,7 +12,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { numberIn } from "../../api/item.ts";
 import { expectJson } from "../../call/cluster-link.ts";
 import type { KnownCluster } from "../../call/known-cluster.ts";
-import { levelPairs, queryOf } from "../../call/range.ts";
+import { formatQuery, levelPairs } from "../../call/range.ts";
 import { queryPair } from "../../support/bytes.ts";
 import { badRequest } from "../../support/call-error.ts";
 import { decodeJson } from "../../support/json-value.ts";
@@ -271,7 +271,7 @@ export class Receiver {
 
 /** The present position, by a linearizable read. With `at`, it reads there, and throws `COMPACTED` if that is gone. */
 async function readPosition(runtime: TaskRuntime, key: string, signal?: AbortSignal, at?: Position): Promise<Position> {
-  const path = queryOf("/keys", [queryPair("prefix", key), "limit=1", ...levelPairs({ revision: at?.revision })]);
+  const path = formatQuery("/keys", [queryPair("prefix", key), "limit=1", ...levelPairs({ revision: at?.revision })]);
   const request = { method: "GET", path, signal, cluster: at?.cluster } as const;
   const response = await runtime.limit(() => runtime.send(request, "read"), signal);
   return { cluster: runtime.link.clusterOf(response), revision: numberIn(expectJson(response), "revision") };

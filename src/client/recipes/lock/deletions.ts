@@ -15,7 +15,7 @@ import { FailureLog } from "../../support/failure-log.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import { SharedWatch } from "../../tasks/shared-watch.ts";
 import { shortageError } from "../../tasks/watch-shortage.ts";
-import { idOf, type Target } from "../../tasks/watch-stream.ts";
+import { idOf, type KeyOrPrefix } from "../../tasks/watch-stream.ts";
 
 export interface DeletionQuery {
   /** Only deletions after this revision count. */
@@ -63,7 +63,7 @@ export class Deletions {
    * succeeded, or the watch has ended. Rejects with the signal's reason, with `UNAUTHENTICATED`, and when the client
    * closes. Does not keep the process alive.
    */
-  async find(target: Target, query: DeletionQuery): Promise<Change | undefined> {
+  async find(target: KeyOrPrefix, query: DeletionQuery): Promise<Change | undefined> {
     const { signal } = query;
     signal.throwIfAborted();
     try {
@@ -95,7 +95,7 @@ export class Deletions {
     await sleep(retryPauseMs, signal, { clock: this.#link.clock, background: true });
   }
 
-  #watchOf(target: Target, since: number): DeletionWatch {
+  #watchOf(target: KeyOrPrefix, since: number): DeletionWatch {
     const id = idOf(target);
     const shared = this.#shared.get(id);
     if (shared !== undefined && shared.since <= since && shared.cluster === this.#link.cluster) return shared;
@@ -136,7 +136,7 @@ class DeletionWatch {
   #past: Change[] | undefined = [];
   #unusedChanges = 0;
 
-  constructor(target: Target, since: number, { link, watch, failures, onRetired }: Dependencies) {
+  constructor(target: KeyOrPrefix, since: number, { link, watch, failures, onRetired }: Dependencies) {
     this.since = since;
     this.cluster = link.cluster;
     this.#onRetired = onRetired;

@@ -9,11 +9,11 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import type { Change } from "../../api/change.ts";
 import { HeldLease } from "../../api/held-lease.ts";
-import { itemOf } from "../../api/item.ts";
-import { type Compare, transactionRequest, transactionResultOf } from "../../api/transaction.ts";
+import { parseItem } from "../../api/item.ts";
+import { type Compare, parseTransactionResult, transactionRequest } from "../../api/transaction.ts";
 import { type Call, isTransient, releaseStep } from "../../call/call.ts";
 import { type ClusterLink, expectJson, storeRevisionOf } from "../../call/cluster-link.ts";
-import { hasCode } from "../../call/response.ts";
+import { respondedWith } from "../../call/response.ts";
 import { AwaitedSignal } from "../../support/awaited-signal.ts";
 import { keyPath } from "../../support/bytes.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
@@ -94,7 +94,7 @@ export class HeldKey {
     const call = transactionRequest({ if: [heldCompare(this.queueKey)], then: [{ delete: { key } }] });
     // A write is repeated only with a request id, so a repeat does not mistake its own deletion for a loss.
     const response = await this.#link.write({ ...call, cluster, lockStep: releaseStep }, {});
-    if (!transactionResultOf(expectJson(response)).succeeded) return false;
+    if (!parseTransactionResult(expectJson(response)).succeeded) return false;
     HeldLease.releaseInBackground(lease);
     // Lets the request leave, since the program may close the client or exit next.
     await this.#link.nextIteration();
@@ -125,8 +125,8 @@ export class HeldKey {
     const { key, fence, cluster } = this.queueKey;
     const headers = { accept: "application/json" };
     const response = await this.#link.sendRead({ method: "GET", path: keyPath(key), headers, cluster, ...options });
-    if (hasCode(response, "KEY_NOT_FOUND")) return undefined;
-    return itemOf(expectJson(response)).createRevision === fence ? storeRevisionOf(response) : undefined;
+    if (respondedWith(response, "KEY_NOT_FOUND")) return undefined;
+    return parseItem(expectJson(response)).createRevision === fence ? storeRevisionOf(response) : undefined;
   }
 
   #deletedError(): BalsaError {

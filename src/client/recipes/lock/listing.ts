@@ -5,31 +5,31 @@
 
 import { textOf } from "../../../base/bytes.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { headOf, type KeyHead } from "../../api/item.ts";
-import { pageOf } from "../../api/listing.ts";
+import { type KeyHead, parseKeyHead } from "../../api/item.ts";
+import { parsePage } from "../../api/listing.ts";
 import type { LockLimits } from "../../call/call.ts";
 import { type ClusterLink, expectJson } from "../../call/cluster-link.ts";
 import { rangePairs } from "../../call/range.ts";
 import type { QueueKey } from "./waiter-key.ts";
 
 /** All keys of a queue at one revision. */
-export interface Listing {
+export interface WaiterListing {
   readonly revision: number;
   readonly keys: readonly KeyHead[];
 }
 
-export async function listQueue(link: ClusterLink, prefix: string, limits: LockLimits): Promise<Listing> {
+export async function listQueue(link: ClusterLink, prefix: string, limits: LockLimits): Promise<WaiterListing> {
   const { lockStep } = limits;
   const pairs = [...rangePairs({ prefix }), "values=false"];
   const first = await link.read("/keys", pairs, limits, { lockStep });
   // A cursor holds a revision, which another cluster may have, too.
   const extras = { lockStep, cluster: link.clusterOf(first) };
-  let page = pageOf(expectJson(first), headOf);
+  let page = parsePage(expectJson(first), parseKeyHead);
   const { revision } = page;
   const keys = [...page.items];
   while (page.cursor !== undefined) {
     const next = await link.read("/keys", [...pairs, `cursor=${encodeURIComponent(page.cursor)}`], limits, extras);
-    page = pageOf(expectJson(next), headOf);
+    page = parsePage(expectJson(next), parseKeyHead);
     keys.push(...page.items);
   }
   return { revision, keys };

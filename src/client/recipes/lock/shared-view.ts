@@ -13,7 +13,7 @@ import type { ClusterLink } from "../../call/cluster-link.ts";
 import type { KnownCluster } from "../../call/known-cluster.ts";
 import { keyPath } from "../../support/bytes.ts";
 import type { Deletions } from "./deletions.ts";
-import { type Listing, listQueue, missingKeyError, stillAheadError } from "./listing.ts";
+import { listQueue, missingKeyError, stillAheadError, type WaiterListing } from "./listing.ts";
 import type { QueueKey } from "./waiter-key.ts";
 
 export interface ViewContext {
@@ -33,7 +33,7 @@ interface Waiter {
   readonly holders: number;
   isExpired: boolean;
   /** Lists the queue with the waiter's own limits, and in its context. */
-  readonly list: () => Promise<Listing>;
+  readonly list: () => Promise<WaiterListing>;
   readonly admit: (revision: number) => void;
   readonly fail: (cause: unknown) => void;
 }
@@ -171,7 +171,7 @@ export class QueueView {
     this.#listIfNeeded(this.#waiters.values());
   }
 
-  #onListing({ revision, keys }: Listing): void {
+  #onListing({ revision, keys }: WaiterListing): void {
     if (revision <= this.#revision) return;
     const sorted = [...keys].sort((one, other) => one.createRevision - other.createRevision);
     this.#keys = new Map(sorted.map((head) => [keyPath(head.key), head]));

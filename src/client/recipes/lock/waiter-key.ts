@@ -10,11 +10,11 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { HeldLease } from "../../api/held-lease.ts";
 import type { KeyHead } from "../../api/item.ts";
 import { type PutOptions, putCall } from "../../api/put.ts";
-import { keysIn, transactionRequest, transactionResultOf } from "../../api/transaction.ts";
+import { keysIn, parseTransactionResult, transactionRequest } from "../../api/transaction.ts";
 import type { Call, LockLimits } from "../../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus } from "../../call/cluster-link.ts";
 import type { KnownCluster } from "../../call/known-cluster.ts";
-import { errorOf, hasCode, revisionIn } from "../../call/response.ts";
+import { errorOf, respondedWith, revisionIn } from "../../call/response.ts";
 import { checkBytes, checkKey } from "../../check/value.ts";
 import type { BufferedResponse } from "../../transport/exchange.ts";
 
@@ -64,7 +64,7 @@ export async function joinQueue(
   // A repeat returns the first attempt's list. The key may have been deleted since.
   let mayBeOld = false;
   const response = await write(link, own, { ...call, onDoubt: () => (mayBeOld = true) }, limits);
-  const { succeeded, revision, results } = transactionResultOf(expectJson(response));
+  const { succeeded, revision, results } = parseTransactionResult(expectJson(response));
   if (!succeeded) throw new BalsaError("PRECONDITION_FAILED", `the key ${key} exists already`);
   const listed = results?.[1];
   // A list that is missing or cut may lack the holder.
@@ -97,7 +97,7 @@ async function write(
 ): Promise<BufferedResponse> {
   try {
     const response = await link.write({ ...call, cluster, lockStep: limits.lockStep }, limits);
-    if (hasCode(response, "COMPACTED")) throw errorOf(response);
+    if (respondedWith(response, "COMPACTED")) throw errorOf(response);
     return response;
   } catch (cause) {
     if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;

@@ -11,7 +11,7 @@ import { joinSignals } from "../../../base/async/abort.ts";
 import type { Clock } from "../../../base/async/clock.ts";
 import { setResponseTimer } from "../../../base/async/response-timer.ts";
 import { holdProcess, sleep } from "../../../base/async/timer.ts";
-import { type KeyLike, utf8Of } from "../../../base/bytes.ts";
+import { decodeUtf8, type KeyLike } from "../../../base/bytes.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Change } from "../../api/change.ts";
 import type { HeldLease } from "../../api/held-lease.ts";
@@ -26,7 +26,7 @@ import { checkBytes, checkName, numeric, ttlMsOfOptions } from "../../check/valu
 import { keyPath } from "../../support/bytes.ts";
 import { OptionError } from "../../support/call-error.ts";
 import { kindPrefixOf } from "../../tasks/options.ts";
-import type { Target } from "../../tasks/watch-stream.ts";
+import type { KeyOrPrefix } from "../../tasks/watch-stream.ts";
 import { HeldKey } from "./held-key.ts";
 import { listQueue, missingKeyError, stillAheadError } from "./listing.ts";
 import { OwnCallers } from "./own-callers.ts";
@@ -228,8 +228,8 @@ async function advance(
   // A waiter that is far from the front watches a single key, whose deletion usually brings it near.
   // With several holders, any single key may stay while all others leave, so each waiter watches the whole queue.
   // Another program may have put any bytes below the prefix.
-  const distant = holders === 1 ? ahead[watchersMax] && utf8Of(ahead[watchersMax]) : undefined;
-  const target: Target = distant === undefined ? { prefix } : { key: distant };
+  const distant = holders === 1 ? ahead[watchersMax] && decodeUtf8(ahead[watchersMax]) : undefined;
+  const target: KeyOrPrefix = distant === undefined ? { prefix } : { key: distant };
   const ownPath = keyPath(key);
   const remaining = new Set(distant === undefined ? ahead.map((each) => keyPath(each)) : []);
   const matches = (deletion: Change): boolean => {

@@ -7,7 +7,7 @@ import { type Counted, countRange } from "../../api/count.ts";
 import type { ReadOptions } from "../../call/range.ts";
 import type { TaskRequests } from "../../tasks/requests.ts";
 
-export function countKeys(
+export function countQueueKeys(
   { runtime }: { readonly runtime: TaskRequests },
   prefix: string,
   options: Pick<ReadOptions, "revision" | "signal">,

@@ -9,8 +9,8 @@ import { itemIn, type Operation } from "../../api/transaction.ts";
 import { decodeJson } from "../../support/json-value.ts";
 import { hasCode } from "../../support/thrown.ts";
 import type { TaskContext } from "../../tasks/task.ts";
-import { getItem } from "./find.ts";
-import { type Dead, deadOf, exists, isLastAttempt, shortReasonOf, writtenAt } from "./layout.ts";
+import { getQueueItem } from "./find.ts";
+import { type Dead, exists, isLastAttempt, parseDead, shortReasonOf, writtenAt } from "./layout.ts";
 import { listRunning, type QueueContext, silenceError } from "./orphans.ts";
 import { pagesOf, removalOfEnded, removeAll } from "./removal.ts";
 
@@ -38,11 +38,11 @@ export async function* listDead<T>(context: QueueContext): AsyncGenerator<DeadIt
       const id = textOf(key).slice(layout.dead.length);
       const { results } = await client.txn({ if: [exists(textOf(key))], then: [{ get: { key: layout.items + id } }] });
       const item = itemIn(results?.[0]);
-      if (item !== undefined) yield { id, value: decodeJson<T>(item.value), error: deadOf(value).error };
+      if (item !== undefined) yield { id, value: decodeJson<T>(item.value), error: parseDead(value).error };
     }
   }
   for (const { running } of orphans) {
-    const item = isLastAttempt(running) ? await getItem<T>(context, running.id) : undefined;
+    const item = isLastAttempt(running) ? await getQueueItem<T>(context, running.id) : undefined;
     if (item?.state === "dead") yield { id: running.id, value: item.value, error: item.error ?? silenceError };
   }
 }
@@ -72,7 +72,7 @@ async function sweep(context: QueueContext, task: TaskContext, keepMs: number): 
   for await (const page of pagesOf(context, layout.dead, true, task.signal)) {
     const [expired, undated]: [Item[], Item[]] = [[], []];
     for (const record of page) {
-      const { diedAt } = deadOf(record.value);
+      const { diedAt } = parseDead(record.value);
       if (typeof diedAt !== "number") undated.push(record);
       else if (diedAt + keepMs <= clock.now()) expired.push(record);
       else nextTime = Math.min(nextTime, diedAt + keepMs);
@@ -97,7 +97,7 @@ async function sweep(context: QueueContext, task: TaskContext, keepMs: number): 
 async function addTime({ runtime, clock }: QueueContext, records: readonly Item[], signal: AbortSignal): Promise<void> {
   const write = (shorten: (dead: Dead) => Dead): Promise<unknown> => {
     const then = records.map(({ key, value, modRevision }): Operation => {
-      const put = { key, value: JSON.stringify({ ...shorten(deadOf(value)), diedAt: clock.now() } satisfies Dead) };
+      const put = { key, value: JSON.stringify({ ...shorten(parseDead(value)), diedAt: clock.now() } satisfies Dead) };
       return { txn: { if: [writtenAt(textOf(key), modRevision)], then: [{ put }] } };
     });
     return runtime.txn({ then }, { signal });

@@ -10,16 +10,16 @@ import { positionOfId } from "../../../base/queue-format.ts";
 import type { Item, KeyHead } from "../../api/item.ts";
 import { type Compare, itemIn, type Operation } from "../../api/transaction.ts";
 import { decodeJson } from "../../support/json-value.ts";
-import { batchIdIn, mayBeInBatch, ticketFieldsOf } from "./batches/tickets.ts";
+import { batchIdIn, mayBeInBatch, parseTicketFields } from "./batches/tickets.ts";
 import {
-  deadOf,
   exists,
-  type Plan,
+  type ItemPlan,
+  parseDead,
   parsePlan,
+  parseRunning,
+  parseWaiting,
   type QueueLayout,
-  runningOf,
   type Waiting,
-  waitingOf,
   writtenAt,
 } from "./layout.ts";
 import { groupIn, orderingKeyIn } from "./options/ordering-key.ts";
@@ -27,7 +27,7 @@ import {
   despiteCompaction,
   type Orphan,
   type QueueContext,
-  recover,
+  recoverOrphans,
   type StoredRecord,
   silenceError,
   stateOfOrphan,
@@ -64,7 +64,7 @@ export type Settled = Exclude<Found, { state: "orphan" }>;
 
 /** A value that `replace` gave an item while the item was running. */
 interface PendingValue {
-  readonly plan: Plan;
+  readonly plan: ItemPlan;
   readonly value: Uint8Array;
 }
 
@@ -128,7 +128,7 @@ async function readingOf(
     found: await locate(context, id, keys, revision),
     pending: pendingValueOf(keys),
     plannedAt: plan?.modRevision ?? 0,
-    ...batchIdIn(ticketFieldsOf(ticket?.value)),
+    ...batchIdIn(parseTicketFields(ticket?.value)),
   };
 }
 
@@ -149,7 +149,7 @@ async function locate(context: ItemSource, id: string, keys: Keys, revision: num
   if (dead !== undefined) return { state: "dead", item, record: dead };
 
   const asWaiting = (candidate: StoredRecord | undefined): Found | undefined => {
-    const waiting = candidate && waitingOf(candidate.value);
+    const waiting = candidate && parseWaiting(candidate.value);
     return candidate && waiting?.id === id
       ? { state: "waiting", item, key: textOf(candidate.key), waiting }
       : undefined;
@@ -160,7 +160,7 @@ async function locate(context: ItemSource, id: string, keys: Keys, revision: num
 
   for await (const { key: bytes, value, modRevision } of client.list({ prefix: layout.running }, { revision })) {
     const key = textOf(bytes);
-    const running = runningOf(value);
+    const running = parseRunning(value);
     if (running?.id !== id) continue;
     const isHeld = (await client.getItem(layout.workerOf(key), { revision })) !== undefined;
     const slot = { key, modRevision, running };
@@ -179,19 +179,19 @@ export async function findSettled(context: QueueContext, id: string): Promise<Se
   const { client, layout } = context;
   for (;;) {
     const { found, pending, plannedAt } = await find(context, id);
-    if (found?.state === "orphan") await recover(context, [found.slot]);
+    if (found?.state === "orphan") await recoverOrphans(context, [found.slot]);
     else if (plannedAt === 0 || (pending !== undefined && found?.state === "running")) return found;
     else {
       const put =
         pending === undefined ? [] : [...clear(layout, id, found), ...layout.put(id, pending.value, pending.plan)];
-      const compares = [writtenAt(layout.plans + id, plannedAt), ...unchanged(layout, id, found)];
+      const compares = [writtenAt(layout.plans + id, plannedAt), ...comparesAsFound(layout, id, found)];
       await client.txn({ if: compares, then: [...layout.dropPending(id), ...put] });
     }
   }
 }
 
 /** The compares that hold while an item stays as it was found. */
-export function unchanged(layout: QueueLayout, id: string, found: Found | undefined): Compare[] {
+export function comparesAsFound(layout: QueueLayout, id: string, found: Found | undefined): Compare[] {
   if (found === undefined) return [writtenAt(layout.items + id, 0)];
   const item = writtenAt(layout.items + id, found.state === "done" ? 0 : found.item.modRevision);
   switch (found.state) {
@@ -221,11 +221,11 @@ export function stateOf({ found, pending }: View): QueueItem<unknown>["state"] |
   return found?.state === "stray" ? undefined : found?.state;
 }
 
-export async function getItem<T>(context: QueueContext, id: string): Promise<QueueItem<T> | undefined> {
-  return itemOf<T>(await find(context, id));
+export async function getQueueItem<T>(context: QueueContext, id: string): Promise<QueueItem<T> | undefined> {
+  return queueItemOf<T>(await find(context, id));
 }
 
-export function itemOf<T>(
+export function queueItemOf<T>(
   { found, pending, batchId }: View,
   decode: (value: Uint8Array) => T = decodeJson,
 ): QueueItem<T> | undefined {
@@ -270,17 +270,17 @@ function itemOfFound<T>(found: Exclude<Found, { state: "stray" }>, value: T): Qu
     }
     case "dead":
     case "done": {
-      const { state, ...details } = outcomeOf(found.state, found.record);
+      const { state, ...details } = parseItemOutcome(found.state, found.record);
       return { state, value, ...details };
     }
   }
 }
 
 /** What the key that makes an item dead or done says about it. */
-export function outcomeOf(state: "dead" | "done", record: Item): Omit<QueueItem<unknown>, "value"> {
+export function parseItemOutcome(state: "dead" | "done", record: Item): Omit<QueueItem<unknown>, "value"> {
   if (state === "dead") {
     // Release 0.3 does not record the number.
-    const { attempts = 1, error, own } = deadOf(record.value);
+    const { attempts = 1, error, own } = parseDead(record.value);
     return { state, attempts, error, ...orderingKeyIn(own), ...groupIn(own) };
   }
   const fields = parseJson(record.value);

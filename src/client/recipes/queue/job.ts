@@ -48,7 +48,7 @@ export interface Job<Result = unknown> extends Turn {
 }
 
 /** The operations that end an attempt. */
-export interface Ending {
+export interface AttemptEnding {
   readonly operations: readonly Operation[];
   /** Replaces `operations` if the disks are nearly full. */
   readonly smaller?: readonly Operation[] | undefined;
@@ -59,7 +59,7 @@ export interface ForeignCommit {
   /** Awaits the attempt's earlier commits. It may reject instead. */
   wait(this: void, earlier: Promise<unknown>): Promise<unknown>;
   /** Sends the ending under the condition `held`. False if the transaction certainly was not applied. */
-  send(this: void, held: Compare, ending: Ending): Promise<boolean>;
+  send(this: void, held: Compare, ending: AttemptEnding): Promise<boolean>;
 }
 
 /** What `tx.done` needs of an attempt. */

@@ -11,7 +11,7 @@ import { textOf } from "../../../base/bytes.ts";
 import type { KeyHead } from "../../api/item.ts";
 import type { ReadOptions } from "../../call/range.ts";
 import { findSettled } from "./find.ts";
-import { runningOf } from "./layout.ts";
+import { parseRunning } from "./layout.ts";
 import type { Orphan, QueueContext } from "./orphans.ts";
 
 /** The pending values that a worker applies at a time. */
@@ -56,7 +56,7 @@ export async function applyPending(
   if (pending.size === 0) return stillRunning;
   await runtime.limit(async () => {
     for await (const { value, modRevision } of client.list({ prefix: layout.running }, { signal })) {
-      const id = runningOf(value)?.id;
+      const id = parseRunning(value)?.id;
       if (id !== undefined && (pending.get(id) ?? 0) > modRevision) stillRunning.add(id);
     }
   }, signal);

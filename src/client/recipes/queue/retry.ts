@@ -8,9 +8,9 @@ import { isObject } from "../../../base/json/object.ts";
 import { hadFreeAttempt, isSuspect } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
 import { checkOptions } from "../../check/options.ts";
-import { type Found, findSettled, unchanged } from "./find.ts";
-import { deadOf, uniqueName, writtenAt } from "./layout.ts";
-import { listRunning, type QueueContext, recover } from "./orphans.ts";
+import { comparesAsFound, type Found, findSettled } from "./find.ts";
+import { parseDead, uniqueName, writtenAt } from "./layout.ts";
+import { listRunning, type QueueContext, recoverOrphans } from "./orphans.ts";
 
 /** As a callback, `retry` may get an index or a job in place of its options. */
 export function isRetryOptions(second: unknown): second is { readonly now: boolean } {
@@ -39,7 +39,7 @@ export async function retryDead(context: QueueContext, id: string, check?: (dead
   // the workers, which report their deaths.
   const { orphans } = await listRunning(context);
   const orphan = orphans.find(({ running }) => running.id === id);
-  if (orphan !== undefined) await recover(context, [orphan]);
+  if (orphan !== undefined) await recoverOrphans(context, [orphan]);
   if (!(await reviveIfDead())) throw new BalsaError("KEY_NOT_FOUND", "the queue has no dead item with this id");
 }
 
@@ -49,7 +49,7 @@ async function retryNow(context: QueueContext, id: string): Promise<void> {
     if (found?.state === "dead") {
       if (await revive(context, id, found.record)) return;
     } else if (found?.state === "waiting" && (found.waiting.attempts > 0 || hasDelay(context, found.key))) {
-      if (await makeDue(context, found)) return;
+      if (await makeItemDue(context, found)) return;
     } else {
       throw new BalsaError(
         "KEY_NOT_FOUND",
@@ -66,13 +66,16 @@ function hasDelay({ layout }: QueueContext, waitingKey: string): boolean {
 /** False if the dead key has changed. */
 async function revive({ client, clock, layout }: QueueContext, id: string, dead: Item): Promise<boolean> {
   const key = layout.dead + id;
-  const { priority, own } = deadOf(dead.value);
+  const { priority, own } = parseDead(dead.value);
   const then = [{ delete: { key } }, ...layout.start(id, { name: uniqueName(clock.now()), priority, own })];
   return (await client.txn({ if: [writtenAt(key, dead.modRevision)], then })).succeeded;
 }
 
 /** Moves only the waiting key, so the front of a line stays its front. False if the item has changed. */
-export async function makeDue(context: QueueContext, found: Extract<Found, { state: "waiting" }>): Promise<boolean> {
+export async function makeItemDue(
+  context: QueueContext,
+  found: Extract<Found, { state: "waiting" }>,
+): Promise<boolean> {
   const { client, clock, layout } = context;
   const { key, waiting } = found;
   if (!hasDelay(context, key)) return true;
@@ -81,5 +84,5 @@ export async function makeDue(context: QueueContext, found: Extract<Found, { sta
   const from = key.slice(layout.waiting.length);
   const position = { name, isSuspect: isSuspect(from), hadFreeAttempt: hadFreeAttempt(from) };
   const then = [...layout.dequeue(key), ...layout.enqueue(waiting, position)];
-  return (await client.txn({ if: unchanged(layout, waiting.id, found), then })).succeeded;
+  return (await client.txn({ if: comparesAsFound(layout, waiting.id, found), then })).succeeded;
 }

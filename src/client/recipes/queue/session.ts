@@ -14,7 +14,7 @@ import type { TaskContext } from "../../tasks/task.ts";
 import { randomName } from "./layout.ts";
 import { isFullDisk } from "./monitors/space-watch.ts";
 import type { Rate } from "./options/rate.ts";
-import { workerValueOf } from "./options/worker-rate.ts";
+import { encodeWorkerValue } from "./options/worker-rate.ts";
 import type { FullQueueContext } from "./orphans.ts";
 
 /** Giving up after a lost response costs the items of that request an attempt. */
@@ -78,7 +78,7 @@ export class Session {
 
   async register(rate: Rate | undefined): Promise<void> {
     try {
-      const value = workerValueOf(rate) + this.context.runtime.link.holderTag;
+      const value = encodeWorkerValue(rate) + this.context.runtime.link.holderTag;
       await this.txn({ then: [{ put: { key: this.key, value, lease: this.lease.id } }] }, this.task.signal);
       this.#isRegistered = true;
     } catch (cause) {

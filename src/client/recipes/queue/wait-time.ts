@@ -5,9 +5,9 @@
  */
 
 import { textOf } from "../../../base/bytes.ts";
-import { endOfFolder, startOfNextPriority, timeOf } from "../../../base/queue-format.ts";
+import { endOfFolder, parsePositionTime, startOfNextPriority } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
-import { isLastAttempt, parsePlan, type QueueLayout, runningOf } from "./layout.ts";
+import { isLastAttempt, parsePlan, parseRunning, type QueueLayout } from "./layout.ts";
 import { listRunning, type Orphan, type QueueContext, type StoredRecord } from "./orphans.ts";
 
 /** Reads the first key of a range. */
@@ -46,7 +46,7 @@ export async function oldestDueTime(layout: QueueLayout, unsettled: Unsettled, r
   const names: (string | undefined)[] = orphans.flatMap(({ running }) =>
     isLastAttempt(running) || pending.has(running.id) || typeof running.from !== "string" ? [] : running.from,
   );
-  for (const { value } of held) pending.delete(runningOf(value)?.id ?? "");
+  for (const { value } of held) pending.delete(parseRunning(value)?.id ?? "");
   for (const name of pending.values()) names.push(name);
   const end = endOfFolder(layout.waiting);
   for (let key = await readFirst({ start: layout.waiting, end }); key !== undefined;) {
@@ -55,5 +55,5 @@ export async function oldestDueTime(layout: QueueLayout, unsettled: Unsettled, r
     key = await readFirst({ start: layout.waiting + startOfNextPriority(name), end });
   }
   // A key that no queue wrote has no time.
-  return names.reduce((time, name) => Math.min(time, timeOf(name ?? "") || time), Number.POSITIVE_INFINITY);
+  return names.reduce((time, name) => Math.min(time, parsePositionTime(name ?? "") || time), Number.POSITIVE_INFINITY);
 }

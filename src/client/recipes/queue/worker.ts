@@ -7,10 +7,10 @@ import { onAbort } from "../../../base/async/abort.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import type { TaskContext } from "../../tasks/task.ts";
-import { Attempt, type Run } from "./attempt.ts";
+import { Attempt, type ItemHandler } from "./attempt.ts";
 import { expireDead } from "./dead-items.ts";
-import { Dispatcher } from "./dispatcher.ts";
-import { SpaceWatch } from "./monitors/space-watch.ts";
+import { ItemDispatcher } from "./dispatcher.ts";
+import { WorkerSpaceWatch } from "./monitors/space-watch.ts";
 import type { WorkSettings } from "./options.ts";
 import type { FullQueueContext } from "./orphans.ts";
 import { Ticker } from "./repeats/ticker.ts";
@@ -19,11 +19,11 @@ import { Session } from "./session.ts";
 export class Worker<T> {
   readonly #context: FullQueueContext;
   readonly #settings: WorkSettings;
-  readonly #run: Run<T>;
+  readonly #run: ItemHandler<T>;
   /** With their items' ids. Includes those of lost sessions: they occupy no slot, but `stop()` awaits them. */
   readonly #attempts = new Map<Promise<unknown>, string>();
 
-  constructor(context: FullQueueContext, settings: WorkSettings, run: Run<T>) {
+  constructor(context: FullQueueContext, settings: WorkSettings, run: ItemHandler<T>) {
     this.#context = context;
     this.#settings = settings;
     this.#run = run;
@@ -39,7 +39,7 @@ export class Worker<T> {
     const draining = { task, ended, drainMs, interrupt, jobIds: () => [...this.#attempts.values()] };
     if (drainMs > 0) drainingWorkers.add(draining);
     if (keepDeadMs !== undefined) void expireDead(this.#context, task, keepDeadMs);
-    const space = new SpaceWatch(this.#context, task);
+    const space = new WorkerSpaceWatch(this.#context, task);
     const ticker = new Ticker(this.#context, task, space);
     while (!task.signal.aborted) {
       try {
@@ -65,12 +65,12 @@ export class Worker<T> {
     interrupt.abort(task.signal.reason);
   }
 
-  async #serve(task: TaskContext, space: SpaceWatch, ticker: Ticker, interrupt: AbortSignal): Promise<void> {
+  async #serve(task: TaskContext, space: WorkerSpaceWatch, ticker: Ticker, interrupt: AbortSignal): Promise<void> {
     const lease = await this.#context.runtime.lease(this.#settings.ttlMs, task.signal);
     const session = new Session(this.#context, task, lease, interrupt);
     try {
       await session.register(this.#settings.rate);
-      await new Dispatcher(session, this.#settings, space, ticker, (taken, slots) => {
+      await new ItemDispatcher(session, this.#settings, space, ticker, (taken, slots) => {
         const attempt = new Attempt(session, taken, this.#settings, slots).perform(this.#run);
         this.#attempts.set(attempt, taken.running.id);
         void attempt.then(() => this.#attempts.delete(attempt));

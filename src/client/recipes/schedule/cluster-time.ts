@@ -7,7 +7,7 @@
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { shellWord } from "../../../base/errors/shell-word.ts";
 import type { Item } from "../../api/item.ts";
-import { itemIn, transactionRequest, transactionResultOf } from "../../api/transaction.ts";
+import { itemIn, parseTransactionResult, transactionRequest } from "../../api/transaction.ts";
 import type { Call } from "../../call/call.ts";
 import { expectJson } from "../../call/cluster-link.ts";
 import type { BufferedResponse } from "../../transport/exchange.ts";
@@ -27,7 +27,7 @@ export async function readWithTime(
   send: (request: Omit<Call, "retryPolicy">) => Promise<BufferedResponse>,
 ): Promise<TimedRead> {
   const response = await send(transactionRequest({ then: keys.map((key) => ({ get: { key } })) }));
-  const { results } = transactionResultOf(expectJson(response));
+  const { results } = parseTransactionResult(expectJson(response));
   const clusterMs = Date.parse(response.headers.get("date") ?? "");
   if (Number.isNaN(clusterMs))
     throw new BalsaError("INTERNAL", "the response has no Date header, so the cluster's time is unknown");

@@ -6,7 +6,7 @@
 import { formatValue } from "../../../base/errors/format-value.ts";
 import type { Duration } from "../../../base/json/duration.ts";
 import { isObject } from "../../../base/json/object.ts";
-import { durationMsOf, numeric } from "../../check/value.ts";
+import { numeric, parseDurationOption } from "../../check/value.ts";
 import { badRequest } from "../../support/call-error.ts";
 import { checkFunction, checkTaskOptions } from "../../tasks/options.ts";
 import type { TaskOptions } from "../../tasks/task.ts";
@@ -46,8 +46,8 @@ export function parseScheduleOptions(run: unknown, options: ScheduleOptions): Sc
   return {
     timezone: zoneOf(fields),
     ttlMs,
-    catchUpMs: durationMsOf("catchUp", catchUp, 0),
-    timeoutMs: timeout === undefined ? undefined : durationMsOf("timeout", timeout, 1),
+    catchUpMs: parseDurationOption("catchUp", catchUp, 0),
+    timeoutMs: timeout === undefined ? undefined : parseDurationOption("timeout", timeout, 1),
   };
 }
 

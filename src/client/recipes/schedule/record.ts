@@ -76,7 +76,7 @@ export function withoutFailing(value: Uint8Array): string {
 }
 
 /** Throws `BAD_REQUEST` if the key holds something else. Replacing it could repeat a tick. */
-export function decodeRecord({ key, value }: Pick<Item, "key" | "value">): ScheduleRecord {
+export function decodeScheduleRecord({ key, value }: Pick<Item, "key" | "value">): ScheduleRecord {
   const record = parseScheduleRecord(value);
   if (record !== undefined) return record;
   throw badRequest(`the key ${textOf(key)} does not hold the state of a schedule; delete it to start again`);
@@ -94,7 +94,7 @@ export function parseScheduleRecord(value: Uint8Array): ScheduleRecord | undefin
 }
 
 /** The stored `next`: the first tick without a claim, or Infinity. Undefined for a value that no schedule wrote. */
-export function unclaimedTickOf(value: Uint8Array): number | undefined {
+export function parseUnclaimedTick(value: Uint8Array): number | undefined {
   const fields = parseJson(value);
   if (!isExpression(fields)) return undefined;
   const tick = fields["next"] === null ? Number.POSITIVE_INFINITY : timeOf(fields["next"]);

@@ -11,12 +11,12 @@ import type { Clock } from "../../../base/async/clock.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { formatValue } from "../../../base/errors/format-value.ts";
 import type { Item } from "../../api/item.ts";
-import { type Compare, type Transaction, transactionRequest, transactionResultOf } from "../../api/transaction.ts";
+import { type Compare, parseTransactionResult, type Transaction, transactionRequest } from "../../api/transaction.ts";
 import { expectJson } from "../../call/cluster-link.ts";
 import { badRequest, runCallSync } from "../../support/call-error.ts";
 import { hasCode } from "../../support/thrown.ts";
 import { isAbortOf } from "../../tasks/abort-error.ts";
-import { prefixOf } from "../../tasks/options.ts";
+import { recipePrefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { Failure, Task, TaskContext, Turn } from "../../tasks/task.ts";
@@ -27,7 +27,7 @@ import { rejectMisleadingZone } from "./expression.ts";
 import { isFailing } from "./failing.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
 import {
-  decodeRecord,
+  decodeScheduleRecord,
   encodeFailedRun,
   encodeRecord,
   errorKeptMs,
@@ -96,7 +96,7 @@ export function schedule(
   options: ScheduleOptions,
 ): Task {
   return runCallSync("schedule", name, () => {
-    const prefix = prefixOf("schedule", name);
+    const prefix = recipePrefixOf("schedule", name);
     const settings = parseScheduleOptions(run, options);
     const ticks = new Ticks(cron, settings.timezone, runtime.link.clock.now());
     rejectMisleadingZone(ticks.timezone);
@@ -168,7 +168,7 @@ class Runner {
     const { items, clusterMs } = await this.#readKeys(signal);
     const [state, running, error] = items;
     const unchanged: Compare = { key, target: "modRevision", op: "=", operand: state?.modRevision ?? 0 };
-    return { record: state && decodeRecord(state), unchanged, state, running, error, clusterMs };
+    return { record: state && decodeScheduleRecord(state), unchanged, state, running, error, clusterMs };
   }
 
   async #readKeys(signal: AbortSignal): Promise<TimedRead> {
@@ -291,7 +291,7 @@ class Runner {
     });
     const sentAt = this.#clock.monotonic();
     const response = await this.#runtime.send({ ...request, signal, cluster: lease.cluster }, "write");
-    const { succeeded, revision: fence } = transactionResultOf(expectJson(response));
+    const { succeeded, revision: fence } = parseTransactionResult(expectJson(response));
     // A prompt claim runs even if the next tick has come, or a busy process might never run a frequent schedule.
     const isStale = this.#clock.monotonic() - sentAt > onTimeMs && this.#dueTick(record, this.#clock.now()) !== tick;
     return succeeded ? { tick, fence, isStale, failing } : undefined;

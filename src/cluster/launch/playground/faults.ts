@@ -6,21 +6,21 @@
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { PlaygroundAction, PlaygroundNode, ProcessState } from "../../../base/playground.ts";
 import { NodeLinks } from "../../node-links.ts";
-import { type Fleet, joinArgs, type Plan, stopMsMax } from "../fleet.ts";
+import { type Fleet, joinArgs, type NodePlan, stopMsMax } from "../fleet.ts";
 import type { LauncherLog } from "../launcher-log.ts";
 import { describeExit, type NodeProcess } from "../node-process.ts";
 
 export type NodeProcessState = Omit<PlaygroundNode, "status">;
 
 export class Faults {
-  readonly #plans: readonly Plan[];
+  readonly #plans: readonly NodePlan[];
   readonly #fleet: Fleet;
   readonly #log: LauncherLog;
   readonly #partitioned = new Set<string>();
   /** The nodes that start again once their process has ended. */
   readonly #restarting = new Set<string>();
 
-  constructor(plans: readonly Plan[], fleet: Fleet, log: LauncherLog) {
+  constructor(plans: readonly NodePlan[], fleet: Fleet, log: LauncherLog) {
     this.#plans = plans;
     this.#fleet = fleet;
     this.#log = log;
@@ -71,7 +71,7 @@ export class Faults {
     }
   }
 
-  async #restart(plan: Plan, child: NodeProcess): Promise<void> {
+  async #restart(plan: NodePlan, child: NodeProcess): Promise<void> {
     this.#restarting.add(plan.id);
     await child.stop(stopMsMax);
     // Only the first of concurrent restarts starts a process. A kill cancels them all.

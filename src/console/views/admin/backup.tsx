@@ -8,7 +8,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { useAction, useSession } from "../../api/index.ts";
 import { Button, Card, Checkbox, formatBytes, Notice, visibleText } from "../../ui/index.ts";
-import { type BackupFile, downloadBackup } from "./model/backup-download.ts";
+import { type DownloadedBackup, downloadBackup } from "./model/backup-download.ts";
 
 /** How long the browser has to start saving the file. */
 const urlLifetimeMs = 60_000;
@@ -83,7 +83,7 @@ export function Backup(): VNode {
   );
 }
 
-function save({ name, content }: BackupFile): void {
+function save({ name, content }: DownloadedBackup): void {
   const href = URL.createObjectURL(content);
   Object.assign(document.createElement("a"), { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), urlLifetimeMs);

@@ -14,19 +14,19 @@ import {
   formatBytes,
   formatCount,
   KeyText,
-  Loaded,
   Table,
   visibleText,
+  WhenLoaded,
 } from "../../ui/index.ts";
 import { useChanges } from "./change.tsx";
 import { DeleteGroup, EditGroup, type GroupProps, Invalidate } from "./group-dialogs.tsx";
-import { type Group, isProgramGroup, prefixOf } from "./model/group-form.ts";
+import { isProgramGroup, type ListedCacheGroup, sourcePrefixOf } from "./model/group-form.ts";
 
-function counter(header: string, count: (group: Group) => number): Column<Group> {
+function counter(header: string, count: (group: ListedCacheGroup) => number): Column<ListedCacheGroup> {
   return { header, kind: "number", optional: true, cell: (group) => formatCount(count(group)) };
 }
 
-const columns: readonly Column<Group>[] = [
+const columns: readonly Column<ListedCacheGroup>[] = [
   { header: "Group", cell: (group) => <Name group={group} /> },
   { header: "Entries", kind: "number", cell: ({ entries }) => formatCount(entries) },
   {
@@ -52,11 +52,11 @@ const columns: readonly Column<Group>[] = [
   counter("Evictions", ({ evictions }) => evictions),
 ];
 
-export function CacheGroups(): VNode {
+export function CacheGroupsSection(): VNode {
   const { api, identity } = useSession();
-  const polled = usePoll((signal) => api.get<{ groups: readonly Group[] }>("/cache", signal), 2_000);
+  const polled = usePoll((signal) => api.get<{ groups: readonly ListedCacheGroup[] }>("/cache", signal), 2_000);
   const changes = useChanges(polled.refresh);
-  const actions: Column<Group> = {
+  const actions: Column<ListedCacheGroup> = {
     header: "Actions",
     kind: "actions",
     cell: (group) => <Actions changes={changes} group={group} />,
@@ -72,7 +72,7 @@ export function CacheGroups(): VNode {
       actions={identity.admin && <Button onClick={create}>Create group</Button>}
     >
       {changes.view}
-      <Loaded polled={polled}>
+      <WhenLoaded polled={polled}>
         {({ groups }) => (
           <Table
             label="Cache groups"
@@ -82,13 +82,13 @@ export function CacheGroups(): VNode {
             empty={empty}
           />
         )}
-      </Loaded>
+      </WhenLoaded>
     </Card>
   );
 }
 
-function Name({ group }: { readonly group: Group }): VNode {
-  const prefix = prefixOf(group);
+function Name({ group }: { readonly group: ListedCacheGroup }): VNode {
+  const prefix = sourcePrefixOf(group);
   const source = prefix ?? group.source.origin?.url;
   const kind = prefix === undefined ? "Origin " : prefix.length === 0 ? "Store, all keys" : "Store ";
   return (

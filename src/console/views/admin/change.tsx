@@ -5,9 +5,9 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { announce, Confirm, CopyButton, KeyText, Notice } from "../../ui/index.ts";
+import { Confirm, CopyButton, KeyText, Notice, showNotice } from "../../ui/index.ts";
 
-export interface Changes {
+export interface AdminChanges {
   /** The open dialog and the last result, for the section to render. */
   readonly view: VNode;
   readonly hasDialog: boolean;
@@ -18,7 +18,7 @@ export interface Changes {
   readonly refresh: () => void;
 }
 
-export function useChanges(refresh: () => void): Changes {
+export function useChanges(refresh: () => void): AdminChanges {
   const [dialog, open] = useState<VNode | null>(null);
   const [result, report] = useState<string | undefined>(undefined);
   const view = (
@@ -31,7 +31,7 @@ export function useChanges(refresh: () => void): Changes {
 }
 
 interface ChangeProps {
-  readonly changes: Changes;
+  readonly changes: AdminChanges;
   readonly title: string;
   readonly action: string;
   readonly danger?: boolean;
@@ -44,13 +44,13 @@ interface ChangeProps {
 let lastFormId = 0;
 
 /** Asks first, then makes the change. If the dialog ends with its view or its token, a notice keeps what was typed. */
-export function Change({ changes, run, children, ...props }: ChangeProps): VNode {
+export function ChangeButton({ changes, run, children, ...props }: ChangeProps): VNode {
   const editedForm = useRef<HTMLElement>(undefined);
   const noticeId = useState(() => `form ${++lastFormId}`)[0];
   useLayoutEffect(
     () => () => {
       const form = editedForm.current;
-      if (form !== undefined) announce(noticeId, <TypedNotice title={props.title} text={textOf(form)} />);
+      if (form !== undefined) showNotice(noticeId, <TypedNotice title={props.title} text={textOf(form)} />);
     },
     [],
   );
@@ -58,7 +58,7 @@ export function Change({ changes, run, children, ...props }: ChangeProps): VNode
     changes.report(undefined);
     const result = await run().finally(changes.refresh);
     editedForm.current = undefined;
-    announce(noticeId, undefined);
+    showNotice(noticeId, undefined);
     return result;
   };
   const close = (): void => {

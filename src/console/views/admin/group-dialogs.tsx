@@ -7,14 +7,21 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useSession } from "../../api/index.ts";
 import { Checkbox, Field, KeyText, Select, visibleText } from "../../ui/index.ts";
-import { Change, type Changes } from "./change.tsx";
-import { formOf, type Group, type GroupForm, isProgramGroup, settingsOf, showsOptions } from "./model/group-form.ts";
-import { emptyGroup, GroupConflict, pathOf, saveGroup, storedSettings } from "./model/group-writes.ts";
-import { segmentOf } from "./model/paths.ts";
+import { type AdminChanges, ChangeButton } from "./change.tsx";
+import {
+  formOf,
+  type GroupForm,
+  isProgramGroup,
+  type ListedCacheGroup,
+  settingsOf,
+  showsOptions,
+} from "./model/group-form.ts";
+import { cacheGroupPath, emptyGroup, GroupConflict, saveGroup, storedSettings } from "./model/group-writes.ts";
+import { encodePathSegment } from "./model/paths.ts";
 
 export interface GroupProps {
-  readonly changes: Changes;
-  readonly group: Group;
+  readonly changes: AdminChanges;
+  readonly group: ListedCacheGroup;
 }
 
 interface FieldsProps {
@@ -33,7 +40,13 @@ const scopes = [
 ] as const;
 
 /** Without a group, it creates one. */
-export function EditGroup({ changes, group }: { readonly changes: Changes; readonly group?: Group }): VNode {
+export function EditGroup({
+  changes,
+  group,
+}: {
+  readonly changes: AdminChanges;
+  readonly group?: ListedCacheGroup;
+}): VNode {
   const { api } = useSession();
   const [form, setForm] = useState(formOf(group));
   const set = (fields: Partial<GroupForm>): void => setForm((last) => ({ ...last, ...fields }));
@@ -57,7 +70,7 @@ export function EditGroup({ changes, group }: { readonly changes: Changes; reado
   const disabled = name === "" || (conflict !== undefined && !overwrites);
   const title = isNew ? "Create a cache group" : `Edit the group ${visibleText(name)}`;
   return (
-    <Change changes={changes} title={title} action={isNew ? "Create" : "Save"} disabled={disabled} run={run}>
+    <ChangeButton changes={changes} title={title} action={isNew ? "Create" : "Save"} disabled={disabled} run={run}>
       {isNew ? (
         <Field label="Name" value={form.name} onInput={(text) => set({ name: text })} required />
       ) : (
@@ -84,7 +97,7 @@ export function EditGroup({ changes, group }: { readonly changes: Changes; reado
           onChange={setOverwrites}
         />
       )}
-    </Change>
+    </ChangeButton>
   );
 }
 
@@ -148,7 +161,7 @@ export function Invalidate({ changes, group }: GroupProps): VNode {
   const [key, setKey] = useState("");
   const name = visibleText(group.name);
   const invalidateKey = async (): Promise<string> => {
-    await api.json("DELETE", `/_geecache/${segmentOf(group.name)}/${segmentOf(key)}`);
+    await api.json("DELETE", `/_geecache/${encodePathSegment(group.name)}/${encodePathSegment(key)}`);
     return `The key ${visibleText(key)} of ${name} was invalidated on all nodes.`;
   };
   const invalidateAll = async (): Promise<string> => {
@@ -157,7 +170,7 @@ export function Invalidate({ changes, group }: GroupProps): VNode {
   };
   const run = scope === "key" ? invalidateKey : invalidateAll;
   return (
-    <Change changes={changes} title={`Invalidate values of ${name}?`} action="Invalidate" danger run={run}>
+    <ChangeButton changes={changes} title={`Invalidate values of ${name}?`} action="Invalidate" danger run={run}>
       {identity.admin && !isStore && !isProgramGroup(group) && (
         <Select label="Scope" value={scope} options={scopes} onChange={setScope} />
       )}
@@ -169,7 +182,7 @@ export function Invalidate({ changes, group }: GroupProps): VNode {
           {isStore && " This only frees memory: a group over the store follows every write by itself."}
         </p>
       )}
-    </Change>
+    </ChangeButton>
   );
 }
 
@@ -177,12 +190,12 @@ export function DeleteGroup({ changes, group }: GroupProps): VNode {
   const { api } = useSession();
   const name = visibleText(group.name);
   const run = async (): Promise<string> => {
-    await api.json("DELETE", pathOf(group.name));
+    await api.json("DELETE", cacheGroupPath(group.name));
     return `The group ${name} was deleted.`;
   };
   return (
-    <Change changes={changes} title={`Delete the group ${name}?`} action="Delete" danger run={run}>
+    <ChangeButton changes={changes} title={`Delete the group ${name}?`} action="Delete" danger run={run}>
       <p>Reads from this group then fail on all nodes. Its source is not changed.</p>
-    </Change>
+    </ChangeButton>
   );
 }

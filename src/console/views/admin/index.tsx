@@ -5,29 +5,29 @@
 
 import type { VNode } from "preact";
 import { useSession } from "../../api/index.ts";
-import { Forbidden, Page } from "../../ui/index.ts";
+import { Forbidden, ViewPage } from "../../ui/index.ts";
 import { Backup } from "./backup.tsx";
-import { CacheGroups } from "./cache-groups.tsx";
-import { Members } from "./members.tsx";
-import { Tokens } from "./tokens.tsx";
+import { CacheGroupsSection } from "./cache-groups.tsx";
+import { MembersSection } from "./members.tsx";
+import { TokensSection } from "./tokens.tsx";
 
 export function AdminView(): VNode {
   const { admin, observe } = useSession().identity;
   return (
-    <Page
+    <ViewPage
       title="Administration"
       description={observe && !admin && "Changes to the cluster need a token with the admin permission."}
     >
       {observe ? (
         <div class="stack admin">
-          <Members />
-          {admin && <Tokens />}
-          <CacheGroups />
+          <MembersSection />
+          {admin && <TokensSection />}
+          <CacheGroupsSection />
           {admin && <Backup />}
         </div>
       ) : (
         <Forbidden needs="the admin or the observe permission" />
       )}
-    </Page>
+    </ViewPage>
   );
 }

@@ -7,10 +7,21 @@ import { createContext, type VNode } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { ListedMember, MemberRole } from "../../../client/api/members.ts";
 import { usePoll, useSession } from "../../api/index.ts";
-import { Badge, Button, Card, type Column, Field, formatCount, Loaded, Notice, Select, Table } from "../../ui/index.ts";
-import { Change, type Changes, useChanges } from "./change.tsx";
-import { segmentOf } from "./model/paths.ts";
-import { describeQuorum, type Voter } from "./model/quorum.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  type Column,
+  Field,
+  formatCount,
+  Notice,
+  Select,
+  Table,
+  WhenLoaded,
+} from "../../ui/index.ts";
+import { type AdminChanges, ChangeButton, useChanges } from "./change.tsx";
+import { encodePathSegment } from "./model/paths.ts";
+import { describeQuorum, type VoterHealth } from "./model/quorum.ts";
 
 /** Longer than the 30 s after which a node responds to a membership change. */
 const timeoutMs = 35_000;
@@ -23,12 +34,12 @@ type Member = Omit<ListedMember, "joining"> & {
 };
 
 interface MemberProps {
-  readonly changes: Changes;
+  readonly changes: AdminChanges;
   readonly member: Member;
 }
 
 /** A context, so that an open dialog follows the voters' health. */
-const VotersContext = createContext<readonly Voter[]>([]);
+const VotersContext = createContext<readonly VoterHealth[]>([]);
 
 const columns: readonly Column<Member>[] = [
   { header: "Member", cell: ({ id }) => <strong class="name">{id}</strong> },
@@ -45,7 +56,7 @@ const columns: readonly Column<Member>[] = [
   },
 ];
 
-export function Members(): VNode {
+export function MembersSection(): VNode {
   const { api, identity } = useSession();
   const polled = usePoll((signal) => api.get<{ members: readonly Member[] }>("/cluster/members", signal), 2_000);
   const changes = useChanges(polled.refresh);
@@ -66,7 +77,7 @@ export function Members(): VNode {
       actions={identity.admin && <Button onClick={() => changes.open(<Add changes={changes} />)}>Add member</Button>}
     >
       <VotersContext.Provider value={voters}>{changes.view}</VotersContext.Provider>
-      <Loaded polled={polled}>
+      <WhenLoaded polled={polled}>
         {({ members }) => (
           <Table
             label="Members"
@@ -75,7 +86,7 @@ export function Members(): VNode {
             keyOf={({ id }) => id}
           />
         )}
-      </Loaded>
+      </WhenLoaded>
     </Card>
   );
 }
@@ -138,7 +149,7 @@ function Actions({ isLast, ...props }: MemberProps & { readonly isLast: boolean 
   );
 }
 
-function Add({ changes }: { readonly changes: Changes }): VNode {
+function Add({ changes }: { readonly changes: AdminChanges }): VNode {
   const { api } = useSession();
   const [id, setId] = useState("");
   const [httpAddr, setHttpAddr] = useState("");
@@ -154,7 +165,7 @@ function Add({ changes }: { readonly changes: Changes }): VNode {
     ["learner", "Learner"],
   ] as const;
   return (
-    <Change changes={changes} title="Add a member" action="Add" run={run}>
+    <ChangeButton changes={changes} title="Add a member" action="Add" run={run}>
       <p class="muted">
         A node that starts with <code>--join</code> adds itself. A new voter stays a learner until it is reached and has
         caught up.
@@ -163,7 +174,7 @@ function Add({ changes }: { readonly changes: Changes }): VNode {
       <Field label="HTTP address" value={httpAddr} onInput={setHttpAddr} placeholder="host:port" mono required />
       <Field label="Raft address" value={raftAddr} onInput={setRaftAddr} placeholder="host:port" mono required />
       <Select label="Role" value={role} options={roles} onChange={setRole} />
-    </Change>
+    </ChangeButton>
   );
 }
 
@@ -174,9 +185,9 @@ function Transfer({ changes, member: { id } }: MemberProps): VNode {
     return `Leadership was transferred to ${id}.`;
   };
   return (
-    <Change changes={changes} title={`Transfer leadership to ${id}?`} action="Transfer" run={run}>
+    <ChangeButton changes={changes} title={`Transfer leadership to ${id}?`} action="Transfer" run={run}>
       <p>Writes wait briefly while {id} takes over.</p>
-    </Change>
+    </ChangeButton>
   );
 }
 
@@ -186,13 +197,13 @@ function Promote({ changes, member }: MemberProps): VNode {
   const voters = [...useOtherVoters(id), { ...member, healthy: true }];
   const { api } = useSession();
   const run = async (): Promise<string> => {
-    await api.json("POST", `/cluster/members/${segmentOf(id)}/promote`, { timeoutMs });
+    await api.json("POST", `/cluster/members/${encodePathSegment(id)}/promote`, { timeoutMs });
     return `${id} is a voter.`;
   };
   return (
-    <Change changes={changes} title={`Promote ${id}?`} action="Promote" run={run}>
+    <ChangeButton changes={changes} title={`Promote ${id}?`} action="Promote" run={run}>
       <p>It becomes a voter once it has caught up. The cluster then has {describeQuorum(voters)}.</p>
-    </Change>
+    </ChangeButton>
   );
 }
 
@@ -205,7 +216,7 @@ function Remove({ changes, member: { id, role, leader } }: MemberProps): VNode {
     return `${id} was removed. Stop its process if it still runs.`;
   };
   return (
-    <Change changes={changes} title={`Remove ${id}?`} action="Remove" danger run={run}>
+    <ChangeButton changes={changes} title={`Remove ${id}?`} action="Remove" danger run={run}>
       <p>
         A removed node does not come back by being restarted. {leader && "It transfers its leadership first. "}
         {role === "voter" && `The cluster then has ${describeQuorum(voters)}.`}
@@ -215,10 +226,10 @@ function Remove({ changes, member: { id, role, leader } }: MemberProps): VNode {
           Afterwards, open the console at another member.
         </Notice>
       )}
-    </Change>
+    </ChangeButton>
   );
 }
 
-function useOtherVoters(id: string): readonly Voter[] {
+function useOtherVoters(id: string): readonly VoterHealth[] {
   return useContext(VotersContext).filter((voter) => voter.id !== id);
 }

@@ -8,9 +8,15 @@ import { useRef, useState } from "preact/hooks";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { useSession } from "../../api/index.ts";
 import { Button, Checkbox, Dialog, Field, Notice, visibleText } from "../../ui/index.ts";
-import { Change, type Changes } from "./change.tsx";
+import { type AdminChanges, ChangeButton } from "./change.tsx";
 import { isDotSegment } from "./model/paths.ts";
-import { emptyTokenForm, type PrefixesForm, prefixWarning, type TokenForm, tokenBodyOf } from "./model/token-form.ts";
+import {
+  emptyTokenForm,
+  type PrefixesForm,
+  prefixesFormWarning,
+  type TokenForm,
+  tokenBodyOf,
+} from "./model/token-form.ts";
 
 export interface NewToken {
   readonly name: string;
@@ -19,7 +25,7 @@ export interface NewToken {
 }
 
 interface CreateProps {
-  readonly changes: Changes;
+  readonly changes: AdminChanges;
   /** Returns whether the secret can still be shown. */
   readonly onCreated: (created: NewToken) => boolean;
 }
@@ -36,7 +42,7 @@ export function CreateToken({ changes, onCreated }: CreateProps): VNode {
     return isShown ? text : `${text} You left before its secret was shown: revoke it, and create it again.`;
   };
   return (
-    <Change changes={changes} title="Create a token" action="Create" disabled={nameError !== undefined} run={run}>
+    <ChangeButton changes={changes} title="Create a token" action="Create" disabled={nameError !== undefined} run={run}>
       <Field label="Name" value={form.name} onInput={(name) => set({ name })} error={nameError} required />
       <Checkbox label="Admin: everything" checked={form.admin} onChange={(admin) => set({ admin })} />
       {!form.admin && (
@@ -57,7 +63,7 @@ export function CreateToken({ changes, onCreated }: CreateProps): VNode {
         placeholder="Never"
         hint="Such as 12h or 90d."
       />
-    </Change>
+    </ChangeButton>
   );
 }
 
@@ -74,7 +80,7 @@ interface PrefixesProps {
 }
 
 function PrefixesField({ verb, form, onChange }: PrefixesProps): VNode {
-  const warning = prefixWarning(form);
+  const warning = prefixesFormWarning(form);
   const hint = verb === "Read" ? "One per line, such as config/" : "One per line. Writing does not include reading.";
   return (
     <div class="prefixes">

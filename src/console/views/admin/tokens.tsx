@@ -17,13 +17,13 @@ import {
   formatRelative,
   formatTime,
   KeyText,
-  Loaded,
   Notice,
   Table,
   visibleText,
+  WhenLoaded,
 } from "../../ui/index.ts";
-import { Change, type Changes, useChanges } from "./change.tsx";
-import { segmentOf } from "./model/paths.ts";
+import { type AdminChanges, ChangeButton, useChanges } from "./change.tsx";
+import { encodePathSegment } from "./model/paths.ts";
 import { isExpired, isLastAdmin } from "./model/token-form.ts";
 import { CreateToken, type NewToken, Secret } from "./new-token.tsx";
 
@@ -33,7 +33,7 @@ const descriptions = {
   required: "This node serves only requests that have a valid token.",
 } as const;
 
-export function Tokens(): VNode {
+export function TokensSection(): VNode {
   const { api, identity } = useSession();
   const polled = usePoll((signal) => api.get<{ tokens: readonly TokenInfo[] }>("/token", signal), 5_000);
   const changes = useChanges(polled.refresh);
@@ -59,13 +59,13 @@ export function Tokens(): VNode {
           onClose={() => setCreated((unseen) => unseen.filter((each) => each !== created))}
         />
       )}
-      <Loaded polled={polled}>{({ tokens }) => <TokenTable changes={changes} tokens={tokens} />}</Loaded>
+      <WhenLoaded polled={polled}>{({ tokens }) => <TokenTable changes={changes} tokens={tokens} />}</WhenLoaded>
     </Card>
   );
 }
 
 interface TableProps {
-  readonly changes: Changes;
+  readonly changes: AdminChanges;
   readonly tokens: readonly TokenInfo[];
 }
 
@@ -143,11 +143,11 @@ function Revoke({ changes, tokens, token }: TableProps & { readonly token: Token
   const { api, identity } = useSession();
   const name = visibleText(token.name);
   const run = async (): Promise<string> => {
-    await api.json("DELETE", `/token/${segmentOf(token.name)}`);
+    await api.json("DELETE", `/token/${encodePathSegment(token.name)}`);
     return `The token ${name} was revoked.`;
   };
   return (
-    <Change changes={changes} title={`Revoke the token ${name}?`} action="Revoke" danger run={run}>
+    <ChangeButton changes={changes} title={`Revoke the token ${name}?`} action="Revoke" danger run={run}>
       <p>Programs that use it lose their access, and their watches end. This cannot be undone.</p>
       {token.name === identity.name && (
         <Notice tone="warn" title="This is your own token">
@@ -159,6 +159,6 @@ function Revoke({ changes, tokens, token }: TableProps & { readonly token: Token
           To get another, run <code>balsa token create</code> with <code>--data</code> on the machine of a node.
         </Notice>
       )}
-    </Change>
+    </ChangeButton>
   );
 }

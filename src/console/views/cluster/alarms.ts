@@ -6,7 +6,7 @@
 import { type ClusterState, healthOf, quorumOf, type StatusAlarm } from "./cluster-state.ts";
 import type { Label } from "./labels.ts";
 
-export interface Alarm extends Label {
+export interface ShownAlarm extends Label {
   /** What is wrong, then what to do. */
   readonly detail: string;
 }
@@ -39,14 +39,14 @@ const kinds: Readonly<Record<string, { title: (nodes: string) => string; isSever
 };
 
 /** Severe alarms come first. */
-export function alarmsOf(state: ClusterState): Alarm[] {
+export function shownAlarms(state: ClusterState): ShownAlarm[] {
   const reported = reportedAlarms(state);
   const unreported = unreachableAlarms(state).filter(({ text }) => !reported.some((alarm) => alarm.text === text));
   const all = [...leaderAlarms(state), ...reported, ...unreported, ...nodeAlarms(state)];
   return all.toSorted((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"));
 }
 
-function leaderAlarms(state: ClusterState): Alarm[] {
+function leaderAlarms(state: ClusterState): ShownAlarm[] {
   const { voters, needed, missing } = quorumOf(state);
   const health = healthOf(state);
   if (health === "no-quorum") {
@@ -62,7 +62,7 @@ function leaderAlarms(state: ClusterState): Alarm[] {
 }
 
 /** Several nodes may report one alarm. What a deposed leader reports about voters is outdated. */
-function reportedAlarms({ nodes, leaderId }: ClusterState): Alarm[] {
+function reportedAlarms({ nodes, leaderId }: ClusterState): ShownAlarm[] {
   const reported = nodes.flatMap(({ id, status }) =>
     (status?.alarms ?? []).filter(({ kind }) => id === leaderId || !kind.startsWith("voter-")),
   );
@@ -74,10 +74,10 @@ function unreachableTitle(id: string): string {
 }
 
 /** A leader reports a voter only after some seconds, and never a learner or a closed HTTP port. */
-function unreachableAlarms(state: ClusterState): Alarm[] {
+function unreachableAlarms(state: ClusterState): ShownAlarm[] {
   if (healthOf(state) === "no-quorum") return [];
-  return state.nodes.flatMap(({ id, httpAddr, role, link }): Alarm[] => {
-    const alarm = (detail: string): Alarm[] => [{ text: unreachableTitle(id), tone: "warn", detail }];
+  return state.nodes.flatMap(({ id, httpAddr, role, link }): ShownAlarm[] => {
+    const alarm = (detail: string): ShownAlarm[] => [{ text: unreachableTitle(id), tone: "warn", detail }];
     if (role === "stopped") return alarm(`Nothing listens on ${httpAddr}. Start it, or check that address.`);
     if (role === "silent") return alarm(`It does not respond at ${httpAddr}. Check its process and its network.`);
     if (link !== "cut" || id === state.selfId || role === "repairing") return [];
@@ -85,7 +85,7 @@ function unreachableAlarms(state: ClusterState): Alarm[] {
   });
 }
 
-function describe({ kind, nodes, detail }: StatusAlarm): Alarm {
+function describe({ kind, nodes, detail }: StatusAlarm): ShownAlarm {
   const known = Object.hasOwn(kinds, kind) ? kinds[kind] : undefined;
   return {
     text: known?.title(nodes.join(", ")) ?? kind,
@@ -94,8 +94,8 @@ function describe({ kind, nodes, detail }: StatusAlarm): Alarm {
   };
 }
 
-function nodeAlarms({ nodes, selfId, leaderId }: ClusterState): Alarm[] {
-  const alarms: Alarm[] = [];
+function nodeAlarms({ nodes, selfId, leaderId }: ClusterState): ShownAlarm[] {
+  const alarms: ShownAlarm[] = [];
   const self = nodes.find(({ id }) => id === selfId);
   const leader = nodes.find(({ id }) => id === leaderId);
   if (self === undefined && nodes.length > 0) {

@@ -6,13 +6,13 @@
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import UPlot from "uplot";
-import { Card, formatBytes, formatCount, formatDuration, formatTime, Loaded, type Tone } from "../../ui/index.ts";
+import { Card, formatBytes, formatCount, formatDuration, formatTime, type Tone, WhenLoaded } from "../../ui/index.ts";
 import { useChartPoints, useWidth } from "./hooks.ts";
-import { type ChartPoint, type Field, windowMs } from "./series.ts";
+import { type ChartPoint, type SeriesField, windowMs } from "./series.ts";
 
 interface ChartKind {
   readonly title: string;
-  readonly lines: readonly (readonly [field: Field, name: string, tone: Tone])[];
+  readonly lines: readonly (readonly [field: SeriesField, name: string, tone: Tone])[];
   readonly format: (value: number) => string;
   readonly note: (last: ChartPoint | undefined) => string;
   /** The steps between the ticks of the y axis. Default: decimal ones. */
@@ -67,7 +67,7 @@ export function Charts({ nodeId }: { readonly nodeId: string }): VNode {
   const polled = useChartPoints(nodeId);
   return (
     <Card title={`Metrics of ${nodeId}`}>
-      <Loaded polled={polled}>
+      <WhenLoaded polled={polled}>
         {(points) => (
           <div class="charts">
             {kinds.map((kind) => (
@@ -75,7 +75,7 @@ export function Charts({ nodeId }: { readonly nodeId: string }): VNode {
             ))}
           </div>
         )}
-      </Loaded>
+      </WhenLoaded>
     </Card>
   );
 }

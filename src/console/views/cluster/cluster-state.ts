@@ -16,7 +16,7 @@ interface Progress {
 }
 
 /** `GET /status`. A node that waits for its resync has no term or positions. */
-export interface NodeStatus {
+export interface StatusBody {
   readonly role: "leader" | "follower" | "preCandidate" | "candidate" | "repairing";
   readonly leader: { readonly id: string } | null;
   readonly members: readonly { readonly id: string; readonly role: "voter" | "learner" }[];
@@ -35,7 +35,7 @@ export interface NodeStatus {
 export interface MemberReport {
   readonly id: string;
   readonly httpAddr: string;
-  readonly status?: NodeStatus;
+  readonly status?: StatusBody;
   readonly error?: { readonly kind: "stopped" | "silent" | "failed"; readonly detail: string };
 }
 
@@ -44,7 +44,7 @@ export interface ClusterReport {
   readonly members: readonly MemberReport[];
 }
 
-export type NodeRole = NodeStatus["role"] | "learner" | "stopped" | "silent" | "failed";
+export type NodeRole = StatusBody["role"] | "learner" | "stopped" | "silent" | "failed";
 
 /**
  * A node's link to the leader. `none`: it leads, or no node does. `connecting`: it does not follow the leader, which is
@@ -52,11 +52,11 @@ export type NodeRole = NodeStatus["role"] | "learner" | "stopped" | "silent" | "
  */
 export type Link = "none" | "in-sync" | "behind" | "catching-up" | "snapshot" | "connecting" | "cut" | "unknown";
 
-export interface NodeState extends MemberReport {
+export interface ShownNode extends MemberReport {
   readonly role: NodeRole;
   readonly isVoter: boolean;
   /** Its status, or the last one that this page saw. That may be of any age, so it is never shown. */
-  readonly known: NodeStatus | undefined;
+  readonly known: StatusBody | undefined;
   /**
    * Committed entries that it has not applied; undefined unless it reports its position now. The leader's figure would
    * not do: it is the whole log for a member that has acknowledged nothing to this leader.
@@ -69,7 +69,7 @@ export interface ClusterState {
   readonly atMs: number;
   /** The node that responded. */
   readonly selfId: string;
-  readonly nodes: readonly NodeState[];
+  readonly nodes: readonly ShownNode[];
   readonly leaderId: string | null;
   /** The highest values that any node has reported. */
   readonly term: number;
@@ -95,11 +95,11 @@ export function nextState(previous: ClusterState | undefined, report: ClusterRep
   });
   const highest = (field: "term" | "commitIndex" | "revision"): number =>
     Math.max(0, ...members.map(({ known }) => known?.[field] ?? 0));
-  const statusOf = (id: string | null): NodeStatus | undefined => report.members.find((it) => it.id === id)?.status;
+  const statusOf = (id: string | null): StatusBody | undefined => report.members.find((it) => it.id === id)?.status;
   const leaderId = leaderOf(report.members);
   const leader = leaderId === null ? undefined : { id: leaderId, status: statusOf(leaderId) };
   const commitIndex = highest("commitIndex");
-  const nodes = members.map(({ member, before, known }): NodeState => {
+  const nodes = members.map(({ member, before, known }): ShownNode => {
     const isVoter = !isLearner(leader?.status ?? statusOf(report.id), member.id);
     const applied = member.status?.appliedIndex;
     const role = member.status?.role ?? member.error?.kind ?? "failed";
@@ -126,7 +126,7 @@ export function nextState(previous: ClusterState | undefined, report: ClusterRep
   };
 }
 
-function spanOf(nodes: readonly NodeState[], previousSpan: number): number {
+function spanOf(nodes: readonly ShownNode[], previousSpan: number): number {
   const isBehind = nodes.some(({ link, lag = 0 }) => link !== "in-sync" && link !== "none" && lag > logCells);
   // Under load, every node trails by the entries in flight. They get a part of the picture, not all of it.
   const lags = nodes.map(({ link, role, lag = 0 }) => (link === "in-sync" || role === "leader" ? 4 * lag : lag));
@@ -147,19 +147,19 @@ function leaderOf(members: readonly MemberReport[]): string | null {
   return claims.toSorted((a, b) => b.term - a.term)[0]?.id ?? null;
 }
 
-function isLearner(status: NodeStatus | undefined, id: string): boolean {
+function isLearner(status: StatusBody | undefined, id: string): boolean {
   return status?.members.find((member) => member.id === id)?.role === "learner";
 }
 
-function progressOf(leader: NodeStatus | undefined, id: string): Progress | undefined {
+function progressOf(leader: StatusBody | undefined, id: string): Progress | undefined {
   return leader?.progress?.find((member) => member.id === id);
 }
 
 /** The statuses are not simultaneous, so a node is behind only if it lacks what the previous state had committed. */
 function linkOf(
   { id, status, error }: MemberReport,
-  leader: { readonly id: string; readonly status: NodeStatus | undefined } | undefined,
-  before: NodeState | undefined,
+  leader: { readonly id: string; readonly status: StatusBody | undefined } | undefined,
+  before: ShownNode | undefined,
   committedBefore: number,
 ): Link {
   if (leader === undefined || leader.id === id) return "none";
@@ -196,6 +196,6 @@ export function quorumOf({ nodes }: ClusterState): Quorum {
 export function healthOf(state: ClusterState): Health {
   const { voters, needed, missing } = quorumOf(state);
   if (state.leaderId === null) return voters - missing.length < needed ? "no-quorum" : "electing";
-  const isFaulty = ({ link, status }: NodeState): boolean => link === "cut" || (status?.alarms ?? []).length > 0;
+  const isFaulty = ({ link, status }: ShownNode): boolean => link === "cut" || (status?.alarms ?? []).length > 0;
   return missing.length > 0 || state.nodes.some(isFaulty) ? "degraded" : "healthy";
 }

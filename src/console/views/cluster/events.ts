@@ -4,7 +4,7 @@
  */
 
 import { plural } from "../../ui/format.ts";
-import type { ClusterState, NodeState } from "./cluster-state.ts";
+import type { ClusterState, ShownNode } from "./cluster-state.ts";
 import { isCampaigning, type Label } from "./labels.ts";
 
 export interface ClusterEvent extends Label {
@@ -51,7 +51,7 @@ function memberEvents(before: ClusterState, after: ClusterState): Label[] {
   ];
 }
 
-function reachChange(old: NodeState, { status, role }: NodeState): Label | undefined {
+function reachChange(old: ShownNode, { status, role }: ShownNode): Label | undefined {
   if (status === undefined) {
     if (role === "stopped") return old.role === role ? undefined : { text: "is down", tone: "bad" };
     return old.status === undefined ? undefined : { text: "does not respond", tone: "bad" };
@@ -61,13 +61,13 @@ function reachChange(old: NodeState, { status, role }: NodeState): Label | undef
   return old.status === undefined ? { text: "responds again", tone: "good" } : undefined;
 }
 
-function roleChange(old: NodeState, node: NodeState): Label | undefined {
+function roleChange(old: ShownNode, node: ShownNode): Label | undefined {
   if (node.isVoter && !old.isVoter) return { text: "became a voter", tone: "good" };
   if (node.role === "repairing" && old.role !== "repairing") return { text: "waits for its resync", tone: "warn" };
   return isCampaigning(node) && !isCampaigning(old) ? { text: "asks for votes", tone: "warn" } : undefined;
 }
 
-function linkChange(old: NodeState, { link, lag = 0, status }: NodeState): Label | undefined {
+function linkChange(old: ShownNode, { link, lag = 0, status }: ShownNode): Label | undefined {
   if (link === old.link || status === undefined) return undefined;
   if (link === "cut") return { text: "is cut off from the leader", tone: "bad" };
   if (link === "behind") return { text: "falls behind", tone: "warn" };

@@ -16,17 +16,17 @@ const statusIntervalMs = 300;
 const metricsIntervalMs = 2_000;
 const eventsMax = 50;
 
-export interface ClusterHistory {
+export interface ClusterTimeline {
   readonly state: ClusterState;
   /** The newest first. */
   readonly events: readonly ClusterEvent[];
 }
 
 /** `signal` identifies a run of polls, which ends when the view is left or the tab is hidden. */
-const clusters = new WeakMap<Api, ClusterHistory & { readonly signal: AbortSignal }>();
+const clusters = new WeakMap<Api, ClusterTimeline & { readonly signal: AbortSignal }>();
 const charts = new WeakMap<Api, { nodeId: string; scrape: Scrape; points: readonly ChartPoint[] }>();
 
-export function useCluster(): Polled<ClusterHistory> {
+export function useCluster(): Polled<ClusterTimeline> {
   const { api } = useSession();
   return usePoll(async (signal) => {
     const report = await api.get<ClusterReport>("/cluster/status", signal);

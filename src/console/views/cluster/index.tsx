@@ -9,18 +9,18 @@
 
 import type { VNode } from "preact";
 import { useSession } from "../../api/index.ts";
-import { Card, Forbidden, formatCount, Loaded, Page } from "../../ui/index.ts";
+import { Card, Forbidden, formatCount, ViewPage, WhenLoaded } from "../../ui/index.ts";
 import { Charts } from "./charts.tsx";
-import { type ClusterHistory, useChartRecording, useCluster } from "./hooks.ts";
-import { Alarms, Events, NodeTable, Summary } from "./panels.tsx";
+import { type ClusterTimeline, useChartRecording, useCluster } from "./hooks.ts";
+import { AlarmsPanel, Events, NodeTable, Summary } from "./panels.tsx";
 import { Picture } from "./picture.tsx";
 
 export function ClusterView(): VNode {
   if (useSession().identity.observe) return <ObservedCluster />;
   return (
-    <Page title="Cluster">
+    <ViewPage title="Cluster">
       <Forbidden needs="the observe permission" />
-    </Page>
+    </ViewPage>
   );
 }
 
@@ -28,8 +28,8 @@ function ObservedCluster(): VNode {
   const polled = useCluster();
   const isLive = polled.error === undefined;
   return (
-    <Page title="Cluster" actions={polled.data && <Summary state={polled.data.state} isLive={isLive} />}>
-      <Loaded polled={polled}>
+    <ViewPage title="Cluster" actions={polled.data && <Summary state={polled.data.state} isLive={isLive} />}>
+      <WhenLoaded polled={polled}>
         {(history) => (
           <>
             <Overview {...history} isLive={isLive} />
@@ -37,8 +37,8 @@ function ObservedCluster(): VNode {
             <NodeTable state={history.state} />
           </>
         )}
-      </Loaded>
-    </Page>
+      </WhenLoaded>
+    </ViewPage>
   );
 }
 
@@ -51,10 +51,14 @@ export function ChartRecorder(): null {
 /** The picture with its alarms and events, for other views. */
 export function LiveCluster(): VNode {
   const polled = useCluster();
-  return <Loaded polled={polled}>{(history) => <Overview {...history} isLive={polled.error === undefined} />}</Loaded>;
+  return (
+    <WhenLoaded polled={polled}>
+      {(history) => <Overview {...history} isLive={polled.error === undefined} />}
+    </WhenLoaded>
+  );
 }
 
-function Overview({ state, events, isLive }: ClusterHistory & { readonly isLive: boolean }): VNode {
+function Overview({ state, events, isLive }: ClusterTimeline & { readonly isLive: boolean }): VNode {
   return (
     <div class={isLive ? "overview" : "overview outdated"}>
       <Card title="Replication">
@@ -67,7 +71,7 @@ function Overview({ state, events, isLive }: ClusterHistory & { readonly isLive:
         </ul>
       </Card>
       <div class="stack">
-        <Alarms state={state} />
+        <AlarmsPanel state={state} />
         <Events events={events} />
       </div>
     </div>

@@ -4,7 +4,7 @@
  */
 
 import { formatCount } from "../../ui/format.ts";
-import type { Health, Link, NodeRole, NodeState } from "./cluster-state.ts";
+import type { Health, Link, NodeRole, ShownNode } from "./cluster-state.ts";
 
 export interface Label {
   readonly text: string;
@@ -42,7 +42,7 @@ export const linkLabels: Readonly<Record<Link, Label>> = {
   unknown: { text: "Unknown", tone: "warn" },
 };
 
-export function isCampaigning({ role }: NodeState): boolean {
+export function isCampaigning({ role }: ShownNode): boolean {
   return role === "candidate" || role === "preCandidate";
 }
 

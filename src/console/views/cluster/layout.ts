@@ -8,7 +8,7 @@ export interface Point {
   readonly y: number;
 }
 
-export interface Layout {
+export interface DiagramLayout {
   readonly kind: "ring" | "column";
   readonly height: number;
   readonly cardWidth: number;
@@ -25,7 +25,7 @@ const ringHeights = [380, 480, 560, 660, 760];
 const columnGutter = 44;
 const columnGap = 12;
 
-export function layoutOf(count: number, width: number): Layout {
+export function layOutDiagram(count: number, width: number): DiagramLayout {
   for (const height of count <= 2 ? [260] : ringHeights) {
     const centres = ringOf(count, width, height);
     const isApart = (a: Point, b: Point): boolean =>
@@ -64,7 +64,11 @@ function ringOf(count: number, width: number, height: number): Point[] {
 }
 
 /** The SVG path from one card's edge to another's, and its middle. */
-export function linkBetween({ kind, cardWidth }: Layout, from: Point, to: Point): { path: string; middle: Point } {
+export function linkBetween(
+  { kind, cardWidth }: DiagramLayout,
+  from: Point,
+  to: Point,
+): { path: string; middle: Point } {
   const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
   const dx = to.x - from.x;
   const dy = to.y - from.y;

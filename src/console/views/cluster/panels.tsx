@@ -5,8 +5,8 @@
 
 import type { VNode } from "preact";
 import { Badge, Card, type Column, Facts, formatCount, formatDuration, formatTime, Table } from "../../ui/index.ts";
-import { alarmsOf } from "./alarms.ts";
-import { type ClusterState, healthOf, type NodeState, quorumOf } from "./cluster-state.ts";
+import { shownAlarms } from "./alarms.ts";
+import { type ClusterState, healthOf, quorumOf, type ShownNode } from "./cluster-state.ts";
 import type { ClusterEvent } from "./events.ts";
 import { formatIndex, healthLabels, type Label, linkLabels, roleLabels } from "./labels.ts";
 
@@ -32,8 +32,8 @@ export function Summary({ state, isLive }: { readonly state: ClusterState; reado
 
 const commandPattern = /(balsa (?:member \w+ [\w.-]*\w|recover|compact))/;
 
-export function Alarms({ state }: { readonly state: ClusterState }): VNode {
-  const alarms = alarmsOf(state);
+export function AlarmsPanel({ state }: { readonly state: ClusterState }): VNode {
+  const alarms = shownAlarms(state);
   return (
     <Card title="Alarms">
       {alarms.length === 0 && <p class="muted">No alarms.</p>}
@@ -67,7 +67,7 @@ export function Events({ events }: { readonly events: readonly ClusterEvent[] })
   );
 }
 
-const columns: readonly Column<NodeState>[] = [
+const columns: readonly Column<ShownNode>[] = [
   { header: "Node", cell: ({ id }) => <strong>{id}</strong> },
   { header: "Role", cell: ({ role }) => badgeOf(roleLabels[role]) },
   { header: "Link", cell: ({ link }) => (link === "none" ? "–" : badgeOf(linkLabels[link])) },

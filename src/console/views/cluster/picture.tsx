@@ -5,23 +5,23 @@
 
 import type { VNode } from "preact";
 import { formatCount } from "../../ui/index.ts";
-import { type ClusterState, logCells, type NodeState } from "./cluster-state.ts";
+import { type ClusterState, logCells, type ShownNode } from "./cluster-state.ts";
 import { useWidth } from "./hooks.ts";
 import { formatIndex, isCampaigning, type Label, linkLabels, roleLabels } from "./labels.ts";
-import { cardHeight, type Layout, layoutOf, linkBetween, type Point } from "./layout.ts";
+import { cardHeight, type DiagramLayout, layOutDiagram, linkBetween, type Point } from "./layout.ts";
 
 const padding = 14;
 /** An id has a monospace font, so its length gives its width. */
 const idCharacterWidth = 8.5;
 
 interface Placed {
-  readonly node: NodeState;
+  readonly node: ShownNode;
   readonly centre: Point;
 }
 
 export function Picture({ state }: { readonly state: ClusterState }): VNode {
   const [frame, width] = useWidth();
-  const layout = layoutOf(state.nodes.length, width);
+  const layout = layOutDiagram(state.nodes.length, width);
   const placed = state.nodes.map((node, at) => ({ node, centre: layout.centres[at] ?? { x: 0, y: 0 } }));
   const summary = state.nodes.map(({ id, role }) => `${id} ${roleLabels[role].text.toLowerCase()}`).join(", ");
   return (
@@ -43,7 +43,17 @@ export function Picture({ state }: { readonly state: ClusterState }): VNode {
 }
 
 /** Only a leader and a candidate send requests, so other neighbours on the ring have an idle line. */
-function Edge({ state, layout, a, b }: { state: ClusterState; layout: Layout; a: Placed; b: Placed }): VNode | null {
+function Edge({
+  state,
+  layout,
+  a,
+  b,
+}: {
+  state: ClusterState;
+  layout: DiagramLayout;
+  a: Placed;
+  b: Placed;
+}): VNode | null {
   const { leaderId, isCommitting, nodes } = state;
   const areNeighbours = [1, nodes.length - 1].includes(nodes.indexOf(b.node) - nodes.indexOf(a.node));
   const isSender = ({ node }: Placed, peer: Placed): boolean =>
@@ -81,7 +91,7 @@ function Pill({ label, x, y, align }: { label: Label; x: number; y: number; alig
   );
 }
 
-function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterState; layout: Layout }): VNode {
+function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterState; layout: DiagramLayout }): VNode {
   const { cardWidth } = layout;
   const { id, status } = node;
   const role = roleLabels[node.role];
@@ -122,7 +132,7 @@ function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterStat
 }
 
 /** A column has no space for labels on its links, so the card names the link. */
-function lagText({ role, link, lag }: NodeState, { kind }: Layout): string {
+function lagText({ role, link, lag }: ShownNode, { kind }: DiagramLayout): string {
   if (lag === undefined) return "lag unknown";
   if (role === "leader" && link === "none") return "";
   if (lag > 0 && link !== "in-sync") return `${formatCount(lag)} behind`;
@@ -131,7 +141,7 @@ function lagText({ role, link, lag }: NodeState, { kind }: Layout): string {
 }
 
 /** The newest entries of the cluster, and how far this node has stored and applied them. */
-function LogStrip({ state, node, width }: { state: ClusterState; node: NodeState; width: number }): VNode {
+function LogStrip({ state, node, width }: { state: ClusterState; node: ShownNode; width: number }): VNode {
   if (node.lag === undefined) return <rect class="log-unknown" x={padding} y={57} width={width} height={16} rx={2} />;
   const step = (width + 2) / logCells;
   const start = Math.max(0, state.commitIndex - state.span);

@@ -3,13 +3,13 @@
  * Parses Prometheus' text format, and estimates quantiles from histograms.
  */
 
-export interface Sample {
+export interface ScrapedSample {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }
 
 /** Samples by name. */
-export type Metrics = ReadonlyMap<string, readonly Sample[]>;
+export type Metrics = ReadonlyMap<string, readonly ScrapedSample[]>;
 
 /** Cumulative counts by upper bound. */
 export type Buckets = ReadonlyMap<number, number>;
@@ -19,7 +19,7 @@ const labelPattern = /(\w+)="((?:[^"\\]|\\.)*)"/g;
 
 /** Skips comments, and lines that are not samples. */
 export function parseMetrics(text: string): Metrics {
-  const metrics = new Map<string, Sample[]>();
+  const metrics = new Map<string, ScrapedSample[]>();
   for (const line of text.split("\n")) {
     const [, name, labelText = "", valueText = ""] = samplePattern.exec(line) ?? [];
     const value = parseNumber(valueText);
@@ -39,7 +39,7 @@ function parseNumber(text: string): number {
   return Number(text.replace(/Inf$/, "Infinity"));
 }
 
-type Filter = (labels: Sample["labels"]) => boolean;
+type Filter = (labels: ScrapedSample["labels"]) => boolean;
 
 /** The sum of a metric's samples; null if the node does not have the metric. */
 export function sumOf(metrics: Metrics, name: string, filter: Filter = () => true): number | null {

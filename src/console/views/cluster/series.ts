@@ -3,28 +3,29 @@
  * Turns successive scrapes of `/metrics` into the points of the charts.
  */
 
-import { bucketsOf, type Metrics, quantileBetween, type Sample, sumOf } from "./prometheus.ts";
+import { bucketsOf, type Metrics, quantileBetween, type ScrapedSample, sumOf } from "./prometheus.ts";
 
 export interface Scrape {
   readonly atMs: number;
   readonly metrics: Metrics;
 }
 
-export type Field =
+export type SeriesField =
   | `${"reads" | "writes" | "errors"}PerSecond`
   | `${"latency" | "sync"}${"P50" | "P99"}Ms`
   | `${"state" | "log" | "available"}Bytes`;
 
 /** A missing or null field is a gap in its chart. */
-export type ChartPoint = { readonly atMs: number } & Readonly<Partial<Record<Field, number | null>>>;
+export type ChartPoint = { readonly atMs: number } & Readonly<Partial<Record<SeriesField, number | null>>>;
 
 export const windowMs = 300_000;
 /** Scrapes that are further apart than this are not joined: the tab was hidden, or the node was away. */
 const gapMs = 10_000;
 
 /** Probes, watches and the console's own polls are left out. */
-const isRead = ({ kind = "" }: Sample["labels"]): boolean => ["staleRead", "read", "list", "cache"].includes(kind);
-const isWrite = ({ kind }: Sample["labels"]): boolean => kind === "write";
+const isRead = ({ kind = "" }: ScrapedSample["labels"]): boolean =>
+  ["staleRead", "read", "list", "cache"].includes(kind);
+const isWrite = ({ kind }: ScrapedSample["labels"]): boolean => kind === "write";
 
 /** Appends the point of a scrape, and drops those that have left the window. */
 export function withScrape(points: readonly ChartPoint[], before: Scrape | undefined, after: Scrape): ChartPoint[] {
@@ -48,11 +49,11 @@ function isContinuous(before: Scrape, after: Scrape): boolean {
 }
 
 function changesOf(before: Scrape, after: Scrape): Omit<ChartPoint, "atMs"> {
-  const rate = (name: string, filter: (labels: Sample["labels"]) => boolean): number => {
+  const rate = (name: string, filter: (labels: ScrapedSample["labels"]) => boolean): number => {
     const increase = (sumOf(after.metrics, name, filter) ?? 0) - (sumOf(before.metrics, name, filter) ?? 0);
     return (Math.max(0, increase) * 1_000) / (after.atMs - before.atMs);
   };
-  const quantilesMs = (name: string, filter?: (labels: Sample["labels"]) => boolean): (number | null)[] => {
+  const quantilesMs = (name: string, filter?: (labels: ScrapedSample["labels"]) => boolean): (number | null)[] => {
     const from = bucketsOf(before.metrics, name, filter);
     const to = bucketsOf(after.metrics, name, filter);
     return [0.5, 0.99].map((quantile) => {

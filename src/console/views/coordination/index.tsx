@@ -12,7 +12,7 @@
  */
 
 import { Fragment, type VNode } from "preact";
-import { hrefOf, Page, Tabs, useRoute } from "../../ui/index.ts";
+import { hrefOf, Tabs, useRoute, ViewPage } from "../../ui/index.ts";
 import { LeaseList, LeasePage } from "./leases.tsx";
 import { type Section, sectionHref } from "./listing.tsx";
 import { ContendedList, ContendedPage, type Kind } from "./locks.tsx";
@@ -63,7 +63,7 @@ export function CoordinationView(): VNode {
     ...parts.map((part) => ({ href: sectionHref(part.section), text: part.title, isCurrent: part === current })),
   ];
   return (
-    <Page title="Coordination" description="What programs hold, wait for and have queued.">
+    <ViewPage title="Coordination" description="What programs hold, wait for and have queued.">
       <Tabs label="Coordination" tabs={tabs} />
       {/* The key discards the state of the previous page. */}
       <div class="page coordination" key={`${current?.section}/${name}`}>
@@ -73,6 +73,6 @@ export function CoordinationView(): VNode {
             ? current.page(name)
             : current.list(false)}
       </div>
-    </Page>
+    </ViewPage>
   );
 }

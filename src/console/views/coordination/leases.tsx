@@ -17,12 +17,12 @@ import {
   formatCount,
   formatDuration,
   KeyText,
-  Loaded,
   plural,
   Table,
+  WhenLoaded,
 } from "../../ui/index.ts";
 import { keysHref } from "../keys/model/keys-route.ts";
-import { ListCard, type ListProps, NameLink, Subject, useLoad, usePaged } from "./listing.tsx";
+import { ListCard, type ListProps, NameLink, SubjectHeader, useLoad, usePaged } from "./listing.tsx";
 import { type LeaseRow, loadAllLeases, loadLease, loadLeasesOfKeys } from "./model/leases.ts";
 
 const keysShownMax = 200;
@@ -92,14 +92,14 @@ export function LeasePage({ id }: { readonly id: string }): VNode {
   const mayRevoke = identity.write.length > 0 && keys?.every((key) => mayWrite(identity, key));
   return (
     <>
-      <Subject kind="Lease" name={id}>
+      <SubjectHeader kind="Lease" name={id}>
         {mayRevoke && (
           <Button kind="danger" onClick={() => setAsking(true)}>
             Revoke
           </Button>
         )}
-      </Subject>
-      <Loaded polled={polled}>
+      </SubjectHeader>
+      <WhenLoaded polled={polled}>
         {(lease) => {
           if (lease === null) return <Empty title="There is no such lease">It has expired, or was revoked.</Empty>;
           return lease.keys ? (
@@ -108,7 +108,7 @@ export function LeasePage({ id }: { readonly id: string }): VNode {
             <Forbidden needs="read permission for all keys of the lease" />
           );
         }}
-      </Loaded>
+      </WhenLoaded>
       {isAsking && (
         <Confirm
           title="Revoke this lease?"

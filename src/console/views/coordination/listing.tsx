@@ -28,9 +28,9 @@ import {
   formatTime,
   hrefOf,
   KeyText,
-  Loaded,
   Table,
   useRoute,
+  WhenLoaded,
 } from "../../ui/index.ts";
 import { replaceParams } from "../../ui/route.ts";
 
@@ -127,7 +127,7 @@ export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, ch
   const content = ({ rows }: RowPage<Row, unknown>): ComponentChildren => children({ label: title, rows, empty });
   return (
     <Card title={title} actions={actions}>
-      {needs ? <Forbidden needs={needs} /> : <Loaded polled={paged}>{content}</Loaded>}
+      {needs ? <Forbidden needs={needs} /> : <WhenLoaded polled={paged}>{content}</WhenLoaded>}
       {!previewOf && !isWhole && <Pager label={`Pages of ${noun}`} paged={paged} />}
     </Card>
   );
@@ -210,7 +210,7 @@ export function HolderLink(props: { readonly holder?: Holder | undefined; readon
 }
 
 /** The head of the page of one lock, queue or lease. */
-export function Subject(props: {
+export function SubjectHeader(props: {
   readonly kind: string;
   readonly name: string;
   readonly children?: ComponentChildren;

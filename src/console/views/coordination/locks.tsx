@@ -16,15 +16,15 @@ import {
   Facts,
   formatCount,
   KeyText,
-  Loaded,
   plural,
   Table,
+  WhenLoaded,
 } from "../../ui/index.ts";
-import { HolderLink, type ListProps, NamedList, NameLink, Subject, useLoad } from "./listing.tsx";
+import { HolderLink, type ListProps, NamedList, NameLink, SubjectHeader, useLoad } from "./listing.tsx";
 import {
-  type Contender,
   type Contenders,
   contendersMax,
+  type ListedContender,
   loadContenders,
   loadElection,
   namedMax,
@@ -84,20 +84,20 @@ export function ContendedPage({ kind, name }: { readonly kind: Kind; readonly na
   const { client, identity } = useSession();
   const named = namedOf(kind, name);
   const polled = useLoad(async (reader) => (await kinds[kind].load(reader, named)) ?? null);
-  const [released, setReleased] = useState<Contender>();
+  const [released, setReleased] = useState<ListedContender>();
   const holder = polled.data?.line[0];
   return (
     <>
-      <Subject kind={kinds[kind].title} name={name}>
+      <SubjectHeader kind={kinds[kind].title} name={name}>
         {holder !== undefined && mayWrite(identity, holder.key) && (
           <Button kind="danger" onClick={() => setReleased(holder)}>
             Release
           </Button>
         )}
-      </Subject>
-      <Loaded polled={polled}>
+      </SubjectHeader>
+      <WhenLoaded polled={polled}>
         {(found) => (found === null ? <Empty title={`Nobody holds this ${kind}`} /> : <Line kind={kind} {...found} />)}
-      </Loaded>
+      </WhenLoaded>
       {released !== undefined && (
         <Confirm
           title={`Release this ${kind}?`}
@@ -122,7 +122,7 @@ export function ContendedPage({ kind, name }: { readonly kind: Kind; readonly na
   );
 }
 
-function HolderFacts({ holder, lease }: Contender): VNode {
+function HolderFacts({ holder, lease }: ListedContender): VNode {
   if (holder === undefined)
     return (
       <Facts

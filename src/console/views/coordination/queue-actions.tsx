@@ -6,15 +6,15 @@
 import type { VNode } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type ItemDetails, loadItem } from "../../../client/inspect/item.ts";
-import { type Queue, retryAll, type Scope } from "../../../client/inspect/queues.ts";
+import { type QueueScope, type QueueSummary, retryAll } from "../../../client/inspect/queues.ts";
 import { mayWrite, type Polled, useAction, useSession } from "../../api/index.ts";
-import { announce, Button, Confirm, KeyText, Notice, Problem, plural, visibleText } from "../../ui/index.ts";
+import { Button, Confirm, KeyText, Notice, ProblemNotice, plural, showNotice, visibleText } from "../../ui/index.ts";
 import { useLoad } from "./listing.tsx";
 import { isScoped } from "./model/scope.ts";
-import { changeOf, removeSeen, type Seen, startSeen } from "./model/seen.ts";
+import { describeItemChange, removeSeen, type Seen, startSeen } from "./model/seen.ts";
 
 export interface ChangeProps {
-  readonly queue: Queue;
+  readonly queue: QueueSummary;
   /** The queue may have changed. */
   readonly onChange: () => void;
 }
@@ -24,7 +24,7 @@ interface DialogProps extends ChangeProps {
 }
 
 /** Names a change in a notice. */
-export function Named({ action, name }: { readonly action: string; readonly name: string }): VNode {
+export function ActionName({ action, name }: { readonly action: string; readonly name: string }): VNode {
   return (
     <>
       {action} <KeyText value={name} max={200} />
@@ -44,7 +44,7 @@ export function PauseButton({ queue, onChange }: ChangeProps): VNode | null {
         <Confirm
           title={`${asked} this queue?`}
           action={asked}
-          subject={<Named action={`${asked} the queue`} name={queue.name} />}
+          subject={<ActionName action={`${asked} the queue`} name={queue.name} />}
           onConfirm={() => client.queue(queue.name)[asked === "Pause" ? "pause" : "resume"]().finally(onChange)}
           onClose={() => setAsked(undefined)}
         >
@@ -58,7 +58,7 @@ export function PauseButton({ queue, onChange }: ChangeProps): VNode | null {
 }
 
 /** Follows an item. Null if the queue does not have it. */
-export function useItem(queue: Queue, id: string): Polled<ItemDetails | null> {
+export function useItem(queue: QueueSummary, id: string): Polled<ItemDetails | null> {
   const last = useRef<ItemDetails | null>(null);
   return useLoad(async (reader) => (last.current = await loadItem(reader, queue, id, last.current)));
 }
@@ -77,13 +77,13 @@ export function Changed({ change }: { readonly change: string | undefined }): VN
 export function RemoveDialog({ queue, seen, onChange, onClose }: DialogProps & { readonly seen: Seen }): VNode {
   const { client } = useSession();
   const { data } = useItem(queue, seen.id);
-  const change = data === undefined ? undefined : changeOf(seen, data?.version);
+  const change = data === undefined ? undefined : describeItemChange(seen, data?.version);
   const isRunning = seen.state === "running";
   const verb = isRunning ? "Cancel" : "Remove";
   return (
     <Confirm
       title={`${verb} this item?`}
-      subject={<Named action={verb} name={seen.id} />}
+      subject={<ActionName action={verb} name={seen.id} />}
       action={isRunning ? "Cancel item" : "Remove"}
       dismissal={change === undefined ? (isRunning ? "Keep item" : "Cancel") : "Close"}
       danger
@@ -104,7 +104,7 @@ export function RemoveDialog({ queue, seen, onChange, onClose }: DialogProps & {
 interface RetryAllProps extends DialogProps {
   /** The start of the ids. */
   readonly filter: string;
-  readonly scope: Scope;
+  readonly scope: QueueScope;
   readonly retried: number | undefined;
   readonly onRetried: (count: number) => void;
 }
@@ -120,7 +120,7 @@ export function RetryAllDialog(props: RetryAllProps): VNode {
       title={filter === "" && !isScoped(scope) ? "Retry all dead items?" : "Retry all dead items that match?"}
       action="Retry"
       stoppable
-      subject={<Named action="Retry the dead items of" name={queue.name} />}
+      subject={<ActionName action="Retry the dead items of" name={queue.name} />}
       onConfirm={() =>
         retryAll({ client, identity, signal: closed.signal }, queue, filter, onRetried, scope).finally(onChange)
       }
@@ -148,15 +148,15 @@ export function StartButton({ queue, seen, onChange }: StartProps): VNode {
     const failureId = `start ${queue.prefix}${id}`;
     try {
       await startSeen(client.queueContext(queue.prefix), seen);
-      announce(failureId, undefined);
-      announce("started", <Notice tone="good" title={<Named action={done} name={id} />} />, { isBrief: true });
+      showNotice(failureId, undefined);
+      showNotice("started", <Notice tone="good" title={<ActionName action={done} name={id} />} />, { isBrief: true });
     } catch (error) {
-      const subject = <Named action={label} name={id} />;
-      announce(
+      const subject = <ActionName action={label} name={id} />;
+      showNotice(
         failureId,
-        <Problem error={error} isWrite>
+        <ProblemNotice error={error} isWrite>
           <p>{subject}</p>
-        </Problem>,
+        </ProblemNotice>,
       );
     }
     onChange();

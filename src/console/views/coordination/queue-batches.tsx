@@ -6,13 +6,12 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type BatchRow, loadBatches } from "../../../client/inspect/batches.ts";
-import type { Queue } from "../../../client/inspect/queues.ts";
+import type { QueueSummary } from "../../../client/inspect/queues.ts";
 import { cancelBatch } from "../../../client/recipes/queue/batches/cancel-batch.ts";
 import { type BatchRecord, batchKeysOf } from "../../../client/recipes/queue/batches/record.ts";
 import { readBatch } from "../../../client/recipes/queue/batches/stored.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
 import {
-  announce,
   Badge,
   Button,
   type Column,
@@ -21,11 +20,12 @@ import {
   KeyText,
   Notice,
   plural,
+  showNotice,
   Table,
   visibleText,
 } from "../../ui/index.ts";
 import { ListCard, Moment, useLoad, usePaged } from "./listing.tsx";
-import { Changed, type ChangeProps, Named } from "./queue-actions.tsx";
+import { ActionName, Changed, type ChangeProps } from "./queue-actions.tsx";
 import { idColumn } from "./queue-columns.tsx";
 import { queueHref } from "./queue-scope.tsx";
 
@@ -34,7 +34,7 @@ function stateOf({ finished, added, total, dead, removed }: BatchRow): VNode {
   return added < total ? <Badge tone="warn">{formatCount(added)} added</Badge> : <Badge>Unfinished</Badge>;
 }
 
-function columnsOf({ name }: Queue, rows: readonly BatchRow[]): Column<BatchRow>[] {
+function columnsOf({ name }: QueueSummary, rows: readonly BatchRow[]): Column<BatchRow>[] {
   const deadLink = ({ id, dead }: BatchRow): VNode => (
     <a href={queueHref(name, { state: "dead", batch: id })}>
       <Badge tone="bad">{formatCount(dead)} dead</Badge>
@@ -55,7 +55,7 @@ function columnsOf({ name }: Queue, rows: readonly BatchRow[]): Column<BatchRow>
   ];
 }
 
-export function Batches({ queue, onChange }: ChangeProps): VNode {
+export function QueueBatches({ queue, onChange }: ChangeProps): VNode {
   const mayChange = mayWrite(useSession().identity, queue.prefix);
   const paged = usePaged<BatchRow, Uint8Array>((reader, request) => loadBatches(reader, queue, request));
   const [cancelled, setCancelled] = useState<BatchRow>();
@@ -105,9 +105,9 @@ function CancelDialog({ queue, seen, onChange, onClose }: CancelProps): VNode {
   };
   const cancel = async (): Promise<string> =>
     `${plural(await cancelBatch(context, seen.id, check).finally(onChange), "item")} cancelled.`;
-  const subject = <Named action="Cancel the batch" name={seen.id} />;
+  const subject = <ActionName action="Cancel the batch" name={seen.id} />;
   const showResult = (text: string): void =>
-    announce(
+    showNotice(
       "batch",
       <Notice tone="good" title={subject}>
         {text}

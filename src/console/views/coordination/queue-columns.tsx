@@ -9,7 +9,7 @@ import { textOfStart } from "../../../client/inspect/value-starts.ts";
 import { type Column, formatBytes, hrefOf, KeyText, visibleText } from "../../ui/index.ts";
 import { parseRoute } from "../../ui/route.ts";
 import { Moment } from "./listing.tsx";
-import { piecesOf } from "./model/differences.ts";
+import { splitAtDifferences } from "./model/differences.ts";
 
 export const shownBytesMax = 80;
 
@@ -24,7 +24,7 @@ export function Clipped({ text, kind }: { readonly text: string; readonly kind?:
 
 /** A name that is cut to the width of its column, but keeps the places at which it differs from `others`. */
 function Name({ text, others }: { readonly text: string; readonly others: readonly string[] }): VNode {
-  const pieces = piecesOf(text, others);
+  const pieces = splitAtDifferences(text, others);
   // The width that a long piece keeps, at least.
   const pieceShare = `${100 / pieces.length}%`;
   // A flex box would share the width by itself, but a copy of its text would have line breaks.

@@ -6,9 +6,9 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ItemDetails } from "../../../client/inspect/item.ts";
-import type { Queue, WaitingRow } from "../../../client/inspect/queues.ts";
+import type { QueueSummary, WaitingRow } from "../../../client/inspect/queues.ts";
 import { mayWrite, useIsMounted, useSession } from "../../api/index.ts";
-import { Badge, Button, Empty, Facts, Field, KeyText, Loaded, Viewer } from "../../ui/index.ts";
+import { Badge, Button, Empty, Facts, Field, KeyText, Viewer, WhenLoaded } from "../../ui/index.ts";
 import { replaceParams } from "../../ui/route.ts";
 import { Moment, useLoad } from "./listing.tsx";
 import { describeHold, hasOwnDelay, loadLimits } from "./model/holds.ts";
@@ -73,7 +73,7 @@ export function ItemDialog({ queue, id, onChange }: ItemProps): VNode {
     <>
       <Viewer wide title="Queue item" onClose={close}>
         <KeyText value={id} />
-        <Loaded polled={polled}>
+        <WhenLoaded polled={polled}>
           {(item) =>
             item === null ? (
               <Empty title="The queue has no item with this id">
@@ -85,7 +85,7 @@ export function ItemDialog({ queue, id, onChange }: ItemProps): VNode {
               </Details>
             )
           }
-        </Loaded>
+        </WhenLoaded>
       </Viewer>
       {asked !== undefined && (
         <RemoveDialog queue={queue} seen={asked} onChange={refresh} onClose={() => setAsked(undefined)} />
@@ -94,14 +94,14 @@ export function ItemDialog({ queue, id, onChange }: ItemProps): VNode {
   );
 }
 
-function Hold({ queue, row }: { readonly queue: Queue; readonly row: WaitingRow }): VNode {
+function Hold({ queue, row }: { readonly queue: QueueSummary; readonly row: WaitingRow }): VNode {
   const { client } = useSession();
   const { data } = useLoad((reader) => loadLimits(reader, client.historyPage, queue, [row]));
   return <>{data && describeHold(queue, data, row)}</>;
 }
 
 interface DetailsProps {
-  readonly queue: Queue;
+  readonly queue: QueueSummary;
   readonly item: ItemDetails;
   readonly children: ComponentChildren;
 }

@@ -35,10 +35,10 @@ import {
   doneSource,
   isScoped,
   loadScoped,
-  type Position,
   rowsIn,
   runningSource,
-  type Source,
+  type ScopePosition,
+  type StateSource,
   waitingSource,
 } from "./model/scope.ts";
 import type { Seen } from "./model/seen.ts";
@@ -56,7 +56,7 @@ interface ItemActions {
 }
 
 interface ItemList<Found, Row> {
-  readonly source: Source<Found>;
+  readonly source: StateSource<Found>;
   /** The items that have no key of this state. They lead the first page. */
   readonly first?: readonly Found[];
   readonly valuesOf?: "done";
@@ -80,7 +80,7 @@ function useItems<Found extends ItemRow, Row>(list: ItemList<Found, Row>): Paged
   const latest = useRef(first);
   // A poll keeps the function that it started with.
   latest.current = first;
-  const paged = usePaged<Row, Position>(async (reader, request) => {
+  const paged = usePaged<Row, ScopePosition>(async (reader, request) => {
     const { rows, next } = await loadScoped(reader, source, scope, request);
     const leads = ({ id }: Found): boolean => id.startsWith(request.filter) && !rows.some((row) => row.id === id);
     const leading =
@@ -177,7 +177,7 @@ function RunTime({ startedMs }: Pick<TimedRow, "startedMs">): VNode | null {
   return <>{formatDuration(Math.max(1, Math.floor((Date.now() - startedMs) / 1_000)) * 1_000)}</>;
 }
 
-export function RunningItems(props: ChangeProps): VNode {
+export function RunningItemsSection(props: ChangeProps): VNode {
   const { queue } = props;
   const { client } = useSession();
   const times = useMemo(() => new RunTimes(client.historyPage), []);

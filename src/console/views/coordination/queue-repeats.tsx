@@ -5,7 +5,7 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { Queue } from "../../../client/inspect/queues.ts";
+import type { QueueSummary } from "../../../client/inspect/queues.ts";
 import { loadRepeats, loadRepeatValue } from "../../../client/inspect/repeats.ts";
 import { removeRepeat } from "../../../client/recipes/queue/repeats/repeats.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
@@ -16,21 +16,21 @@ import {
   Confirm,
   Empty,
   KeyText,
-  Loaded,
   Table,
   Viewer,
   visibleText,
+  WhenLoaded,
 } from "../../ui/index.ts";
 import { ListCard, Moment, useLoad, usePaged } from "./listing.tsx";
-import { addRepeatStates, type Repeat } from "./model/repeats.ts";
-import { Changed, type ChangeProps, Named } from "./queue-actions.tsx";
+import { addRepeatStates, type ShownRepeat } from "./model/repeats.ts";
+import { ActionName, Changed, type ChangeProps } from "./queue-actions.tsx";
 import { idColumn, shownBytesMax, valueColumn } from "./queue-columns.tsx";
 import { queueHref } from "./queue-scope.tsx";
-import { Expression } from "./schedules.tsx";
+import { CronText } from "./schedules.tsx";
 import { ValueBlock } from "./text-block.tsx";
 
 interface DialogProps {
-  readonly queue: Queue;
+  readonly queue: QueueSummary;
   readonly id: string;
   /** The revision of the repeat in the list. Undefined if the list no longer has it. */
   readonly revision: number | undefined;
@@ -46,8 +46,8 @@ const badges = {
   invalid: ["bad", "Invalid", "Its keys were changed from outside."],
 } as const;
 
-function columnsOf({ name }: Queue, rows: readonly Repeat[]): Column<Repeat>[] {
-  const stateOf = ({ id, state, itemId }: Repeat): VNode => {
+function columnsOf({ name }: QueueSummary, rows: readonly ShownRepeat[]): Column<ShownRepeat>[] {
+  const stateOf = ({ id, state, itemId }: ShownRepeat): VNode => {
     const [tone, text, title] = badges[state];
     return (
       <>
@@ -64,7 +64,7 @@ function columnsOf({ name }: Queue, rows: readonly Repeat[]): Column<Repeat>[] {
   };
   return [
     idColumn(rows),
-    { header: "Expression", optional: true, cell: (row) => <Expression {...row} /> },
+    { header: "Expression", optional: true, cell: (row) => <CronText {...row} /> },
     valueColumn,
     { header: "State", cell: stateOf },
     {
@@ -78,18 +78,18 @@ function columnsOf({ name }: Queue, rows: readonly Repeat[]): Column<Repeat>[] {
 
 export function Repeats({ queue, onChange }: ChangeProps): VNode {
   const mayChange = mayWrite(useSession().identity, queue.prefix);
-  const paged = usePaged<Repeat, Uint8Array>(async (reader, request) => {
+  const paged = usePaged<ShownRepeat, Uint8Array>(async (reader, request) => {
     const { rows, next } = await loadRepeats(reader, queue, request, shownBytesMax);
     return { rows: await addRepeatStates(reader, queue, rows), next };
   });
   const follow = (id: string) => ({ queue, id, revision: paged.data?.rows.find((row) => row.id === id)?.revision });
   const [viewed, setViewed] = useState<string>();
-  const [removed, setRemoved] = useState<Repeat>();
+  const [removed, setRemoved] = useState<ShownRepeat>();
   const refresh = (): void => {
     paged.refresh();
     onChange();
   };
-  const buttons = ({ id, ...row }: Repeat): VNode => (
+  const buttons = ({ id, ...row }: ShownRepeat): VNode => (
     <>
       <Button small kind="quiet" label={`View the repeat ${visibleText(id)}`} onClick={() => setViewed(id)}>
         View
@@ -101,7 +101,7 @@ export function Repeats({ queue, onChange }: ChangeProps): VNode {
       )}
     </>
   );
-  const actions: Column<Repeat> = { header: "Actions", kind: "actions", cell: buttons };
+  const actions: Column<ShownRepeat> = { header: "Actions", kind: "actions", cell: buttons };
   return (
     <>
       <ListCard title="Repeats" paged={paged} filter="Id starts with">
@@ -129,7 +129,7 @@ function ValueDialog({ queue, id, revision, onClose }: DialogProps): VNode {
   return (
     <Viewer wide title="Repeat" onClose={onClose}>
       <KeyText value={id} />
-      <Loaded polled={polled}>
+      <WhenLoaded polled={polled}>
         {(value) =>
           value === null ? (
             <Empty title="The queue no longer has this repeat" />
@@ -137,7 +137,7 @@ function ValueDialog({ queue, id, revision, onClose }: DialogProps): VNode {
             <ValueBlock title="Value" value={value} />
           )
         }
-      </Loaded>
+      </WhenLoaded>
     </Viewer>
   );
 }
@@ -155,7 +155,7 @@ function RemoveDialog(props: DialogProps & ChangeProps & { readonly seen: number
   return (
     <Confirm
       title="Remove this repeat?"
-      subject={<Named action="Remove the repeat" name={id} />}
+      subject={<ActionName action="Remove the repeat" name={id} />}
       action="Remove"
       dismissal={revision === seen ? "Cancel" : "Close"}
       danger

@@ -5,17 +5,17 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import type { Scope } from "../../../client/inspect/queues.ts";
+import type { QueueScope } from "../../../client/inspect/queues.ts";
 import { Button, Field, hrefOf, KeyText, useRoute } from "../../ui/index.ts";
 import { parseRoute, replaceParams } from "../../ui/route.ts";
 
-export function useScope(): Scope {
+export function useScope(): QueueScope {
   const { params } = useRoute();
   return { group: params.get("group") || undefined, batch: params.get("batch") || undefined };
 }
 
 /** A tab of a queue, and with `id` the dialog of that item. */
-export function queueHref(name: string, params: Scope & { readonly state: string; readonly id?: string }): string {
+export function queueHref(name: string, params: QueueScope & { readonly state: string; readonly id?: string }): string {
   return hrefOf("/coordination/queues", { name, ...params });
 }
 

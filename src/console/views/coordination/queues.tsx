@@ -5,7 +5,7 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { type Count, loadQueue, type Queue } from "../../../client/inspect/queues.ts";
+import { type BoundedCount, loadQueue, type QueueSummary } from "../../../client/inspect/queues.ts";
 import { namedOf } from "../../../client/inspect/scan.ts";
 import type { QueueCounts } from "../../../client/recipes/queue/orphans.ts";
 import { useAction, useSession } from "../../api/index.ts";
@@ -17,32 +17,32 @@ import {
   formatCount,
   formatDuration,
   formatTime,
-  Loaded,
   Notice,
-  Problem,
+  ProblemNotice,
   Tabs,
   useRoute,
+  WhenLoaded,
 } from "../../ui/index.ts";
 import { replaceParams } from "../../ui/route.ts";
-import { type ListProps, NamedList, NameLink, Subject, useLoad } from "./listing.tsx";
+import { type ListProps, NamedList, NameLink, SubjectHeader, useLoad } from "./listing.tsx";
 import { isScoped } from "./model/scope.ts";
 import { type ChangeProps, PauseButton } from "./queue-actions.tsx";
-import { Batches } from "./queue-batches.tsx";
+import { QueueBatches } from "./queue-batches.tsx";
 import { ItemDialog, ItemLookup } from "./queue-item.tsx";
-import { DeadItems, DoneItems, RunningItems, WaitingItems } from "./queue-items.tsx";
+import { DeadItems, DoneItems, RunningItemsSection, WaitingItems } from "./queue-items.tsx";
 import { Repeats } from "./queue-repeats.tsx";
 import { queueHref, ScopeBar, useScope } from "./queue-scope.tsx";
 
 const tabs = [
   { state: "waiting", title: "Waiting", Content: WaitingItems },
-  { state: "running", title: "Running", Content: RunningItems },
+  { state: "running", title: "Running", Content: RunningItemsSection },
   { state: "dead", title: "Dead", Content: DeadItems },
   { state: "done", title: "Done", Content: DoneItems },
-  { state: "batches", title: "Batches", Content: Batches },
+  { state: "batches", title: "Batches", Content: QueueBatches },
   { state: "repeats", title: "Repeats", Content: Repeats },
 ] as const;
 
-const columns: readonly Column<Queue>[] = [
+const columns: readonly Column<QueueSummary>[] = [
   {
     header: "Name",
     cell: ({ name, isPaused }) => (
@@ -70,11 +70,11 @@ const columns: readonly Column<Queue>[] = [
   },
 ];
 
-function textOfCount({ count, isCut }: Count): string {
+function textOfCount({ count, isCut }: BoundedCount): string {
   return `${formatCount(count)}${isCut ? "+" : ""}`;
 }
 
-function textOfWait({ oldestWaitMs }: Queue): string {
+function textOfWait({ oldestWaitMs }: QueueSummary): string {
   return oldestWaitMs === 0 ? "–" : formatDuration(oldestWaitMs);
 }
 
@@ -90,11 +90,11 @@ export function QueuePage({ name }: { readonly name: string }): VNode {
   const polled = useLoad((reader) => loadQueue(reader, namedOf("queue", name)));
   return (
     <>
-      <Subject kind="Queue" name={name}>
+      <SubjectHeader kind="Queue" name={name}>
         <ItemLookup />
         {polled.data !== undefined && <PauseButton queue={polled.data} onChange={polled.refresh} />}
-      </Subject>
-      <Loaded polled={polled}>
+      </SubjectHeader>
+      <WhenLoaded polled={polled}>
         {(queue) => (
           <>
             {queue.isPaused && (
@@ -106,7 +106,7 @@ export function QueuePage({ name }: { readonly name: string }): VNode {
             <StateTabs queue={queue} onChange={polled.refresh} />
           </>
         )}
-      </Loaded>
+      </WhenLoaded>
     </>
   );
 }
@@ -147,7 +147,7 @@ function StateTabs({ queue, onChange }: ChangeProps): VNode {
 }
 
 /** For exact counts a node scans every key, so they are taken only on request. */
-function Counts({ queue }: { readonly queue: Queue }): VNode {
+function Counts({ queue }: { readonly queue: QueueSummary }): VNode {
   const { name, waiting, running, dead, workers } = queue;
   const { client } = useSession();
   const { run, isBusy, error } = useAction();
@@ -168,7 +168,7 @@ function Counts({ queue }: { readonly queue: Queue }): VNode {
           </Button>
         )}
       </div>
-      <Problem error={error} />
+      <ProblemNotice error={error} />
       {exact !== undefined && (
         <Notice title={`Counted at ${formatTime(exact.atMs)}`}>
           {formatCount(exact.waiting)} waiting, {formatCount(exact.running)} running, {formatCount(exact.dead)} dead

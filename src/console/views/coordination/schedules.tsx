@@ -20,7 +20,7 @@ const badges = {
 
 const columns: readonly Column<Schedule>[] = [
   { header: "Name", cell: ({ name }) => <KeyText value={name} max={120} /> },
-  { header: "Expression", optional: true, cell: (row) => <Expression {...row} /> },
+  { header: "Expression", optional: true, cell: (row) => <CronText {...row} /> },
   { header: "State", cell: (row) => <State {...row} /> },
   {
     header: "Last tick",
@@ -38,7 +38,7 @@ export function ScheduleList({ isPreview }: ListProps): VNode {
   );
 }
 
-export function Expression({
+export function CronText({
   cron = "",
   timezone = "",
 }: Partial<Record<"cron" | "timezone", string | undefined>>): VNode {

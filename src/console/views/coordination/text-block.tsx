@@ -4,7 +4,7 @@
  */
 
 import type { VNode } from "preact";
-import { utf8Of } from "../../../base/bytes.ts";
+import { decodeUtf8 } from "../../../base/bytes.ts";
 import { CopyButton, formatBytes, KeyText } from "../../ui/index.ts";
 import { indentJson, kindOf } from "../keys/model/value-text.ts";
 
@@ -34,7 +34,7 @@ export function TextBlock({ title, value, stored = "" }: TextProps): VNode {
 /** Adds the size to the heading, indents JSON, and offers a copy of the stored text. */
 export function ValueBlock({ title, value }: { readonly title: string; readonly value: Uint8Array }): VNode {
   const kind = kindOf(value);
-  const stored = kind === "binary" ? "" : (utf8Of(value) ?? "");
+  const stored = kind === "binary" ? "" : (decodeUtf8(value) ?? "");
   const shown = kind === "json" ? indentJson(stored, shownLengthMax) : value;
   return <TextBlock title={`${title}, ${formatBytes(value.length)}`} value={shown} stored={stored} />;
 }

@@ -23,7 +23,7 @@ const descriptions: Readonly<Record<Live["state"], string>> = {
   flooded: "Too many changes to list them all. Choose a longer prefix.",
 };
 
-export function Changes({ route, live }: { readonly route: KeysRoute; readonly live: Live }): VNode {
+export function LiveChanges({ route, live }: { readonly route: KeysRoute; readonly live: Live }): VNode {
   const isPaused = live.state === "paused";
   const link = ({ key }: LoggedChange): VNode => (
     <a href={keysHref({ ...route, key, isNew: false })}>

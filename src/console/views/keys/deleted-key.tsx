@@ -9,7 +9,7 @@ import { mayRead, usePoll, useSession } from "../../api/index.ts";
 import { KeyText } from "../../ui/index.ts";
 import { useReadLevel } from "./live.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
-import { hexOf } from "./model/value-text.ts";
+import { formatHex } from "./model/value-text.ts";
 import { useOwnWrites } from "./own-writes.ts";
 
 /** Shows nothing unless the key's last change is its deletion. */
@@ -21,7 +21,7 @@ export function DeletedKey({ name, route }: { readonly name: Uint8Array; readonl
     const { changes } = await client.historyPage({ key: name, limit: 1, level, signal });
     return changes[0]?.kind === "delete";
   };
-  const { data: isDeleted, error, refresh } = usePoll(load, Number.POSITIVE_INFINITY, [hexOf(name), level]);
+  const { data: isDeleted, error, refresh } = usePoll(load, Number.POSITIVE_INFINITY, [formatHex(name), level]);
   useOwnWrites(({ key }) => isSame(key, name) && refresh());
   if (isDeleted !== true || error !== undefined) return null;
   return (

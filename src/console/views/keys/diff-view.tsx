@@ -6,8 +6,8 @@
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { KeyText, plural } from "../../ui/index.ts";
-import { type DiffLimits, diffOf, excerptOf } from "./model/line-diff.ts";
-import { ValueStart } from "./value-view.tsx";
+import { type DiffLimits, diffExcerptOf, diffOf } from "./model/line-diff.ts";
+import { ValuePreview } from "./value-view.tsx";
 
 interface DiffProps {
   /** Undefined if the key is absent. */
@@ -22,7 +22,7 @@ const tags = { removed: "del", added: "ins", same: "div", gap: "div" } as const;
 /** The first few changed lines, for a row of a table. */
 export function BriefDiff({ before, after }: DiffProps): VNode {
   const lines = useMemo(() => linesOf({ before, after }, brief), [before, after]);
-  return lines ?? <ValueStart value={after ?? before} />;
+  return lines ?? <ValuePreview value={after ?? before} />;
 }
 
 /** Shows nothing if a value is binary. */
@@ -44,7 +44,7 @@ export function DiffView({ before, after, label }: DiffProps & { readonly label:
 function linesOf({ before, after }: DiffProps, limits: DiffLimits): VNode | undefined {
   const diff = diffOf(before, after);
   if (diff === undefined) return undefined;
-  const { lines, omitted } = excerptOf(diff, limits);
+  const { lines, omitted } = diffExcerptOf(diff, limits);
   return (
     <div class="diff">
       {lines.map(({ kind, text }) => {

@@ -6,15 +6,15 @@
 import type { ComponentChildren, RefObject, VNode } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { KeyHead } from "../../../client/api/item.ts";
-import { folderOf } from "../../../client/inspect/key-bytes.ts";
+import { parentFolderOf } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, mayWrite, useSession } from "../../api/index.ts";
-import { Button, Checkbox, Field, KeyText, Notice, navigate, Problem, Select } from "../../ui/index.ts";
+import { Button, Checkbox, Field, KeyText, Notice, navigate, ProblemNotice, Select } from "../../ui/index.ts";
 import { DiffView } from "./diff-view.tsx";
 import { conflictOf, type Edit, type EditHandle, useEdit } from "./edits.tsx";
 import { type Draft, draftAs, type Format, lineDraftOf, type Parsed, parseDraft } from "./model/draft.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { holdsJson, isJson } from "./model/value-text.ts";
-import type { Conflict } from "./model/writes.ts";
+import type { WriteConflict } from "./model/writes.ts";
 import { Panel } from "./panel.tsx";
 import { SavingNotice } from "./save-notices.tsx";
 import { ValueView } from "./value-view.tsx";
@@ -50,7 +50,9 @@ export function NewKey({ route }: { readonly route: KeysRoute }): VNode {
   const { edit = blank, setEdit, save } = useEdit(undefined, (key) => open(key));
   const isBusy = edit.save?.isRunning === true;
   const [unreadable, setUnreadable] = useState<Uint8Array>();
-  const start = [folderOf(route.prefix), route.prefix, ...identity.write].find((each) => mayWrite(identity, each));
+  const start = [parentFolderOf(route.prefix), route.prefix, ...identity.write].find((each) =>
+    mayWrite(identity, each),
+  );
   const name = edit.name ?? lineDraftOf(start ?? route.prefix);
   const setName = (change: Partial<Draft>): void => setEdit({ ...edit, name: { ...name, ...change } });
   const close = (target: Partial<KeysRoute>): void => {
@@ -133,7 +135,7 @@ export function Editor({ name, edit, onEdit, onSave, children }: EditorProps): V
           <ValueView item={conflict.stored} label="Stored content" />
         </div>
       )}
-      <Problem error={invalid ?? edit.save?.error} isWrite />
+      <ProblemNotice error={invalid ?? edit.save?.error} isWrite />
       <div class="row end">
         <span class="muted small-text grow">{lifetimeNoteOf(replaced)}</span>
         <Button disabled={isBusy} onClick={() => onEdit(undefined)}>
@@ -228,7 +230,7 @@ function ConflictNotice({
   conflict,
   base,
 }: {
-  readonly conflict: Conflict;
+  readonly conflict: WriteConflict;
   readonly base: KeyHead | undefined;
 }): VNode {
   const { stored, isEqual } = conflict;

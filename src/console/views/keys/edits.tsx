@@ -7,11 +7,11 @@
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
-import { type Identity, mayRead, mayWrite, type Session, useSession } from "../../api/index.ts";
-import { announce, Notice, plural } from "../../ui/index.ts";
+import { type ConsoleSession, mayRead, mayWrite, type SignedInUser, useSession } from "../../api/index.ts";
+import { Notice, plural, showNotice } from "../../ui/index.ts";
 import { type Draft, parseDraft } from "./model/draft.ts";
-import { hexOf } from "./model/value-text.ts";
-import { type Save, saveOrCompare, type Write } from "./model/writes.ts";
+import { formatHex } from "./model/value-text.ts";
+import { type KeyEdit, type Save, saveOrCompare } from "./model/writes.ts";
 import { publishWrite } from "./own-writes.ts";
 import { SavedNotice, SavingNotice, UnsavedNotice } from "./save-notices.tsx";
 
@@ -31,7 +31,7 @@ export interface EditHandle {
   readonly edit: Edit | undefined;
   /** Undefined ends the edit. Does nothing while a save is in flight, so its outcome never meets another draft. */
   readonly setEdit: (edit: Edit | undefined) => void;
-  readonly save: (edit: Edit, write: Write) => void;
+  readonly save: (edit: Edit, write: KeyEdit) => void;
 }
 
 /** The component that shows an edit. */
@@ -64,21 +64,21 @@ class Edits {
   /** A save that has not succeeded is shown by its editor, or else by a notice. */
   updateNotice(id: string): void {
     const save = this.views.has(id) ? undefined : this.byId.get(id)?.save;
-    announce(`edit ${id}`, save && <UnsavedNotice save={save} isNew={id === newKeyId} hasEdit />);
+    showNotice(`edit ${id}`, save && <UnsavedNotice save={save} isNew={id === newKeyId} hasEdit />);
   }
 
   /** A save in flight goes on, and a notice shows its outcome. */
   discard(id: string): void {
     const save = this.byId.get(id)?.save;
     this.set(id, undefined);
-    if (save?.isRunning === true) announce(outcomeIdOf(save.key), <SavingNotice name={save.key} />);
+    if (save?.isRunning === true) showNotice(outcomeIdOf(save.key), <SavingNotice name={save.key} />);
   }
 
-  async save(session: Session, id: string, edit: Edit, write: Write): Promise<void> {
+  async save(session: ConsoleSession, id: string, edit: Edit, write: KeyEdit): Promise<void> {
     if (this.isSaving(id)) return;
     const { key } = write;
     const running: Save = { key, isRunning: true, conflict: conflictOf(edit, key) };
-    announce(outcomeIdOf(key), undefined);
+    showNotice(outcomeIdOf(key), undefined);
     this.set(id, { ...edit, save: running });
     const failure = await saveOrCompare(session, write).then(
       (conflict) => conflict && { conflict },
@@ -89,16 +89,16 @@ class Edits {
     const isDiscarded = this.byId.get(id)?.save !== running;
     if (!isDiscarded) this.set(id, save && { ...edit, save });
     if (save === undefined) {
-      announce(outcomeIdOf(key), <SavedNotice name={key} />, { isBrief: true });
+      showNotice(outcomeIdOf(key), <SavedNotice name={key} />, { isBrief: true });
       if (!isDiscarded) this.views.get(id)?.onSaved(key);
-    } else if (isDiscarded) announce(outcomeIdOf(key), <UnsavedNotice save={save} isNew={false} hasEdit={false} />);
+    } else if (isDiscarded) showNotice(outcomeIdOf(key), <UnsavedNotice save={save} isNew={false} hasEdit={false} />);
   }
 }
 
 const edits = new Edits();
 
 function outcomeIdOf(key: Uint8Array): string {
-  return `outcome ${hexOf(key)}`;
+  return `outcome ${formatHex(key)}`;
 }
 
 /** The conflict of the last save, unless the user has changed the name since. */
@@ -109,7 +109,7 @@ export function conflictOf({ save }: Edit, key: Uint8Array): Save["conflict"] {
 /** The edit of a key, or of a new key if that is undefined. `onSaved` is called only while the component is mounted. */
 export function useEdit(key: Uint8Array | undefined, onSaved: View["onSaved"]): EditHandle {
   const session = useSession();
-  const id = key === undefined ? newKeyId : hexOf(key);
+  const id = key === undefined ? newKeyId : formatHex(key);
   const [, setRound] = useState({});
   const render = (): void => setRound({});
   useLayoutEffect(() => void edits.views.set(id, { render, onSaved }));
@@ -155,14 +155,14 @@ export function discardEdits(): void {
 }
 
 /** Continues the edits after a sign-in. An edit holds stored values, so it ends unless this token may see them. */
-export function resumeEdits(identity: Identity): void {
+export function resumeEdits(identity: SignedInUser): void {
   const lost = unsavedEdits().filter(([, edit]) => !mayResume(identity, edit));
   for (const [id, edit] of edits.byId) {
     if (mayResume(identity, edit)) edits.updateNotice(id);
     else edits.discard(id);
   }
   if (lost.length === 0) return;
-  announce(
+  showNotice(
     "discarded edits",
     <Notice tone="warn" title={`Discarded ${plural(lost.length, "unsaved edit")}`}>
       This token lacks the permission to continue.
@@ -170,7 +170,7 @@ export function resumeEdits(identity: Identity): void {
   );
 }
 
-function mayResume(identity: Identity, { base, restored, save }: Edit): boolean {
+function mayResume(identity: SignedInUser, { base, restored, save }: Edit): boolean {
   const stored = base ?? restored ?? save?.conflict?.stored;
   if (stored === undefined) return identity.write.length > 0;
   return mayRead(identity, stored.key) && mayWrite(identity, stored.key);

@@ -8,15 +8,15 @@ import { useRef, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { describeAge } from "../../../client/inspect/age.ts";
 import { type Polled, useSession } from "../../api/index.ts";
-import { Badge, Button, Card, type Column, Loaded, Table, Viewer } from "../../ui/index.ts";
+import { Badge, Button, Card, type Column, Table, Viewer, WhenLoaded } from "../../ui/index.ts";
 import { changeTones } from "./changes.tsx";
 import { BriefDiff, DiffView } from "./diff-view.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
-import { type History, type HistoryRow, readHistory } from "./model/history.ts";
-import { ValueStart, ValueView } from "./value-view.tsx";
+import { type HistoryRow, type KeyHistory, readKeyHistory } from "./model/history.ts";
+import { ValuePreview, ValueView } from "./value-view.tsx";
 
 export interface LiveHistory {
-  readonly polled: Polled<History>;
+  readonly polled: Polled<KeyHistory>;
   readonly showOlder: () => void;
 }
 
@@ -31,7 +31,7 @@ export function useHistory(key: Uint8Array, live: Live): LiveHistory {
   const { client } = useSession();
   const pages = useRef(1);
   const trigger = { state: live.state, count: live.counts.key };
-  const polled = useLiveLoad((options) => readHistory(client, key, pages.current, options), trigger, []);
+  const polled = useLiveLoad((options) => readKeyHistory(client, key, pages.current, options), trigger, []);
   const showOlder = (): void => {
     pages.current++;
     polled.refresh();
@@ -69,14 +69,14 @@ export function HistoryCard({ polled, showOlder, current, onRestore }: HistoryPr
     { header: "Change", cell: (row) => <Summary row={row} /> },
     {
       header: "Lines",
-      cell: (row) => (row.lines ? <BriefDiff {...row.lines} /> : <ValueStart value={row.version?.value} />),
+      cell: (row) => (row.lines ? <BriefDiff {...row.lines} /> : <ValuePreview value={row.version?.value} />),
     },
     { header: "Actions", kind: "actions", cell: actions },
   ];
   return (
     <div class="history">
       <Card title="History">
-        <Loaded polled={polled}>
+        <WhenLoaded polled={polled}>
           {(history) => (
             <>
               {history.rows.length > 0 && (
@@ -85,7 +85,7 @@ export function HistoryCard({ polled, showOlder, current, onRestore }: HistoryPr
               <End history={history} showOlder={showOlder} />
             </>
           )}
-        </Loaded>
+        </WhenLoaded>
       </Card>
       {shown && (
         <Version row={shown.row} onRestore={restoreOf(shown.row, shown.base)} onClose={() => setShown(undefined)} />
@@ -104,7 +104,7 @@ function Summary({ row: { kind, revision, ageMs } }: { readonly row: HistoryRow 
   );
 }
 
-function End({ history, showOlder }: { readonly history: History; readonly showOlder: () => void }): VNode {
+function End({ history, showOlder }: { readonly history: KeyHistory; readonly showOlder: () => void }): VNode {
   const { rows, since, hasMore } = history;
   if (hasMore)
     return (

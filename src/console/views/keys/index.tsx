@@ -10,19 +10,19 @@
 
 import type { VNode } from "preact";
 import { mayRead, useConnection, useSession } from "../../api/index.ts";
-import { Button, Empty, navigate, Page, useRoute } from "../../ui/index.ts";
-import { Changes } from "./changes.tsx";
+import { Button, Empty, navigate, useRoute, ViewPage } from "../../ui/index.ts";
+import { LiveChanges } from "./changes.tsx";
 import { NewKey } from "./editor.tsx";
 import { KeyList } from "./key-list.tsx";
 import { KeyPanel } from "./key-panel.tsx";
 import { useLive } from "./live.ts";
-import { keysHref, keysRouteOf } from "./model/keys-route.ts";
-import { hexOf } from "./model/value-text.ts";
+import { keysHref, parseKeysRoute } from "./model/keys-route.ts";
+import { formatHex } from "./model/value-text.ts";
 import { Breadcrumbs } from "./prefix.tsx";
 
 export function KeysView(): VNode {
   const { identity } = useSession();
-  const route = keysRouteOf(useRoute().params, identity);
+  const route = parseKeysRoute(useRoute().params, identity);
   const live = useLive(route);
   const isStale = useConnection().state === "no-quorum";
   const { key, isNew } = route;
@@ -34,7 +34,7 @@ export function KeysView(): VNode {
     </Button>
   );
   return (
-    <Page title="Keys" description={isStale && "What is shown may be out of date."} actions={newKey}>
+    <ViewPage title="Keys" description={isStale && "What is shown may be out of date."} actions={newKey}>
       <Breadcrumbs route={route} />
       <div class={hasPanel ? "keys has-panel" : "keys"}>
         <KeyList route={route} live={live} />
@@ -45,8 +45,8 @@ export function KeysView(): VNode {
             </a>
           )}
           {isNew && <NewKey route={route} />}
-          {!isNew && key !== undefined && <KeyPanel key={hexOf(key)} name={key} route={route} live={live} />}
-          {isReadable && <Changes route={route} live={live} />}
+          {!isNew && key !== undefined && <KeyPanel key={formatHex(key)} name={key} route={route} live={live} />}
+          {isReadable && <LiveChanges route={route} live={live} />}
           {!isReadable && !hasPanel && identity.read.length > 0 && (
             <div class="card">
               <Empty title="Choose a prefix">Keys and live changes appear once one of your prefixes is open.</Empty>
@@ -54,6 +54,6 @@ export function KeysView(): VNode {
           )}
         </div>
       </div>
-    </Page>
+    </ViewPage>
   );
 }

@@ -6,15 +6,25 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { startsWith } from "../../../base/bytes.ts";
-import { folderOf, isSame, outermost } from "../../../client/inspect/key-bytes.ts";
+import { isSame, outermost, parentFolderOf } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, useAction, useSession } from "../../api/index.ts";
-import { Button, Checkbox, Empty, Forbidden, Loaded, navigate, Problem, plural, Table } from "../../ui/index.ts";
+import {
+  Button,
+  Checkbox,
+  Empty,
+  Forbidden,
+  navigate,
+  ProblemNotice,
+  plural,
+  Table,
+  WhenLoaded,
+} from "../../ui/index.ts";
 import { DeletedKey } from "./deleted-key.tsx";
 import { KeyTable, RowLink } from "./key-table.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
-import { PageStarts, previousFrom, type RowPage, readPage } from "./model/browse.ts";
+import { type KeyRowPage, PageStarts, previousFrom, readKeyPage } from "./model/browse.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
-import { hexOf } from "./model/value-text.ts";
+import { formatHex } from "./model/value-text.ts";
 import { PrefixForm } from "./prefix.tsx";
 import { SearchForm, SearchResults } from "./search.tsx";
 
@@ -37,7 +47,7 @@ function ReadablePrefixes({ route }: { readonly route: KeysRoute }): VNode {
   const roots = outermost(useSession().identity.read).filter((root) => startsWith(root, route.prefix));
   if (roots.length === 0) return <Forbidden needs="permission to read keys that start like this" />;
   const cell = (name: Uint8Array): VNode => <RowLink row={{ kind: "folder", name }} route={route} />;
-  return <Table label="Keys" columns={[{ header: "Your token may read", cell }]} rows={roots} keyOf={hexOf} />;
+  return <Table label="Keys" columns={[{ header: "Your token may read", cell }]} rows={roots} keyOf={formatHex} />;
 }
 
 /** The switch is not in the URL, so a link never opens with values on the screen. */
@@ -53,7 +63,7 @@ function Keys({ route, live }: ListProps): VNode {
       {text === "" ? (
         <Rows route={route} live={live} showsValues={showsValues} />
       ) : (
-        <SearchResults key={`${run} ${hexOf(route.prefix)}`} route={route} text={text} showsValues={showsValues} />
+        <SearchResults key={`${run} ${formatHex(route.prefix)}`} route={route} text={text} showsValues={showsValues} />
       )}
     </>
   );
@@ -66,14 +76,14 @@ function Rows({ route, live, showsValues }: ListProps & { readonly showsValues: 
   const starts = useMemo(() => new PageStarts(), [live.state === "connecting"]);
   const polled = useLiveLoad(
     async (options) => {
-      const page = await readPage(client, route, options);
+      const page = await readKeyPage(client, route, options);
       return showsValues ? await starts.addTo(page, client, route, options) : page;
     },
     { state: live.state, count: live.counts.all },
     [keysHref({ prefix, from, isFlat }), showsValues],
   );
   return (
-    <Loaded polled={polled}>
+    <WhenLoaded polled={polled}>
       {(page) => (
         <>
           {page.rows.length === 0 ? (
@@ -85,14 +95,14 @@ function Rows({ route, live, showsValues }: ListProps & { readonly showsValues: 
           {(page.rows.length > 0 || from !== undefined) && <Pager route={route} page={page} />}
         </>
       )}
-    </Loaded>
+    </WhenLoaded>
   );
 }
 
 /** A key that is named like the prefix would be the first row. A folder with rows is not taken for a key's name. */
-function mayNameDeletedKey({ prefix, from }: KeysRoute, { rows: [first] }: RowPage): boolean {
+function mayNameDeletedKey({ prefix, from }: KeysRoute, { rows: [first] }: KeyRowPage): boolean {
   if (prefix.length === 0 || from !== undefined) return false;
-  return first === undefined || !(isSame(first.name, prefix) || isSame(folderOf(prefix), prefix));
+  return first === undefined || !(isSame(first.name, prefix) || isSame(parentFolderOf(prefix), prefix));
 }
 
 function NoRows({ route: { prefix, from } }: { readonly route: KeysRoute }): VNode {
@@ -105,7 +115,7 @@ function NoRows({ route: { prefix, from } }: { readonly route: KeysRoute }): VNo
   );
 }
 
-function Pager({ route, page }: { readonly route: KeysRoute; readonly page: RowPage }): VNode {
+function Pager({ route, page }: { readonly route: KeysRoute; readonly page: KeyRowPage }): VNode {
   const { client } = useSession();
   const { isBusy, error, run } = useAction();
   const open = (from: Uint8Array | undefined): void => navigate(keysHref({ ...route, from }));
@@ -116,7 +126,7 @@ function Pager({ route, page }: { readonly route: KeysRoute; readonly page: RowP
   const isPaged = route.from !== undefined || page.next !== undefined;
   return (
     <>
-      <Problem error={error} />
+      <ProblemNotice error={error} />
       <div class="row pager">
         <span class="muted small-text">
           {counts.join(", ") + (isPaged && counts.length > 0 ? " on this page" : "")}

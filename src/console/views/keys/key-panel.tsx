@@ -8,7 +8,7 @@ import { useRef, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, mayWrite, type Polled, useIsMounted, useSession } from "../../api/index.ts";
-import { Button, Confirm, Empty, Forbidden, KeyText, Loaded, navigate } from "../../ui/index.ts";
+import { Button, Confirm, Empty, Forbidden, KeyText, navigate, WhenLoaded } from "../../ui/index.ts";
 import { Editor } from "./editor.tsx";
 import { useEdit } from "./edits.tsx";
 import { HistoryCard, useHistory } from "./history.tsx";
@@ -17,7 +17,7 @@ import { Metadata } from "./metadata.tsx";
 import { draftOf } from "./model/draft.ts";
 import { readItem } from "./model/history.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
-import { deleteKey } from "./model/writes.ts";
+import { deleteUnchangedKey } from "./model/writes.ts";
 import { publishWrite } from "./own-writes.ts";
 import { Panel } from "./panel.tsx";
 import { ValueView } from "./value-view.tsx";
@@ -53,7 +53,7 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
   const remove = async (head: Item): Promise<void> => {
     let keysAdded = 0;
     try {
-      await deleteKey(client, head);
+      await deleteUnchangedKey(client, head);
       keysAdded = -1;
     } finally {
       publishWrite({ key: name, keysAdded });
@@ -73,14 +73,14 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
   return (
     <>
       <Panel title={<KeyText value={name} />} actions={actions} focusOn={edit === undefined}>
-        <Loaded polled={polled}>
+        <WhenLoaded polled={polled}>
           {() => (
             <>
               {item !== undefined && <Metadata item={item} />}
               {edit === undefined && (item === undefined ? missing : <ValueView item={item} label="Content" />)}
             </>
           )}
-        </Loaded>
+        </WhenLoaded>
         {edit !== undefined && <Editor name={{ bytes: name }} edit={edit} onEdit={setEdit} onSave={save} />}
       </Panel>
       <HistoryCard {...history} current={item} onRestore={mayEdit ? restore : undefined} />

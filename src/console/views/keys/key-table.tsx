@@ -4,16 +4,16 @@
  */
 
 import type { VNode } from "preact";
-import { folderOf, isSame } from "../../../client/inspect/key-bytes.ts";
+import { isSame, parentFolderOf } from "../../../client/inspect/key-bytes.ts";
 import { Badge, type Column, KeyText, Table } from "../../ui/index.ts";
-import type { Row } from "./model/browse.ts";
+import type { KeyRow } from "./model/browse.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
-import { hexOf } from "./model/value-text.ts";
-import { ValueExcerpt, ValueStart } from "./value-view.tsx";
+import { formatHex } from "./model/value-text.ts";
+import { ValueExcerpt, ValuePreview } from "./value-view.tsx";
 
 interface TableProps {
   readonly route: KeysRoute;
-  readonly rows: readonly Row[];
+  readonly rows: readonly KeyRow[];
   readonly showsValues: boolean;
 }
 
@@ -26,29 +26,29 @@ const icons = {
 
 export function KeyTable({ route, rows, showsValues }: TableProps): VNode {
   const { key } = route;
-  const nameCell = (row: Row): VNode => (
+  const nameCell = (row: KeyRow): VNode => (
     <>
       <RowLink row={row} route={route} />
-      {showsValues && (row.excerpt ? <ValueExcerpt {...row.excerpt} /> : <ValueStart value={row.start} />)}
+      {showsValues && (row.excerpt ? <ValueExcerpt {...row.excerpt} /> : <ValuePreview value={row.start} />)}
     </>
   );
-  const columns: Column<Row>[] = [
+  const columns: Column<KeyRow>[] = [
     { header: "Name", cell: nameCell },
     { header: "Revision", kind: "number", cell: (row) => row.kind === "key" && row.head.modRevision },
   ];
-  const isOpen = (row: Row): boolean => row.kind === "key" && key !== undefined && isSame(row.name, key);
+  const isOpen = (row: KeyRow): boolean => row.kind === "key" && key !== undefined && isSame(row.name, key);
   return (
     <Table
       label="Keys"
       columns={columns}
       rows={rows}
-      keyOf={({ name }) => hexOf(name)}
+      keyOf={({ name }) => formatHex(name)}
       rowClass={(row) => (isOpen(row) ? "selected" : undefined)}
     />
   );
 }
 
-export function RowLink({ row, route }: { readonly row: Row; readonly route: KeysRoute }): VNode {
+export function RowLink({ row, route }: { readonly row: KeyRow; readonly route: KeysRoute }): VNode {
   const target =
     row.kind === "key" ? { ...route, key: row.name, isNew: false } : { prefix: row.name, isFlat: route.isFlat };
   return (
@@ -67,6 +67,6 @@ export function RowLink({ row, route }: { readonly row: Row; readonly route: Key
 
 /** A key that is named like the folder itself keeps its name, which would otherwise be empty. */
 export function ShortName({ name, route }: { readonly name: Uint8Array; readonly route: KeysRoute }): VNode {
-  const rest = name.subarray(folderOf(route.prefix).length);
+  const rest = name.subarray(parentFolderOf(route.prefix).length);
   return <KeyText value={rest.length > 0 ? rest : name} max={nameBytesMax} />;
 }

@@ -10,7 +10,7 @@ import { mayRead, type Polled, useConnection, usePoll, useSession, useWatch } fr
 import type { ScanOptions } from "./model/browse.ts";
 import { ChangeLog, type LoggedChange } from "./model/change-log.ts";
 import type { KeysRoute } from "./model/keys-route.ts";
-import { hexOf } from "./model/value-text.ts";
+import { formatHex } from "./model/value-text.ts";
 import { useOwnWrites } from "./own-writes.ts";
 
 /** Changes within this time cause one render and one load. */
@@ -32,7 +32,7 @@ export function useLive({ prefix, key }: KeysRoute): Live {
   const { identity } = useSession();
   const subject = [prefix, key].find((bytes) => bytes !== undefined && mayRead(identity, bytes));
   const watched = subject === undefined ? null : subject === prefix ? { prefix } : { key: subject };
-  const subjectId = subject && hexOf(subject);
+  const subjectId = subject && formatHex(subject);
   const log = useMemo(() => new ChangeLog(), [subjectId]);
   const counts = useRef({ all: 0, key: 0 }).current;
   const [shownCounts, setShownCounts] = useState({ ...counts });

@@ -6,7 +6,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { KeyHead } from "../../../client/api/item.ts";
-import { codeOf, usePoll, useSession } from "../../api/index.ts";
+import { balsaCodeOf, usePoll, useSession } from "../../api/index.ts";
 import { Facts, formatDuration, formatTime, hrefOf } from "../../ui/index.ts";
 
 /** A keep-alive is no change of the key, so the watch does not report it. */
@@ -43,8 +43,8 @@ function Remaining({ id }: { readonly id: string }): VNode {
       const { remainingMs, ttlMs } = await client.leases.get(id, { signal });
       return `${formatDuration(remainingMs)} of ${formatDuration(ttlMs)}`;
     } catch (cause) {
-      if (codeOf(cause) === "FORBIDDEN") setForbidden(true);
-      return codeOf(cause) === "LEASE_NOT_FOUND" ? "ended" : "unknown";
+      if (balsaCodeOf(cause) === "FORBIDDEN") setForbidden(true);
+      return balsaCodeOf(cause) === "LEASE_NOT_FOUND" ? "ended" : "unknown";
     }
   };
   return <>{usePoll(load, leasePollMs, [isForbidden]).data ?? "…"}</>;

@@ -9,7 +9,7 @@ import { isSame, noBytes, pathTo } from "../../../client/inspect/key-bytes.ts";
 import { Checkbox, Field, KeyText, navigate } from "../../ui/index.ts";
 import { type Draft, lineDraftOf, parseDraft } from "./model/draft.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
-import { hexOf } from "./model/value-text.ts";
+import { formatHex } from "./model/value-text.ts";
 
 export const typingPauseMs = 250;
 /** A longer path shows only its last folders. */
@@ -53,7 +53,7 @@ export function PrefixForm({ route }: { readonly route: KeysRoute }): VNode {
     if (isOwn) return;
     clearTimeout(typing.timer);
     setDraft(lineDraftOf(prefix));
-  }, [hexOf(prefix)]);
+  }, [formatHex(prefix)]);
   useEffect(() => () => clearTimeout(typing.timer), []);
   const apply = (typed: Draft): void => {
     clearTimeout(typing.timer);

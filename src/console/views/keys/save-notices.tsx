@@ -6,7 +6,7 @@
 import type { VNode } from "preact";
 import { useContext } from "preact/hooks";
 import { SessionContext } from "../../api/session.ts";
-import { KeyText, Notice, Problem } from "../../ui/index.ts";
+import { KeyText, Notice, ProblemNotice } from "../../ui/index.ts";
 import { keysHref } from "./model/keys-route.ts";
 import type { Save } from "./model/writes.ts";
 
@@ -33,11 +33,11 @@ export function UnsavedNotice({ save: { key, isRunning, conflict, error }, isNew
   const back = hasEdit && isSignedIn && <a href={keysHref(isNew ? { isNew } : { key })}>Back to your edit</a>;
   if (error !== undefined)
     return (
-      <Problem error={error} isWrite>
+      <ProblemNotice error={error} isWrite>
         <p>
           {titleOf("While saving", key)}. {back}
         </p>
-      </Problem>
+      </ProblemNotice>
     );
   return (
     <Notice tone="warn" title={titleOf("Conflict at", key)}>

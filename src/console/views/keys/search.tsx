@@ -6,9 +6,9 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { bytesOf, startsWith } from "../../../base/bytes.ts";
-import { folderOf } from "../../../client/inspect/key-bytes.ts";
+import { parentFolderOf } from "../../../client/inspect/key-bytes.ts";
 import { useSession } from "../../api/index.ts";
-import { Button, Field, formatBytes, Problem, plural } from "../../ui/index.ts";
+import { Button, Field, formatBytes, ProblemNotice, plural } from "../../ui/index.ts";
 import { DeletedKey } from "./deleted-key.tsx";
 import { KeyTable } from "./key-table.tsx";
 import { useReadLevel } from "./live.ts";
@@ -103,7 +103,7 @@ export function SearchResults({ route, text, showsValues }: ResultsProps): VNode
           </Button>
         )}
       </div>
-      <Problem error={error} />
+      <ProblemNotice error={error} />
       {matches.length > 0 && <KeyTable route={route} rows={matches.slice(0, rowsMax)} showsValues={showsValues} />}
       {matches.length > rowsMax && (
         <div class="row">
@@ -120,5 +120,5 @@ export function SearchResults({ route, text, showsValues }: ResultsProps): VNode
 /** The key that a search's text names, in full or as the list would show it. */
 function nameOf(text: string, prefix: Uint8Array): Uint8Array {
   const typed = bytesOf(text);
-  return startsWith(typed, prefix) ? typed : Uint8Array.from([...folderOf(prefix), ...typed]);
+  return startsWith(typed, prefix) ? typed : Uint8Array.from([...parentFolderOf(prefix), ...typed]);
 }

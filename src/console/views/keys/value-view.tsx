@@ -5,10 +5,10 @@
 
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { utf8Of } from "../../../base/bytes.ts";
+import { decodeUtf8 } from "../../../base/bytes.ts";
 import type { Item } from "../../../client/api/item.ts";
 import { Button, CopyButton, formatBytes, KeyText } from "../../ui/index.ts";
-import { type Excerpt, hexDumpOf, hexOf, indentJson, kindOf, startBytes, startOf } from "./model/value-text.ts";
+import { type Excerpt, formatHex, formatHexDump, indentJson, kindOf, startBytes, startOf } from "./model/value-text.ts";
 
 type Mode = "JSON" | "Text" | "Hex";
 
@@ -20,7 +20,7 @@ const defaultModes = { json: "JSON", text: "Text", binary: "Hex" } as const;
 export function ValueView({ item, label }: { readonly item: Item; readonly label: string }): VNode {
   const { value } = item;
   const kind = useMemo(() => kindOf(value), [value]);
-  const text = useMemo(() => (kind === "binary" ? "" : (utf8Of(value) ?? "")), [value]);
+  const text = useMemo(() => (kind === "binary" ? "" : (decodeUtf8(value) ?? "")), [value]);
   const [chosen, setChosen] = useState<Mode>();
   const [length, setLength] = useState(firstLength);
   const modes: readonly Mode[] = kind === "json" ? ["JSON", "Text", "Hex"] : ["Text", "Hex"];
@@ -59,13 +59,13 @@ export function ValueView({ item, label }: { readonly item: Item; readonly label
 }
 
 /** The start of a value in one line; as hex if it is binary. Shows nothing without a value. */
-export function ValueStart({ value }: { readonly value: Uint8Array | undefined }): VNode {
+export function ValuePreview({ value }: { readonly value: Uint8Array | undefined }): VNode {
   const start = value && startOf(value);
   const isBinary = start?.some((byte) => byte === 0 || byte > 0xf4) === true;
   return (
     <div class="value-start muted">
       {start?.length === 0 && <i>empty</i>}
-      {start && <KeyText value={isBinary ? hexOf(start) : start} max={startBytes} />}
+      {start && <KeyText value={isBinary ? formatHex(start) : start} max={startBytes} />}
     </div>
   );
 }
@@ -81,8 +81,8 @@ export function ValueExcerpt({ bytes, offset }: Excerpt): VNode {
 
 function contentOf(value: Uint8Array, mode: Mode, length: number): { content: VNode; isCut: boolean } {
   if (mode === "Hex")
-    return { content: <pre>{hexDumpOf(value.subarray(0, length))}</pre>, isCut: value.length > length };
-  const shown = mode === "JSON" ? indentJson(utf8Of(value) ?? "", length) : value;
+    return { content: <pre>{formatHexDump(value.subarray(0, length))}</pre>, isCut: value.length > length };
+  const shown = mode === "JSON" ? indentJson(decodeUtf8(value) ?? "", length) : value;
   return { content: <KeyText value={shown} multiline max={length} />, isCut: shown.length > length };
 }
 
@@ -90,7 +90,7 @@ function contentOf(value: Uint8Array, mode: Mode, length: number): { content: VN
 function download({ key, value }: Item): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob([value.slice()], { type: "application/octet-stream" }));
-  link.download = /\w[\w.-]{0,99}$/.exec(utf8Of(key) ?? "")?.[0] ?? "value";
+  link.download = /\w[\w.-]{0,99}$/.exec(decodeUtf8(key) ?? "")?.[0] ?? "value";
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

@@ -7,9 +7,19 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { PlaygroundAction, PlaygroundNode, PlaygroundState } from "../../../base/playground.ts";
 import { usePoll, useSession } from "../../api/index.ts";
-import { Badge, Button, Card, Empty, Forbidden, Loaded, Page, Problem, type Tone } from "../../ui/index.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  Forbidden,
+  ProblemNotice,
+  type Tone,
+  ViewPage,
+  WhenLoaded,
+} from "../../ui/index.ts";
 import { LiveCluster } from "../cluster/index.tsx";
-import { leaderOf, summaryOf } from "./summary.ts";
+import { newestLeaderOf, summaryOf } from "./summary.ts";
 
 const pollMs = 500;
 /** A restart waits up to 10 s for the old process. */
@@ -24,7 +34,7 @@ export function PlaygroundView(): VNode {
   const { identity } = useSession();
   const hasPlayground = useHasPlayground();
   return (
-    <Page title="Playground" description="Break real node processes, and watch the cluster recover.">
+    <ViewPage title="Playground" description="Break real node processes, and watch the cluster recover.">
       {!hasPlayground ? (
         <Empty title="This cluster has no playground">
           <code>balsa cluster --playground</code> starts one that has.
@@ -34,7 +44,7 @@ export function PlaygroundView(): VNode {
       ) : (
         <Forbidden needs="an admin token" />
       )}
-    </Page>
+    </ViewPage>
   );
 }
 
@@ -42,7 +52,7 @@ function Playground(): VNode {
   const { api } = useSession();
   const polled = usePoll((signal) => api.get<PlaygroundState>("/playground", signal), pollMs);
   return (
-    <Loaded polled={polled}>
+    <WhenLoaded polled={polled}>
       {({ nodes }) => (
         <>
           <p class="playground-summary" role="status">
@@ -50,14 +60,14 @@ function Playground(): VNode {
           </p>
           <div class="playground-nodes">
             {nodes.map((node) => (
-              <NodeCard key={node.id} node={node} isLeader={node === leaderOf(nodes)} onChange={polled.refresh} />
+              <NodeCard key={node.id} node={node} isLeader={node === newestLeaderOf(nodes)} onChange={polled.refresh} />
             ))}
           </div>
           <LiveCluster />
           <Suggestions />
         </>
       )}
-    </Loaded>
+    </WhenLoaded>
   );
 }
 
@@ -127,7 +137,7 @@ function NodeCard({ node, isLeader, onChange }: NodeCardProps): VNode {
           {button(partitioned ? "heal" : "partition")}
           {button("restart", state === "stopping")}
         </div>
-        <Problem error={error} />
+        <ProblemNotice error={error} />
       </Card>
     </div>
   );

@@ -6,13 +6,13 @@
 import type { PlaygroundNode } from "../../../base/playground.ts";
 
 /** A node that another has replaced may still report itself as leader, in an older term. */
-export function leaderOf(nodes: readonly PlaygroundNode[]): PlaygroundNode | undefined {
+export function newestLeaderOf(nodes: readonly PlaygroundNode[]): PlaygroundNode | undefined {
   const term = Math.max(...nodes.map(({ status }) => status?.term ?? 0));
   return nodes.find(({ status }) => status?.role === "leader" && status.term === term);
 }
 
 export function summaryOf(nodes: readonly PlaygroundNode[]): string {
-  const leader = leaderOf(nodes);
+  const leader = newestLeaderOf(nodes);
   // A process that has just started takes no part in the cluster until it responds.
   const isUp = ({ state, status }: PlaygroundNode): boolean =>
     state === "running" || (state === "starting" && status !== null);

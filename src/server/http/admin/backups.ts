@@ -6,7 +6,7 @@
 import { type BackupReader, backupMsMax } from "../../service/maintenance.ts";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaderNames, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseFlag, parseLevel, parseQuery } from "../exchange/query.ts";
 import { sendStream } from "../exchange/response-stream.ts";
 
@@ -14,7 +14,7 @@ const backupParameters: readonly string[] = [...levelParameters, "tokens"];
 
 export function getBackup({ service }: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
-  rejectHeaders(exchange.request.headers, conditionHeaders);
+  rejectHeaders(exchange.request.headers, conditionHeaderNames);
   const parameters = parseQuery(query, backupParameters);
   const level = parseLevel(parameters);
   const withTokens = parseFlag(parameters, "tokens");

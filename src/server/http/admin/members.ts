@@ -7,7 +7,7 @@ import type { JoiningMember, MemberChange, MemberEdit } from "../../../actors/in
 import { parseDialledAddress } from "../../../base/address/address.ts";
 import { isIncarnation, isNodeId } from "../../../base/address/node-id.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { badRequest, quoteName } from "../../parse/fields.ts";
+import { invalidRequest, quoteName } from "../../parse/fields.ts";
 import { parseEmptyBody, parseFields } from "../../parse/json-text.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
@@ -15,7 +15,7 @@ import { validateTimeout } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";
 import { rejectRequestId } from "../writes/idempotency.ts";
 
-export function listMembers({ service }: Context, call: ExchangeCall, { query }: Target): void {
+export function getMembers({ service }: Context, call: ExchangeCall, { query }: Target): void {
   parseQuery(query, []);
   call.request.kind = "cluster";
   service.members.list(call, (members) => call.request.json(200, members));
@@ -134,13 +134,13 @@ export function parseJoin(body: Uint8Array): JoiningMember {
   const fields = parseFields(body, ["id", "httpAddr", "raftAddr", "incarnation", "role"]);
   const incarnation = parseIncarnation(fields);
   const joinsAs = fields.get("role") ?? "voter";
-  if (joinsAs !== "voter" && joinsAs !== "learner") throw badRequest("role takes voter or learner");
+  if (joinsAs !== "voter" && joinsAs !== "learner") throw invalidRequest("role takes voter or learner");
   const nodeId = fields.get("id");
   if (!isNodeId(nodeId))
-    throw badRequest("id takes a member's id: 1 to 64 letters, digits, dots, underscores and hyphens");
+    throw invalidRequest("id takes a member's id: 1 to 64 letters, digits, dots, underscores and hyphens");
   const httpAddr = address(fields, "httpAddr");
   const raftAddr = address(fields, "raftAddr");
-  if (httpAddr === raftAddr) throw badRequest("httpAddr and raftAddr are the same address");
+  if (httpAddr === raftAddr) throw invalidRequest("httpAddr and raftAddr are the same address");
   return { nodeId, httpAddr, raftAddr, incarnation, joinsAs };
 }
 
@@ -152,8 +152,8 @@ function parseUpdate(body: Uint8Array): Omit<Extract<MemberChange, { kind: "upda
   const intent = fields.get("intent");
   if (intent === "stay" || intent === "leave")
     return { httpAddr, raftAddr, incarnation: parseIncarnation(fields), intent };
-  if (intent !== undefined) throw badRequest("intent takes stay or leave");
-  if (httpAddr === null && raftAddr === null) throw badRequest("the body names neither httpAddr nor raftAddr");
+  if (intent !== undefined) throw invalidRequest("intent takes stay or leave");
+  if (httpAddr === null && raftAddr === null) throw invalidRequest("the body names neither httpAddr nor raftAddr");
   return { httpAddr, raftAddr, incarnation: parseIncarnation(fields) };
 }
 
@@ -162,7 +162,7 @@ function parseUpdate(body: Uint8Array): Omit<Extract<MemberChange, { kind: "upda
  */
 function parseMemberId(body: Uint8Array, field: "id" | "to"): string {
   const id = parseFields(body, [field]).get(field);
-  if (id === undefined) throw badRequest(`the field ${field} is missing`);
+  if (id === undefined) throw invalidRequest(`the field ${field} is missing`);
   if (!isNodeId(id)) throw new BalsaError("MEMBER_NOT_FOUND", `no member can be called ${quoteName(id)}`);
   return id;
 }
@@ -170,7 +170,7 @@ function parseMemberId(body: Uint8Array, field: "id" | "to"): string {
 function parseIncarnation(fields: ReadonlyMap<string, string>): string {
   const incarnation = fields.get("incarnation") ?? "";
   if (isIncarnation(incarnation)) return incarnation;
-  throw badRequest("incarnation takes at most 64 letters, digits, dots, underscores and hyphens");
+  throw invalidRequest("incarnation takes at most 64 letters, digits, dots, underscores and hyphens");
 }
 
 function optionalAddress(fields: ReadonlyMap<string, string>, field: string): string | null {
@@ -180,6 +180,6 @@ function optionalAddress(fields: ReadonlyMap<string, string>, field: string): st
 function address(fields: ReadonlyMap<string, string>, field: string): string {
   const text = fields.get(field) ?? "";
   if (parseDialledAddress(text) === null)
-    throw badRequest(`${field} takes host:port without a scheme, such as 127.0.0.1:8091`);
+    throw invalidRequest(`${field} takes host:port without a scheme, such as 127.0.0.1:8091`);
   return text;
 }

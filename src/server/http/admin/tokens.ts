@@ -7,19 +7,19 @@
 import type { LogFields } from "../../../actors/runtime/context.ts";
 import { directoryHeaderOf } from "../../../base/http/private-node.ts";
 import type { Permissions } from "../../../kv/permission.ts";
-import { badRequest, checkedKey, encodeText, Fields } from "../../parse/fields.ts";
+import { checkedKey, encodeText, Fields, invalidRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseEmptyBody, parseJsonObject } from "../../parse/json-text.ts";
-import { type Identity, unauthenticated } from "../../service/auth/identity.ts";
-import { containsSecret } from "../../service/auth/secret.ts";
-import { type TokenInfo, unknownToken } from "../../service/tokens.ts";
+import { type CallerIdentity, unauthenticated } from "../../service/auth/identity.ts";
+import { containsTokenSecret } from "../../service/auth/secret.ts";
+import { type ListedToken, unknownToken } from "../../service/tokens.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionHeaders, rejectHeaders } from "../exchange/header.ts";
+import { conditionHeaderNames, rejectHeaders } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";
 
 /** Idempotency is unsupported: a retry could not return the first secret, which is not stored. */
-const unsupportedHeaders: readonly string[] = [...conditionHeaders, "idempotency-key", "balsa-session"];
+const unsupportedHeaders: readonly string[] = [...conditionHeaderNames, "idempotency-key", "balsa-session"];
 
 export function createToken(context: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
@@ -66,7 +66,7 @@ function sendIdentity(
   { service }: Context,
   exchange: Exchange,
   query: string,
-  identity: Identity,
+  identity: CallerIdentity,
   headers: string[] = [],
 ): void {
   parseQuery(query, []);
@@ -79,7 +79,7 @@ function validateChange(exchange: Exchange, query: string): void {
   rejectHeaders(exchange.request.headers, unsupportedHeaders);
 }
 
-function tokenObject(token: TokenInfo | Identity): object {
+function tokenObject(token: ListedToken | CallerIdentity): object {
   const { read, write, observe, admin } = token.permissions;
   const expiresAt = expiryOf(token);
   return {
@@ -93,13 +93,13 @@ function tokenObject(token: TokenInfo | Identity): object {
 }
 
 /** For the audit log. The prefixes are JSON, so that no prefix can pass for two, or for another field. */
-function permissionsOf(token: TokenInfo): LogFields {
+function permissionsOf(token: ListedToken): LogFields {
   const { read, write, observe, admin } = token.permissions;
   const listed = (prefixes: readonly Uint8Array[]): string => JSON.stringify(prefixes.map(describePrefix));
   return { read: listed(read), write: listed(write), observe, admin, expiresAt: expiryOf(token) };
 }
 
-function expiryOf({ endsAtMs }: TokenInfo | Identity): string | null {
+function expiryOf({ endsAtMs }: ListedToken | CallerIdentity): string | null {
   return endsAtMs === 0 ? null : new Date(endsAtMs).toISOString();
 }
 
@@ -115,7 +115,7 @@ function nameIn(id: string): string {
     if (isTokenName(name)) return name;
     throw unknownToken(name);
   } catch (error) {
-    if (error instanceof URIError) throw badRequest("the token's name in the path is not percent-encoded UTF-8");
+    if (error instanceof URIError) throw invalidRequest("the token's name in the path is not percent-encoded UTF-8");
     throw error;
   }
 }
@@ -144,14 +144,15 @@ function parseToken(body: Uint8Array, keyBytesMax: number): TokenOptions {
   const allowed = ["name", "read", "write", "observe", "admin", "ttl"];
   const fields = Fields.of(parseJsonObject(body), "the body", allowed);
   const name = fields.text("name");
-  if (name === undefined) throw badRequest("the body has no name");
-  if (!isTokenName(name)) throw badRequest("a token's name has 1 to 128 characters, all of them visible");
-  if (containsSecret(name)) throw badRequest("the name is a token's secret: give the new token a name of its own");
+  if (name === undefined) throw invalidRequest("the body has no name");
+  if (!isTokenName(name)) throw invalidRequest("a token's name has 1 to 128 characters, all of them visible");
+  if (containsTokenSecret(name))
+    throw invalidRequest("the name is a token's secret: give the new token a name of its own");
   const read = parsePrefixes(fields, "read", keyBytesMax);
   const write = parsePrefixes(fields, "write", keyBytesMax);
   const bytes = [...read, ...write].reduce((sum, prefix) => sum + prefix.length, 0);
   if (read.length + write.length > prefixesMax || bytes > prefixBytesMax)
-    throw badRequest(`a token has at most ${prefixesMax} prefixes, and ${prefixBytesMax} bytes of them`);
+    throw invalidRequest(`a token has at most ${prefixesMax} prefixes, and ${prefixBytesMax} bytes of them`);
   const permissions = { read, write, observe: parseFlag(fields, "observe"), admin: parseFlag(fields, "admin") };
   return { name, ttlMs: fields.ttl("ttl"), permissions };
 }
@@ -162,7 +163,7 @@ function parsePrefixes(fields: Fields, name: string, keyBytesMax: number): reado
     const what = `a prefix in ${name}`;
     if (typeof each === "string") return checkedKey(encodeText(each, what), keyBytesMax);
     const prefix = Fields.of(each, what, ["prefixBase64"]).bytes("prefix");
-    if (prefix === undefined) throw badRequest(`${what} is neither a string nor {"prefixBase64"}`);
+    if (prefix === undefined) throw invalidRequest(`${what} is neither a string nor {"prefixBase64"}`);
     return checkedKey(prefix, keyBytesMax);
   });
 }
@@ -170,5 +171,5 @@ function parsePrefixes(fields: Fields, name: string, keyBytesMax: number): reado
 function parseFlag(fields: Fields, name: string): boolean {
   const value = fields.get(name) ?? false;
   if (typeof value === "boolean") return value;
-  throw badRequest(`${name} of the body is neither true nor false`);
+  throw invalidRequest(`${name} of the body is neither true nor false`);
 }

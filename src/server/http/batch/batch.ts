@@ -18,14 +18,14 @@ import {
   isKeyRoute,
   sendAloneStatus,
 } from "../../../base/batch/frames.ts";
-import { badRequest } from "../../parse/fields.ts";
+import { invalidRequest } from "../../parse/fields.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { rejectHeaders } from "../exchange/header.ts";
 import type { HttpRequest, HttpResponse } from "../exchange/message.ts";
 import { parseQuery } from "../exchange/query.ts";
 import { httpDate } from "../fast-path/date.ts";
-import type { BufferedRequest } from "../fast-path/request.ts";
+import type { FastPathRequest } from "../fast-path/request.ts";
 
 /** These belong in the frames. Ignoring them on the batch would drop a guarantee that the sender relies on. */
 const headersOfRequests = ["idempotency-key", "balsa-session", "if-match", "if-none-match", "balsa-min-revision"];
@@ -45,7 +45,7 @@ export function runBatch(context: Context, call: ExchangeCall, { query }: Target
   });
 }
 
-function start({ router }: Context, batch: Exchange, requests: readonly BufferedRequest[]): void {
+function start({ router }: Context, batch: Exchange, requests: readonly FastPathRequest[]): void {
   const { response } = batch;
   const ready: Frame[] = [];
   let unsent = requests.length;
@@ -72,27 +72,27 @@ function start({ router }: Context, batch: Exchange, requests: readonly Buffered
 // The requests and responses inside a batch, in the shape that handlers expect.
 
 /** Throws BAD_REQUEST unless every frame is valid. */
-function parseRequests(body: Uint8Array, batch: HttpRequest): readonly BufferedRequest[] {
+function parseRequests(body: Uint8Array, batch: HttpRequest): readonly FastPathRequest[] {
   const reader = new FrameReader();
-  const requests: BufferedRequest[] = [];
+  const requests: FastPathRequest[] = [];
   for (const frame of reader.read(body)) {
-    if (requests.length === batchRequestsMax) throw badRequest(`a batch has at most ${batchRequestsMax} requests`);
+    if (requests.length === batchRequestsMax) throw invalidRequest(`a batch has at most ${batchRequestsMax} requests`);
     requests.push(requestOf(frame, batch));
   }
-  if (reader.isWithinFrame) throw badRequest("the last frame of the batch is incomplete");
-  if (requests.length === 0) throw badRequest("a batch has at least one request");
+  if (reader.isWithinFrame) throw invalidRequest("the last frame of the batch is incomplete");
+  if (requests.length === 0) throw invalidRequest("a batch has at least one request");
   return requests;
 }
 
-function requestOf({ head, body }: Frame, batch: HttpRequest): BufferedRequest {
+function requestOf({ head, body }: Frame, batch: HttpRequest): FastPathRequest {
   const [method = "", url = "", ...rawHeaders] = head.split("\n");
-  if (!isBatchRoute(method, url)) throw badRequest(`a batch takes only ${routes}`);
+  if (!isBatchRoute(method, url)) throw invalidRequest(`a batch takes only ${routes}`);
   const { host, authorization } = batch.headers;
   const headers: Record<string, string | undefined> = { host, authorization, "content-length": String(body.length) };
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const [name = "", value = ""] = [rawHeaders[at], rawHeaders[at + 1]];
     if (!isBatchHeader(name, value) || name in headers)
-      throw badRequest("a request of the batch has a header that is unsupported, malformed or repeated");
+      throw invalidRequest("a request of the batch has a header that is unsupported, malformed or repeated");
     headers[name] = value;
   }
   const { socket } = batch;
@@ -107,7 +107,7 @@ class FrameResponse implements HttpResponse {
   readonly #onFrame: (frame: Frame) => void;
   #head = "";
 
-  constructor(index: number, { socket }: BufferedRequest, onFrame: (frame: Frame) => void) {
+  constructor(index: number, { socket }: FastPathRequest, onFrame: (frame: Frame) => void) {
     this.socket = socket;
     this.#index = index;
     this.#onFrame = onFrame;

@@ -3,11 +3,11 @@
  * `PUT /channel` and `POST /channel`: publishes messages that are not durable, and subscribes to them.
  */
 
-import { badRequest, checkedKey, encodeText, Fields } from "../../parse/fields.ts";
+import { checkedKey, encodeText, Fields, invalidRequest } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import type { SubscribeRequest } from "../../service/relay/streams.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
-import { conditionHeaders, rejectHeaders } from "../exchange/header.ts";
+import { conditionHeaderNames, rejectHeaders } from "../exchange/header.ts";
 import { parseQuery, parseRevision, parseWholeNumber } from "../exchange/query.ts";
 import { eventStreamHeaders } from "../watch/event.ts";
 import { RelayEventStream } from "./event.ts";
@@ -20,19 +20,19 @@ const carriageReturn = 0x0d;
 
 export function publishMessages(context: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
-  rejectHeaders(exchange.headers, conditionHeaders);
+  rejectHeaders(exchange.headers, conditionHeaderNames);
   const parameters = parseQuery(query, publishParameters);
   const key = keyOf(parameters.get("key"), context.options.keyBytesMax);
   const publisher = parameters.get("publisher") ?? "";
-  if (!publisherPattern.test(publisher)) throw badRequest("publisher takes 1 to 64 letters, digits, - or _");
+  if (!publisherPattern.test(publisher)) throw invalidRequest("publisher takes 1 to 64 letters, digits, - or _");
   const number = parseWholeNumber(parameters, "number");
-  if (number === undefined) throw badRequest("the query has no number");
+  if (number === undefined) throw invalidRequest("the query has no number");
   const after = parseRevision(parameters, "after") ?? 0;
   context.receive(call, context.options.valueBytesMax, (body) => {
     // A copy, since a queued view would retain the buffer that the body shares with other bytes.
     const values = new Uint8Array(body);
     if (body.length === 0 || body.includes(lineFeed) || body.includes(carriageReturn))
-      throw badRequest("the body takes a JSON array on one line");
+      throw invalidRequest("the body takes a JSON array on one line");
     context.service.relay.publish(call, { key, publisher, number, after, values }, () => exchange.send(204, [], ""));
   });
 }
@@ -41,7 +41,7 @@ export function subscribeToMessages(context: Context, call: ExchangeCall, { quer
   const { service, options } = context;
   const exchange = call.request;
   exchange.kind = "watch";
-  rejectHeaders(exchange.headers, conditionHeaders);
+  rejectHeaders(exchange.headers, conditionHeaderNames);
   parseQuery(query, []);
   context.receiveJson(call, (body) => {
     service.relay.subscribe(call, parseSubscription(body, options.keyBytesMax), (start) => {
@@ -64,16 +64,17 @@ function parseSubscription(body: Uint8Array, keyBytesMax: number): SubscribeRequ
     const stream = Fields.of(value, `replaces[${at}]`, ["id", "keys"]);
     const id = stream.text("id");
     const streamKeys = keysIn(stream);
-    if (id === undefined || streamKeys.length === 0) throw badRequest(`${stream.what} takes an id and keys`);
+    if (id === undefined || streamKeys.length === 0) throw invalidRequest(`${stream.what} takes an id and keys`);
     return { id, keys: streamKeys };
   });
   const count = replaces.reduce((sum, each) => sum + each.keys.length, keys.length);
-  if (count === 0 || count > keysMax) throw badRequest(`a subscription takes 1 to ${keysMax} keys`);
+  if (count === 0 || count > keysMax) throw invalidRequest(`a subscription takes 1 to ${keysMax} keys`);
   return { keys, replaces };
 }
 
 function keyOf(value: unknown, keyBytesMax: number): string {
-  if (typeof value !== "string" || value === "") throw badRequest("a channel's key is missing, empty, or no string");
+  if (typeof value !== "string" || value === "")
+    throw invalidRequest("a channel's key is missing, empty, or no string");
   checkedKey(encodeText(value, "a channel's key"), keyBytesMax);
   return value;
 }

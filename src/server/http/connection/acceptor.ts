@@ -12,7 +12,7 @@ import { onFirstByte } from "../../../base/tls/secure-server.ts";
 import { interceptConnections } from "../../listener/serve-http.ts";
 import { type HandshakeLog, TlsPort } from "../../listener/tls-port.ts";
 import { rememberTcpSocket } from "../exchange/tcp-socket.ts";
-import type { Connection } from "./connection.ts";
+import type { HttpConnection } from "./connection.ts";
 
 export interface AcceptorOptions {
   readonly tls: Exclude<PortTls, { readonly mode: "off" }>;
@@ -24,7 +24,7 @@ export interface AcceptorOptions {
 /** Where connections are counted. */
 export interface ConnectionTable extends HandshakeLog {
   /** Called with each connection that is accepted. */
-  add(socket: Socket): Connection;
+  add(socket: Socket): HttpConnection;
   /** Replaces the socket `before` with its TLS socket `after`. */
   replace(before: Socket, after: Socket): void;
 }
@@ -75,14 +75,14 @@ export class Acceptor {
     });
   }
 
-  #onTimeout(connection: Connection, socket: Socket): void {
+  #onTimeout(connection: HttpConnection, socket: Socket): void {
     const mayBePlain = this.#options.tls.mode === "both" && socket.bytesRead === 0;
     if (mayBePlain) rejectPlain(connection, socket, "REQUEST_TIMEOUT", "no request arrived in time");
     else socket.destroy();
   }
 }
 
-function rejectPlain(connection: Connection, socket: Socket, code: ErrorCode, detail: string): void {
+function rejectPlain(connection: HttpConnection, socket: Socket, code: ErrorCode, detail: string): void {
   connection.open(socket);
   connection.reject(code, detail);
   // Unread input would reset the connection, and the client would lose the response.

@@ -16,7 +16,7 @@ import { rawProblem } from "../exchange/problem.ts";
 const lingerMs = 1000;
 
 /** An incoming request and its response object. */
-export interface Arrival {
+export interface IncomingCall {
   readonly request: HttpRequest;
   readonly response: HttpResponse;
   /** Whether the client waits for `100 Continue`. */
@@ -27,14 +27,14 @@ export interface ConnectionOptions {
   /** Maximum responses that wait behind an earlier one; at least 1. */
   readonly pipelinedMax: number;
   /** Called with each postponed request, in order, once it may start. */
-  readonly onReady: (arrival: Arrival) => void;
+  readonly onReady: (arrival: IncomingCall) => void;
 }
 
-export class Connection {
+export class HttpConnection {
   /** Whether a request has arrived. */
   hasRequested = false;
   readonly #pipelinedMax: number;
-  readonly #onReady: (arrival: Arrival) => void;
+  readonly #onReady: (arrival: IncomingCall) => void;
   #socket: Socket;
   /** Whether the connection is ready for HTTP. */
   #isOpen = false;
@@ -48,7 +48,7 @@ export class Connection {
   /**
    * Requests that wait until fewer are pipelined. The socket is paused meanwhile, so one chunk of input bounds them.
    */
-  readonly #postponed: Arrival[] = [];
+  readonly #postponed: IncomingCall[] = [];
   /** The request whose body the postponed requests wait for, if any. */
   #awaited: Exchange | undefined;
   #hasResumeListener = false;
@@ -112,7 +112,7 @@ export class Connection {
   }
 
   /** Returns true if a pipelined request has to wait; it is passed to `onReady` later. */
-  postpone(arrival: Arrival): boolean {
+  postpone(arrival: IncomingCall): boolean {
     if (!this.isPaused && this.#mayStart(arrival)) return false;
     this.#postponed.push(arrival);
     this.#socket.pause();
@@ -130,7 +130,7 @@ export class Connection {
    * Reads run concurrently, and so do writes, which keep their order in the log. Between a read and a write, the
    * earlier one completes first, as if the client had waited (RFC 9112 §9.3.2).
    */
-  #mayStart({ request }: Arrival): boolean {
+  #mayStart({ request }: IncomingCall): boolean {
     if (this.#pipelined >= this.#pipelinedMax) return false;
     const last = this.#open.at(-1);
     return last === undefined || (!isArriving(last) && isRead(last.request) === isRead(request));

@@ -6,7 +6,7 @@
 
 import type { Socket } from "node:net";
 import type { HttpOptions } from "../exchange/options.ts";
-import type { Connection } from "./connection.ts";
+import type { HttpConnection } from "./connection.ts";
 
 type ConnectionsBounds = Pick<HttpOptions, "connectionsMax" | "refusedConnectionsMax">;
 
@@ -20,7 +20,7 @@ export const tooManyConnections = "this node has reached its connection limit";
 
 export class Connections {
   readonly #bounds: ConnectionsBounds;
-  readonly #all = new Map<Socket, Connection>();
+  readonly #all = new Map<Socket, HttpConnection>();
   /** Connections that have not sent a request yet, oldest first. */
   readonly #unused = new Set<Socket>();
   /** Overflow connections, each with the timer that closes it. */
@@ -34,15 +34,15 @@ export class Connections {
     return this.#all.size;
   }
 
-  [Symbol.iterator](): IterableIterator<[Socket, Connection]> {
+  [Symbol.iterator](): IterableIterator<[Socket, HttpConnection]> {
     return this.#all.entries();
   }
 
-  get(socket: Socket): Connection | undefined {
+  get(socket: Socket): HttpConnection | undefined {
     return this.#all.get(socket);
   }
 
-  add(socket: Socket, connection: Connection): void {
+  add(socket: Socket, connection: HttpConnection): void {
     this.#evictUnused(this.#overflow.size >= this.#bounds.refusedConnectionsMax);
     const isOverflow = this.#isFull;
     this.#all.set(socket, connection);

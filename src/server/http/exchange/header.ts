@@ -7,7 +7,7 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import { parsePlainDurationMs } from "../../../base/json/duration.ts";
-import { badRequest } from "../../parse/fields.ts";
+import { invalidRequest } from "../../parse/fields.ts";
 
 const timeoutMsMax = 60_000;
 
@@ -17,7 +17,7 @@ export function parseTimeoutMs(headers: IncomingHttpHeaders, defaultMs: number):
   if (text === undefined) return defaultMs;
   const timeoutMs = typeof text === "string" ? parsePlainDurationMs(text) : undefined;
   if (timeoutMs === undefined || timeoutMs === 0 || timeoutMs > timeoutMsMax) {
-    throw badRequest("Balsa-Timeout takes a duration such as 500ms or 5s, at most 60s");
+    throw invalidRequest("Balsa-Timeout takes a duration such as 500ms or 5s, at most 60s");
   }
   return timeoutMs;
 }
@@ -28,19 +28,19 @@ export function parseMinRevision(headers: IncomingHttpHeaders): number {
   if (text === undefined) return 0;
   const revision = typeof text === "string" && /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(revision)) {
-    throw badRequest("Balsa-Min-Revision takes one revision, a whole number");
+    throw invalidRequest("Balsa-Min-Revision takes one revision, a whole number");
   }
   return revision;
 }
 
 /** Headers that reads of several keys do not support. An Idempotency-Key on a read is ignored. */
-export const conditionHeaders: readonly string[] = ["if-match", "if-none-match"];
+export const conditionHeaderNames: readonly string[] = ["if-match", "if-none-match"];
 
 /** Rejects headers that this request does not support, so that they do not appear to be honoured. */
 export function rejectHeaders(headers: IncomingHttpHeaders, names: readonly string[]): void {
   for (const name of names) {
     if (headers[name] === undefined) continue;
-    throw badRequest(`the header field ${name} is not supported on this request`);
+    throw invalidRequest(`the header field ${name} is not supported on this request`);
   }
 }
 

@@ -4,9 +4,9 @@
  */
 
 import { IncomingMessage, type ServerResponse } from "node:http";
-import type { BufferedRequest } from "../fast-path/request.ts";
+import type { FastPathRequest } from "../fast-path/request.ts";
 
-export type HttpRequest = IncomingMessage | BufferedRequest;
+export type HttpRequest = IncomingMessage | FastPathRequest;
 
 /** A response that is sent in one piece. */
 export interface HttpResponse extends Pick<ServerResponse, "socket"> {

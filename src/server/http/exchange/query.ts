@@ -5,9 +5,9 @@
 
 import { isUtf8 } from "node:buffer";
 import { parsePlainDurationMs } from "../../../base/json/duration.ts";
-import { badRequest, quoteName } from "../../parse/fields.ts";
+import { invalidRequest, quoteName } from "../../parse/fields.ts";
 import { percentDecode } from "../../parse/percent.ts";
-import type { ReadLevel } from "../../service/reads.ts";
+import type { ReadFreshness } from "../../service/reads.ts";
 
 export type QueryParameters = ReadonlyMap<string, string>;
 
@@ -28,9 +28,9 @@ export function parseQuery(text: string, allowed: readonly string[]): QueryParam
     const name = decodeText(equals < 0 ? pair : pair.slice(0, equals));
     if (!allowed.includes(name)) {
       const hint = hints.has(name) ? `; ${hints.get(name)}` : "";
-      throw badRequest(`the query parameter ${quoteName(name)} is unknown here${hint}`);
+      throw invalidRequest(`the query parameter ${quoteName(name)} is unknown here${hint}`);
     }
-    if (parameters.has(name)) throw badRequest(`the query parameter ${name} is given twice`);
+    if (parameters.has(name)) throw invalidRequest(`the query parameter ${name} is given twice`);
     parameters.set(name, equals < 0 ? "" : decodeText(pair.slice(equals + 1), name.endsWith("Base64")));
   }
   return parameters;
@@ -40,7 +40,7 @@ export function parseQuery(text: string, allowed: readonly string[]): QueryParam
 function decodeText(text: string, isBase64 = false): string {
   const bytes = percentDecode(isBase64 ? text : text.replaceAll("+", " "));
   if (bytes !== undefined && isUtf8(bytes)) return bytes.toString();
-  throw badRequest("the query is not percent-encoded UTF-8; other bytes are given as …Base64");
+  throw invalidRequest("the query is not percent-encoded UTF-8; other bytes are given as …Base64");
 }
 
 /** Parses a boolean parameter: `?name`, `?name=true` or `?name=false`. */
@@ -48,10 +48,10 @@ export function parseFlag(parameters: QueryParameters, name: string): boolean {
   const value = parameters.get(name);
   if (value === undefined || value === "false") return false;
   if (value === "" || value === "true") return true;
-  throw badRequest(`the query parameter ${name} takes true, false or no value`);
+  throw invalidRequest(`the query parameter ${name} takes true, false or no value`);
 }
 
-export interface ReadQuery extends ReadLevel {
+export interface ReadQuery extends ReadFreshness {
   /** The revision to read at; undefined for the current one. */
   readonly revision: number | undefined;
 }
@@ -84,12 +84,12 @@ export function parseReadQuery(text: string): ReadQuery {
 }
 
 /** `?level=`, `?max-age=` and `?redirect`. */
-export function parseLevel(parameters: QueryParameters): ReadLevel {
+export function parseLevel(parameters: QueryParameters): ReadFreshness {
   const level = levels.get(parameters.get("level") ?? "linearizable");
-  if (level === undefined) throw badRequest(`level takes ${[...levels.keys()].join(", ")}`);
+  if (level === undefined) throw invalidRequest(`level takes ${[...levels.keys()].join(", ")}`);
   const stale = level === "stale";
   const redirect = parseFlag(parameters, "redirect");
-  if (redirect && stale) throw badRequest("a stale read is served by the node that receives it");
+  if (redirect && stale) throw invalidRequest("a stale read is served by the node that receives it");
   return { stale, byLease: level === "lease", maxAgeMs: parseMaxAge(parameters.get("max-age"), stale), redirect };
 }
 
@@ -108,13 +108,13 @@ export function parseWholeNumber(
   if (text === undefined) return undefined;
   const number = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(number)) return number;
-  throw badRequest(`${name} takes ${what}`);
+  throw invalidRequest(`${name} takes ${what}`);
 }
 
 function parseMaxAge(text: string | undefined, stale: boolean): number {
   if (text === undefined) return Number.POSITIVE_INFINITY;
-  if (!stale) throw badRequest("max-age belongs to level=stale");
+  if (!stale) throw invalidRequest("max-age belongs to level=stale");
   const maxAgeMs = parsePlainDurationMs(text);
-  if (maxAgeMs === undefined) throw badRequest("max-age takes a duration such as 500ms or 5s");
+  if (maxAgeMs === undefined) throw invalidRequest("max-age takes a duration such as 500ms or 5s");
   return maxAgeMs;
 }

@@ -10,13 +10,13 @@
  */
 
 import type { Socket } from "node:net";
-import { type BufferedRequest, RequestReader } from "./request.ts";
+import { type FastPathRequest, RequestReader } from "./request.ts";
 import { FastPathResponse } from "./response.ts";
 
 export interface FastPathOptions {
   /** The approximate limit for one request's line and headers. */
   readonly headerBytesMax: number;
-  readonly onRequest: (request: BufferedRequest, response: FastPathResponse) => void;
+  readonly onRequest: (request: FastPathRequest, response: FastPathResponse) => void;
   /** Passes the connection to node:http, which starts with the socket's unread bytes. */
   readonly serveHttp: (socket: Socket) => void;
 }

@@ -12,7 +12,7 @@ import type { Socket } from "node:net";
 import { isSameSecret } from "../../service/auth/secret.ts";
 
 /** Not a literal: see `IdMap`. */
-export class BufferedRequest {
+export class FastPathRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: HeaderFields["headers"];
@@ -62,7 +62,7 @@ export class RequestReader {
   }
 
   /** Returns undefined unless `bytes` is exactly one supported request. */
-  read(bytes: Buffer): BufferedRequest | undefined {
+  read(bytes: Buffer): FastPathRequest | undefined {
     const text = bytes.toString("latin1", 0, this.#headBytesMax);
     const lineLength = text.indexOf(lineEnd);
     const headLength = text.indexOf(headEnd, lineLength);
@@ -74,7 +74,7 @@ export class RequestReader {
     const bodyAt = headLength + headEnd.length;
     if (fields === undefined || bytes.length !== bodyAt + fields.contentLength) return undefined;
     if (fields.contentLength > 0 && method !== "PUT") return undefined;
-    return new BufferedRequest(method, url, fields, this.#socket, bytes.subarray(bodyAt));
+    return new FastPathRequest(method, url, fields, this.#socket, bytes.subarray(bodyAt));
   }
 
   #fieldsIn(text: string): HeaderFields | undefined {

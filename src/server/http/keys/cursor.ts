@@ -17,12 +17,12 @@
 import { createHash } from "node:crypto";
 import { type KeyRange, putUint64, uint64At } from "../../../kv/rows/keys.ts";
 import type { Order } from "../../../kv/rows/row.ts";
-import { badRequest } from "../../parse/fields.ts";
+import { invalidRequest } from "../../parse/fields.ts";
 import type { HistoryPosition } from "../../service/key-history.ts";
 import type { Folders } from "../../service/ranges/folders.ts";
 
 /** What is listed. */
-export interface Listing {
+export interface ListingQuery {
   readonly range: KeyRange;
   readonly order: Order;
   readonly values: boolean;
@@ -30,11 +30,11 @@ export interface Listing {
 }
 
 /** The remainder of a listing. */
-export interface ListingRemainder extends Listing {
+export interface ListingRemainder extends ListingQuery {
   readonly revision: number;
   /** The keys that expire by this time are left out. 0, the default, leaves out none. */
   readonly expiredBy?: number | undefined;
-  /** The `digestOf` the original listing. */
+  /** The `hashListingQuery` the original listing. */
   readonly digest: Uint8Array;
 }
 
@@ -80,7 +80,7 @@ export function decodeCursor(text: string): ListingRemainder {
     bytes.toString("base64url") === text &&
     hashOf("cursor", content).equals(bytes.subarray(content.length)) &&
     (bytes[0] === version.flat || bytes[0] === version.withFolders);
-  if (!isValid) throw badRequest("the cursor was not issued by this store, or it was altered");
+  if (!isValid) throw invalidRequest("the cursor was not issued by this store, or it was altered");
   const flags = bytes[1] ?? 0;
   const toAt = fromAt + bytes.readUInt16BE(10 + digestBytes);
   const timeAt = content.length - ((flags & flag.withoutExpired) === 0 ? 0 : timeBytes);
@@ -109,7 +109,7 @@ function decodeFolders(content: Buffer): Folders {
 }
 
 /** A digest of the listing's parameters: equal listings have equal digests. */
-export function digestOf({ range, order, values, folders }: Listing): Buffer {
+export function hashListingQuery({ range, order, values, folders }: ListingQuery): Buffer {
   const { from, to } = range;
   const shape = JSON.stringify([from.length, to?.length ?? null, order, values]);
   return hashOf("listing", Buffer.from(shape), from, to ?? new Uint8Array(0), encodeFolders(folders));
@@ -130,7 +130,7 @@ export function decodeHistoryCursor(key: Uint8Array, text: string): HistoryPosit
     const isOrdered = since < next && next <= revision && Number.isSafeInteger(revision);
     if (isOrdered && encodeHistoryCursor(key, position) === text) return position;
   }
-  throw badRequest("the cursor was not issued for the history of this key, or it was altered");
+  throw invalidRequest("the cursor was not issued for the history of this key, or it was altered");
 }
 
 function hashOf(what: string, ...parts: readonly Uint8Array[]): Buffer {

@@ -15,7 +15,7 @@ interface EntityTag {
   readonly opaque: string;
 }
 
-export function tagOf(modRevision: number): string {
+export function formatEntityTag(modRevision: number): string {
   return `"${modRevision}"`;
 }
 

@@ -4,25 +4,25 @@
  */
 
 import { rangeOfPrefix } from "../../../kv/transaction.ts";
-import { badRequest, checkedKey, Fields } from "../../parse/fields.ts";
+import { checkedKey, Fields, invalidRequest } from "../../parse/fields.ts";
 import type { CountOptions } from "../../service/kv.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
-import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaderNames, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery, parseRevision } from "../exchange/query.ts";
 import { parseKeyRange, rangeParameters } from "./key.ts";
 
 const countParameters = [...levelParameters, ...rangeParameters, "revision", "suffix", "suffixBase64", "folders"];
 const foldersMax = 16;
 
-export function countKeys({ service, options }: Context, call: ExchangeCall, { query }: Target): void {
+export function getKeyCounts({ service, options }: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
-  rejectHeaders(exchange.request.headers, conditionHeaders);
+  rejectHeaders(exchange.request.headers, conditionHeaderNames);
   const parameters = parseQuery(query, countParameters);
   const fields = Fields.ofQuery(parameters);
   const ranges = parseRanges(fields, options.keyBytesMax);
   const suffix = fields.bytes("suffix");
   if (suffix !== undefined && suffix.length > options.keyBytesMax)
-    throw badRequest(`the suffix has ${suffix.length} bytes, at most ${options.keyBytesMax} are allowed`);
+    throw invalidRequest(`the suffix has ${suffix.length} bytes, at most ${options.keyBytesMax} are allowed`);
   const read = { ranges, suffix, level: parseLevel(parameters), revision: parseRevision(parameters) };
   service.kv.count(call, read, ({ revision, ageMs }, counts) => {
     const count = counts.reduce((sum, each) => sum + each, 0);
@@ -37,9 +37,9 @@ function parseRanges(fields: Fields, keyBytesMax: number): CountOptions["ranges"
   const folders = fields.text("folders")?.split(",");
   if (folders === undefined) return [range];
   if ((fields.bytes("start") ?? fields.bytes("end")) !== undefined)
-    throw badRequest("folders follow a prefix, and exclude start and end");
+    throw invalidRequest("folders follow a prefix, and exclude start and end");
   if (folders.length > foldersMax || folders.includes(""))
-    throw badRequest(`folders takes 1 to ${foldersMax} names, separated by commas, and none may be empty`);
+    throw invalidRequest(`folders takes 1 to ${foldersMax} names, separated by commas, and none may be empty`);
   const [first = range, ...others] = folders.map((folder) =>
     rangeOfPrefix(checkedKey(Buffer.concat([range.from, Buffer.from(folder)]), keyBytesMax)),
   );

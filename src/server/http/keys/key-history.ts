@@ -6,12 +6,12 @@
 import { Fields } from "../../parse/fields.ts";
 import type { AgedChange } from "../../service/key-history.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
-import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaderNames, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
-import { dataOf } from "../watch/event.ts";
+import { encodeChangeData } from "../watch/event.ts";
 import { decodeHistoryCursor, encodeHistoryCursor } from "./cursor.ts";
 import { parseLimit } from "./list-query.ts";
-import { Page } from "./page.ts";
+import { ResponsePage } from "./page.ts";
 
 const historyParameters: readonly string[] = [...levelParameters, "key", "keyBase64", "limit", "cursor"];
 const limitDefault = 100;
@@ -20,7 +20,7 @@ const pageBytesMax = 4 * 1024 * 1024;
 
 export function listHistory({ service, options, pages }: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
-  rejectHeaders(exchange.request.headers, conditionHeaders);
+  rejectHeaders(exchange.request.headers, conditionHeaderNames);
   const parameters = parseQuery(query, historyParameters);
   const key = Fields.ofQuery(parameters).key("key", options.keyBytesMax);
   const limit = parseLimit(parameters.get("limit"), limitMax) ?? limitDefault;
@@ -28,7 +28,7 @@ export function listHistory({ service, options, pages }: Context, call: Exchange
   const position = cursor === undefined ? undefined : decodeHistoryCursor(key, cursor);
   service.kv.history(call, { key, level: parseLevel(parameters), position }, async (reader) => {
     const { revision, since, ageMs } = reader;
-    const page = new Page(exchange, pages, limit, encodeChange, pageBytesMax);
+    const page = new ResponsePage(exchange, pages, limit, encodeChange, pageBytesMax);
     try {
       const next = await reader.fill(page);
       const rest = next === undefined ? undefined : encodeHistoryCursor(key, { revision, since, next });
@@ -43,5 +43,5 @@ export function listHistory({ service, options, pages }: Context, call: Exchange
 /** The fields of a watch's event follow those of the history. */
 function encodeChange({ change, ageMs }: AgedChange): string {
   const head = JSON.stringify({ kind: change.record === null ? "delete" : "put", revision: change.revision, ageMs });
-  return `${head.slice(0, -1)},${dataOf(change, change.previous).slice(1)}`;
+  return `${head.slice(0, -1)},${encodeChangeData(change, change.previous).slice(1)}`;
 }

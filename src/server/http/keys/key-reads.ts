@@ -13,14 +13,14 @@ import type { Exchange } from "../exchange/exchange.ts";
 import { parseMinRevision, revisionHeaders, validateTimeout } from "../exchange/header.ts";
 import { parseReadQuery } from "../exchange/query.ts";
 import { RecordPreference } from "./accept.ts";
-import { isAnyTag, isUnchanged, parseRevisions, tagOf } from "./entity-tag.ts";
+import { formatEntityTag, isAnyTag, isUnchanged, parseRevisions } from "./entity-tag.ts";
 import { parseKeyPath } from "./key.ts";
 
 /**
  * The value and the record share a path and an ETag. Caches distinguish them by `Accept`, and revalidate on every use.
  * `ageMs` is sent as Balsa-Age-Ms, unless it is negative.
  */
-export function sendReadResult(exchange: Exchange, options: ReadOptions, read: KeyRead, ageMs: number): void {
+export function sendReadResult(exchange: Exchange, options: KeyReadOptions, read: KeyRead, ageMs: number): void {
   const { revision, record } = read;
   if (record === undefined) {
     const headers = ["Vary", "Accept", "Cache-Control", "no-cache", ...revisionHeaders(revision, ageMs)];
@@ -45,7 +45,7 @@ function sendConditionally(exchange: Exchange, found: FoundKey): void {
   const { key, conditions, record, revision, ageMs } = found;
   const { isRecord, ifMatch, ifNoneMatch } = conditions;
   const { modRevision } = record;
-  const headers = ["ETag", tagOf(modRevision), "Vary", "Accept", ...revisionHeaders(revision, ageMs)];
+  const headers = ["ETag", formatEntityTag(modRevision), "Vary", "Accept", ...revisionHeaders(revision, ageMs)];
   if (ifMatch !== undefined && !isAnyTag(ifMatch) && !parseRevisions(ifMatch).includes(modRevision)) {
     headers.push("Cache-Control", "no-cache");
     exchange.reject("PRECONDITION_FAILED", `the key is at revision ${modRevision}`, headers);
@@ -64,7 +64,7 @@ function sendValue(exchange: Exchange, { conditions, record, revision, ageMs }: 
   const { range, ifRange } = conditions;
   const { modRevision, value } = record;
   const isPart = range !== undefined && exchange.request.method === "GET";
-  const isSame = ifRange === undefined || ifRange.trim() === tagOf(modRevision);
+  const isSame = ifRange === undefined || ifRange.trim() === formatEntityTag(modRevision);
   const part = isPart && isSame ? parseByteRange(range, value.length) : undefined;
   if (part === undefined) return exchange.sendWithLength(200, valueHeaders(record, revision, ageMs), value);
   headers.push("Cache-Control", "no-cache", "Accept-Ranges", "bytes");
@@ -80,7 +80,7 @@ function sendValue(exchange: Exchange, { conditions, record, revision, ageMs }: 
 /** The hot path: builds the headers as one array literal of the exact size. */
 function valueHeaders(record: KeyRecord, revision: number, ageMs: number): string[] {
   const length = String(record.value.length);
-  const tag = tagOf(record.modRevision);
+  const tag = formatEntityTag(record.modRevision);
   const at = String(revision);
   const type = "application/octet-stream";
   // biome-ignore format: one header per line
@@ -118,7 +118,7 @@ export interface ReadConditions {
   readonly ifRange: string | undefined;
 }
 
-export interface ReadOptions extends GetOptions {
+export interface KeyReadOptions extends GetOptions {
   /** Undefined for an unconditional read of the entire value. */
   readonly conditions: ReadConditions | undefined;
 }

@@ -6,7 +6,7 @@
 
 import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
 import { rangeOfPrefix } from "../../../kv/transaction.ts";
-import { badRequest, checkedKey, type Fields } from "../../parse/fields.ts";
+import { checkedKey, type Fields, invalidRequest } from "../../parse/fields.ts";
 import { percentDecode } from "../../parse/percent.ts";
 
 /**
@@ -16,10 +16,10 @@ import { percentDecode } from "../../parse/percent.ts";
  */
 export function parseKeyPath(path: string, keyBytesMax: number, prefix = "/key/"): Uint8Array {
   const key = percentDecode(path.slice(prefix.length));
-  if (key === undefined) throw badRequest("a % in the key is not followed by two hexadecimal digits");
-  if (key.length === 0) throw badRequest("the key is empty");
+  if (key === undefined) throw invalidRequest("a % in the key is not followed by two hexadecimal digits");
+  if (key.length === 0) throw invalidRequest("the key is empty");
   if (key.length > keyBytesMax) {
-    throw badRequest(`the key has ${key.length} bytes, at most ${keyBytesMax} are allowed`);
+    throw invalidRequest(`the key has ${key.length} bytes, at most ${keyBytesMax} are allowed`);
   }
   return key;
 }
@@ -45,7 +45,7 @@ export function hasRange(fields: Fields): boolean {
 export function parseKeyRange(fields: Fields, keyBytesMax: number): KeyRange {
   const hasBound = (fields.bytes("start") ?? fields.bytes("end")) !== undefined;
   if (hasBound && fields.bytes("prefix") !== undefined)
-    throw badRequest(`use either prefix, or start and end, in ${fields.what}`);
+    throw invalidRequest(`use either prefix, or start and end, in ${fields.what}`);
   return parseBoundedPrefix(fields, keyBytesMax);
 }
 
@@ -56,7 +56,7 @@ export function parseBoundedPrefix(fields: Fields, keyBytesMax: number): KeyRang
   const end = fields.bytes("end");
   for (const bound of [prefix, start, end]) if (bound !== undefined) checkedKey(bound, keyBytesMax);
   if (end !== undefined && compareBytes(end, start) < 0)
-    throw badRequest(`the end in ${fields.what} lies before its start`);
+    throw invalidRequest(`the end in ${fields.what} lies before its start`);
   const { from, to } = rangeOfPrefix(prefix);
   const clamped = (bound: Uint8Array): Uint8Array => {
     if (compareBytes(bound, from) < 0) return from;

@@ -31,7 +31,7 @@ interface Elements {
   count: number;
 }
 
-export class Page<Item> implements PageSink<Item> {
+export class ResponsePage<Item> implements PageSink<Item> {
   readonly #exchange: Exchange;
   readonly #budget: ByteBudget;
   readonly #itemsMax: number;

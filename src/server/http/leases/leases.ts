@@ -6,7 +6,7 @@
 import type { Operation } from "../../../kv/command.ts";
 import type { Result } from "../../../kv/result.ts";
 import type { LeaseId } from "../../../kv/rows/lease-id.ts";
-import { badRequest, Fields } from "../../parse/fields.ts";
+import { Fields, invalidRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseEmptyBody, parseJsonObject } from "../../parse/json-text.ts";
 import { decodePath } from "../../parse/percent.ts";
@@ -14,13 +14,13 @@ import { leaseNotFound } from "../../service/errors.ts";
 import type { LeaseInfo } from "../../service/leases.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaderNames, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
 import { pageItemsDefault, parseLimit } from "../keys/list-query.ts";
-import { Page } from "../keys/page.ts";
+import { ResponsePage } from "../keys/page.ts";
 import { writeBody } from "../writes/key-writes.ts";
 import { sendRejection } from "../writes/response.ts";
-import { parseWriteOptions, writeOptionsOf } from "../writes/write-options.ts";
+import { parseDispatchOptions, parseWriteOptions } from "../writes/write-options.ts";
 import { parseLeaseId, tryParseLeaseId } from "./lease-id.ts";
 
 const listParameters: readonly string[] = [...levelParameters, "limit", "cursor"];
@@ -42,20 +42,20 @@ export function keepLeaseAlive(context: Context, call: ExchangeCall, { id, query
   const options = parseWriteOptions(call, query);
   context.receiveJson(call, (body) => {
     parseEmptyBody(body);
-    context.service.leases.keepAlive(call, leaseId, writeOptionsOf(call, options, body), sendLeaseResult);
+    context.service.leases.keepAlive(call, leaseId, parseDispatchOptions(call, options, body), sendLeaseResult);
   });
 }
 
 export function revokeLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   call.request.kind = "write";
   const operation = { kind: "leaseRevoke", leaseId: parseLeaseId(decodePath(id)) } as const;
-  service.kv.write(call, operation, writeOptionsOf(call, parseWriteOptions(call, query)), sendLeaseResult);
+  service.kv.write(call, operation, parseDispatchOptions(call, parseWriteOptions(call, query)), sendLeaseResult);
 }
 
 export function getLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   const exchange = call.request;
   const leaseId = parseLeaseId(decodePath(id));
-  rejectHeaders(exchange.request.headers, conditionHeaders);
+  rejectHeaders(exchange.request.headers, conditionHeaderNames);
   service.leases.get(call, leaseId, parseLevel(parseQuery(query, levelParameters)), ({ revision, ageMs }, lease) =>
     exchange.json(200, leaseObject(lease), revisionHeaders(revision, ageMs)),
   );
@@ -65,12 +65,12 @@ export function getLease({ service }: Context, call: ExchangeCall, { id, query }
 /** Lists leases in pages, ordered by id. Includes those created for a single key's TTL. */
 export function listLeases({ service, pages }: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
-  rejectHeaders(exchange.request.headers, conditionHeaders);
+  rejectHeaders(exchange.request.headers, conditionHeaderNames);
   const parameters = parseQuery(query, listParameters);
   const limit = parseLimit(parameters.get("limit")) ?? pageItemsDefault;
   const after = afterCursor(parameters.get("cursor"));
   service.leases.list(call, parseLevel(parameters), async (reader) => {
-    const page = new Page(exchange, pages, limit, (lease: LeaseInfo) => JSON.stringify(leaseObject(lease)));
+    const page = new ResponsePage(exchange, pages, limit, (lease: LeaseInfo) => JSON.stringify(leaseObject(lease)));
     try {
       const rest = (await reader.fill(page, after))?.toString();
       page.respond({ revision: undefined, name: "leases", rest }, revisionHeaders(reader.revision, reader.ageMs));
@@ -83,7 +83,7 @@ export function listLeases({ service, pages }: Context, call: ExchangeCall, { qu
 
 function parseGrant(body: Uint8Array): Operation {
   const ttlMs = Fields.of(parseJsonObject(body), "the body", ["ttl"]).ttl("ttl");
-  if (ttlMs === undefined) throw badRequest("the body has no ttl");
+  if (ttlMs === undefined) throw invalidRequest("the body has no ttl");
   return { kind: "leaseGrant", ttlMs };
 }
 
@@ -112,5 +112,5 @@ function afterCursor(cursor: string | undefined): LeaseId {
   if (cursor === undefined) return 0;
   const leaseId = tryParseLeaseId(cursor);
   if (leaseId !== undefined) return leaseId;
-  throw badRequest("the cursor was not issued by this store");
+  throw invalidRequest("the cursor was not issued by this store");
 }

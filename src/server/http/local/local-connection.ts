@@ -17,7 +17,7 @@ import { UnconnectedSocket } from "../../listener/unconnected-socket.ts";
 import { Exchange, type Recorders } from "../exchange/exchange.ts";
 import type { StreamableResponse } from "../exchange/message.ts";
 import { httpDate } from "../fast-path/date.ts";
-import { BufferedRequest } from "../fast-path/request.ts";
+import { FastPathRequest } from "../fast-path/request.ts";
 import type { Router } from "../router.ts";
 
 /** The program holds the node's own credentials, so a request on this socket counts as presenting them. */
@@ -79,7 +79,7 @@ export class LocalConnection {
   #start({ id, method, path, headers, body, isStream }: LocalRequest): void {
     const socket = this.#socket;
     const allHeaders = { ...hostHeader, "content-length": String(body.length), ...headers };
-    const request = new BufferedRequest(method, path, { headers: allHeaders, rawHeaders: noRawHeaders }, socket, body);
+    const request = new FastPathRequest(method, path, { headers: allHeaders, rawHeaders: noRawHeaders }, socket, body);
     const response = new LocalResponseWriter({ id, isStream }, socket, this.#send);
     const exchange = new Exchange(request, response, performance.now(), this.#recorders);
     this.#pending.add(id, new PendingRequest(exchange, response));

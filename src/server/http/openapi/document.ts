@@ -4,17 +4,17 @@
  */
 
 import { STATUS_CODES } from "node:http";
-import type { Scope } from "../../service/auth/access.ts";
+import type { AccessScope } from "../../service/auth/access.ts";
 import { problemType } from "../exchange/problem.ts";
 import { details, generalDetails } from "./details.ts";
-import { type Content, operations } from "./operations.ts";
+import { type MediaSchemas, operations } from "./operations.ts";
 import { common, parameters, responseHeaders } from "./parameters.ts";
 import { ref, schemas, text } from "./schemas.ts";
 
 export interface ListedEndpoint {
   readonly path: string;
   readonly method: string;
-  readonly scope: Scope | "none";
+  readonly scope: AccessScope | "none";
 }
 
 const permissions: Readonly<Record<ListedEndpoint["scope"], string>> = {
@@ -120,7 +120,7 @@ function headersOf(names: readonly string[]): object {
   return Object.fromEntries(names.map((name) => [name, { $ref: `#/components/headers/${name}` }]));
 }
 
-function contentOf(content: Content): object | undefined {
+function contentOf(content: MediaSchemas): object | undefined {
   return Object.keys(content).length === 0 ? undefined : mapValues(content, (schema) => ({ schema }));
 }
 

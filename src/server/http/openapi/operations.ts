@@ -6,14 +6,14 @@
 import { takeEnds } from "../../../kv/queue/take.ts";
 import { addParameters } from "../../recipes/queue-items.ts";
 import { rangeParameters } from "../keys/key.ts";
-import { conditions, lifetime, read, watch, write } from "./parameters.ts";
+import { conditions, lifetime, readParameterNames, watchParameterNames, writeParameterNames } from "./parameters.ts";
 import {
+  arraySchema,
   duration,
+  enumSchema,
   flag,
   integer,
-  listOf,
   object,
-  oneOf,
   orNull,
   ref,
   type Schema,
@@ -22,56 +22,56 @@ import {
 } from "./schemas.ts";
 
 /** Schemas by media type. Empty if there is no body. */
-export type Content = Readonly<Record<string, Schema>>;
+export type MediaSchemas = Readonly<Record<string, Schema>>;
 
-export interface Operation {
+export interface ApiOperation {
   readonly summary: string;
   readonly parameters?: readonly string[];
   /** The one of `parameters` that must be given. */
   readonly required?: string;
-  readonly body?: Content;
+  readonly body?: MediaSchemas;
   /** Response headers in addition to those that its parameters imply. */
   readonly headers?: readonly string[];
-  readonly responses: Readonly<Record<number, Content>>;
+  readonly responses: Readonly<Record<number, MediaSchemas>>;
 }
 
-const json = (schema: Schema): Content => ({ "application/json": schema });
-const fields = (schemas: Readonly<Record<string, Schema>>): Content => json(object(schemas));
-const bytes: Content = { "application/octet-stream": { type: "string", format: "binary" } };
-const frames: Content = { "application/vnd.balsa.batch": { type: "string", format: "binary" } };
-const events: Content = { "text/event-stream": text };
+const json = (schema: Schema): MediaSchemas => ({ "application/json": schema });
+const fields = (schemas: Readonly<Record<string, Schema>>): MediaSchemas => json(object(schemas));
+const bytes: MediaSchemas = { "application/octet-stream": { type: "string", format: "binary" } };
+const frames: MediaSchemas = { "application/vnd.balsa.batch": { type: "string", format: "binary" } };
+const events: MediaSchemas = { "text/event-stream": text };
 const anyObject = json({ type: "object" });
 const anyValue: Schema = { description: "Any JSON value" };
 const lease = json(ref("Lease"));
 const newMember = json(ref("NewMember"));
-const readiness = fields({ ready: flag, "checks?": listOf(object({ name: text, ok: flag, detail: text })) });
+const readiness = fields({ ready: flag, "checks?": arraySchema(object({ name: text, ok: flag, detail: text })) });
 const revision = ["Balsa-Revision"];
 const deletion = ["Balsa-Revision", "Balsa-Deleted"];
 
 /** Keyed by the method and the path in the route table. */
-export const operations: Readonly<Record<string, Operation>> = {
+export const operations: Readonly<Record<string, ApiOperation>> = {
   "GET /key/*": {
     summary: "Read a key",
-    parameters: [...read, "revision", ...conditions, "Range", "If-Range"],
+    parameters: [...readParameterNames, "revision", ...conditions, "Range", "If-Range"],
     headers: ["ETag", "Balsa-Expires", "Content-Range"],
     responses: { 200: { ...bytes, ...json(ref("Item")) }, 206: bytes, 304: {} },
   },
   "PUT /key/*": {
     summary: "Write a key",
-    parameters: [...write, ...lifetime, "keep-expiry", ...conditions],
+    parameters: [...writeParameterNames, ...lifetime, "keep-expiry", ...conditions],
     headers: ["Balsa-Revision", "ETag", "Balsa-Lease"],
     body: bytes,
     responses: { 204: {} },
   },
   "DELETE /key/*": {
     summary: "Delete a key",
-    parameters: [...write, "If-Match"],
+    parameters: [...writeParameterNames, "If-Match"],
     headers: deletion,
     responses: { 204: {} },
   },
   "POST /key": {
     summary: "Write several keys",
-    parameters: write,
+    parameters: writeParameterNames,
     headers: revision,
     body: json({ type: "object", additionalProperties: text }),
     responses: { 200: fields({ revision: integer }) },
@@ -79,7 +79,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   "GET /keys": {
     summary: "List keys",
     parameters: [
-      ...read,
+      ...readParameterNames,
       ...rangeParameters,
       "delimiter",
       "delimiterBase64",
@@ -95,45 +95,45 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "DELETE /keys": {
     summary: "Delete a range",
-    parameters: [...write, ...rangeParameters, "max-mod-revision"],
+    parameters: [...writeParameterNames, ...rangeParameters, "max-mod-revision"],
     headers: revision,
     responses: { 200: fields({ deleted: integer, revision: integer }) },
   },
   "GET /count": {
     summary: "Count the keys of a range",
-    parameters: [...read, ...rangeParameters, "revision", "suffix", "suffixBase64", "folders"],
-    responses: { 200: fields({ count: integer, "counts?": listOf(integer), revision: integer }) },
+    parameters: [...readParameterNames, ...rangeParameters, "revision", "suffix", "suffixBase64", "folders"],
+    responses: { 200: fields({ count: integer, "counts?": arraySchema(integer), revision: integer }) },
   },
   "GET /history": {
     summary: "List the changes of a key, newest first",
-    parameters: [...read, "key", "keyBase64", "limit", "cursor"],
+    parameters: [...readParameterNames, "key", "keyBase64", "limit", "cursor"],
     responses: {
-      200: fields({ revision: integer, since: integer, changes: listOf(ref("PastChange")), "cursor?": text }),
+      200: fields({ revision: integer, since: integer, changes: arraySchema(ref("PastChange")), "cursor?": text }),
     },
   },
   "POST /increment/*": {
     summary: "Increment a counter",
-    parameters: [...write, ...lifetime, "by", ...conditions],
+    parameters: [...writeParameterNames, ...lifetime, "by", ...conditions],
     headers: ["Balsa-Revision", "ETag"],
     responses: { 200: fields({ value: integer, revision: integer }) },
   },
   "POST /txn": {
     summary: "Execute a transaction",
-    parameters: [...read, ...write],
+    parameters: [...readParameterNames, ...writeParameterNames],
     headers: ["Balsa-Revision", "Balsa-Cluster-Version"],
     body: json(ref("Transaction")),
     responses: { 200: json(ref("TransactionResult")) },
   },
   "POST /queue/take": {
     summary: "Acknowledge and take items of a work queue",
-    parameters: write,
+    parameters: writeParameterNames,
     headers: ["Balsa-Revision", "Balsa-Cluster-Version"],
     body: fields({
       queue: text,
       worker: text,
       lease: text,
       now: integer,
-      slots: listOf(object({ slot: integer, "finished?": integer })),
+      slots: arraySchema(object({ slot: integer, "finished?": integer })),
       attemptsMax: integer,
       backoffMs: integer,
       "runningMax?": integer,
@@ -144,28 +144,28 @@ export const operations: Readonly<Record<string, Operation>> = {
     responses: {
       200: fields({
         revision: integer,
-        end: oneOf(...takeEnds),
+        end: enumSchema(...takeEnds),
         nextTime: orNull(integer),
         "waitMs?": integer,
-        items: listOf(object({ slot: integer, fence: integer, ...textOrBase64("running", "value") })),
+        items: arraySchema(object({ slot: integer, fence: integer, ...textOrBase64("running", "value") })),
       }),
     },
   },
   "POST /queue/:id/items": {
     summary: "Add a queue item",
-    parameters: [...write, ...addParameters, "traceparent", "tracestate"],
+    parameters: [...writeParameterNames, ...addParameters, "traceparent", "tracestate"],
     headers: revision,
     body: json(anyValue),
     responses: { 200: fields({ id: text, added: flag }) },
   },
   "GET /queue/:id/items": {
     summary: "Read a queue item",
-    parameters: [...read, "id"],
+    parameters: [...readParameterNames, "id"],
     required: "id",
     responses: {
       200: fields({
         id: text,
-        state: oneOf("waiting", "running", "dead", "done"),
+        state: enumSchema("waiting", "running", "dead", "done"),
         value: anyValue,
         attempts: integer,
         "error?": text,
@@ -179,28 +179,33 @@ export const operations: Readonly<Record<string, Operation>> = {
   "POST /batch": { summary: "Send a batch", body: frames, responses: { 200: frames } },
   "POST /compact": {
     summary: "Drop old revisions",
-    parameters: write,
+    parameters: writeParameterNames,
     headers: revision,
     body: fields({ revision: integer }),
     responses: { 200: fields({ compactedRevision: integer }) },
   },
   "GET /lease": {
     summary: "List leases",
-    parameters: [...read, "limit", "cursor"],
-    responses: { 200: fields({ leases: listOf(ref("Lease")), "cursor?": text }) },
+    parameters: [...readParameterNames, "limit", "cursor"],
+    responses: { 200: fields({ leases: arraySchema(ref("Lease")), "cursor?": text }) },
   },
   "POST /lease": {
     summary: "Grant a lease",
-    parameters: write,
+    parameters: writeParameterNames,
     headers: ["Balsa-Revision", "Balsa-Cluster-Version", "Location"],
     body: fields({ ttl: duration }),
     responses: { 201: lease },
   },
-  "GET /lease/:id": { summary: "Read a lease", parameters: read, responses: { 200: lease } },
-  "DELETE /lease/:id": { summary: "Revoke a lease", parameters: write, headers: deletion, responses: { 204: {} } },
+  "GET /lease/:id": { summary: "Read a lease", parameters: readParameterNames, responses: { 200: lease } },
+  "DELETE /lease/:id": {
+    summary: "Revoke a lease",
+    parameters: writeParameterNames,
+    headers: deletion,
+    responses: { 204: {} },
+  },
   "POST /lease/:id/keepalive": {
     summary: "Renew a lease",
-    parameters: write,
+    parameters: writeParameterNames,
     headers: revision,
     responses: { 200: lease },
   },
@@ -212,12 +217,12 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "GET /watch": {
     summary: "Watch keys",
-    parameters: ["key", "keyBase64", ...rangeParameters, ...watch],
+    parameters: ["key", "keyBase64", ...rangeParameters, ...watchParameterNames],
     responses: { 200: events },
   },
   "POST /watch": {
     summary: "Watch several ranges",
-    parameters: watch,
+    parameters: watchParameterNames,
     body: json(ref("WatchRanges")),
     responses: { 200: events },
   },
@@ -229,12 +234,18 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "POST /channel": {
     summary: "Subscribe to messages that are not durable",
-    body: fields({ "keys?": listOf(text), "replaces?": listOf(object({ id: text, keys: listOf(text) })) }),
+    body: fields({
+      "keys?": arraySchema(text),
+      "replaces?": arraySchema(object({ id: text, keys: arraySchema(text) })),
+    }),
     responses: { 200: events },
   },
   "POST /join": { summary: "Join the cluster", body: newMember, responses: { 200: anyObject } },
   "POST /remove": { summary: "Leave the cluster", body: fields({ id: text }), responses: { 200: anyObject } },
-  "GET /cluster/members": { summary: "List members", responses: { 200: fields({ members: listOf(ref("Member")) }) } },
+  "GET /cluster/members": {
+    summary: "List members",
+    responses: { 200: fields({ members: arraySchema(ref("Member")) }) },
+  },
   "POST /cluster/members": {
     summary: "Add a member",
     body: newMember,
@@ -243,12 +254,12 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "PATCH /cluster/members/:id": {
     summary: "Update a member",
-    body: fields({ "httpAddr?": text, "raftAddr?": text, "intent?": oneOf("stay", "leave") }),
+    body: fields({ "httpAddr?": text, "raftAddr?": text, "intent?": enumSchema("stay", "leave") }),
     responses: { 200: anyObject },
   },
   "DELETE /cluster/members/:id": { summary: "Remove a member", responses: { 204: {} } },
   "POST /cluster/members/:id/promote": { summary: "Promote a learner", responses: { 200: anyObject } },
-  "GET /cluster/endpoints": { summary: "List endpoints", responses: { 200: fields({ endpoints: listOf(text) }) } },
+  "GET /cluster/endpoints": { summary: "List endpoints", responses: { 200: fields({ endpoints: arraySchema(text) }) } },
   "POST /cluster/transfer": {
     summary: "Transfer leadership",
     body: fields({ to: text }),
@@ -274,8 +285,12 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   "GET /metrics": { summary: "Read the metrics", responses: { 200: { "text/plain": text } } },
   "GET /openapi.json": { summary: "Read this description", responses: { 200: anyObject } },
-  "GET /snapshot": { summary: "Download a backup", parameters: [...read, "tokens"], responses: { 200: bytes } },
-  "GET /token": { summary: "List tokens", responses: { 200: fields({ tokens: listOf(ref("Token")) }) } },
+  "GET /snapshot": {
+    summary: "Download a backup",
+    parameters: [...readParameterNames, "tokens"],
+    responses: { 200: bytes },
+  },
+  "GET /token": { summary: "List tokens", responses: { 200: fields({ tokens: arraySchema(ref("Token")) }) } },
   "POST /token": {
     summary: "Create a token",
     body: json(ref("NewToken")),
@@ -290,14 +305,17 @@ export const operations: Readonly<Record<string, Operation>> = {
     responses: { 200: { ...bytes, "*/*": {} } },
   },
   "DELETE /_geecache/*": { summary: "Invalidate a cached value", responses: { 204: {} } },
-  "GET /cache": { summary: "List cache groups", responses: { 200: fields({ groups: listOf(ref("CacheGroup")) }) } },
+  "GET /cache": {
+    summary: "List cache groups",
+    responses: { 200: fields({ groups: arraySchema(ref("CacheGroup")) }) },
+  },
   "GET /cache/:id": { summary: "Read a cache group", headers: ["ETag"], responses: { 200: json(ref("CacheGroup")) } },
   "PUT /cache/:id": {
     summary: "Set a cache group",
-    parameters: [...write, ...conditions],
+    parameters: [...writeParameterNames, ...conditions],
     headers: ["Location"],
     body: json(ref("CacheSettings")),
     responses: { 201: {}, 204: {} },
   },
-  "DELETE /cache/:id": { summary: "Delete a cache group", parameters: write, responses: { 204: {} } },
+  "DELETE /cache/:id": { summary: "Delete a cache group", parameters: writeParameterNames, responses: { 204: {} } },
 };

@@ -3,13 +3,13 @@
  * The query parameters, request headers and response headers of the HTTP API.
  */
 
-import { base64, duration, flag, integer, oneOf, type Schema, text, time } from "./schemas.ts";
+import { base64, duration, enumSchema, flag, integer, type Schema, text, time } from "./schemas.ts";
 
 type Parameter = readonly [schema: Schema, description: string];
 
 /** A name that starts with a capital letter is a header. */
 export const parameters: Readonly<Record<string, Parameter>> = {
-  level: [oneOf("linearizable", "consistent", "lease", "default", "stale"), "How fresh the read must be"],
+  level: [enumSchema("linearizable", "consistent", "lease", "default", "stale"), "How fresh the read must be"],
   "max-age": [duration, "Reject the node's state if it is older"],
   redirect: [flag, "A follower responds 307 instead of forwarding the request"],
   revision: [integer, "Read as of this revision"],
@@ -28,7 +28,7 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   folders: [text, "Count each of these below the prefix: up to 16 names, separated by commas"],
   delimiter: [text, "List one level: keys that contain this after the prefix appear as folders"],
   delimiterBase64: [base64, "A delimiter that is not UTF-8"],
-  order: [oneOf("asc", "desc"), "The order of the keys' bytes"],
+  order: [enumSchema("asc", "desc"), "The order of the keys' bytes"],
   values: [flag, "False omits the values"],
   limit: [integer, "The most items on a page"],
   cursor: [text, "From the previous page"],
@@ -89,10 +89,16 @@ export const responseHeaders: Readonly<Record<string, Parameter>> = {
   "Balsa-Cluster-Version": [integer, "The cluster version that this node has applied"],
 };
 
-export const read: readonly string[] = ["level", "max-age", "redirect", "Balsa-Min-Revision"];
-export const write: readonly string[] = ["redirect", "Idempotency-Key", "Balsa-Session"];
+export const readParameterNames: readonly string[] = ["level", "max-age", "redirect", "Balsa-Min-Revision"];
+export const writeParameterNames: readonly string[] = ["redirect", "Idempotency-Key", "Balsa-Session"];
 export const conditions: readonly string[] = ["If-Match", "If-None-Match"];
 export const lifetime: readonly string[] = ["ttl", "lease", "expires"];
-export const watch: readonly string[] = ["since", "prev", "max-age", "Last-Event-ID", "Balsa-Min-Revision"];
+export const watchParameterNames: readonly string[] = [
+  "since",
+  "prev",
+  "max-age",
+  "Last-Event-ID",
+  "Balsa-Min-Revision",
+];
 /** The headers that every authenticated request accepts. */
 export const common: readonly string[] = ["Balsa-Timeout", "Balsa-Cluster-Id"];

@@ -16,8 +16,8 @@ export const duration: Schema = { type: "string", examples: ["30s"] };
 export const time: Schema = { type: "string", format: "date-time" };
 
 export const ref = (name: string): Schema => ({ $ref: `#/components/schemas/${name}` });
-export const listOf = (items: Schema): Schema => ({ type: "array", items });
-export const oneOf = (...values: readonly string[]): Schema => ({ type: "string", enum: values });
+export const arraySchema = (items: Schema): Schema => ({ type: "array", items });
+export const enumSchema = (...values: readonly string[]): Schema => ({ type: "string", enum: values });
 export const orNull = (schema: Schema): Schema => ({ anyOf: [schema, { type: "null" }] });
 
 /** A name that ends in `?` is optional. Later releases may add fields. */
@@ -41,10 +41,10 @@ export function bytes(...names: readonly string[]): Record<string, Schema> {
 
 const range = bytes("prefix", "start", "end");
 const keyOrRange = object({ ...bytes("key"), ...range });
-const prefixes = listOf({ anyOf: [text, object({ prefixBase64: base64 })] });
+const prefixes = arraySchema({ anyOf: [text, object({ prefixBase64: base64 })] });
 const permissions = { read: prefixes, write: prefixes, observe: flag, admin: flag, expiresAt: orNull(time) };
 const portTls = object({ mode: text, "expiresAt?": text, "expiring?": flag });
-const role = oneOf("voter", "learner");
+const role = enumSchema("voter", "learner");
 const groupSettings = {
   source: { type: "object" },
   "bytesMax?": integer,
@@ -60,9 +60,9 @@ export const schemas: Readonly<Record<string, Schema>> = {
     type: text,
     title: text,
     status: integer,
-    code: oneOf(...Object.keys(errorKinds)),
+    code: enumSchema(...Object.keys(errorKinds)),
     detail: text,
-    "outcome?": oneOf("not-applied", "unknown"),
+    "outcome?": enumSchema("not-applied", "unknown"),
   }),
   Item: object({
     ...bytes("key", "value"),
@@ -74,12 +74,12 @@ export const schemas: Readonly<Record<string, Schema>> = {
   }),
   Page: object({
     revision: integer,
-    items: listOf(ref("Item")),
-    "folders?": listOf(object(bytes("key"))),
+    items: arraySchema(ref("Item")),
+    "folders?": arraySchema(object(bytes("key"))),
     "cursor?": text,
   }),
   PastChange: object({
-    kind: oneOf("put", "delete"),
+    kind: enumSchema("put", "delete"),
     revision: integer,
     "ageMs?": integer,
     ...bytes("key", "value"),
@@ -92,8 +92,8 @@ export const schemas: Readonly<Record<string, Schema>> = {
   }),
   Compare: object({
     ...bytes("key"),
-    target: oneOf("value", "version", "createRevision", "modRevision"),
-    op: oneOf("=", "!=", "<", ">"),
+    target: enumSchema("value", "version", "createRevision", "modRevision"),
+    op: enumSchema("=", "!=", "<", ">"),
     "operand?": { anyOf: [text, integer] },
     "operandBase64?": base64,
   }),
@@ -118,33 +118,37 @@ export const schemas: Readonly<Record<string, Schema>> = {
         }),
       }),
       object({ get: object(bytes("key")) }),
-      object({ range: object({ ...range, "limit?": integer, "order?": oneOf("asc", "desc"), "values?": flag }) }),
+      object({ range: object({ ...range, "limit?": integer, "order?": enumSchema("asc", "desc"), "values?": flag }) }),
       object({ delete: keyOrRange }),
       object({ txn: ref("Transaction") }),
     ],
   },
   Transaction: object({
-    "if?": listOf({ oneOf: [ref("Compare"), ref("RangeCompare")] }),
-    "then?": listOf(ref("Operation")),
-    "else?": listOf(ref("Operation")),
+    "if?": arraySchema({ oneOf: [ref("Compare"), ref("RangeCompare")] }),
+    "then?": arraySchema(ref("Operation")),
+    "else?": arraySchema(ref("Operation")),
   }),
   OperationResult: {
     oneOf: [
       object({ put: object({ modRevision: integer, "lease?": text }) }),
       object({ get: orNull(ref("Item")) }),
-      object({ range: object({ items: listOf(ref("Item")), "more?": flag }) }),
+      object({ range: object({ items: arraySchema(ref("Item")), "more?": flag }) }),
       object({ delete: object({ deleted: integer }) }),
-      object({ txn: object({ succeeded: flag, results: listOf(ref("OperationResult")) }) }),
+      object({ txn: object({ succeeded: flag, results: arraySchema(ref("OperationResult")) }) }),
     ],
   },
-  TransactionResult: object({ succeeded: flag, revision: integer, results: orNull(listOf(ref("OperationResult"))) }),
-  WatchRanges: object({ ranges: listOf(keyOrRange) }),
+  TransactionResult: object({
+    succeeded: flag,
+    revision: integer,
+    results: orNull(arraySchema(ref("OperationResult"))),
+  }),
+  WatchRanges: object({ ranges: arraySchema(keyOrRange) }),
   Lease: object({
     id: text,
     ttlMs: integer,
     "remainingMs?": integer,
     "keyTtl?": flag,
-    "keys?": listOf({ anyOf: [text, object({ keyBase64: base64 })] }),
+    "keys?": arraySchema({ anyOf: [text, object({ keyBase64: base64 })] }),
   }),
   NewMember: object({ id: text, httpAddr: text, raftAddr: text, "role?": role }),
   Member: object({
@@ -169,8 +173,8 @@ export const schemas: Readonly<Record<string, Schema>> = {
     appliedIndex: integer,
     revision: integer,
     compactedRevision: integer,
-    "progress?": listOf(object({ id: text, fault: orNull(text), lagEntries: integer, lagBytes: integer })),
-    alarms: listOf(object({ kind: text })),
+    "progress?": arraySchema(object({ id: text, fault: orNull(text), lagEntries: integer, lagBytes: integer })),
+    alarms: arraySchema(object({ kind: text })),
     uptimeMs: { type: "number" },
     version: text,
     level: integer,
@@ -186,13 +190,13 @@ export const schemas: Readonly<Record<string, Schema>> = {
   }),
   ClusterStatus: object({
     id: text,
-    members: listOf(
+    members: arraySchema(
       object({
         id: text,
         httpAddr: text,
         // Not `Status`: a member that waits for its resync has fewer fields.
         "status?": object({ id: text, role: text }),
-        "error?": object({ kind: oneOf("stopped", "silent", "failed"), detail: text }),
+        "error?": object({ kind: enumSchema("stopped", "silent", "failed"), detail: text }),
       }),
     ),
   }),
@@ -205,7 +209,12 @@ export const schemas: Readonly<Record<string, Schema>> = {
     "ttl?": duration,
   }),
   Token: object({ name: text, ...permissions, "token?": text }),
-  Identity: object({ kind: text, name: orNull(text), ...permissions, tokens: oneOf("off", "accepted", "required") }),
+  Identity: object({
+    kind: text,
+    name: orNull(text),
+    ...permissions,
+    tokens: enumSchema("off", "accepted", "required"),
+  }),
   CacheSettings: object(groupSettings),
   CacheGroup: object({ name: text }),
 };

@@ -136,12 +136,12 @@ function createEncoders(withPrevious: boolean): Encoders {
 }
 
 function encodeChange(change: KeyChange, id: string, withPrevious: boolean): Buffer {
-  const data = dataOf(change, withPrevious ? change.previous : null);
+  const data = encodeChangeData(change, withPrevious ? change.previous : null);
   return Buffer.from(`id: ${id}\nevent: ${change.record === null ? "delete" : "put"}\ndata: ${data}\n\n`);
 }
 
 /** The JSON object of a change, with `previous` as its field `prev`. */
-export function dataOf({ revision, key, record }: KeyChange, previous: KeyChange["previous"]): string {
+export function encodeChangeData({ revision, key, record }: KeyChange, previous: KeyChange["previous"]): string {
   if (record !== null && previous === null) return itemText(key, record);
   const item = record === null ? { ...textOrBase64("key", key), modRevision: revision } : itemObject(key, record);
   return JSON.stringify(previous === null ? item : { ...item, prev: itemObject(key, previous) });

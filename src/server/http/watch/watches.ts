@@ -8,11 +8,11 @@ import type { Socket } from "node:net";
 import { parsePlainDurationMs } from "../../../base/json/duration.ts";
 import { afterRevision, type ChangePosition, successorOf } from "../../../kv/rows/keys.ts";
 import { isEmptyRange } from "../../../kv/transaction.ts";
-import { badRequest, Fields } from "../../parse/fields.ts";
+import { Fields, invalidRequest } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
-import type { WatchedRange, WatchOptions } from "../../service/watch/watcher.ts";
+import type { WatchedRange, WatcherOptions } from "../../service/watch/watcher.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
-import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaderNames, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { parseFlag, parseQuery, parseRevision, type QueryParameters } from "../exchange/query.ts";
 import { hasRange, parseKeyRange, rangeParameters } from "../keys/key.ts";
 import { EventStream, eventStreamHeaders } from "./event.ts";
@@ -22,15 +22,15 @@ const watchedSockets = new WeakSet<Socket>();
 export function watchKeys(context: Context, call: ExchangeCall, target: Target): void {
   const exchange = call.request;
   exchange.kind = "watch";
-  rejectHeaders(exchange.request.headers, conditionHeaders);
+  rejectHeaders(exchange.request.headers, conditionHeaderNames);
   startWatch(context, call, parseWatch(exchange.request.headers, target.query, context.options.keyBytesMax));
 }
 
 /** One stream for several ranges, which would not fit a URL. */
-export function watchRanges(context: Context, call: ExchangeCall, target: Target): void {
+export function postWatch(context: Context, call: ExchangeCall, target: Target): void {
   const exchange = call.request;
   exchange.kind = "watch";
-  rejectHeaders(exchange.request.headers, conditionHeaders);
+  rejectHeaders(exchange.request.headers, conditionHeaderNames);
   const options = parseOptions(exchange.request.headers, parseQuery(target.query, optionParameters));
   context.receiveJson(call, (body) => {
     const ranges = parseWatchRanges(body, context.options.keyBytesMax);
@@ -65,7 +65,7 @@ export function onHalfClose(socket: Socket, listener: () => void): void {
 
 // Parses the options of a watch: its keys, and its start position.
 
-interface WatchQuery extends WatchOptions {
+interface WatchQuery extends WatcherOptions {
   /** Whether events include the key's previous record. */
   readonly previous: boolean;
 }
@@ -90,12 +90,13 @@ export function parseWatch(headers: IncomingHttpHeaders, queryText: string, keyB
 /** Throws BAD_REQUEST. */
 function parseWatchRanges(body: Uint8Array, keyBytesMax: number): WatchedRange[] {
   const list = Fields.of(parseJsonObject(body), "the body", ["ranges"]).list("ranges");
-  if (list.length === 0 || list.length > rangesMax) throw badRequest(`a watch takes 1 to ${rangesMax} ranges`);
+  if (list.length === 0 || list.length > rangesMax) throw invalidRequest(`a watch takes 1 to ${rangesMax} ranges`);
   const ranges = list.map((value, at) =>
     parseWatchedKeys(Fields.of(value, `ranges[${at}]`, targetParameters), keyBytesMax),
   );
   const bytes = ranges.reduce((sum, { range }) => sum + Math.max(range.from.length, range.to?.length ?? 0), 0);
-  if (bytes > rangeBytesMax) throw badRequest(`the keys and prefixes of a watch have more than ${rangeBytesMax} bytes`);
+  if (bytes > rangeBytesMax)
+    throw invalidRequest(`the keys and prefixes of a watch have more than ${rangeBytesMax} bytes`);
   return ranges;
 }
 
@@ -111,20 +112,21 @@ function maxAgeIn(parameters: QueryParameters): number {
   if (text === undefined) return Number.POSITIVE_INFINITY;
   const maxAgeMs = parsePlainDurationMs(text) ?? 0;
   if (maxAgeMs >= maxAgeMsMin) return maxAgeMs;
-  throw badRequest("max-age of a watch takes a duration from 3s");
+  throw invalidRequest("max-age of a watch takes a duration from 3s");
 }
 
 /** Returns copies: parsed bytes are views of a buffer pool, all of which the watch would retain. */
 function parseWatchedKeys(fields: Fields, keyBytesMax: number): WatchedRange {
   const isKey = keyParameters.some((name) => fields.has(name));
   if (isKey === hasRange(fields))
-    throw badRequest("a watch takes one of key, prefix, or start and end; prefix= is every key");
+    throw invalidRequest("a watch takes one of key, prefix, or start and end; prefix= is every key");
   if (isKey) {
     const key = new Uint8Array(fields.key("key", keyBytesMax));
     return { key, range: { from: key, to: successorOf(key) } };
   }
   const range = parseKeyRange(fields, keyBytesMax);
-  if (isEmptyRange(range)) throw badRequest("the range is empty, because start equals end: use key to watch one key");
+  if (isEmptyRange(range))
+    throw invalidRequest("the range is empty, because start equals end: use key to watch one key");
   const { from, to } = range;
   return { key: null, range: { from: new Uint8Array(from), to: to && new Uint8Array(to) } };
 }
@@ -139,7 +141,7 @@ function parseEventId(field: string | string[] | undefined): ChangePosition | nu
   const revision = revisionText === "" ? Number.NaN : Number(revisionText);
   const ordinal = ordinalText === undefined ? 0 : Number(ordinalText) - 1;
   if (!Number.isSafeInteger(revision) || ordinal < 0 || ordinal > lastOrdinal) {
-    throw badRequest("Last-Event-ID takes the id of an event of this store, such as 42 or 42.1");
+    throw invalidRequest("Last-Event-ID takes the id of an event of this store, such as 42 or 42.1");
   }
   return ordinalText === undefined ? afterRevision(revision) : { revision, ordinal };
 }

@@ -12,7 +12,7 @@ import { rangeOfKey } from "../../../kv/permission.ts";
 import type { Result } from "../../../kv/result.ts";
 import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import type { Compare, TransactionOperation } from "../../../kv/transaction.ts";
-import { badRequest, Fields } from "../../parse/fields.ts";
+import { Fields, invalidRequest } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import type { OnApplied } from "../../service/dispatcher.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
@@ -24,7 +24,7 @@ import { parseLeaseId } from "../leases/lease-id.ts";
 import { parsePairs } from "./pairs-body.ts";
 import { sendDeleteRangeResult, sendWriteResult } from "./response.ts";
 import { dateOf } from "./transactions.ts";
-import { parseWriteOptions, writeOptionsOf, writeParameters } from "./write-options.ts";
+import { parseDispatchOptions, parseWriteOptions, writeParameters } from "./write-options.ts";
 
 const unsupportedKeyHeaders: readonly string[] = ["balsa-min-revision"];
 const lifetimeParameters: readonly string[] = ["ttl", "lease", "expires"];
@@ -39,18 +39,19 @@ export function putKey(context: Context, call: ExchangeCall, { path, query }: Ta
   const condition = parseWriteCondition(headers, "PUT");
   const parameters = parseQuery(query, putParameters);
   const parsed = parseWriteOptions(call, query, parameters, unsupportedKeyHeaders);
-  if (headers["content-range"] !== undefined) throw badRequest("Content-Range is not supported: send the whole value");
+  if (headers["content-range"] !== undefined)
+    throw invalidRequest("Content-Range is not supported: send the whole value");
   const lifetime = parseLifetime(parameters);
   const keepsExpiry = parseFlag(parameters, "keep-expiry");
   if (keepsExpiry && lifetimeParameters.some((name) => parameters.has(name)))
-    throw badRequest(`keep-expiry excludes ${lifetimeParameters.join(", ")}`);
+    throw invalidRequest(`keep-expiry excludes ${lifetimeParameters.join(", ")}`);
   context.receive(call, context.options.valueBytesMax, (value) => {
     context.service.kv.write(
       call,
       keepsExpiry
         ? { kind: "put", key, value, leaseId: 0, keepsExpiry, condition: singleCondition(condition, "keep-expiry") }
         : putOf(key, value, lifetime, condition),
-      writeOptionsOf(call, parsed, value),
+      parseDispatchOptions(call, parsed, value),
       sendKeyResult,
     );
   });
@@ -63,12 +64,12 @@ export function incrementKey(context: Context, call: ExchangeCall, { path, query
   const parameters = parseQuery(query, incrementParameters);
   const parsed = parseWriteOptions(call, query, parameters, unsupportedKeyHeaders);
   const by = parseCount(parameters.get("by") ?? "1");
-  if (by === undefined) throw badRequest("by takes a safe integer in decimal digits, such as 1 or -5");
+  if (by === undefined) throw invalidRequest("by takes a safe integer in decimal digits, such as 1 or -5");
   const operation: Operation = { kind: "increment", key, by, ...parseLifetime(parameters), condition };
   context.receive(call, context.options.valueBytesMax, (body) => {
     // A body would be meant as the amount.
-    if (body.length > 0) throw badRequest("an increment has no body: the amount is in the query, as in ?by=5");
-    context.service.kv.write(call, operation, writeOptionsOf(call, parsed), sendWriteResult);
+    if (body.length > 0) throw invalidRequest("an increment has no body: the amount is in the query, as in ?by=5");
+    context.service.kv.write(call, operation, parseDispatchOptions(call, parsed), sendWriteResult);
   });
 }
 
@@ -77,7 +78,7 @@ export function deleteKey({ service, options }: Context, call: ExchangeCall, { p
   const key = parseKeyPath(path, options.keyBytesMax);
   const condition = parseWriteCondition(call.request.headers, "DELETE");
   const parsed = parseWriteOptions(call, query, parseQuery(query, writeParameters), unsupportedKeyHeaders);
-  service.kv.write(call, deletionOf(service, key, condition), writeOptionsOf(call, parsed), sendKeyResult);
+  service.kv.write(call, deletionOf(service, key, condition), parseDispatchOptions(call, parsed), sendKeyResult);
 }
 
 /** A key of a queue's item is deleted in a transaction, since only that keeps the item's line, group and batch going. */
@@ -109,12 +110,12 @@ export function deleteRange({ service, options }: Context, call: ExchangeCall, {
   call.request.kind = "write";
   const parameters = parseQuery(query, deleteRangeParameters);
   const fields = Fields.ofQuery(parameters);
-  if (!hasRange(fields)) throw badRequest("say which keys: prefix, or start and end; prefix= means all of them");
+  if (!hasRange(fields)) throw invalidRequest("say which keys: prefix, or start and end; prefix= means all of them");
   const range = parseKeyRange(fields, options.keyBytesMax);
   const modRevisionMax = parseRevision(parameters, "max-mod-revision");
   const operation: Operation = { kind: "deleteRange", range, ...(modRevisionMax !== undefined && { modRevisionMax }) };
   const parsed = parseWriteOptions(call, query, parameters);
-  service.kv.write(call, operation, writeOptionsOf(call, parsed), sendDeleteRangeResult);
+  service.kv.write(call, operation, parseDispatchOptions(call, parsed), sendDeleteRangeResult);
 }
 
 /** Handles a write whose operation is in its JSON body. */
@@ -128,7 +129,7 @@ export function writeBody(
   call.request.kind = "write";
   const parsed = parseWriteOptions(call, query);
   context.receiveJson(call, (body) => {
-    context.service.kv.write(call, operationOf(body), writeOptionsOf(call, parsed, body), onApplied);
+    context.service.kv.write(call, operationOf(body), parseDispatchOptions(call, parsed, body), onApplied);
   });
 }
 
@@ -149,7 +150,7 @@ function putOf(key: Uint8Array, value: Uint8Array, lifetime: Lifetime, condition
 }
 
 function singleCondition(condition: WriteCondition, what: string): Condition {
-  if (condition.kind === "modRevisions") throw badRequest(`with ${what}, If-Match names one revision`);
+  if (condition.kind === "modRevisions") throw invalidRequest(`with ${what}, If-Match names one revision`);
   return condition;
 }
 
@@ -169,7 +170,7 @@ function parseLifetime(parameters: QueryParameters): Lifetime {
   if (expiresAt !== undefined) return { leaseId: 0, expiresAt };
   const ttlMs = Fields.ofQuery(parameters).ttl("ttl");
   const lease = parameters.get("lease");
-  if (ttlMs !== undefined && lease !== undefined) throw badRequest("ttl and lease exclude each other");
+  if (ttlMs !== undefined && lease !== undefined) throw invalidRequest("ttl and lease exclude each other");
   if (ttlMs !== undefined) return { leaseId: 0, ttlMs };
   return { leaseId: lease === undefined ? 0 : parseLeaseId(lease) };
 }
@@ -185,9 +186,9 @@ export function parseWriteCondition(headers: IncomingHttpHeaders, method: "PUT" 
   const ifNoneMatch = headers["if-none-match"];
   if (ifMatch === undefined && ifNoneMatch === undefined) return noCondition;
   if (ifNoneMatch === undefined) return parseIfMatch(ifMatch ?? "");
-  if (ifMatch !== undefined) throw badRequest("If-Match and If-None-Match exclude each other");
-  if (method === "DELETE") throw badRequest("If-None-Match is not supported on DELETE");
-  if (!isAnyTag(ifNoneMatch)) throw badRequest("on a write If-None-Match takes only *");
+  if (ifMatch !== undefined) throw invalidRequest("If-Match and If-None-Match exclude each other");
+  if (method === "DELETE") throw invalidRequest("If-None-Match is not supported on DELETE");
+  if (!isAnyTag(ifNoneMatch)) throw invalidRequest("on a write If-None-Match takes only *");
   return { kind: "absent" };
 }
 
@@ -202,7 +203,7 @@ function parseIfMatch(text: string): WriteCondition {
   if (revision === undefined) return neverHolds;
   if (revisions.length === 1) return { kind: "modRevision", revision };
   if (revisions.length <= comparesMax) return { kind: "modRevisions", revisions };
-  throw badRequest(`If-Match names more than ${comparesMax} revisions`);
+  throw invalidRequest(`If-Match names more than ${comparesMax} revisions`);
 }
 
 type KeyChange = Extract<TransactionOperation, { kind: "put" | "delete" }>;

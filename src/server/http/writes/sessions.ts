@@ -13,7 +13,7 @@ import { revisionHeaders } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";
 import { parseSessionOpenId } from "./idempotency.ts";
 import { sendRejection } from "./response.ts";
-import { parseWriteOptions, unsupportedWriteHeaders, writeOptionsOf, writeParameters } from "./write-options.ts";
+import { parseDispatchOptions, parseWriteOptions, unsupportedWriteHeaders, writeParameters } from "./write-options.ts";
 
 export function openWriteSession(context: Context, call: ExchangeCall, { query }: Target): void {
   call.request.kind = "write";
@@ -22,7 +22,7 @@ export function openWriteSession(context: Context, call: ExchangeCall, { query }
   context.receiveJson(call, (body) => {
     parseEmptyBody(body);
     const operation = { kind: "sessionOpen", sessionId: randomSessionId() } as const;
-    context.service.kv.write(call, operation, writeOptionsOf(call, options, body), sendSession);
+    context.service.kv.write(call, operation, parseDispatchOptions(call, options, body), sendSession);
   });
 }
 

@@ -5,9 +5,9 @@
 
 import { workerFolder } from "../../../base/queue-format.ts";
 import type { Operation } from "../../../kv/command.ts";
-import { type FreeSlot, type Rate, runningLimitMax, type Take, takeSlotsMax } from "../../../kv/queue/take.ts";
+import { type FreeSlot, runningLimitMax, type Take, type TakeRate, takeSlotsMax } from "../../../kv/queue/take.ts";
 import type { Result } from "../../../kv/result.ts";
-import { badRequest, Fields } from "../../parse/fields.ts";
+import { Fields, invalidRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
@@ -37,7 +37,7 @@ export function takeItems(context: Context, call: ExchangeCall, { query }: Targe
 function parseTake(body: Uint8Array): Take {
   const fields = Fields.of(parseJsonObject(body), "the body", takeFields);
   const runningMax = fields.wholeNumber("runningMax") ?? 0;
-  if (runningMax > runningLimitMax) throw badRequest(`runningMax takes a number up to ${runningLimitMax}`);
+  if (runningMax > runningLimitMax) throw invalidRequest(`runningMax takes a number up to ${runningLimitMax}`);
   const take = {
     queue: segmentIn(fields, "queue", queueBytesMax),
     worker: segmentIn(fields, "worker", workerBytesMax),
@@ -53,33 +53,33 @@ function parseTake(body: Uint8Array): Take {
   return fields.has("rate") ? { ...take, rate: parseRate(fields.get("rate")) } : take;
 }
 
-function parseRate(value: unknown): Rate {
+function parseRate(value: unknown): TakeRate {
   const fields = Fields.of(value, "rate", ["max", "perMs"]);
   const rate = { max: fields.requiredNumber("max"), perMs: fields.requiredNumber("perMs") };
-  if (rate.max === 0 || rate.perMs === 0) throw badRequest("max and perMs of rate take a number from 1");
+  if (rate.max === 0 || rate.perMs === 0) throw invalidRequest("max and perMs of rate take a number from 1");
   return rate;
 }
 
 function slotsIn(list: readonly unknown[]): readonly FreeSlot[] {
-  if (list.length > takeSlotsMax) throw badRequest(`the body has more than ${takeSlotsMax} slots`);
+  if (list.length > takeSlotsMax) throw invalidRequest(`the body has more than ${takeSlotsMax} slots`);
   const slots = list.map((each, at) => {
     const fields = Fields.of(each, `slots[${at}]`, ["slot", "finished"]);
     return { slot: fields.requiredNumber("slot"), finished: fields.wholeNumber("finished") ?? 0 };
   });
-  if (new Set(slots.map(({ slot }) => slot)).size < slots.length) throw badRequest("the body has a slot twice");
+  if (new Set(slots.map(({ slot }) => slot)).size < slots.length) throw invalidRequest("the body has a slot twice");
   return slots;
 }
 
 function segmentIn(fields: Fields, name: string, bytesMax: number): Uint8Array {
   const text = fields.text(name) ?? "";
   if (text.length <= bytesMax && /^[!-.0-~]+$/.test(text)) return Buffer.from(text);
-  throw badRequest(`${name} takes 1 to ${bytesMax} visible ASCII characters other than /`);
+  throw invalidRequest(`${name} takes 1 to ${bytesMax} visible ASCII characters other than /`);
 }
 
 /** Default true. */
 function flagIn(fields: Fields, name: string): boolean {
   const value = fields.get(name) ?? true;
-  if (typeof value !== "boolean") throw badRequest(`${name} takes true or false`);
+  if (typeof value !== "boolean") throw invalidRequest(`${name} takes true or false`);
   return value;
 }
 

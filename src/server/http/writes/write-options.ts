@@ -3,12 +3,12 @@
  * The options that all writes share: timeout, redirect and request id.
  */
 
-import type { WriteOptions } from "../../service/dispatcher.ts";
+import type { DispatchOptions } from "../../service/dispatcher.ts";
 import type { ExchangeCall } from "../context.ts";
 import { rejectHeaders, validateTimeout } from "../exchange/header.ts";
 import type { HttpRequest } from "../exchange/message.ts";
 import { parseFlag, parseQuery, type QueryParameters } from "../exchange/query.ts";
-import { idempotencyOf, parseRequestId, type RequestId } from "./idempotency.ts";
+import { parseIdempotency, parseRequestId, type RequestId } from "./idempotency.ts";
 
 /** The headers that a write rejects unless it supports a condition on one key. */
 export const unsupportedWriteHeaders: readonly string[] = ["if-match", "if-none-match", "balsa-min-revision"];
@@ -41,10 +41,10 @@ export function parseWriteOptions(
 }
 
 /** `body` is the raw request body, which is part of the request's hash. */
-export function writeOptionsOf(
+export function parseDispatchOptions(
   call: ExchangeCall,
   { redirect, requestId, queryText }: ParsedWrite,
   body: Uint8Array = emptyBody,
-): WriteOptions {
-  return { redirect, idempotency: requestId && idempotencyOf(requestId, call.request.request, queryText, body) };
+): DispatchOptions {
+  return { redirect, idempotency: requestId && parseIdempotency(requestId, call.request.request, queryText, body) };
 }

@@ -15,14 +15,14 @@ import type { ServiceOptions } from "../options.ts";
 import type { ServiceRequest } from "../request.ts";
 import { Credential } from "./credential.ts";
 import { forbiddenDetail } from "./forbidden.ts";
-import { type Identity, tokenIdentity, unrestrictedIdentity } from "./identity.ts";
+import { type CallerIdentity, tokenIdentity, unrestrictedIdentity } from "./identity.ts";
 import { type Grant, TokenTable } from "./token-table.ts";
 
 /** A class of operations. `data` needs the permissions of the keys that the operation names. */
-export type Scope = "observe" | "admin" | "data";
+export type AccessScope = "observe" | "admin" | "data";
 
 /** Calls `onCaughtUp` once this node has applied every write acknowledged before now, or rejects the request. */
-export type CatchUp = (call: Call, onCaughtUp: () => void) => void;
+export type AwaitCaughtUp = (call: Call, onCaughtUp: () => void) => void;
 
 /** A client that has presented a certificate of the CA that its port requires. */
 export interface CertificateHolder {
@@ -78,7 +78,7 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
   }
 
   /** Needs no permission and no leader, so that a caller can find out why its other requests fail. */
-  get identity(): Identity {
+  get identity(): CallerIdentity {
     const { backend, options } = this.#state;
     if (this.grant !== undefined) return tokenIdentity(this.grant);
     if (this.node !== "") return unrestrictedIdentity("node", this.node);
@@ -88,7 +88,7 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
   }
 
   /** Lets a protocol reject a call before it parses the rest. Optional: each operation authorizes the call itself. */
-  precheck(scope: Scope): void {
+  precheck(scope: AccessScope): void {
     if (scope === "data") this.#checkCertificate();
     else this.authorize({ kind: scope });
   }
@@ -151,12 +151,12 @@ export type { Call };
 
 export class Access {
   readonly #state: AuthState;
-  readonly #catchUp: CatchUp;
+  readonly #catchUp: AwaitCaughtUp;
   #hadTokens = false;
   /** The list that the open streams were last checked against. */
   #revokedNodes: readonly string[] | undefined;
 
-  constructor(backend: Backend, options: ServiceOptions, catchUp: CatchUp) {
+  constructor(backend: Backend, options: ServiceOptions, catchUp: AwaitCaughtUp) {
     const streams = new OpenStreams(options.clock);
     this.#state = {
       backend,

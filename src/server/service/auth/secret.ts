@@ -15,7 +15,7 @@ export function makeSecret(): string {
 }
 
 /** Whether the text contains a token's secret, which users sometimes give in place of its name. */
-export function containsSecret(text: string): boolean {
+export function containsTokenSecret(text: string): boolean {
   return secretPattern.test(text);
 }
 

@@ -11,7 +11,7 @@
  * A malformed or unauthenticated request gets none.
  */
 
-import type { Outcome } from "../../../actors/ingress/request.ts";
+import type { RequestOutcome } from "../../../actors/ingress/request.ts";
 import { type ErrorCode, errorKinds } from "../../../base/errors/codes.ts";
 import { auditedWrite, type LogFields } from "../../../base/logger.ts";
 import type { Operation } from "../../../kv/command.ts";
@@ -55,7 +55,7 @@ export class WriteAudit {
   }
 
   /** Also takes the outcomes of the reads that precede a write. */
-  onOutcome(request: ServiceRequest, outcome: Outcome): void {
+  onOutcome(request: ServiceRequest, outcome: RequestOutcome): void {
     // The leader receives a redirected write, and logs it.
     if (outcome.kind === "redirect") this.#pending.delete(request);
     else if (outcome.kind === "refused") this.onError(request, outcome.code);

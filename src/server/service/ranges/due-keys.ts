@@ -16,7 +16,7 @@ import { overdueListingsClusterVersion } from "../../../storage/format/cluster-v
 import type { Backend } from "../backend.ts";
 
 /** More overdue keys than this are a backlog. */
-export const dueKeysMax = 2048;
+export const dueKeysBacklog = 2048;
 const aheadMs = 1000;
 /** Beyond these, reading the index again usually costs less than following the history. */
 const revisionsMax = 256;
@@ -90,12 +90,12 @@ async function updated(window: Window, view: ReadView): Promise<Window | undefin
   );
   if (!isComplete || omitted.length > lookUpsMax) return undefined;
   for (const key of omitted) setExpiry(key, (await view.getAt(key, revision, () => true))?.expiresAt);
-  return keys.size > dueKeysMax ? undefined : { revision, horizon, keys };
+  return keys.size > dueKeysBacklog ? undefined : { revision, horizon, keys };
 }
 
-/** Moves the horizon to `wanted`, or as far as `dueKeysMax` allows. The window must have the view's revision. */
+/** Moves the horizon to `wanted`, or as far as `dueKeysBacklog` allows. The window must have the view's revision. */
 async function extended(window: Window, view: ReadView, wanted: number): Promise<Window> {
-  const capacity = dueKeysMax - window.keys.size;
+  const capacity = dueKeysBacklog - window.keys.size;
   const found = await view.expiringKeys({ after: window.horizon, through: wanted, limit: capacity + 1 });
   const horizon = (found[capacity]?.expiresAt ?? wanted + 1) - 1;
   const keys = new Map(window.keys);

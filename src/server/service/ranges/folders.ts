@@ -32,7 +32,7 @@ export function folderOf(key: Uint8Array, folders: Folders | undefined): Uint8Ar
 }
 
 /** The part of the range that follows the key and its folder, in the listing's order. */
-export function rangeAfter(
+export function rangeAfterFolder(
   key: Uint8Array,
   { range, order }: Pick<RangeQuery, "range" | "order">,
   folders: Folders | undefined,
@@ -103,7 +103,7 @@ export class FolderCursor implements RangeCursor {
 
   async #seekPast(folder: Uint8Array): Promise<void> {
     const passed = this.#cursor;
-    this.#cursor = this.#view.range({ ...this.#query, range: rangeAfter(folder, this.#query, this.#folders) });
+    this.#cursor = this.#view.range({ ...this.#query, range: rangeAfterFolder(folder, this.#query, this.#folders) });
     this.#openFolder = undefined;
     this.#seeks++;
     const isSample = this.#seeks >= seeksBeforeSample && Number.isInteger(Math.log2(this.#seeks));

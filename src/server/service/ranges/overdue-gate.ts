@@ -17,7 +17,7 @@ import { type ReadView, ReadViewClosedError } from "../../../kv/state-view.ts";
 import { isInRange, rangeOfPrefix, type Transaction, type TransactionOperation } from "../../../kv/transaction.ts";
 import type { Backend } from "../backend.ts";
 import { compareEnds } from "./counts.ts";
-import { type DueKeys, dueKeysMax, overdueTimeOf } from "./due-keys.ts";
+import { type DueKeys, dueKeysBacklog, overdueTimeOf } from "./due-keys.ts";
 
 const step = { rowsMax: 128, bytesMax: 128 * 1024 };
 const recipeKeys = rangeOfPrefix(Buffer.from(reservedPrefix));
@@ -73,10 +73,10 @@ export class OverdueGate {
   async #overdueKeys(reads: readonly RangeRead[], write: RangeWrite): Promise<readonly Uint8Array[]> {
     const now = Math.floor(this.#clock.now());
     const keys = await this.#find(reads, now);
-    if (keys.length <= dueKeysMax) return keys;
+    if (keys.length <= dueKeysBacklog) return keys;
     // If only this node's clock is ahead, the leader will never delete them, and a retry would fail again.
     const confirmed = (await write.confirmLeader()) ? await this.#find(reads, overdueTimeOf(this.#backend, now)) : keys;
-    if (confirmed.length > dueKeysMax) throw new BalsaError("OVERLOADED", backlogDetail);
+    if (confirmed.length > dueKeysBacklog) throw new BalsaError("OVERLOADED", backlogDetail);
     return confirmed;
   }
 
@@ -117,13 +117,13 @@ function isOfRecipes({ from, to }: KeyRange): boolean {
   return compareBytes(from, recipeKeys.from) >= 0 && compareEnds(to, recipeKeys.to) <= 0;
 }
 
-/** The expired keys that the reads would meet before their limits. Stops above `dueKeysMax`. */
+/** The expired keys that the reads would meet before their limits. Stops above `dueKeysBacklog`. */
 async function scan(view: ReadView, reads: readonly RangeRead[], time: number): Promise<readonly Uint8Array[]> {
   const expired: Uint8Array[] = [];
   for (const { range, order, limit } of reads) {
     const cursor = view.range({ range, order, revision: view.revision, values: false });
     try {
-      for (let live = 0, isDone = false; !isDone && live <= limit && expired.length <= dueKeysMax;) {
+      for (let live = 0, isDone = false; !isDone && live <= limit && expired.length <= dueKeysBacklog;) {
         const { items, done } = await cursor.next(step);
         for (const { key, expiresAt = Number.POSITIVE_INFINITY } of items) {
           if (expiresAt <= time) expired.push(key);

@@ -4,7 +4,7 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { itemOf } from "../../../kv/machine/transaction-run.ts";
+import { keyItemOf } from "../../../kv/machine/transaction-run.ts";
 import { holdsFor, type RangeCompare } from "../../../kv/ranges/compare.ts";
 import { needsValues, type Selection } from "../../../kv/ranges/selection.ts";
 import { isCompacted, isSingleKey, type RangeRead, type RangeTransaction } from "../../../kv/ranges/transaction.ts";
@@ -12,7 +12,7 @@ import type { Result } from "../../../kv/result.ts";
 import { type KeyRange, successorOf } from "../../../kv/rows/keys.ts";
 import type { KeyItem } from "../../../kv/rows/record.ts";
 import type { RangeQuery, ReadView } from "../../../kv/state-view.ts";
-import { badRequest } from "../../parse/fields.ts";
+import { invalidRequest } from "../../parse/fields.ts";
 import type { RangeCounts, SteppedView } from "./counts.ts";
 import { type Listed, PackedSelector } from "./packed-selector.ts";
 
@@ -196,13 +196,13 @@ export class Query implements SteppedView {
     this.#assertWanted();
     this.#step.rows++;
     this.#step.bytes += record?.value.length ?? 0;
-    return record === undefined ? [] : [itemOf(key, record, values)];
+    return record === undefined ? [] : [keyItemOf(key, record, values)];
   }
 
   #hold(bytes: number): void {
     const { bytesMax, reserve } = this.#dependencies;
     if (bytes > bytesMax)
-      throw badRequest(
+      throw invalidRequest(
         `the keys and values of this read exceed ${bytesMax} bytes: set a lower limit and read in pages, or read only keys`,
       );
     if (!reserve(bytes)) throw new QueryPostponedError();

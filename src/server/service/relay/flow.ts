@@ -6,7 +6,14 @@
  * behind, in the buffers of both kernels, and what piles up before a blocked thread.
  */
 
-import { type Batch, measurePiece, type Piece, type Position, piecesOf, type RelayFrame } from "./frame.ts";
+import {
+  measurePiece,
+  type Piece,
+  type RelayBatch,
+  type RelayFrame,
+  type RelayPosition,
+  splitIntoPieces,
+} from "./frame.ts";
 import { GapTimer } from "./gap-timer.ts";
 
 /** The last piece may exceed it. */
@@ -19,7 +26,7 @@ const silentTicksMin = 3;
 export interface Received {
   /** Whether subscribers get a gap before the batches. */
   readonly hasGap: boolean;
-  readonly batches: readonly Batch[];
+  readonly batches: readonly RelayBatch[];
 }
 
 export class Flow {
@@ -30,7 +37,7 @@ export class Flow {
   #sent = 0;
   #acknowledged = 0;
   /** Flow 0 until the peer's first frame. */
-  #received: Position = { flow: 0, offset: 0 };
+  #received: RelayPosition = { flow: 0, offset: 0 };
   #reportedOffset = 0;
   /** The values of a batch whose last piece has not arrived. */
   #parts: Uint8Array[] = [];
@@ -52,10 +59,10 @@ export class Flow {
     return this.#queuedBytes > queueBytesMax / 8;
   }
 
-  enqueue(batch: Batch): void {
+  enqueue(batch: RelayBatch): void {
     if (this.isSilent) return this.skip();
     if (this.#queuedBytes + batch.values.length > queueBytesMax) this.skip();
-    for (const piece of piecesOf(batch)) {
+    for (const piece of splitIntoPieces(batch)) {
       this.#queue.push(piece);
       this.#queuedBytes += measurePiece(piece);
     }
@@ -107,8 +114,8 @@ export class Flow {
   }
 
   /** Returns the batches that the pieces complete. */
-  #join(pieces: readonly Piece[]): readonly Batch[] {
-    const batches: Batch[] = [];
+  #join(pieces: readonly Piece[]): readonly RelayBatch[] {
+    const batches: RelayBatch[] = [];
     for (const piece of pieces) {
       // The start of this batch was lost.
       if (piece.before > 0 && this.#parts.length === 0) continue;

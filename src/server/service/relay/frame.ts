@@ -6,10 +6,10 @@
 import { decodeUntrusted, encodePooled } from "../../../base/cbor/codec.ts";
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../../base/cbor/well-formed.ts";
-import { byteArrayOf, listOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
+import { parseByteArray, parseListField, parseTuple, parseUint } from "../../../storage/format/field.ts";
 
 /** The messages of one request. */
-export interface Batch {
+export interface RelayBatch {
   /** The channel's key. */
   readonly key: string;
   readonly publisher: string;
@@ -22,14 +22,14 @@ export interface Batch {
 }
 
 /** A batch with a part of its values. A large batch is sent in pieces, so that a window can hold it back. */
-export interface Piece extends Batch {
+export interface Piece extends RelayBatch {
   /** The bytes of values in the batch's earlier pieces, and in its later ones. */
   readonly before: number;
   readonly rest: number;
 }
 
 /** A point in the pieces that one node sends to another. */
-export interface Position {
+export interface RelayPosition {
   /** Random. It changes when the sender restarts, or has forgotten the receiver. */
   readonly flow: number;
   /** The size of all earlier pieces, plus 1 for each loss. */
@@ -38,9 +38,9 @@ export interface Position {
 
 export interface RelayFrame {
   /** The position of the first piece. */
-  readonly start: Position;
+  readonly start: RelayPosition;
   /** The end of what the sender has received in the other direction. */
-  readonly received: Position;
+  readonly received: RelayPosition;
   /** The sender's `KeyFilter`. */
   readonly keys: Uint8Array;
   readonly pieces: readonly Piece[];
@@ -49,7 +49,7 @@ export interface RelayFrame {
 const overheadBytes = 256;
 const pieceBytesMax = 64 * 1024;
 
-export function piecesOf({ key, publisher, number, after, values }: Batch): readonly Piece[] {
+export function splitIntoPieces({ key, publisher, number, after, values }: RelayBatch): readonly Piece[] {
   const pieces: Piece[] = [];
   for (let before = 0; before < values.length; before += pieceBytesMax) {
     const part = values.subarray(before, before + pieceBytesMax);
@@ -70,25 +70,25 @@ export function encodeRelayFrame({ start, received, keys, pieces }: RelayFrame):
 
 /** Throws `CodecError`. */
 export function decodeRelayFrame(bytes: Uint8Array): RelayFrame {
-  const items = tupleOf(decodeUntrusted(bytes, defaultCodecLimits), 6, "relay frame");
+  const items = parseTuple(decodeUntrusted(bytes, defaultCodecLimits), 6, "relay frame");
   return {
-    start: { flow: uintOf(items[0], "flow"), offset: uintOf(items[1], "offset") },
-    received: { flow: uintOf(items[2], "flow"), offset: uintOf(items[3], "offset") },
-    keys: byteArrayOf(items[4], "keys"),
-    pieces: listOf(items[5], "pieces").map(pieceOf),
+    start: { flow: parseUint(items[0], "flow"), offset: parseUint(items[1], "offset") },
+    received: { flow: parseUint(items[2], "flow"), offset: parseUint(items[3], "offset") },
+    keys: parseByteArray(items[4], "keys"),
+    pieces: parseListField(items[5], "pieces").map(pieceOf),
   };
 }
 
 function pieceOf(row: unknown): Piece {
-  const [key, publisher, number, after, values, before, rest] = tupleOf(row, 7, "piece");
+  const [key, publisher, number, after, values, before, rest] = parseTuple(row, 7, "piece");
   if (typeof key !== "string" || typeof publisher !== "string") throw new CodecError("a name that is no text", 0);
   return {
     key,
     publisher,
-    number: uintOf(number, "number"),
-    after: uintOf(after, "after"),
-    values: byteArrayOf(values, "values"),
-    before: uintOf(before, "before"),
-    rest: uintOf(rest, "rest"),
+    number: parseUint(number, "number"),
+    after: parseUint(after, "after"),
+    values: parseByteArray(values, "values"),
+    before: parseUint(before, "before"),
+    rest: parseUint(rest, "rest"),
   };
 }

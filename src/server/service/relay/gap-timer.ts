@@ -9,9 +9,9 @@
  */
 
 /** A node whose state is older counts as cut off. It accepts no messages, and its clients move to another. */
-export const stateAgeMsMax = 5_000;
+export const cutOffAgeMs = 5_000;
 /** How long a peer may accept messages after its last known contact with the leader, which is checked once a tick. */
-const acceptingTicks = stateAgeMsMax / 1_000 + 2;
+const acceptingTicks = cutOffAgeMs / 1_000 + 2;
 /** The time between gaps while messages may be getting lost. It also applies if only empty frames reveal losses. */
 export const repeatTicks = 10;
 /** Once the leader has reported the peer as unhealthy for longer than it may accept messages, the gaps become rarer. */

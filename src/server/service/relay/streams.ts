@@ -6,7 +6,7 @@
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { Backlogs } from "../watch/backlogs.ts";
 import type { StreamSlots } from "../watch/stream-slots.ts";
-import type { Batch } from "./frame.ts";
+import type { RelayBatch } from "./frame.ts";
 import type { KeyFilter } from "./key-filter.ts";
 
 /** `used` lists the stream's keys that may ever have had relayed messages. */
@@ -17,7 +17,7 @@ export type RelayEvent =
       readonly replaced: readonly string[];
       readonly used: readonly string[];
     }
-  | { readonly kind: "messages"; readonly batch: Batch }
+  | { readonly kind: "messages"; readonly batch: RelayBatch }
   | { readonly kind: "gap"; readonly used: readonly string[] }
   /** The last event of a stream that another one continues. */
   | { readonly kind: "replaced" }
@@ -102,7 +102,7 @@ export class RelayStreams {
   }
 
   /** Each run of batches with the same key is one write. */
-  deliver(batches: readonly Batch[]): void {
+  deliver(batches: readonly RelayBatch[]): void {
     let events: RelayEvent[] = [];
     for (const [at, batch] of batches.entries()) {
       events.push({ kind: "messages", batch });

@@ -20,10 +20,10 @@ import { WatchFeed } from "./feed.ts";
 import { HalfClosed } from "./half-closed.ts";
 import { WatchHistory } from "./history.ts";
 import { type NeededRevision, reconnectMs, slowReaderMs } from "./needed-revision.ts";
-import { type HistoryStart, historyFloor, historyStartOf, isBelow } from "./read-changes.ts";
+import { type HistoryStart, historyFloor, historyStartOf, missesChanges } from "./read-changes.ts";
 import type { WatchSink } from "./sink.ts";
 import { StreamSlots } from "./stream-slots.ts";
-import { type WatchCounters, Watcher, type WatchOptions } from "./watcher.ts";
+import { type WatchCounters, Watcher, type WatcherOptions } from "./watcher.ts";
 
 /** A watch that was idle for this long gets a keep-alive. Checked once a second. */
 const idleMsMax = 10_000;
@@ -134,7 +134,7 @@ export class WatchHub {
    * A watch without a start position starts after everything acknowledged so far, which takes a linearizable read of
    * the revision. A watch with a start position needs no leader.
    */
-  watch(call: Call, request: WatchOptions, onWatch: OnWatch): void {
+  watch(call: Call, request: WatcherOptions, onWatch: OnWatch): void {
     assert(
       request.ranges.length > 0 && request.ranges.every(({ key, range }) => key === null || isInRange(key, range)),
       "there are ranges to authorize, and each contains its key",
@@ -147,14 +147,14 @@ export class WatchHub {
     this.#dispatcher.wait(call, barrier, timeoutMs, () => this.#accept(call, request, onWatch));
   }
 
-  #accept(call: Call, request: WatchOptions, onWatch: OnWatch): void {
+  #accept(call: Call, request: WatcherOptions, onWatch: OnWatch): void {
     const { backend, options } = this.#dispatcher;
     this.#dispatcher.assertOpen();
     this.#check(call, request);
     ageOf(backend, request.maxAgeMs);
     const { revision, floor } = this.#bounds(historyStartOf(request));
     const after = request.after ?? afterRevision(revision);
-    if (isBelow(after, floor)) {
+    if (missesChanges(after, floor)) {
       const detail = `changes are kept from revision ${floor} on; list the keys again, then watch from there`;
       throw new StateError("COMPACTED", detail, revision);
     }
@@ -164,7 +164,7 @@ export class WatchHub {
   }
 
   /** Checks the permission, then the capacity. */
-  #check(call: Call, request: WatchOptions): void {
+  #check(call: Call, request: WatcherOptions): void {
     const { ranges } = request;
     for (const { range } of ranges) call.authorize({ kind: "read", range });
     if (isStale(request)) call.requireCurrent();
@@ -249,12 +249,12 @@ export class WatchHub {
   }
 }
 
-function isStale({ stale, after }: WatchOptions): boolean {
+function isStale({ stale, after }: WatcherOptions): boolean {
   return stale ?? after !== null;
 }
 
 /** A single range is free, since the number of watches limits those. */
-function rangeBytesOf(ranges: WatchOptions["ranges"]): number {
+function rangeBytesOf(ranges: WatcherOptions["ranges"]): number {
   if (ranges.length === 1) return 0;
   return ranges.reduce((sum, { range }) => sum + rangeOverheadBytes + range.from.length + (range.to?.length ?? 0), 0);
 }

@@ -16,7 +16,7 @@ import {
   ReadViewClosedError,
 } from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
-import { isRevisionEnd, type WatchOptions } from "./watcher.ts";
+import { isRevisionEnd, type WatcherOptions } from "./watcher.ts";
 
 type FoundChanges = { readonly kind: "changes" } & ChangesRead;
 
@@ -29,7 +29,7 @@ export type WatchRead = FoundChanges | { readonly kind: "compacted" } | { readon
  */
 export type HistoryStart = "stored" | "atCompacted" | "afterCompacted";
 
-export function historyStartOf({ includesCompacted }: WatchOptions): HistoryStart {
+export function historyStartOf({ includesCompacted }: WatcherOptions): HistoryStart {
   return includesCompacted === true ? "atCompacted" : "afterCompacted";
 }
 
@@ -49,7 +49,7 @@ export async function readAfter(
   try {
     readView = backend.view()?.readView();
     if (readView === undefined) return { kind: "replaced" };
-    if (isBelow(query.after, historyFloor(readView, start))) return { kind: "compacted" };
+    if (missesChanges(query.after, historyFloor(readView, start))) return { kind: "compacted" };
     return { kind: "changes", ...(await readView.changes(query)) };
   } catch (error) {
     if (error instanceof ReadViewClosedError) return { kind: "replaced" };
@@ -81,6 +81,6 @@ export function readReported(
  * Whether changes after the position are missing if only those above `revision` remain. For a position within a
  * revision, the rest of that revision counts.
  */
-export function isBelow(after: ChangesQuery["after"], revision: number): boolean {
+export function missesChanges(after: ChangesQuery["after"], revision: number): boolean {
   return (isRevisionEnd(after) ? after.revision : after.revision - 1) < revision;
 }

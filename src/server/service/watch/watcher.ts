@@ -14,7 +14,7 @@ export interface WatchedRange {
   readonly key: Uint8Array | null;
 }
 
-export interface WatchOptions {
+export interface WatcherOptions {
   /** At least one. A change in several of them is sent once. */
   readonly ranges: readonly WatchedRange[];
   /** The watch starts after this position; null to start at the current revision. */
@@ -49,7 +49,7 @@ const chunkBytes = 64 * 1024;
  * change is held back until it is known whether another of the same revision follows, because its id depends on that.
  */
 export class Watcher {
-  readonly options: WatchOptions;
+  readonly options: WatcherOptions;
   readonly #sink: WatchSink;
   readonly #clock: Clock;
   readonly #backlogs: Backlogs;
@@ -67,7 +67,7 @@ export class Watcher {
   wroteAtMs: number;
 
   constructor(
-    options: WatchOptions,
+    options: WatcherOptions,
     after: ChangePosition,
     sink: WatchSink,
     backlogs: Backlogs,

@@ -6,7 +6,7 @@
 import { addTerm, type TermRuns, truncateTerms } from "../../../raft/log/term-runs.ts";
 import type { HardState } from "../../../raft/types.ts";
 import { type ChainLink, firstLink, type Run } from "../record.ts";
-import { type Address, RecordAddresses } from "../record-addresses.ts";
+import { type RecordAddress, RecordAddresses } from "../record-addresses.ts";
 import type { LogStart } from "./segment.ts";
 
 /** Changed only by the write in flight. Invariant: start ≤ last. */
@@ -35,7 +35,7 @@ export function emptyAfter(link: ChainLink): Pick<LogImage, "last" | "terms" | "
 }
 
 /** Adds a record to the end of the log. */
-export function addRecord(image: LogImage, { firstIndex, entries, link }: Run, address: Address): void {
+export function addRecord(image: LogImage, { firstIndex, entries, link }: Run, address: RecordAddress): void {
   for (const [offset, [term]] of entries.entries()) addTerm(image.terms, { index: firstIndex + offset, term });
   image.addresses.append(link.index, address);
   image.last = link;

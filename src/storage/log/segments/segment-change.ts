@@ -17,7 +17,7 @@ import { type ChainLink, firstLink, linkOf, openRecord, type Run, sealRecord, sp
 import { addRecord, initialImage, type LogImage, truncateAfter } from "./log-image.ts";
 import type { LogStart } from "./segment.ts";
 import type { SegmentSet } from "./segment-set.ts";
-import type { Change } from "./segment-writer.ts";
+import type { SegmentWriteChange } from "./segment-writer.ts";
 
 type Append = LogOperation & { readonly kind: "append" };
 
@@ -62,7 +62,7 @@ export class SegmentChange {
   }
 
   /** The combined change of all operations; null if they change nothing. */
-  finish(): Change | null {
+  finish(): SegmentWriteChange | null {
     const { hardState, start } = this.#image;
     const before = this.#hardStateBefore;
     const isSameState = hardState.currentTerm === before.currentTerm && hardState.votedFor === before.votedFor;

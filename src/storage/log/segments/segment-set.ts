@@ -16,7 +16,7 @@ import {
   openRecord,
   type Run,
 } from "../record.ts";
-import type { Address } from "../record-addresses.ts";
+import type { RecordAddress } from "../record-addresses.ts";
 import type { LogImage } from "./log-image.ts";
 import { lengthBytes } from "./segment.ts";
 
@@ -28,7 +28,7 @@ export interface Segment {
   /** The file's size. */
   readonly size: number;
   /** The address of its first byte. */
-  readonly address: Address;
+  readonly address: RecordAddress;
   /** The offset after its last write. */
   end: number;
   /** The last entry before this segment. Once the log starts there or later, all earlier segments are obsolete. */
@@ -46,7 +46,7 @@ export function segmentName(number: number): string {
 }
 
 /** Null if the name is not that of a segment. */
-export function segmentNumberOf(name: string): number | null {
+export function parseSegmentNumber(name: string): number | null {
   const digits = namePattern.exec(name)?.groups?.["number"];
   return digits === undefined ? null : Number(digits);
 }
@@ -70,12 +70,12 @@ export class SegmentSet {
   }
 
   /** The address after the last write. */
-  get endAddress(): Address {
+  get endAddress(): RecordAddress {
     return this.last === null ? 0 : this.last.address + this.last.end;
   }
 
   /** Reads the record at the address. Checks only its length, version and first index. */
-  record(first: LogIndex, address: Address, window: FileWindow = this.#singleWindow()): Buffer {
+  record(first: LogIndex, address: RecordAddress, window: FileWindow = this.#singleWindow()): Buffer {
     const segment = this.segments.findLast((one) => one.address <= address);
     assert(segment !== undefined, "a record lies in a segment");
     const name = segmentName(segment.number);
@@ -98,7 +98,7 @@ export class SegmentSet {
   }
 
   /** The chain hash of the record at the address. The next record verifies it. */
-  chainHashAt(first: LogIndex, address: Address): Uint8Array {
+  chainHashAt(first: LogIndex, address: RecordAddress): Uint8Array {
     return chainHashOf(this.record(first, address));
   }
 

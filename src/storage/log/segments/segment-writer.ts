@@ -13,7 +13,7 @@
 
 import type { HardState } from "../../../raft/types.ts";
 import type { ChainLink } from "../record.ts";
-import type { Address } from "../record-addresses.ts";
+import type { RecordAddress } from "../record-addresses.ts";
 import { encodeSegmentHead, type LogStart, newMarker, sealWrite, type WriteMetadata } from "./segment.ts";
 import { type Segment, type SegmentSet, segmentName } from "./segment-set.ts";
 
@@ -29,7 +29,7 @@ export interface SegmentSizes {
 export const segmentSizes: SegmentSizes = { firstBytes: 1024 * 1024, bytesMax: 16 * 1024 * 1024 };
 
 /** All that one write changes. */
-export interface Change {
+export interface SegmentWriteChange {
   readonly metadata: WriteMetadata;
   readonly records: readonly Buffer[];
   /** The log's term, vote and start after the write. */
@@ -69,7 +69,7 @@ export class SegmentWriter {
   }
 
   /** Returns the address of each record. Durable when it resolves. */
-  async write(change: Change): Promise<readonly Address[]> {
+  async write(change: SegmentWriteChange): Promise<readonly RecordAddress[]> {
     const { last, files } = this.#set;
     if (last === null || this.#isClosed || change.isReset) return this.#writeIntoNext(change);
     const { bytes, offsets } = sealWrite(last.marker, last.end, change.metadata, change.records);
@@ -88,7 +88,7 @@ export class SegmentWriter {
     await this.#spare?.isCreated;
   }
 
-  async #writeIntoNext({ records, hardState, start, after }: Change): Promise<readonly Address[]> {
+  async #writeIntoNext({ records, hardState, start, after }: SegmentWriteChange): Promise<readonly RecordAddress[]> {
     const { last, files, segments, endAddress: address } = this.#set;
     const marker = newMarker();
     const head = encodeSegmentHead({ marker, hardState, start, after, previousEnd: last?.end ?? 0 });

@@ -13,7 +13,7 @@
 import { assert } from "../../../base/errors/assert.ts";
 import { DamageError } from "../../../base/errors/balsa-error.ts";
 import type { NodeIdentity } from "../../directory/data-directory.ts";
-import { decodeSlot, encodeSlot, type Mark, type Slot, slotBytes } from "./mark.ts";
+import { decodeSlot, encodeSlot, type Mark, slotBytes, type WatermarkSlot } from "./mark.ts";
 import type { SlotFile } from "./slot-file.ts";
 
 const slotCount = 3;
@@ -120,7 +120,7 @@ export class Watermark {
     }
   }
 
-  #nextSlot(mark: Mark): Slot {
+  #nextSlot(mark: Mark): WatermarkSlot {
     this.#mark = mark;
     this.#sequence += 1;
     return { sequence: this.#sequence, mark, identity: this.#options.identity };

@@ -42,7 +42,7 @@ export interface RunKey {
 }
 
 /** At each revision from `since` to `through`, no key exists in [from, to) other than `keys`, which are ascending. */
-export interface Run {
+export interface DeletedRun {
   readonly from: string;
   to: string;
   since: number;
@@ -62,7 +62,7 @@ export interface Flip {
 export class DeletedRuns {
   readonly limits: RunLimits;
   /** With their sizes; the most recently used last. They may overlap. */
-  readonly #runs = new Map<Run, number>();
+  readonly #runs = new Map<DeletedRun, number>();
   #bytes = 0;
 
   constructor(limits: RunLimits = runLimits) {
@@ -74,21 +74,21 @@ export class DeletedRuns {
     return this.#bytes;
   }
 
-  overlapping(from: string, to: string): Run[] {
-    const found: Run[] = [];
+  overlapping(from: string, to: string): DeletedRun[] {
+    const found: DeletedRun[] = [];
     for (const run of this.#runs.keys()) if (run.from < to && from < run.to) found.push(run);
     return found;
   }
 
   /** Replaces the older runs within it. */
-  add(run: Run): void {
+  add(run: DeletedRun): void {
     for (const other of this.overlapping(run.from, run.to))
       if (run.from <= other.from && other.to <= run.to && other.through <= run.through) this.#remove(other);
     this.#measure(run);
     this.#evict();
   }
 
-  markUsed(run: Run): void {
+  markUsed(run: DeletedRun): void {
     const bytes = this.#runs.get(run);
     if (bytes === undefined) return;
     this.#runs.delete(run);
@@ -106,15 +106,15 @@ export class DeletedRuns {
     for (const run of this.#runs.keys()) {
       if (run.through < after || run.through >= through) continue;
       run.through = through;
-      const first = positionOf(changed, run.from);
+      const first = firstNotBelow(changed, run.from);
       if ((changed[first]?.name ?? run.to) >= run.to) continue;
-      this.#addKeys(run, changed.slice(first, positionOf(changed, run.to)));
+      this.#addKeys(run, changed.slice(first, firstNotBelow(changed, run.to)));
       this.#measure(run);
     }
     this.#evict();
   }
 
-  #addKeys(run: Run, changed: readonly RunKey[]): void {
+  #addKeys(run: DeletedRun, changed: readonly RunKey[]): void {
     const keysMax = 2 * this.limits.keysMax;
     let keys = merged(run.keys, changed);
     for (const { goneAt } of changed) if (goneAt !== Infinity) run.rows++;
@@ -126,7 +126,7 @@ export class DeletedRuns {
     run.keys = keys.slice(0, keysMax);
   }
 
-  #measure(run: Run): void {
+  #measure(run: DeletedRun): void {
     const bytes = run.keys.reduce(
       (sum, { name }) => sum + name.length + keyOverheadBytes,
       run.from.length + run.to.length,
@@ -135,7 +135,7 @@ export class DeletedRuns {
     this.#runs.set(run, bytes);
   }
 
-  #remove(run: Run): void {
+  #remove(run: DeletedRun): void {
     this.#bytes -= this.#runs.get(run) ?? 0;
     this.#runs.delete(run);
   }
@@ -149,7 +149,7 @@ export class DeletedRuns {
 }
 
 /** The run at an earlier revision. `flips` are all those above that revision and up to the run's `since`, in order. */
-export function rewound(run: Run, revision: number, flips: readonly Flip[]): Run {
+export function rewound(run: DeletedRun, revision: number, flips: readonly Flip[]): DeletedRun {
   const first = new Map<string, RunKey>();
   for (const { name, exists } of flips)
     if (run.from <= name && name < run.to && !first.has(name))
@@ -158,7 +158,7 @@ export function rewound(run: Run, revision: number, flips: readonly Flip[]): Run
 }
 
 /** The position of the first key that is not below `name`. */
-export function positionOf(keys: readonly RunKey[], name: string): number {
+export function firstNotBelow(keys: readonly RunKey[], name: string): number {
   return countBefore(keys, (key) => key.name < name);
 }
 

@@ -31,7 +31,7 @@ import {
 } from "../../../kv/rows/keys.ts";
 import { type CurrentRecord, decodeRecord, RecordFormatError } from "../../../kv/rows/record.ts";
 import type { Scan } from "../../../kv/rows/row.ts";
-import type { PastChange } from "../../../kv/state-view.ts";
+import type { PastKeyChange } from "../../../kv/state-view.ts";
 import type { RowCursor, RowView } from "../state-storage.ts";
 import { readRow, withRows } from "./point-reads.ts";
 
@@ -122,7 +122,7 @@ export class HistoryReader {
   }
 
   /** The key's change at exactly this revision; undefined if the history has none. Throws `RecordFormatError`. */
-  async changeAt(key: Uint8Array, revision: number): Promise<PastChange | undefined> {
+  async changeAt(key: Uint8Array, revision: number): Promise<PastKeyChange | undefined> {
     const found = await this.#find(key, revision, (change) => change.revision === revision);
     if (found === undefined) return undefined;
     const { ordinal, after, before } = await this.decode(found.change);

@@ -17,7 +17,7 @@ import type { Scan } from "../../../kv/rows/row.ts";
 import type { Row, RowCursor, RowView } from "../state-storage.ts";
 import { verified, verifiedSync } from "../verify/verified.ts";
 import { readFlips } from "./changes-reader.ts";
-import { type DeletedRuns, positionOf, type Run, type RunKey, rewound } from "./deleted-runs.ts";
+import { type DeletedRun, type DeletedRuns, firstNotBelow, type RunKey, rewound } from "./deleted-runs.ts";
 import type { HistoryReader } from "./history-reader.ts";
 
 /** The most tombstones that one call passes, roughly. */
@@ -44,7 +44,7 @@ interface OpenRun {
   readonly start: string;
   readonly keys: RunKey[];
   /** The known runs in which the scan has jumped. */
-  readonly jumped: Set<Run>;
+  readonly jumped: Set<DeletedRun>;
   /** The tombstones that no known run covers. */
   newRows: number;
   /** Those, and the tombstones of `jumped`. */
@@ -59,9 +59,9 @@ export class KeyCursor implements RowCursor {
   readonly #scan: Scan;
   readonly #revision: number;
   readonly #isAscending: boolean;
-  readonly #known: readonly Run[];
+  readonly #known: readonly DeletedRun[];
   /** Known runs as of the revision; null if that costs more than to read their rows. */
-  readonly #checked = new Map<Run, Run | null>();
+  readonly #checked = new Map<DeletedRun, DeletedRun | null>();
   /** Null before the first read, and after a jump. */
   #cursor: RowCursor | null = null;
   #isAtEnd = false;
@@ -169,10 +169,11 @@ export class KeyCursor implements RowCursor {
   }
 
   /** A run at the position that holds for the revision. */
-  async #runHere(): Promise<Run | null> {
+  async #runHere(): Promise<DeletedRun | null> {
     const at = this.#position;
-    const isHere = ({ from, to }: Run): boolean => (this.#isAscending ? from <= at && at < to : from < at && at <= to);
-    let nearest: Run | undefined;
+    const isHere = ({ from, to }: DeletedRun): boolean =>
+      this.#isAscending ? from <= at && at < to : from < at && at <= to;
+    let nearest: DeletedRun | undefined;
     for (const run of this.#known)
       if (isHere(run) && (nearest === undefined || this.#distanceOf(run) <= this.#distanceOf(nearest))) nearest = run;
     if (nearest === undefined) return null;
@@ -182,7 +183,7 @@ export class KeyCursor implements RowCursor {
   }
 
   /** The number of revisions that must be checked. Infinity if this view lacks their history. */
-  #distanceOf({ since, through }: Run): number {
+  #distanceOf({ since, through }: DeletedRun): number {
     const { revision, historyFrom } = this.#source.meta;
     if (this.#revision < since) return since <= revision ? since - this.#revision : Infinity;
     if (this.#revision > through) return through >= historyFrom ? this.#revision - through : Infinity;
@@ -190,7 +191,7 @@ export class KeyCursor implements RowCursor {
   }
 
   /** Returns a copy, because other scans change the shared run. */
-  async #check(shared: Run): Promise<Run | null> {
+  async #check(shared: DeletedRun): Promise<DeletedRun | null> {
     const { history, meta, runs } = this.#source;
     const revision = this.#revision;
     const run = { ...shared };
@@ -208,12 +209,12 @@ export class KeyCursor implements RowCursor {
   }
 
   /** Moves to the next key of the run that may exist, or else to its end. */
-  async #jump(run: Run): Promise<void> {
+  async #jump(run: DeletedRun): Promise<void> {
     const open = this.#open ?? this.#openRun(this.#position);
     if (!open.jumped.has(run)) open.rows += run.rows;
     open.jumped.add(run);
     const step = this.#isAscending ? 1 : -1;
-    let at = positionOf(run.keys, this.#position) - Number(!this.#isAscending);
+    let at = firstNotBelow(run.keys, this.#position) - Number(!this.#isAscending);
     while ((run.keys[at]?.goneAt ?? Infinity) <= this.#revision) at += step;
     const name = run.keys[at]?.name;
     const target = this.#isAscending ? (name ?? run.to) : (name?.concat("\0") ?? run.from);

@@ -5,7 +5,7 @@
  */
 
 import { crc32 } from "node:zlib";
-import { itemOf } from "../../../kv/machine/transaction-run.ts";
+import { keyItemOf } from "../../../kv/machine/transaction-run.ts";
 import { isExpiredBy } from "../../../kv/rows/expiry-row.ts";
 import { currentScan, keyOfCurrent } from "../../../kv/rows/keys.ts";
 import { exchangeHash } from "../../../kv/rows/meta.ts";
@@ -84,7 +84,7 @@ export class RangeReader implements RecordCursor {
       this.#expiredRows++;
       return;
     }
-    items.push(itemOf(key, record, this.#query.values));
+    items.push(keyItemOf(key, record, this.#query.values));
     this.hashSum = exchangeHash(this.hashSum, 0, record.hash);
   }
 

@@ -7,7 +7,7 @@
  */
 
 import { hasFreeDescriptors } from "../../../base/async/lazy-import.ts";
-import { diskSpaceOf, isDiskFull } from "../../disk/disk-space.ts";
+import { isDiskFull, measureDiskSpace } from "../../disk/disk-space.ts";
 import type { ReclaimResult } from "../space-reclaimer.ts";
 import type { ValueFile } from "./value-files.ts";
 import type { ValueStorage } from "./value-storage.ts";
@@ -43,7 +43,7 @@ export interface CollectorOptions {
   limits(): CollectionLimits;
   /** Reports a disk failure. */
   fail(cause: unknown): void;
-  readonly spaceOf?: typeof diskSpaceOf;
+  readonly spaceOf?: typeof measureDiskSpace;
 }
 
 export class ValueCollector {
@@ -97,7 +97,7 @@ export class ValueCollector {
 
   /** False if the disk lacks the space. A move leaves as much free as it takes, for the log and LevelDB. */
   async #evacuate(file: ValueFile): Promise<boolean> {
-    const space = await (this.#options.spaceOf ?? diskSpaceOf)(this.#storage.directory);
+    const space = await (this.#options.spaceOf ?? measureDiskSpace)(this.#storage.directory);
     if (space !== null && space.availableBytes < 2 * file.liveBytes) return false;
     try {
       await this.#storage.evacuate(file, () => this.#isClosed);

@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { Connection } from "../../../../src/server/http/connection/connection.ts";
+import { HttpConnection } from "../../../../src/server/http/connection/connection.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { exchangeRaw, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { describeEachMode } from "../../../support/server/connection-modes.ts";
@@ -298,7 +298,7 @@ describe("http: the idle time of a connection", () => {
   it("is measured from the end of the TLS handshake, not from its start", () => {
     const clock = useFakeClock();
     const options = { pipelinedMax: 1, onReady: () => undefined };
-    const connection = new Connection(new Socket(), options);
+    const connection = new HttpConnection(new Socket(), options);
     clock.tick(300);
     expect(connection.idleMs(performance.now())).to.equal(300);
     connection.open(new Socket());

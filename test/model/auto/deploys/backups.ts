@@ -6,12 +6,12 @@
 import { type AttemptInput, firstAttempts, silenceMsOf, stepAttempts } from "../../../../src/auto/backups/attempts.ts";
 import { checkBackups } from "../../../../src/auto/backups/check-options.ts";
 import { condensedListing } from "../../../../src/auto/backups/history/condense.ts";
-import type { Listing } from "../../../../src/auto/backups/history/listing.ts";
+import type { BackupListing } from "../../../../src/auto/backups/history/listing.ts";
 import { stoppingKeepAliveMs, stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
 import { otherSecretFailure } from "../../../../src/auto/backups/messages.ts";
 import { type FinalMarkers, markersBefore } from "../../../../src/auto/backups/starting.ts";
 import type { BackupsConfig, BackupsInput, StoreEffect } from "../../../../src/auto/backups/state.ts";
-import { type BackupFacts, formatBackupName, seriesOf, tagOf } from "../../../../src/auto/decide/backup-name.ts";
+import { type BackupFacts, formatBackupName, seriesOf, shortHash } from "../../../../src/auto/decide/backup-name.ts";
 import type { LogPosition } from "../../../../src/auto/decide/types.ts";
 import { type FinalOutcome, msUntilKill, type StopTime } from "../../../../src/auto/hand-over/ending.ts";
 import { type ChangesHost, fold, ship } from "./changes.ts";
@@ -191,7 +191,7 @@ export class SimBackups {
     if (core === null || record?.stage.kind !== "settled") return "none";
     if (![...core.disk.configuration.voters, ...core.lastConfiguration.voters].includes(core.id)) return "none";
     if (core.clusterId !== record.stage.clusterId) return "failed";
-    const final = { node: tagOf(core.id), voters: core.lastConfiguration.voters.map(tagOf) };
+    const final = { node: shortHash(core.id), voters: core.lastConfiguration.voters.map(shortHash) };
     const facts = { ...this.#lineage, ...core.storedEnd, timeMs: this.wallMs, final };
     const contents = this.#contents(core, this.#world.cores.writesOf(core, "logged"), core.id);
     const file = { name: formatBackupName(this.config.series, facts), contents };
@@ -232,7 +232,7 @@ export class SimBackups {
   }
 
   /** A short run gathers few files, so far fewer than usual are shown. */
-  #listingOf(names: readonly string[]): Listing {
+  #listingOf(names: readonly string[]): BackupListing {
     const limit = this.#destination.store.plan.ignoresDeletions && { supersededMax: 3 };
     for (const work = condensedListing(names, { ...this.config, ...limit }); ;) {
       const slice = work.next();

@@ -5,7 +5,7 @@
  */
 
 import type { Election } from "../../../../src/auto/backups/state.ts";
-import { type LogPosition, type NodeIdentity } from "../../../../src/auto/decide/types.ts";
+import { type LogPosition, type NodeIncarnation } from "../../../../src/auto/decide/types.ts";
 import { entryBeforeLastTerm, lastTermOf } from "../../../../src/raft/log/term-runs.ts";
 import { applyChange } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
@@ -83,7 +83,7 @@ export class Cores {
 
   /** The core is stopped until `start`. */
   create(
-    { nodeId, incarnation }: NodeIdentity,
+    { nodeId, incarnation }: NodeIncarnation,
     clusterId: string,
     standbysMax: number,
     founding: Parameters<typeof found>[1] | null,
@@ -105,7 +105,7 @@ export class Cores {
 
   /** A first voter of a cluster that starts from a snapshot with these writes. */
   createFrom(
-    identity: NodeIdentity,
+    identity: NodeIncarnation,
     clusterId: string,
     standbysMax: number,
     configuration: Configuration,

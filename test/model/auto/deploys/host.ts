@@ -12,13 +12,13 @@ import type { FinalOutcome } from "../../../../src/auto/hand-over/ending.ts";
 import { isSuspended, leaveLimitsAt, needsBackup, requestsMsMaxAt } from "../../../../src/auto/hand-over/stop.ts";
 import { finalMarkers } from "../../../../src/auto/loop/backups.ts";
 import { mayVote, slowestBackupMs } from "../../../../src/auto/loop/closing.ts";
-import type { Effect, FinishedTask, Input, Task } from "../../../../src/auto/loop/effects.ts";
+import type { FinishedTask, LoopEffect, LoopInput, LoopTask } from "../../../../src/auto/loop/effects.ts";
 import { stepExit } from "../../../../src/auto/loop/exiting.ts";
 import { type LeaveOutcome, type LogEffect, removalMs } from "../../../../src/auto/loop/leaving.ts";
 import { newList } from "../../../../src/auto/loop/list.ts";
 import { newPollBook } from "../../../../src/auto/loop/poll-book.ts";
 import { observationPauseMsOf } from "../../../../src/auto/loop/resting.ts";
-import { type Context, type LoopState, newLoop } from "../../../../src/auto/loop/state.ts";
+import { type LoopContext, type LoopState, newLoop } from "../../../../src/auto/loop/state.ts";
 import { stepLoop } from "../../../../src/auto/loop/step.ts";
 import {
   currentPolls,
@@ -76,7 +76,7 @@ export class Host {
   #untilClose: Sender;
   #blockedUntilMs = 0;
   /** The inputs that wait for the blocked event loop. */
-  readonly #queued: Input[] = [];
+  readonly #queued: LoopInput[] = [];
   #seenRejections = 0;
   #network: Network;
   /** Null unless the node runs. */
@@ -90,7 +90,7 @@ export class Host {
   #observeAtMs = 0;
   #isWoken = false;
   /** The inputs that have arrived during a pause; null unless the process is paused. */
-  #deferred: Input[] | null = null;
+  #deferred: LoopInput[] | null = null;
 
   constructor(world: World, setup: HostSetup) {
     this.#world = world;
@@ -263,7 +263,7 @@ export class Host {
   }
 
   /** Without `unusedId`, it draws one, which changes all later draws of the seed. */
-  step(input: Input, unusedId?: string): void {
+  step(input: LoopInput, unusedId?: string): void {
     if (this.isBlocked) return void this.#queued.push(input);
     const isResult = input.kind === "finished" || input.kind === "backups";
     if (isResult && !this.isPaused && this.#world.pausesBefore?.(this.#disk, input)) this.pause();
@@ -336,7 +336,7 @@ export class Host {
     return this.#report?.value ?? null;
   }
 
-  #context(unusedId = randomId(this.#world.random)): Context {
+  #context(unusedId = randomId(this.#world.random)): LoopContext {
     const { nowMs, cores } = this.#world;
     const { core } = this;
     const progress = core && {
@@ -358,7 +358,7 @@ export class Host {
     return true;
   }
 
-  #perform(effect: Effect): void {
+  #perform(effect: LoopEffect): void {
     switch (effect.kind) {
       case "task":
         this.#work = this.#finish(effect.task);
@@ -390,7 +390,7 @@ export class Host {
     }
   }
 
-  *#finish(task: Task): Work<void> {
+  *#finish(task: LoopTask): Work<void> {
     try {
       this.step({ kind: "finished", task: yield* this.#run(task) });
     } catch (error) {
@@ -399,7 +399,7 @@ export class Host {
     }
   }
 
-  *#run(task: Task): Work<FinishedTask> {
+  *#run(task: LoopTask): Work<FinishedTask> {
     const disk = this.#disk;
     switch (task.kind) {
       case "loadNode":
@@ -454,7 +454,7 @@ export class Host {
   }
 
   /** Returns whether the node's files were written from a backup. */
-  *#prepare({ founding, identity }: Extract<Task, { kind: "prepareFounding" }>): Work<boolean> {
+  *#prepare({ founding, identity }: Extract<LoopTask, { kind: "prepareFounding" }>): Work<boolean> {
     const restore = founding.lineage?.restore;
     if (restore === undefined || this.#backups === null) return false;
     const backup = restore.backup === null ? null : yield* this.#backups.downloaded(restore.backup);

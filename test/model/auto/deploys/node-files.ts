@@ -4,9 +4,9 @@
  */
 
 import { isMajority } from "../../../../src/auto/backups/replacing.ts";
-import { parseBackupName, tagOf } from "../../../../src/auto/decide/backup-name.ts";
-import type { Founding, NodeIdentity, Restore } from "../../../../src/auto/decide/types.ts";
-import type { Task } from "../../../../src/auto/loop/effects.ts";
+import { parseBackupName, shortHash } from "../../../../src/auto/decide/backup-name.ts";
+import type { FoundingProposal, NodeIncarnation, Restore } from "../../../../src/auto/decide/types.ts";
+import type { LoopTask } from "../../../../src/auto/loop/effects.ts";
 import type { Creation, NodeState } from "../../../../src/auto/loop/node.ts";
 import { type Configuration, emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
 import type { Core } from "./cores.ts";
@@ -24,7 +24,7 @@ export function createEmpty({ cores, plan }: World, node: NodeState, { incarnati
 /** Tells the witness. `source` is null for a cluster that starts empty. */
 export function noteFounding(
   world: World,
-  { clusterId }: Founding,
+  { clusterId }: FoundingProposal,
   restore: Restore,
   source: StoredBackup | null,
 ): void {
@@ -33,7 +33,12 @@ export function noteFounding(
   world.backups?.witness.created(world, { clusterId, source, decidedAtMs, isRecovery: false });
 }
 
-export function createRestored(world: World, founding: Founding, identity: NodeIdentity, backup: StoredBackup): Core {
+export function createRestored(
+  world: World,
+  founding: FoundingProposal,
+  identity: NodeIncarnation,
+  backup: StoredBackup,
+): Core {
   const { clusterId, expect, dropAfterMs } = founding;
   const members = founding.voters.map(({ nodeId, httpAddr, raftAddr, incarnation }): [string, Member] => [
     nodeId,
@@ -76,11 +81,11 @@ export function* convert(
   disk: Disk,
   files: Core,
   addresses: Parameters<typeof createRecovered>[2],
-  { backup, automatic }: Extract<Task, { kind: "replaceCluster" }>,
+  { backup, automatic }: Extract<LoopTask, { kind: "replaceCluster" }>,
 ): Work<string | null> {
   if (automatic !== undefined) {
     yield* pause(world, world.plan.nodeStartMs);
-    const voters = files.lastConfiguration.voters.map(tagOf);
+    const voters = files.lastConfiguration.voters.map(shortHash);
     if (backup === null && !isMajority(automatic.stopped, voters)) return "the log names other voters";
   }
   if (backup !== null && disk.download?.name !== backup.name) throw new Error("nothing was fetched");

@@ -5,7 +5,7 @@
 
 import type { Random } from "../../../../scripts/stage/random.ts";
 import type { InstanceRecord, InstanceStatus } from "../../../../src/auto/decide/types.ts";
-import type { Input } from "../../../../src/auto/loop/effects.ts";
+import type { LoopInput } from "../../../../src/auto/loop/effects.ts";
 import type { Core, Cores } from "./cores.ts";
 import type { Plan } from "./plan.ts";
 import type { Contents, Store, StoredBackup } from "./store.ts";
@@ -123,7 +123,7 @@ export interface World {
   readonly counts: { copies: number; displacements: number };
   readonly log: (line: string) => void;
   /** Whether the process on this disk pauses before it learns the result of a task or of a request to the store. */
-  pausesBefore?: ((disk: Disk, input: Input) => boolean) | undefined;
+  pausesBefore?: ((disk: Disk, input: LoopInput) => boolean) | undefined;
 }
 
 /** The list that a process reads now. Its DNS cache expires at times that `phase` shifts. */

@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "../../../../scripts/stage/random.ts";
-import { choiceMarker, dismissalMarker, readHistory } from "../../../../src/auto/backups/history/history.ts";
+import { choiceMarker, dismissalMarker, parseBackupHistory } from "../../../../src/auto/backups/history/history.ts";
 import { sortListing } from "../../../../src/auto/backups/history/listing.ts";
 import { parseBackupName, seriesOf } from "../../../../src/auto/decide/backup-name.ts";
 import { holdsNoData } from "../../../../src/auto/decide/forgetting.ts";
@@ -92,7 +92,7 @@ export class Operator {
     // At any level, a line that the operator acts on has named the cluster that loses.
     this.#ledger.warnings.add(advice);
     const { names } = sortListing([...this.#store.files.keys()], "app", false);
-    this.#store.add(choiceMarker(seriesOf("app"), readHistory(names), clusterId), null);
+    this.#store.add(choiceMarker(seriesOf("app"), parseBackupHistory(names), clusterId), null);
     const cluster = this.#ledger.clusters.get(clusterId);
     if (cluster !== undefined) cluster.rankedAtMs = world.nowMs;
     this.#ledger.hasForked = true;

@@ -4,7 +4,7 @@
  */
 
 import { isMajority } from "../../../../src/auto/backups/replacing.ts";
-import type { Input } from "../../../../src/auto/loop/effects.ts";
+import type { LoopInput } from "../../../../src/auto/loop/effects.ts";
 import type { Ending } from "../deploys/plan.ts";
 import type { SimProcess } from "../deploys/process.ts";
 import type { Disk, Work } from "../deploys/world.ts";
@@ -111,7 +111,7 @@ export class LateDeploy {
     const { production, random } = this.stage;
     const needsClaim = this.claimStep !== undefined || random.below(2) === 0;
     let steps = this.claimStep ?? random.below(needsClaim ? 10 : 14 * production.running.length);
-    const counts = (disk: Disk, input: Input): boolean => {
+    const counts = (disk: Disk, input: LoopInput): boolean => {
       const { state } = production.running.find((process) => process.disk === disk)?.instance ?? {};
       if (state === undefined) return false;
       const { stage, id } = state.record;

@@ -3,7 +3,7 @@
  * Derives from the commits how each attempt has ended, and compares that with the outcomes of its calls.
  */
 
-import { isDelayed, timeOf } from "../../../../src/base/queue-format.ts";
+import { isDelayed, parsePositionTime } from "../../../../src/base/queue-format.ts";
 import type { Running, Waiting } from "../../../../src/client/recipes/queue/layout.ts";
 import type { Commit } from "./commit.ts";
 import { check, checkEqual, receiptFolder } from "./guarantees.ts";
@@ -96,7 +96,7 @@ export class AttemptReference {
     const { id } = attempt.running;
     const records = [...commit.folder("index/waiting/").puts].map(([position, json]) => ({
       waiting: JSON.parse(json) as Waiting,
-      dueAt: isDelayed(position) ? timeOf(position) : 0,
+      dueAt: isDelayed(position) ? parsePositionTime(position) : 0,
     }));
     const record = records.find(({ waiting }) => waiting.id === id);
     if (record !== undefined) this.#returned.set(id, record.waiting);

@@ -6,7 +6,7 @@
 import type { Random } from "../../../../scripts/stage/random.ts";
 import { addOperation, type Operation } from "../../../../src/client/index.ts";
 import { internalsOf } from "../../../../src/client/internals.ts";
-import { findSettled, unchanged } from "../../../../src/client/recipes/queue/find.ts";
+import { comparesAsFound, findSettled } from "../../../../src/client/recipes/queue/find.ts";
 import { QueueLayout, uniqueName } from "../../../../src/client/recipes/queue/layout.ts";
 import type { SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
 import { sleep } from "../simulation.ts";
@@ -164,6 +164,6 @@ export class Calls {
             put(layout.items + id, json),
             ...layout.enqueue({ id, attempts: 0 }, plan),
           ];
-    await client.txn({ if: unchanged(layout, id, found), then });
+    await client.txn({ if: comparesAsFound(layout, id, found), then });
   }
 }

@@ -4,7 +4,7 @@
  * tickets nor the counters and windows by which the state machine keeps groups and batches.
  */
 
-import { behindPrefix, isDelayed, timeOf } from "../../../../src/base/queue-format.ts";
+import { behindPrefix, isDelayed, parsePositionTime } from "../../../../src/base/queue-format.ts";
 import type { Running } from "../../../../src/client/recipes/queue/layout.ts";
 import { AttemptReference } from "./attempt-reference.ts";
 import { BatchReference, type Stored } from "./batch-reference.ts";
@@ -177,7 +177,7 @@ export class Reference {
         if (this.#behind.delete(item)) this.#cancellations.advance(item, commit);
         item.dueAt = 0;
       } else if (returned.has(id)) {
-        item.dueAt = timeOf(position);
+        item.dueAt = parsePositionTime(position);
         this.note(item.value, "backoff");
       }
     }

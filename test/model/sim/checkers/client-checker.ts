@@ -5,7 +5,7 @@
  */
 
 import type { ClusterMetadata } from "../../../../src/actors/ingress/metadata.ts";
-import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import { errorKinds } from "../../../../src/base/errors/codes.ts";
 import { keysReadBy } from "../../../../src/kv/overdue.ts";
 import type { Result } from "../../../../src/kv/result.ts";
@@ -55,7 +55,7 @@ export class ClientChecker {
   }
 
   /** `read` returns the node's record for the key at the time of the response. */
-  onResponse(sent: SentRequest, outcome: Outcome, read: () => KeyRead): void {
+  onResponse(sent: SentRequest, outcome: RequestOutcome, read: () => KeyRead): void {
     this.#world.trace.note(`response ${outcome.kind}`, sent.node, "");
     switch (outcome.kind) {
       case "applied":
@@ -70,7 +70,7 @@ export class ClientChecker {
     }
   }
 
-  #onApplied(sent: SentRequest, { revision, result }: Outcome & { kind: "applied" }): void {
+  #onApplied(sent: SentRequest, { revision, result }: RequestOutcome & { kind: "applied" }): void {
     const { node, request, revisionFloor } = sent;
     const executed = this.#executed(sent, revision, result);
     this.#check(executed !== null, "Outcomes are true", () => {
@@ -181,7 +181,7 @@ export class ClientChecker {
     this.#world.coverage.sometimes(change.kind === "join" ? "a learner was promoted" : "a member was removed");
   }
 
-  #onRejected({ request }: SentRequest, { code }: Outcome & { kind: "refused" }): void {
+  #onRejected({ request }: SentRequest, { code }: RequestOutcome & { kind: "refused" }): void {
     const { coverage } = this.#world;
     if (request.kind === "read" || request.kind === "leaseRead") return coverage.sometimes("a read was rejected");
     if (request.kind !== "write") return;

@@ -4,7 +4,7 @@
  * the response must satisfy.
  */
 
-import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedProcess } from "../node/process.ts";
@@ -79,7 +79,7 @@ export class Clients {
   #sendNext(random: Random, last: SimulatedProcess | null): void {
     if (this.#requests.isClosed) return;
     const key = this.#workload.key(random);
-    const next = (_: Outcome | null, process: SimulatedProcess | null): void =>
+    const next = (_: RequestOutcome | null, process: SimulatedProcess | null): void =>
       this.#later(random, () => this.#sendNext(random, process));
     if (random.chance(this.#world.swarm.readShare)) {
       if (this.#world.swarm.expiries && random.chance(0.3))
@@ -164,7 +164,7 @@ export class Clients {
     process: SimulatedProcess,
     request: IngressRequest,
     { secret, ...expected }: Expected & { readonly secret: Secret },
-    onSettled: (outcome: Outcome | null) => void,
+    onSettled: (outcome: RequestOutcome | null) => void,
   ): void {
     if (secret === null || (request.kind !== "write" && request.kind !== "keepAlive"))
       return this.#send(random, process, request, expected, onSettled);
@@ -182,7 +182,7 @@ export class Clients {
     process: SimulatedProcess,
     request: IngressRequest,
     { key, revisionFloor }: Expected,
-    onSettled: (outcome: Outcome | null) => void,
+    onSettled: (outcome: RequestOutcome | null) => void,
   ): void {
     const timeoutMs = this.#workload.timeoutMs(random);
     let isSettled = false;
@@ -208,4 +208,4 @@ interface Expected {
   readonly revisionFloor: number;
 }
 
-type OnSettled = (outcome: Outcome | null, process: SimulatedProcess | null) => void;
+type OnSettled = (outcome: RequestOutcome | null, process: SimulatedProcess | null) => void;

@@ -4,7 +4,7 @@
  * that a real node sends (`src/cluster/join/managed-member.ts`), and the leader does the rest.
  */
 
-import type { MemberChange, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { MemberChange, RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import type { Policy } from "../../../../src/raft/types.ts";
 import { type Cluster, memberOf } from "../cluster.ts";
 import type { Machine } from "../node/process.ts";
@@ -147,7 +147,7 @@ export class Deployment {
     });
   }
 
-  #onOutcome(machine: Machine, outcome: Outcome | null): void {
+  #onOutcome(machine: Machine, outcome: RequestOutcome | null): void {
     if (outcome?.kind !== "refused") return;
     const { world, ledger } = this.#cluster;
     const hasEntries = (machine.process?.raft.core?.log.lastIndex ?? 0) > 0;

@@ -5,7 +5,7 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import { errorKinds } from "../../../../src/base/errors/codes.ts";
 import type { Idempotency, Operation } from "../../../../src/kv/command.ts";
 import { requestHashBytes } from "../../../../src/kv/limits.ts";
@@ -24,7 +24,7 @@ const tokenRejections: readonly string[] = ["tokenRevoked", "forbidden"];
 export type SendOnce = (
   process: SimulatedProcess,
   write: { readonly operation: Operation; readonly idempotency: Idempotency; readonly revisionFloor: number },
-  onSettled: (outcome: Outcome | null) => void,
+  onSettled: (outcome: RequestOutcome | null) => void,
 ) => void;
 
 export interface IdempotentWriteDependencies {
@@ -54,7 +54,7 @@ export class IdempotentWrite {
   readonly #onFirst: () => void;
   /** The highest revision acknowledged before the first attempt. */
   readonly #revisionFloor: number;
-  #firstResponse: Extract<Outcome, { kind: "applied" }> | null = null;
+  #firstResponse: Extract<RequestOutcome, { kind: "applied" }> | null = null;
   #attempts = 0;
   /** Whether an attempt may have reached the log. */
   #inDoubt = false;
@@ -80,7 +80,7 @@ export class IdempotentWrite {
     this.#dependencies.sendOnce(process, write, (outcome) => this.#onSettled(outcome, process));
   }
 
-  #onSettled(outcome: Outcome | null, process: SimulatedProcess): void {
+  #onSettled(outcome: RequestOutcome | null, process: SimulatedProcess): void {
     const isExpired = outcome?.kind === "refused" && outcome.code === "SESSION_EXPIRED";
     this.#dependencies.cluster.world.check(
       !isExpired,
@@ -107,7 +107,7 @@ export class IdempotentWrite {
     else this.send(process);
   }
 
-  #onResponse(outcome: Extract<Outcome, { kind: "applied" }>, { id }: SimulatedProcess): void {
+  #onResponse(outcome: Extract<RequestOutcome, { kind: "applied" }>, { id }: SimulatedProcess): void {
     const first = this.#firstResponse ?? outcome;
     this.#firstResponse = first;
     const isSame =
@@ -164,12 +164,12 @@ export class IdempotentWrite {
 }
 
 /** Whether this attempt failed authentication or authorization. Says nothing about other attempts. */
-function isTokenRejection(outcome: Outcome | null): boolean {
+function isTokenRejection(outcome: RequestOutcome | null): boolean {
   if (outcome?.kind === "refused") return outcome.code === "UNAUTHENTICATED";
   return outcome?.kind === "applied" && tokenRejections.includes(outcome.result.kind);
 }
 
-function isNotApplied(outcome: Outcome | null): boolean {
+function isNotApplied(outcome: RequestOutcome | null): boolean {
   if (outcome === null) return false;
   return (
     isTokenRejection(outcome) ||
@@ -179,6 +179,6 @@ function isNotApplied(outcome: Outcome | null): boolean {
 }
 
 /** The comparable part of a result: the saved result of a large transaction may lack its operations' results. */
-function comparableResult({ result }: Extract<Outcome, { kind: "applied" }>): unknown {
+function comparableResult({ result }: Extract<RequestOutcome, { kind: "applied" }>): unknown {
   return plain(result.kind === "txn" ? { ...result, results: null } : result);
 }

@@ -4,7 +4,7 @@
  * expire, and starts again.
  */
 
-import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import type { LeaseId } from "../../../../src/kv/rows/lease-id.ts";
 import type { SimulatedProcess } from "../node/process.ts";
@@ -16,7 +16,7 @@ import type { World } from "../world.ts";
 export type SendRequest = (
   request: IngressRequest,
   last: SimulatedProcess | null,
-  onSettled: (outcome: Outcome | null, process: SimulatedProcess | null) => void,
+  onSettled: (outcome: RequestOutcome | null, process: SimulatedProcess | null) => void,
 ) => void;
 
 interface HeldLease {
@@ -91,11 +91,11 @@ export class LeaseHolder {
     this.#after(ttlMs * 1000 * this.#random.next(), () => this.start());
   }
 
-  #write(operation: Operation, onSettled: (outcome: Outcome | null) => void): void {
+  #write(operation: Operation, onSettled: (outcome: RequestOutcome | null) => void): void {
     this.#request({ kind: "write", operation, redirect: false }, onSettled);
   }
 
-  #request(request: IngressRequest, onSettled: (outcome: Outcome | null) => void): void {
+  #request(request: IngressRequest, onSettled: (outcome: RequestOutcome | null) => void): void {
     this.#send(request, this.#last, (outcome, process) => {
       this.#last = process;
       onSettled(outcome);

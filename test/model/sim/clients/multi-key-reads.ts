@@ -4,7 +4,7 @@
  * revision, despite concurrent writes and compaction.
  */
 
-import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import type { KeyItem } from "../../../../src/kv/rows/record.ts";
 import type { RangeQuery, ReadView } from "../../../../src/kv/state-view.ts";
 import { within } from "../../../unit/kv/model.ts";
@@ -36,7 +36,7 @@ export class MultiKeyRead {
   }
 
   /** Reads and checks the result, if the node has granted the read. */
-  onSettled(outcome: Outcome | null, process: SimulatedProcess): void {
+  onSettled(outcome: RequestOutcome | null, process: SimulatedProcess): void {
     if (outcome?.kind !== "readable" || process.view === null) return;
     const { world, clientChecker } = this.#dependencies.cluster;
     const view = process.view.readView();

@@ -3,7 +3,7 @@
  * The requests of simulated clients that wait for a response.
  */
 
-import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import { NumberedTicket } from "../../../support/numbered-tickets.ts";
 import type { SentRequest } from "../checkers/client-checker.ts";
 import { type Cluster, originOf } from "../cluster.ts";
@@ -17,7 +17,7 @@ interface Pending {
   readonly ticket: NumberedTicket;
   readonly sent: SentRequest;
   /** Called with null if the process has exited or the client has disconnected. */
-  readonly onSettled: (outcome: Outcome | null) => void;
+  readonly onSettled: (outcome: RequestOutcome | null) => void;
   /** On the clock of the machine that received the request, since that machine enforces the deadline. */
   readonly deadlineMs: number;
 }
@@ -64,7 +64,7 @@ export class Requests {
       timeoutMs,
       revisionFloor,
     }: { readonly key: Uint8Array | null; readonly timeoutMs: number; readonly revisionFloor?: number },
-    onSettled: (outcome: Outcome | null) => void,
+    onSettled: (outcome: RequestOutcome | null) => void,
   ): number {
     this.#lastId += 1;
     const requestId = this.#lastId;
@@ -110,7 +110,7 @@ export class Requests {
     pending.onSettled(null);
   }
 
-  #onResponse(process: SimulatedProcess, requestId: number, outcome: Outcome): void {
+  #onResponse(process: SimulatedProcess, requestId: number, outcome: RequestOutcome): void {
     const pending = this.#pending.get(process)?.get(requestId);
     if (pending === undefined) {
       const wasCancelled = this.#cancelled.get(process)?.delete(requestId) ?? false;

@@ -7,7 +7,7 @@
  * alone must reject what the token does not permit.
  */
 
-import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import { decode, encode } from "../../../../src/base/cbor/codec.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { decodeToken, tokenHashBytes, tokenToWire } from "../../../../src/kv/token.ts";
@@ -114,4 +114,8 @@ export function withGrant(request: IngressRequest, grant: Grant): IngressRequest
   return { kind: "write", operation: { kind: "leaseKeepAlive", leaseIds: [leaseId] }, principal, redirect };
 }
 
-export const unauthenticated: Outcome = { kind: "refused", code: "UNAUTHENTICATED", detail: "the token is not known" };
+export const unauthenticated: RequestOutcome = {
+  kind: "refused",
+  code: "UNAUTHENTICATED",
+  detail: "the token is not known",
+};

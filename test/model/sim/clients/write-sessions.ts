@@ -4,7 +4,7 @@
  * session are therefore in flight at different nodes at once, and arrive in any order.
  */
 
-import type { Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import type { Idempotency, Operation, SessionPosition } from "../../../../src/kv/command.ts";
 import { requestHashBytes, sessionIdBytes } from "../../../../src/kv/limits.ts";
 
@@ -30,12 +30,12 @@ export class SimulatedSessions {
   #isOpening = false;
 
   /** The request that opens a session; null while one is open or opening. */
-  opening(): { readonly operation: Operation; readonly onSettled: (outcome: Outcome | null) => void } | null {
+  opening(): { readonly operation: Operation; readonly onSettled: (outcome: RequestOutcome | null) => void } | null {
     if (this.#isOpening || this.#session !== null) return null;
     this.#isOpening = true;
     this.#opened += 1;
     const id = Buffer.from(`s${this.#opened}`.padEnd(sessionIdBytes, "."));
-    const onSettled = (outcome: Outcome | null): void => {
+    const onSettled = (outcome: RequestOutcome | null): void => {
       this.#isOpening = false;
       const isOpen = outcome?.kind === "applied" && outcome.result.kind === "sessionOpened";
       if (isOpen) this.#session = { id, last: 0, awaited: new Set() };

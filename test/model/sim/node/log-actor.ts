@@ -8,9 +8,9 @@ import {
   type LogActor,
   type LogEffects,
   type LogInput,
-  step,
+  stepLogActor,
 } from "../../../../src/actors/log/log-actor.ts";
-import type { Identity } from "../../../../src/actors/protocol/config.ts";
+import type { StoredIdentity } from "../../../../src/actors/protocol/config.ts";
 import type { LogToRaft } from "../../../../src/actors/protocol/raft-log.ts";
 import { nextStart } from "../../../../src/storage/directory/peer-record-file.ts";
 import { DurableLog } from "../../../../src/storage/log/durable-log.ts";
@@ -33,7 +33,7 @@ const segmentSizes = { firstBytes: 500, bytesMax: 8_000 };
 export interface SimulatedLogActorOptions {
   readonly world: World;
   readonly lifecycle: Lifecycle;
-  readonly identity: Identity;
+  readonly identity: StoredIdentity;
   readonly files: LogDisk;
   readonly slots: SimulatedSlotFile;
   readonly peerRecords: PeerRecordDisk;
@@ -86,7 +86,7 @@ export class SimulatedLogActor {
 
   #step(inputs: readonly LogInput[]): void {
     if (this.#actor === null) throw new Error("the log is opened before its first input");
-    this.#runEffects(step(this.#actor, inputs));
+    this.#runEffects(stepLogActor(this.#actor, inputs));
   }
 
   #runEffects({ reads, write, replies, sweep, savePeerRecords, failure }: LogEffects): void {

@@ -5,7 +5,7 @@
  */
 
 import type { LogFiles } from "../../../../src/storage/log/log-files.ts";
-import { segmentNumberOf } from "../../../../src/storage/log/segments/segment-set.ts";
+import { parseSegmentNumber } from "../../../../src/storage/log/segments/segment-set.ts";
 import type { SlotFile } from "../../../../src/storage/log/watermark/slot-file.ts";
 import { MemoryLogFiles } from "../../../unit/storage/log/memory-log-files.ts";
 import type { Random } from "../random.ts";
@@ -218,7 +218,7 @@ export class LogDisk implements LogFiles, DiskContents {
   }
 
   #note(name: string, position: number): void {
-    if (segmentNumberOf(name) !== null) this.durable.note(name, position, this.#files.file(name));
+    if (parseSegmentNumber(name) !== null) this.durable.note(name, position, this.#files.file(name));
   }
 }
 

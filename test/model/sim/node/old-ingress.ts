@@ -4,17 +4,20 @@
  * log holds only the commands of its version.
  */
 
-import { type IngressRequest, type Rejection, rejection } from "../../../../src/actors/ingress/request.ts";
+import { type IngressRequest, type RequestRejection, rejection } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { comparesMax, operationsMax } from "../../../../src/kv/limits.ts";
 import { leasesUsed } from "../../../../src/kv/permission.ts";
 import { isWideLeaseId } from "../../../../src/kv/rows/lease-id.ts";
-import { sizeOf, type TransactionOperation, wholeRange } from "../../../../src/kv/transaction.ts";
+import { measureTransaction, type TransactionOperation, wholeRange } from "../../../../src/kv/transaction.ts";
 import { clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
 import type { SimulatedProcess } from "./process.ts";
 
 /** Null if the process passes the request on. */
-export function oldIngressRejection({ raft, ingress }: SimulatedProcess, request: IngressRequest): Rejection | null {
+export function oldIngressRejection(
+  { raft, ingress }: SimulatedProcess,
+  request: IngressRequest,
+): RequestRejection | null {
   if (request.kind !== "write" || (raft.config.options.clusterVersionMin ?? 1) > 1) return null;
   const { operation, principal, idempotency } = request;
   const needed = Math.max(
@@ -30,7 +33,7 @@ export function oldIngressRejection({ raft, ingress }: SimulatedProcess, request
 function versionOf(operation: Operation | TransactionOperation): number {
   switch (operation.kind) {
     case "txn": {
-      const { operations, compares } = sizeOf(operation.transaction);
+      const { operations, compares } = measureTransaction(operation.transaction);
       if (operations > operationsMax || compares > comparesMax) return 16;
       const { success, failure } = operation.transaction;
       return Math.max("now" in operation ? 15 : 1, ...[...success, ...failure].map(versionOf));

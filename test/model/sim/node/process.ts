@@ -4,13 +4,13 @@
  */
 
 import { ingressDefaults } from "../../../../src/actors/ingress/context.ts";
-import type { Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { RequestOutcome } from "../../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { RaftConfig } from "../../../../src/actors/protocol/config.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput } from "../../../../src/actors/raft/input.ts";
 import { SnapshotTraffic } from "../../../../src/actors/raft/snapshot-traffic.ts";
 import { createRaftActor, type RaftActorState } from "../../../../src/actors/raft/state.ts";
-import { mayDefer } from "../../../../src/actors/raft/step/from-log.ts";
+import { mayDeferLogMessage } from "../../../../src/actors/raft/step/from-log.ts";
 import { stepRaftActor as turnRaft } from "../../../../src/actors/raft/step/step.ts";
 import { PendingRows } from "../../../../src/storage/state/level-state-view.ts";
 import { RowStateView } from "../../../../src/storage/state/read/row-state-view.ts";
@@ -32,7 +32,7 @@ export interface ProcessHooks {
   afterRaftStep(process: SimulatedProcess, effects: RaftActorEffects): void;
   /** Sends messages and snapshots to other nodes. */
   sendToPeers(process: SimulatedProcess, effects: RaftActorEffects): void;
-  respond(process: SimulatedProcess, requestId: number, outcome: Outcome): void;
+  respond(process: SimulatedProcess, requestId: number, outcome: RequestOutcome): void;
   onApplied: StoreListener<"onApplied">;
   onInstalled: StoreListener<"onInstalled">;
   /** The process exits because its disk or its code has failed. */
@@ -192,7 +192,7 @@ export class SimulatedProcess implements Lifecycle {
       this.#world.requestDrain();
       this.snapshots.settle(fromStore);
     } else {
-      this.raftMailbox.push(input, input.kind === "fromLog" && mayDefer(this.raft, input.message));
+      this.raftMailbox.push(input, input.kind === "fromLog" && mayDeferLogMessage(this.raft, input.message));
     }
   }
 

@@ -5,7 +5,7 @@
 
 import { KnownSpans, type ScanPart } from "../../../../src/kv/rows/known-spans.ts";
 import type { Scan } from "../../../../src/kv/rows/row.ts";
-import { DeletedRuns, type Run } from "../../../../src/storage/state/read/deleted-runs.ts";
+import { type DeletedRun, DeletedRuns } from "../../../../src/storage/state/read/deleted-runs.ts";
 import type { Coverage } from "../coverage.ts";
 
 export class SimulatedRuns extends DeletedRuns {
@@ -16,7 +16,7 @@ export class SimulatedRuns extends DeletedRuns {
     this.#coverage = coverage;
   }
 
-  override markUsed(run: Run): void {
+  override markUsed(run: DeletedRun): void {
     this.#coverage.sometimes("a read met a known run of deleted keys");
     super.markUsed(run);
   }

@@ -10,7 +10,7 @@ import { crc32 } from "node:zlib";
 import { decode } from "../../../../src/base/cbor/codec.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { isAhead } from "../../../../src/kv/machine/history-ahead.ts";
-import { configurationOf } from "../../../../src/kv/machine/machine.ts";
+import { decodeConfigurationRow } from "../../../../src/kv/machine/machine.ts";
 import { batchKey, configurationKey, keyName, metaKey, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { decodeMeta, emptyMeta, encodeBatchRow, encodeMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
 import type { RowChange, RowChanges, RowReader } from "../../../../src/kv/rows/row.ts";
@@ -24,8 +24,8 @@ import {
   decodeHeader,
   encodeHead,
   fixedHeadBytes,
-  headerBytesOf,
   isSnapshotRow,
+  readHeaderLength,
   type SnapshotHeader,
   unpackRows,
 } from "../../../../src/storage/snapshot/format.ts";
@@ -389,7 +389,7 @@ function metaOf(rows: RowReader): StateMeta {
 
 function configurationIn(rows: RowReader): Configuration {
   const row = rows.get(configurationKey);
-  return row === undefined ? emptyConfiguration : (decode(configurationOf(row, crc32)) as Configuration);
+  return row === undefined ? emptyConfiguration : (decode(decodeConfigurationRow(row, crc32)) as Configuration);
 }
 
 function idOf({ lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): string {
@@ -401,7 +401,7 @@ function nameOf(index: number, term: number): string {
 }
 
 function headBytesOf(file: Uint8Array): number {
-  return fixedHeadBytes + headerBytesOf(file.subarray(0, fixedHeadBytes));
+  return fixedHeadBytes + readHeaderLength(file.subarray(0, fixedHeadBytes));
 }
 
 function headerOf(file: Uint8Array): SnapshotHeader {

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { type Holder, type Wait, Waits } from "../../../../src/actors/ingress/waits.ts";
+import { type Wait, type WaitHolder, Waits } from "../../../../src/actors/ingress/waits.ts";
 import { NumberedTicket, numberOf } from "../../../support/numbered-tickets.ts";
 
 describe("waiting requests in ingress", () => {
@@ -87,7 +87,7 @@ describe("waiting requests in ingress", () => {
   it("can be requeued by their holder, and then end at their deadline", () => {
     const { holder, reported } = recorder();
     const waits = new Waits();
-    const stubborn: Holder = { ...holder, onCancelled: (wait) => waits.add(wait) };
+    const stubborn: WaitHolder = { ...holder, onCancelled: (wait) => waits.add(wait) };
     waits.add({ ticket: first, deadlineMs: 100, holder: stubborn });
 
     waits.cancel(first);
@@ -98,7 +98,7 @@ describe("waiting requests in ingress", () => {
   });
 });
 
-function recorder(): { readonly holder: Holder; readonly reported: unknown[][] } {
+function recorder(): { readonly holder: WaitHolder; readonly reported: unknown[][] } {
   const reported: unknown[][] = [];
   const holder = {
     onCancelled: ({ ticket }: Wait) => reported.push(["gone", numberOf(ticket)]),

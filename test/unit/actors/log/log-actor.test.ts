@@ -5,7 +5,7 @@ import {
   type LogActor,
   type LogActorOptions,
   type LogInput,
-  step,
+  stepLogActor,
 } from "../../../../src/actors/log/log-actor.ts";
 import type { RaftToLog } from "../../../../src/actors/protocol/raft-log.ts";
 import { encode } from "../../../../src/base/cbor/codec.ts";
@@ -36,7 +36,7 @@ const snapshot = {
 /** An actor that has opened, with its first sweep done. */
 function openedActor(overrides: Partial<LogActorOptions> = {}): LogActor {
   const { actor } = createLogActor(contents, { ...options, ...overrides });
-  step(actor, [{ kind: "swept", more: false }]);
+  stepLogActor(actor, [{ kind: "swept", more: false }]);
   return actor;
 }
 
@@ -69,22 +69,22 @@ describe("the log actor", () => {
 
   it("writes at once when idle, and acknowledges only after the write", () => {
     const actor = openedActor();
-    const begun = step(actor, received(append(1)));
+    const begun = stepLogActor(actor, received(append(1)));
     expect(begun.write).to.have.length(1);
     expect(begun.replies).to.deep.equal([]);
-    expect(step(actor, [written]).replies).to.deep.equal([persisted(1)]);
+    expect(stepLogActor(actor, [written]).replies).to.deep.equal([persisted(1)]);
   });
 
   it("combines all appends that arrive during a write into one, and acknowledges them in order", () => {
     const actor = openedActor();
-    step(actor, received(append(1)));
+    stepLogActor(actor, received(append(1)));
     for (let writeId = 2; writeId <= 9; writeId++) {
-      expect(step(actor, received(append(writeId))).write).to.equal(null);
+      expect(stepLogActor(actor, received(append(writeId))).write).to.equal(null);
     }
-    const next = step(actor, [written]);
+    const next = stepLogActor(actor, [written]);
     expect(next.replies).to.deep.equal([persisted(1)]);
     expect(next.write).to.have.length(8);
-    const done = step(actor, [written]);
+    const done = stepLogActor(actor, [written]);
     expect(done.replies).to.deep.equal([2, 3, 4, 5, 6, 7, 8, 9].map(persisted));
     expect(done.write).to.equal(null);
   });
@@ -92,8 +92,8 @@ describe("the log actor", () => {
   it("echoes the write's term in each acknowledgement, even if its entries were since replaced", () => {
     const actor = openedActor();
     const over: RaftToLog = { ...append(1), kind: "append", writeId: 2, term: 5, lastIndex: 1 } as RaftToLog;
-    step(actor, received(append(1), over));
-    expect(step(actor, [written]).replies).to.deep.equal([
+    stepLogActor(actor, received(append(1), over));
+    expect(stepLogActor(actor, [written]).replies).to.deep.equal([
       persisted(1),
       { kind: "persisted", writeId: 2, term: 5, lastIndex: 1 },
     ]);
@@ -101,16 +101,16 @@ describe("the log actor", () => {
 
   it("bounds the bytes of one write, and takes at least one append", () => {
     const actor = openedActor({ writeBytesMax: 1 });
-    expect(step(actor, received(append(1), append(2))).write).to.have.length(1);
-    expect(step(actor, [written]).write).to.have.length(1);
+    expect(stepLogActor(actor, received(append(1), append(2))).write).to.have.length(1);
+    expect(stepLogActor(actor, [written]).write).to.have.length(1);
   });
 
   it("orders a read between earlier and later requests", () => {
     const actor = openedActor();
-    const first = step(actor, received(read(1), append(1), read(1), append(2)));
+    const first = stepLogActor(actor, received(read(1), append(1), read(1), append(2)));
     expect(first.reads).to.deep.equal([{ from: 1, to: 2, bytesMax: 1000 }]);
     expect(first.write).to.have.length(1);
-    const second = step(actor, [written]);
+    const second = stepLogActor(actor, [written]);
     expect(second.reads).to.have.length(1);
     expect(second.write).to.have.length(1);
   });
@@ -118,7 +118,7 @@ describe("the log actor", () => {
   it("responds to a read with packed entries, and with no bytes when they are compacted", () => {
     const actor = openedActor();
     const entry = [3, 5, entryTypes.command, Buffer.from("x")] as const;
-    const { replies } = step(actor, [
+    const { replies } = stepLogActor(actor, [
       { kind: "entriesRead", from: 4, entries: [entry] },
       { kind: "entriesRead", from: 2, entries: [] },
     ]);
@@ -133,32 +133,32 @@ describe("the log actor", () => {
 
   it("reports a finished reset, and sweeps after it and after compaction, one at a time", () => {
     const actor = openedActor();
-    step(actor, received({ kind: "reset", snapshot }));
-    const done = step(actor, [written]);
+    stepLogActor(actor, received({ kind: "reset", snapshot }));
+    const done = stepLogActor(actor, [written]);
     expect(done.replies).to.deep.equal([{ kind: "resetDone", snapshot }]);
     expect(done.sweep).to.equal(true);
-    step(actor, received({ kind: "compact", index: 9, snapshot }));
-    expect(step(actor, [written]).sweep).to.equal(false);
-    expect(step(actor, [{ kind: "swept", more: true }]).sweep).to.equal(true);
-    expect(step(actor, [{ kind: "swept", more: false }]).sweep).to.equal(false);
+    stepLogActor(actor, received({ kind: "compact", index: 9, snapshot }));
+    expect(stepLogActor(actor, [written]).sweep).to.equal(false);
+    expect(stepLogActor(actor, [{ kind: "swept", more: true }]).sweep).to.equal(true);
+    expect(stepLogActor(actor, [{ kind: "swept", more: false }]).sweep).to.equal(false);
   });
 
   it("reports the size when it has changed by more than a step", () => {
     const actor = openedActor();
     const sizes = [50, 100, 101, 150, 0].map((bytes) => {
-      step(actor, received({ kind: "recordSnapshot", snapshot }));
-      return step(actor, [{ kind: "written", bytes }]).replies;
+      stepLogActor(actor, received({ kind: "recordSnapshot", snapshot }));
+      return stepLogActor(actor, [{ kind: "written", bytes }]).replies;
     });
     expect(sizes).to.deep.equal([[], [], [{ kind: "size", bytes: 101 }], [], [{ kind: "size", bytes: 0 }]]);
   });
 
   it("acknowledges nothing after a disk failure, not even what completed in the same step", () => {
     const actor = openedActor();
-    step(actor, received(append(1)));
-    const failed = step(actor, [written, { kind: "failed", cause: "EIO" }]);
+    stepLogActor(actor, received(append(1)));
+    const failed = stepLogActor(actor, [written, { kind: "failed", cause: "EIO" }]);
     const nothing = { reads: [], write: null, replies: [], sweep: false, savePeerRecords: null };
     expect(failed).to.deep.equal({ ...nothing, failure: { cause: "EIO" } });
-    const after = step(actor, [...received(append(2), read(1)), written, { kind: "failed", cause: "again" }]);
+    const after = stepLogActor(actor, [...received(append(2), read(1)), written, { kind: "failed", cause: "again" }]);
     expect(after).to.deep.equal({ ...nothing, failure: null });
   });
 
@@ -177,20 +177,22 @@ describe("the log actor", () => {
           peers: [],
         },
       }) as const;
-    step(actor, received(append(1)));
-    expect(step(actor, received(remember(1))).savePeerRecords, "it waits for no write").to.include({ id: 1 });
-    expect(step(actor, received(remember(2), remember(3))).savePeerRecords).to.equal(null);
-    const next = step(actor, [{ kind: "peerRecordsSaved", id: 1 }]);
+    stepLogActor(actor, received(append(1)));
+    expect(stepLogActor(actor, received(remember(1))).savePeerRecords, "it waits for no write").to.include({ id: 1 });
+    expect(stepLogActor(actor, received(remember(2), remember(3))).savePeerRecords).to.equal(null);
+    const next = stepLogActor(actor, [{ kind: "peerRecordsSaved", id: 1 }]);
     expect(next.replies).to.deep.equal([{ kind: "peerRecordsSaved", id: 1 }]);
     expect(next.savePeerRecords).to.include({ id: 3 });
-    const again = step(actor, [{ kind: "peerRecordsNotSaved", message: remember(3) }]);
+    const again = stepLogActor(actor, [{ kind: "peerRecordsNotSaved", message: remember(3) }]);
     expect(again.replies).to.deep.equal([]);
     expect(again.savePeerRecords).to.include({ id: 3 });
-    step(actor, received(remember(4)));
-    expect(step(actor, [{ kind: "peerRecordsNotSaved", message: remember(3) }]).savePeerRecords).to.include({ id: 4 });
+    stepLogActor(actor, received(remember(4)));
+    expect(stepLogActor(actor, [{ kind: "peerRecordsNotSaved", message: remember(3) }]).savePeerRecords).to.include({
+      id: 4,
+    });
   });
 
   it("asserts that a write completes only once", () => {
-    expect(() => step(openedActor(), [written])).to.throw(AssertionError);
+    expect(() => stepLogActor(openedActor(), [written])).to.throw(AssertionError);
   });
 });

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { runLog, startLog } from "../../../../src/actors/log/run-log.ts";
 import type { LogConfig } from "../../../../src/actors/protocol/config.ts";
 import type { LogToRaft, RaftToLog } from "../../../../src/actors/protocol/raft-log.ts";
-import { Channel } from "../../../../src/actors/runtime/channel.ts";
+import { ActorChannel } from "../../../../src/actors/runtime/channel.ts";
 import type { ActorContext, RunningActor } from "../../../../src/actors/runtime/context.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { DamageError, LostDataError, StorageError } from "../../../../src/base/errors/balsa-error.ts";
@@ -39,12 +39,12 @@ class Raft {
   readonly received: LogToRaft[] = [];
   readonly failed: Promise<unknown>;
   readonly context: ActorContext<LogConfig>;
-  readonly #channel: Channel<LogToRaft, RaftToLog>;
+  readonly #channel: ActorChannel<LogToRaft, RaftToLog>;
   #waiting: { readonly until: (received: readonly LogToRaft[]) => boolean; readonly resolve: () => void }[] = [];
 
   constructor(directory: string) {
     const { port1, port2 } = new MessageChannel();
-    this.#channel = new Channel(port1, this.counters, { own: "raft", peer: "log" });
+    this.#channel = new ActorChannel(port1, this.counters, { own: "raft", peer: "log" });
     this.#channel.onMessages((messages) => {
       this.received.push(...messages);
       for (const { until, resolve } of this.#waiting) if (until(this.received)) resolve();
@@ -63,7 +63,8 @@ class Raft {
         watermarkFile: join(directory, "watermark"),
       },
       counters: this.counters,
-      channel: <Received, Sent>() => new Channel<Received, Sent>(port2, this.counters, { own: "log", peer: "raft" }),
+      channel: <Received, Sent>() =>
+        new ActorChannel<Received, Sent>(port2, this.counters, { own: "log", peer: "raft" }),
       supervisor: {
         acquire: () => Promise.resolve(),
         release: () => Promise.resolve(),

@@ -6,7 +6,7 @@ import type { RaftConfig } from "../../../../src/actors/protocol/config.ts";
 import type { LogToRaft, RaftToLog } from "../../../../src/actors/protocol/raft-log.ts";
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
 import { RaftRunner } from "../../../../src/actors/raft/run-raft.ts";
-import { Channel } from "../../../../src/actors/runtime/channel.ts";
+import { ActorChannel } from "../../../../src/actors/runtime/channel.ts";
 import { monotonicMs } from "../../../../src/actors/runtime/clock.ts";
 import type { ActorContext } from "../../../../src/actors/runtime/context.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
@@ -20,9 +20,9 @@ class MockActors {
   readonly counters: SharedCounters = new SharedCounters(createCounterMemory());
   readonly lines: string[] = [];
   readonly context: ActorContext<RaftConfig>;
-  readonly log: Channel<RaftToLog, LogToRaft>;
-  readonly store: Channel<RaftToStore, StoreToRaft>;
-  readonly #ingress: Channel<unknown, unknown>;
+  readonly log: ActorChannel<RaftToLog, LogToRaft>;
+  readonly store: ActorChannel<RaftToStore, StoreToRaft>;
+  readonly #ingress: ActorChannel<unknown, unknown>;
   /** Resolves once the second batch, the new leader's own entry, has come to the store. */
   readonly secondBatchSent: Promise<void>;
   #onHandedOn: () => void = () => undefined;
@@ -33,15 +33,15 @@ class MockActors {
     });
     const [log, store, ingress] = [new MessageChannel(), new MessageChannel(), new MessageChannel()];
     const ports = { log: log.port2, store: store.port2, ingress: ingress.port2 };
-    this.log = new Channel(log.port1, this.counters, { own: "log", peer: "raft" });
-    this.store = new Channel(store.port1, this.counters, { own: "store", peer: "raft" });
-    this.#ingress = new Channel(ingress.port1, this.counters, { own: "ingress", peer: "raft" });
+    this.log = new ActorChannel(log.port1, this.counters, { own: "log", peer: "raft" });
+    this.store = new ActorChannel(store.port1, this.counters, { own: "store", peer: "raft" });
+    this.#ingress = new ActorChannel(ingress.port1, this.counters, { own: "ingress", peer: "raft" });
     const config = configOf("n1", true);
     this.context = {
       name: "raft",
       config: { ...config, addresses: { ...config.addresses, raftListen: `127.0.0.1:${port}` } },
       counters: this.counters,
-      channel: (peer) => new Channel(ports[peer as keyof typeof ports], this.counters, { own: "raft", peer }),
+      channel: (peer) => new ActorChannel(ports[peer as keyof typeof ports], this.counters, { own: "raft", peer }),
       supervisor: {
         acquire: async () => undefined,
         release: async () => undefined,

@@ -1,16 +1,20 @@
 import { MessageChannel } from "node:worker_threads";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Channel } from "../../../../src/actors/runtime/channel.ts";
+import { ActorChannel } from "../../../../src/actors/runtime/channel.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 
-function channelPair(): { counters: SharedCounters; raft: Channel<unknown, unknown>; log: Channel<unknown, unknown> } {
+function channelPair(): {
+  counters: SharedCounters;
+  raft: ActorChannel<unknown, unknown>;
+  log: ActorChannel<unknown, unknown>;
+} {
   const counters = new SharedCounters(createCounterMemory());
   const { port1, port2 } = new MessageChannel();
   return {
     counters,
-    raft: new Channel(port1, counters, { own: "raft", peer: "log" }),
-    log: new Channel(port2, counters, { own: "log", peer: "raft" }),
+    raft: new ActorChannel(port1, counters, { own: "raft", peer: "log" }),
+    log: new ActorChannel(port2, counters, { own: "log", peer: "raft" }),
   };
 }
 

@@ -1,7 +1,7 @@
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
-import { encodeFrame, FrameReader } from "../../../../src/actors/transport/wire/frame.ts";
+import { encodeFrame, PeerFrameReader } from "../../../../src/actors/transport/wire/frame.ts";
 import {
   encodeHandshake,
   encodeHandshakeResponse,
@@ -24,7 +24,7 @@ const servers: Server[] = [];
 async function olderNode() {
   const hellos: (readonly unknown[])[] = [];
   const server = createServer((socket) => {
-    const reader = new FrameReader(4096);
+    const reader = new PeerFrameReader(4096);
     socket.on("error", () => undefined);
     socket.on("data", (chunk: Buffer) => {
       const [frame] = reader.push(chunk);

@@ -1,6 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { encodeFrame, type Frame, framesOf, lengthBytes } from "../../../../src/actors/transport/wire/frame.ts";
+import {
+  encodeFrame,
+  frameLengthBytes,
+  groupIntoFrames,
+  type PeerFrame,
+} from "../../../../src/actors/transport/wire/frame.ts";
 import { type PeerMessage, peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
 import { PeerProtocolError } from "../../../../src/actors/transport/wire/protocol-error.ts";
 import { decode } from "../../../../src/base/cbor/codec.ts";
@@ -29,14 +34,16 @@ function proposal(...sizes: readonly number[]): PeerMessage {
   return { kind: "core", message: { ...message, proposal: { kind: "commands", commands } }, entries: undefined };
 }
 
-const partsOf = (frame: Frame): readonly Uint8Array[] => (frame instanceof Uint8Array ? [frame] : frame.parts);
-const bytesOf = (frame: Frame): Buffer => Buffer.concat(partsOf(frame));
+const partsOf = (frame: PeerFrame): readonly Uint8Array[] => (frame instanceof Uint8Array ? [frame] : frame.parts);
+const bytesOf = (frame: PeerFrame): Buffer => Buffer.concat(partsOf(frame));
 
 describe("frames for a peer", () => {
   const large = 1 << 20;
   const small = 1000;
   const sizesOf = (messages: readonly PeerMessage[]): number[] =>
-    framesOf(messages, 1 << 25).map((frame) => (decode(bytesOf(frame).subarray(lengthBytes)) as unknown[]).length);
+    groupIntoFrames(messages, 1 << 25).map(
+      (frame) => (decode(bytesOf(frame).subarray(frameLengthBytes)) as unknown[]).length,
+    );
 
   it("combine small messages, and end with a large one", () => {
     expect(sizesOf([])).to.deep.equal([]);
@@ -47,8 +54,8 @@ describe("frames for a peer", () => {
 
   it("keep the order", () => {
     const messages = [heartbeat, append(large), append(small), proposal(large), heartbeat];
-    const come = framesOf(messages, 1 << 25).flatMap(
-      (frame) => decode(bytesOf(frame).subarray(lengthBytes)) as unknown[],
+    const come = groupIntoFrames(messages, 1 << 25).flatMap(
+      (frame) => decode(bytesOf(frame).subarray(frameLengthBytes)) as unknown[],
     );
     expect(come).to.deep.equal(messages.map(peerMessageToWire));
   });
@@ -56,9 +63,9 @@ describe("frames for a peer", () => {
   it("refer to large entries and a large command, instead of copying them", () => {
     for (const message of [append(large), proposal(large)]) {
       const payload = (peerMessageToWire(message) as unknown[]).find((field) => field instanceof Uint8Array);
-      expect(framesOf([heartbeat, message], 1 << 25).flatMap(partsOf)).to.include(payload);
+      expect(groupIntoFrames([heartbeat, message], 1 << 25).flatMap(partsOf)).to.include(payload);
     }
-    expect(framesOf([append(small)], 1 << 25)[0]).to.be.instanceOf(Uint8Array);
+    expect(groupIntoFrames([append(small)], 1 << 25)[0]).to.be.instanceOf(Uint8Array);
   });
 
   it("have the same bytes in parts as in one piece", () => {
@@ -71,7 +78,7 @@ describe("frames for a peer", () => {
         [service, append(bytes), ...many, proposal(3, bytes)],
       ]) {
         const whole = encodeFrame(messages.map(peerMessageToWire));
-        const frames = framesOf(messages, 1 << 25);
+        const frames = groupIntoFrames(messages, 1 << 25);
         expect(frames.map(({ length }) => length)).to.deep.equal([whole.length]);
         expect(Buffer.concat(frames.flatMap(partsOf)).equals(whole), `${bytes} bytes`).to.equal(true);
       }
@@ -79,7 +86,7 @@ describe("frames for a peer", () => {
   });
 
   it("have the bytes that 0.11 writes and reads", () => {
-    const frames = framesOf([append(70_000), heartbeat, proposal(20_000)], 1 << 25);
+    const frames = groupIntoFrames([append(70_000), heartbeat, proposal(20_000)], 1 << 25);
     const expected = Buffer.concat([
       Buffer.from("00015fc383880061616162010101015a0001117a81840100005a00011170", "hex"),
       Buffer.alloc(70_000),
@@ -92,8 +99,8 @@ describe("frames for a peer", () => {
 
   it("count their parts towards the size limit", () => {
     const message = append(100_000);
-    const bytes = encodeFrame([peerMessageToWire(message)]).length - lengthBytes;
-    expect(framesOf([message, message], bytes)).to.have.lengthOf(2);
-    expect(() => framesOf([message], bytes - 1)).to.throw(PeerProtocolError);
+    const bytes = encodeFrame([peerMessageToWire(message)]).length - frameLengthBytes;
+    expect(groupIntoFrames([message, message], bytes)).to.have.lengthOf(2);
+    expect(() => groupIntoFrames([message], bytes - 1)).to.throw(PeerProtocolError);
   });
 });

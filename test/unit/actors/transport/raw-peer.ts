@@ -5,7 +5,7 @@
 
 import { once } from "node:events";
 import type { Socket } from "node:net";
-import { FrameReader } from "../../../../src/actors/transport/wire/frame.ts";
+import { PeerFrameReader } from "../../../../src/actors/transport/wire/frame.ts";
 import {
   encodeHandshake,
   type Handshake,
@@ -30,7 +30,7 @@ export class RawPeer {
     this.socket = socket;
     this.#raw = raw;
     open.push(this.socket);
-    const reader = new FrameReader(2 ** 24);
+    const reader = new PeerFrameReader(2 ** 24);
     this.socket.on("error", () => undefined);
     this.socket.on("data", (chunk: Buffer) => {
       this.#frames.push(...reader.push(chunk));

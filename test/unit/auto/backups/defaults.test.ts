@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { checkBackups, restoresWithPeers, withAloneDefaults } from "../../../../src/auto/backups/check-options.ts";
-import { choiceMarker, readHistory } from "../../../../src/auto/backups/history/history.ts";
+import { choiceMarker, parseBackupHistory } from "../../../../src/auto/backups/history/history.ts";
 import { otherSecretFailure } from "../../../../src/auto/backups/messages.ts";
 import type { AutoBackups } from "../../../../src/auto/backups/options.ts";
 import { finalMarkersOf } from "../../../../src/auto/backups/starting.ts";
@@ -71,7 +71,7 @@ describe("a node whose restore is on by default", () => {
   });
 
   it("keeps its files if an operator has chosen such a cluster", () => {
-    const chosen = choiceMarker(series, readHistory(shared), clusterOf(2));
+    const chosen = choiceMarker(series, parseBackupHistory(shared), clusterOf(2));
     expect(new Rig([...shared, chosen], implied).settle(1, false).start(3_000)).to.eql({ kind: "start" });
   });
 
@@ -87,7 +87,7 @@ describe("a node whose restore is on by default", () => {
 
   it("gives way if an operator has chosen the cluster that its own descends from", () => {
     const files = [...crashed, ...ran(2, from(1, 1))];
-    const rig = new Rig([...files, choiceMarker(series, readHistory(files), clusterOf(1))], implied);
+    const rig = new Rig([...files, choiceMarker(series, parseBackupHistory(files), clusterOf(1))], implied);
     expect(rig.settle(2, false).start(3_000)).to.eql({ kind: "giveWay" });
   });
 });

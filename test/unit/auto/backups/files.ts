@@ -9,7 +9,7 @@ import {
   formatBackupName,
   type Series,
   seriesOf,
-  tagOf,
+  shortHash,
 } from "../../../../src/auto/decide/backup-name.ts";
 import type { Parent } from "../../../../src/auto/decide/types.ts";
 
@@ -17,7 +17,9 @@ export const series: Series = seriesOf("app");
 export const voters: string[] = ["n1", "n2", "n3"];
 
 export const clusterOf = (generation: number): string => String(generation).padStart(32, "c");
-export const by = (node: string): Partial<BackupFacts> => ({ final: { node: tagOf(node), voters: voters.map(tagOf) } });
+export const by = (node: string): Partial<BackupFacts> => ({
+  final: { node: shortHash(node), voters: voters.map(shortHash) },
+});
 
 export function backup(generation: number, index: number, more: Partial<BackupFacts> = {}): string {
   const facts = { line: 1, generation, clusterId: clusterOf(generation), term: 2, index, timeMs: 0, final: null };
@@ -42,7 +44,7 @@ export function marker(kind: "started" | "withdrawn", generation: number): strin
 }
 
 export function alive(generation: number, node: string, count: number): string {
-  return formatMarker(series, { kind: "alive", clusterId: clusterOf(generation), node: tagOf(node), count });
+  return formatMarker(series, { kind: "alive", clusterId: clusterOf(generation), node: shortHash(node), count });
 }
 
 /** The files of a cluster that has run. */

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect } from "chai";
-import { parseBackupName, tagOf } from "../../../../src/auto/decide/backup-name.ts";
+import { parseBackupName, shortHash } from "../../../../src/auto/decide/backup-name.ts";
 import { InstanceDirectory } from "../../../../src/auto/directory.ts";
 import { writeFinalFile } from "../../../../src/auto/offline/node-files.ts";
 import type { FinalFile } from "../../../../src/auto/offline/thread.ts";
@@ -48,8 +48,8 @@ describe("the final backup of a stopped node", () => {
   it("is saved by a voter whose removal may be uncommitted", async () => {
     const file = await finalFileAfter(added("addVoter", 2), added("addVoter", 1), { kind: "remove", nodeId: "n1" });
     expect(file.kind === "made" && parseBackupName(file.name)?.final).to.eql({
-      node: tagOf("n1"),
-      voters: [tagOf("n2")],
+      node: shortHash("n1"),
+      voters: [shortHash("n2")],
     });
   });
 

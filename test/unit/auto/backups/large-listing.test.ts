@@ -1,17 +1,17 @@
 import { expect } from "chai";
 import { listBackups } from "../../../../src/auto/backups/destination.ts";
 import { type Assessment, assess } from "../../../../src/auto/backups/history/assess.ts";
-import { readHistory } from "../../../../src/auto/backups/history/history.ts";
-import type { Listing } from "../../../../src/auto/backups/history/listing.ts";
+import { parseBackupHistory } from "../../../../src/auto/backups/history/history.ts";
+import type { BackupListing } from "../../../../src/auto/backups/history/listing.ts";
 import { rankBackups } from "../../../../src/auto/decide/backup-name.ts";
-import { reportOf } from "../../../../src/cli/backup/destination-report.ts";
+import { historyReportOf } from "../../../../src/cli/backup/destination-report.ts";
 import { alive, backup, by, clusterOf, from, ran, series, voters } from "./files.ts";
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 const { signal } = new AbortController();
 const options = { name: "app", series, isAlone: false, restore: true, keep: 3, everyMs: day };
 
-async function listingOf(files: Iterable<string>, onName = (): void => undefined): Promise<Listing> {
+async function listingOf(files: Iterable<string>, onName = (): void => undefined): Promise<BackupListing> {
   const fail = (): never => expect.fail();
   async function* list(): AsyncGenerator<string> {
     for (const name of files) {
@@ -22,7 +22,7 @@ async function listingOf(files: Iterable<string>, onName = (): void => undefined
   return { ...(await listBackups({ list, read: fail, write: fail, delete: fail }, options, signal)), ownOlder: [] };
 }
 
-function look(listing: Listing): Assessment {
+function look(listing: BackupListing): Assessment {
   const recent = { bytes: 1_000, sizes: new Map(), isShortOfSpace: false };
   const node = { clusterId: clusterOf(1), lineage: { line: 1, generation: 1 }, nodeId: "n1" };
   const member = { ...node, voters, alive: null, stale: new Set<string>(), recent };
@@ -51,7 +51,7 @@ describe("a destination from which nothing was deleted", function () {
     expect(inSliceMax).to.be.at.most(2_000);
     expect(listing.names.length).to.be.below(2_000);
     expect(look(listing).founding).to.deep.include({ names: [final], resumed: [final] });
-    expect(reportOf(readHistory(files)).restores, "in balsa backups list").to.equal(final);
+    expect(historyReportOf(parseBackupHistory(files)).restores, "in balsa backups list").to.equal(final);
   });
 
   it("shows a founding every new file, but no change in another order", async () => {

@@ -6,23 +6,23 @@ import {
   parseBackupName,
   rankBackups,
   seriesOf,
-  tagOf,
+  shortHash,
 } from "../../../../src/auto/decide/backup-name.ts";
 
 const [ours, earlier] = ["a".repeat(32), "b".repeat(32)];
-const voters = ["n1", "n2", "n3"].map(tagOf);
+const voters = ["n1", "n2", "n3"].map(shortHash);
 
 function backup(index: number, more: Partial<BackupFacts> = {}): string {
   const facts = { line: 1, generation: 5, clusterId: ours, term: 2, index, timeMs: 1e12, final: null };
   return formatBackupName(seriesOf("shop"), { ...facts, ...more });
 }
 
-const by = (node: string): Partial<BackupFacts> => ({ final: { node: tagOf(node), voters } });
+const by = (node: string): Partial<BackupFacts> => ({ final: { node: shortHash(node), voters } });
 const before = { generation: 4, clusterId: earlier };
 
 describe("the names of auto's backups", () => {
   it("hold all facts, and fit a file system for any name", () => {
-    const final = { node: tagOf("n1"), voters: ["1", "2", "3", "4", "5"].map(tagOf) };
+    const final = { node: shortHash("n1"), voters: ["1", "2", "3", "4", "5"].map(shortHash) };
     const facts = {
       line: 2e12,
       generation: 2e12,
@@ -70,7 +70,7 @@ describe("the names of auto's markers", () => {
     { kind: "withdrawn", ...cluster },
     { kind: "chosen", ...cluster },
     { kind: "conflict", ...cluster, otherId: earlier },
-    { kind: "alive", clusterId: ours, node: tagOf("n1"), count: 2e12 },
+    { kind: "alive", clusterId: ours, node: shortHash("n1"), count: 2e12 },
     { kind: "dismissed", clusterId: ours, term: 3, index: 7e13 },
   ];
 

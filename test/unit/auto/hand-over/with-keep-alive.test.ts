@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { directoryStore } from "../../../../src/auto/backups/destination.ts";
 import { parseMarker } from "../../../../src/auto/backups/history/markers.ts";
 import type { BackupStore } from "../../../../src/auto/backups/options.ts";
-import { tagOf } from "../../../../src/auto/decide/backup-name.ts";
+import { shortHash } from "../../../../src/auto/decide/backup-name.ts";
 import { withKeepAlive } from "../../../../src/auto/hand-over/with-keep-alive.ts";
 import { resolveLayout, writeIdentity } from "../../../../src/storage/directory/data-directory.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
@@ -38,7 +38,7 @@ describe("the keep-alive files of a node that stops", () => {
     await setImmediate();
     expect(clock.countTimers()).to.equal(0);
     for (const { name, signal } of writes) {
-      expect(parseMarker(name)).to.include({ kind: "alive", clusterId: identity.clusterId, node: tagOf("n1") });
+      expect(parseMarker(name)).to.include({ kind: "alive", clusterId: identity.clusterId, node: shortHash("n1") });
       expect(signal.aborted).to.equal(true);
     }
   });

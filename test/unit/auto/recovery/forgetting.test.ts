@@ -1,8 +1,8 @@
 import { expect } from "chai";
-import { alarmOf, decide, statusOf } from "../../../../src/auto/decide/decide.ts";
+import { alarmOf, decide, instanceStatusOf } from "../../../../src/auto/decide/decide.ts";
 import { formatRecord, parseRecord, parseStatus } from "../../../../src/auto/decide/format.ts";
 import { decideRecovery, type RecoveryStep } from "../../../../src/auto/decide/recovery.ts";
-import type { InstanceStatus, NodeView, Poll, Situation } from "../../../../src/auto/decide/types.ts";
+import type { HostedNodeView, InstanceStatus, Poll, Situation } from "../../../../src/auto/decide/types.ts";
 import {
   at,
   down,
@@ -22,17 +22,17 @@ const newId = idOf(12);
 const forgotten = { ...recordOf(12), forgot: ours };
 const forgetting = { kind: "write", record: forgotten };
 
-function nodeWith(index: number, state: NodeView["state"] = "joining"): NodeView {
+function nodeWith(index: number, state: HostedNodeView["state"] = "joining"): HostedNodeView {
   return { ...voter, state, hasLeader: false, logEnd: { nodeId: "n", term: index === 0 ? 0 : 1, index, voters: [] } };
 }
 
 const client = (n: number, changes: Partial<InstanceStatus> = {}): Poll =>
   peer(n, { stage: settled, restores: false, ...changes });
-const holder = (n: number, node: NodeView): Poll => client(n, { stage: member, node });
+const holder = (n: number, node: HostedNodeView): Poll => client(n, { stage: member, node });
 const emptied = peer(3, { forgot: ours });
 
 /** The plain client 1, or with a node the member 1. */
-function first(others: readonly Poll[], node: NodeView | null = null): Situation {
+function first(others: readonly Poll[], node: HostedNodeView | null = null): Situation {
   return at(1, others, { record: recordOf(1, node === null ? settled : member), node, unusedId: newId });
 }
 
@@ -131,6 +131,6 @@ describe("an instance that has given up its cluster", () => {
 
   it("stores and shows which cluster it forgot", () => {
     expect(parseRecord(formatRecord(forgotten))).to.eql(forgotten);
-    expect(parseStatus(JSON.stringify(statusOf(of([]))))).to.include({ forgot: ours, restores: false });
+    expect(parseStatus(JSON.stringify(instanceStatusOf(of([]))))).to.include({ forgot: ours, restores: false });
   });
 });

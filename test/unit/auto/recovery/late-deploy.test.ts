@@ -1,16 +1,16 @@
 import { expect } from "chai";
-import { readHistory } from "../../../../src/auto/backups/history/history.ts";
-import { decide, statusOf } from "../../../../src/auto/decide/decide.ts";
+import { parseBackupHistory } from "../../../../src/auto/backups/history/history.ts";
+import { decide, instanceStatusOf } from "../../../../src/auto/decide/decide.ts";
 import { formatRecord, parseRecord, parseStatus } from "../../../../src/auto/decide/format.ts";
 import { expectsRecovery, obstacleInFleet } from "../../../../src/auto/decide/late-deploy.ts";
 import { decideRecovery } from "../../../../src/auto/decide/recovery.ts";
 import { processesOf } from "../../../../src/auto/decide/survey.ts";
 import type {
+  HostedNodeView,
   InstanceRecord,
   InstanceStatus,
-  NodeView,
   Poll,
-  Settled,
+  SettledStage,
   Situation,
 } from "../../../../src/auto/decide/types.ts";
 import { clusterOf, from, marker, ran } from "../backups/files.ts";
@@ -31,9 +31,9 @@ import {
 
 const backups = { names: [], resumed: [], obstacle: null, verified: null, hasWaited: false };
 const outage = { found: true, destination: null };
-const late: Settled = { ...settled, arrival: "withLeader" };
+const late: SettledStage = { ...settled, arrival: "withLeader" };
 const logEnd = { nodeId: "n1", term: 2, index: 5, voters: ["n1", "n2", "n3"] };
-const joining: NodeView = { ...voter, state: "joining", hasLeader: false, isCaughtUp: false };
+const joining: HostedNodeView = { ...voter, state: "joining", hasLeader: false, isCaughtUp: false };
 
 const waiting = (n: number, changes: Partial<InstanceStatus> = {}): Poll =>
   peer(n, { stage: settled, restores: true, outage, ...changes });
@@ -41,7 +41,7 @@ const waiting = (n: number, changes: Partial<InstanceStatus> = {}): Poll =>
 /** At a late newcomer, unless `changes` says otherwise. */
 function obstacleAmong(others: readonly Poll[], changes: Partial<Situation> = {}): string | null {
   const situation = at(1, others, { record: recordOf(1, late), backups, outage, ...changes });
-  return obstacleInFleet(situation, [statusOf(situation), ...processesOf(situation)], ours);
+  return obstacleInFleet(situation, [instanceStatusOf(situation), ...processesOf(situation)], ours);
 }
 
 function stageAfter(others: readonly Poll[], changes: Partial<Situation> = {}): InstanceRecord["stage"] {
@@ -81,7 +81,7 @@ describe("the recovery after a late deploy", () => {
   });
 
   it("may start if none was ever ready, even if all have met the cluster during the outage", () => {
-    const stage: Settled = { ...settled, arrival: "withoutLeader" };
+    const stage: SettledStage = { ...settled, arrival: "withoutLeader" };
     const others = [waiting(2, { stage }), waiting(3, { stage })];
     expect(obstacleAmong(others, { record: recordOf(1, stage) })).to.equal(null);
   });
@@ -115,15 +115,15 @@ describe("the recovery after a late deploy", () => {
 
   it("takes a withdrawn cluster for one that never ran, unless another descends from it", () => {
     const names = [...ran(2, from(1, 5)), marker("withdrawn", 2)];
-    expect(readHistory(names).clusters.has(clusterOf(2))).to.equal(false);
-    expect(readHistory([...names, ...ran(3, from(2, 9))]).clusters.get(clusterOf(2))?.hasRun).to.equal(true);
+    expect(parseBackupHistory(names).clusters.has(clusterOf(2))).to.equal(false);
+    expect(parseBackupHistory([...names, ...ran(3, from(2, 9))]).clusters.get(clusterOf(2))?.hasRun).to.equal(true);
   });
 });
 
 describe("a punctual newcomer whose peers have met the cluster during the outage", () => {
   const minuteMs = 60_000;
   const joinedAtMs = 100 * minuteMs;
-  const stage: Settled = { ...member, joinedAtMs };
+  const stage: SettledStage = { ...member, joinedAtMs };
   const node = { ...voter, hasLeader: false, logEnd };
   const punctual = { record: recordOf(1, stage), node, wallMs: joinedAtMs + 11 * minuteMs, leaderlessMs: minuteMs };
   const arrived = (n: number): Poll => waiting(n, { stage: { ...settled, arrival: "withoutLeader" } });
@@ -159,7 +159,7 @@ describe("a punctual newcomer whose peers have met the cluster during the outage
 
 describe("the record of a newcomer with restore", () => {
   const led = [2, 3, 4].map((n) => hosting(n, [2, 3, 4]));
-  const early: Settled = { ...settled, arrival: "withoutLeader" };
+  const early: SettledStage = { ...settled, arrival: "withoutLeader" };
 
   it("notes whether it has found a leader, whatever its peer has noted", () => {
     expect(stageAfter(led)).to.eql(late);

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { decide } from "../../../../src/auto/decide/decide.ts";
-import { Departure, type MemberView } from "../../../../src/auto/decide/departure.ts";
-import type { NodeView, Poll } from "../../../../src/auto/decide/types.ts";
+import { Departure, type DepartureView } from "../../../../src/auto/decide/departure.ts";
+import type { HostedNodeView, Poll } from "../../../../src/auto/decide/types.ts";
 import { addressesOf, at, hosting, member, ours, recordOf } from "../fixtures.ts";
 
 const five = [1, 2, 3, 4, 5];
@@ -10,7 +10,12 @@ const standby = { state: "standby", hasLeader: false, isCaughtUp: false } as con
 const stale = { ...standby, hasLeader: true } as const;
 
 describe("an instance of a cluster that has lost its quorum", () => {
-  function waitOf(n: number, voters: readonly number[], view: Partial<NodeView>, others: readonly Poll[]): string {
+  function waitOf(
+    n: number,
+    voters: readonly number[],
+    view: Partial<HostedNodeView>,
+    others: readonly Poll[],
+  ): string {
     const { node } = hosting(n, voters, view).status;
     const action = decide(at(n, others, { record: recordOf(n, member), leaderlessMs: 60_000, node }));
     return action.kind === "run" ? String(action.waitsFor) : expect.fail(action.kind);
@@ -29,7 +34,7 @@ describe("an instance of a cluster that has lost its quorum", () => {
   });
 
   it("does not wait for its removal because a learner still knows its last leader", () => {
-    const obstacleOf = (n: number, own: Pick<MemberView, "state" | "hasLeader">, polls: readonly Poll[]) => {
+    const obstacleOf = (n: number, own: Pick<DepartureView, "state" | "hasLeader">, polls: readonly Poll[]) => {
       const members = five.map((each) => {
         return { id: `n${each}`, ...addressesOf(each), role: "voter", healthy: false, leaving: false } as const;
       });

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { initialBackups } from "../../../../src/auto/backups/state.ts";
 import type { InstanceStatus } from "../../../../src/auto/decide/types.ts";
-import type { Input } from "../../../../src/auto/loop/effects.ts";
+import type { LoopInput } from "../../../../src/auto/loop/effects.ts";
 import { newList } from "../../../../src/auto/loop/list.ts";
 import { newNode } from "../../../../src/auto/loop/node.ts";
 import { newPollBook, recordResponse } from "../../../../src/auto/loop/poll-book.ts";
@@ -50,7 +50,7 @@ function runningLoop(): LoopState {
 function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}, isFetchSlow = false): Outcome {
   const state = runningLoop();
   const lines: string[] = [];
-  const inputs: Input[] = [];
+  const inputs: LoopInput[] = [];
   for (let atMs = 0; atMs < 120_000; atMs += 250) {
     const context = { nowMs: atMs, wallMs: atMs, unusedId: ours, progress: null };
     for (const effect of stepLoop(state, inputs.shift() ?? { kind: "tick" }, context)) {
@@ -79,7 +79,7 @@ function outcomeOf(names: readonly string[], third: Partial<InstanceStatus> = {}
 }
 
 describe("the time without a leader", () => {
-  function leaderlessMsAfter(state: LoopState, input: Input, nowMs: number): number {
+  function leaderlessMsAfter(state: LoopState, input: LoopInput, nowMs: number): number {
     const context = { nowMs, wallMs: nowMs, unusedId: ours, progress: null };
     stepLoop(state, input, context);
     return situationOf(state, context).leaderlessMs;
@@ -88,7 +88,7 @@ describe("the time without a leader", () => {
   it("excludes a long restore", () => {
     const founding = { clusterId: stage.clusterId, voters: [] };
     const task = { kind: "prepareFounding", founding, identity: { nodeId: "n1" }, isRestored: true };
-    expect(leaderlessMsAfter(runningLoop(), { kind: "finished", task } as unknown as Input, 90_000)).to.equal(0);
+    expect(leaderlessMsAfter(runningLoop(), { kind: "finished", task } as unknown as LoopInput, 90_000)).to.equal(0);
   });
 
   it("excludes a node's slow first start, and continues through its restarts", () => {

@@ -1,13 +1,13 @@
 import { expect } from "chai";
 import { parseStatus } from "../../../../src/auto/decide/format.ts";
 import { decideRecovery, type RecoveryStep } from "../../../../src/auto/decide/recovery.ts";
-import type { LogEnd, NodeView, Poll, Settled, Situation } from "../../../../src/auto/decide/types.ts";
+import type { HostedNodeView, LogEnd, Poll, SettledStage, Situation } from "../../../../src/auto/decide/types.ts";
 import { at, candidate, down, member, ours, outdated, peer, recordOf, theirs, voter } from "../fixtures.ts";
 
 const voters = ["n1", "n2", "n3", "n4", "n5"];
 const endOf = (n: number, term = 2, index = 10): LogEnd => ({ nodeId: `n${n}`, term, index, voters });
-const nodeOf = (logEnd: LogEnd): NodeView => ({ ...voter, hasLeader: false, id: logEnd.nodeId, logEnd });
-const stopped = (logEnd: LogEnd, ...by: number[]): Settled => ({
+const nodeOf = (logEnd: LogEnd): HostedNodeView => ({ ...voter, hasLeader: false, id: logEnd.nodeId, logEnd });
+const stopped = (logEnd: LogEnd, ...by: number[]): SettledStage => ({
   ...member,
   stop: { attempts: by.map(candidate), logEnd },
 });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
-import { captureOrigin, type Origin } from "../../../../src/auto/reload/origin.ts";
+import { type CallOrigin, captureOrigin } from "../../../../src/auto/reload/origin.ts";
 import { Replacements } from "../../../../src/auto/reload/replacements.ts";
 import type { Claim, ClaimKind } from "../../../../src/client/support/claims.ts";
 import { temporaryDirectory } from "../../../support/host/temporary.ts";
@@ -55,7 +55,7 @@ describe("the origin of a registration", () => {
     const wasEnabled = process.sourceMapsEnabled;
     process.setSourceMapsEnabled(true);
     try {
-      const evaluate = require(file) as (context: object, capture: () => Origin) => Promise<Origin[]>;
+      const evaluate = require(file) as (context: object, capture: () => CallOrigin) => Promise<CallOrigin[]>;
       const origins = await evaluate({ a: (body: () => unknown) => body() }, captureOrigin);
       expect(origins.map((origin) => origin.map(({ isTopLevel }) => isTopLevel))).to.deep.equal([
         [true],

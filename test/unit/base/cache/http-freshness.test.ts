@@ -1,12 +1,12 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type Freshness, freshnessOf } from "../../../../src/base/cache/http-freshness.ts";
+import { type HttpFreshness, parseFreshness } from "../../../../src/base/cache/http-freshness.ts";
 
 const receivedAtMs = Date.UTC(2024, 10, 6, 8, 0, 0, 700);
 const dateIn = (seconds: number): string => new Date(receivedAtMs + seconds * 1000).toUTCString();
 
-function freshness(headers: Record<string, string>, defaultLifetimeMs?: number, delayMs = 0): Freshness {
-  return freshnessOf({ headers: { date: dateIn(0), ...headers }, receivedAtMs, delayMs }, defaultLifetimeMs);
+function freshness(headers: Record<string, string>, defaultLifetimeMs?: number, delayMs = 0): HttpFreshness {
+  return parseFreshness({ headers: { date: dateIn(0), ...headers }, receivedAtMs, delayMs }, defaultLifetimeMs);
 }
 
 describe("the freshness of an HTTP response in a shared cache", () => {

@@ -5,14 +5,14 @@
 
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
-import { type Found, LookupMemory } from "../../../../src/base/dns/lookup-memory.ts";
+import { LookupMemory, type LookupResult } from "../../../../src/base/dns/lookup-memory.ts";
 import { type Lookup, LookupQueue, patienceMsMin, tickMs } from "../../../../src/base/dns/lookup-queue.ts";
 import { failureOf } from "../../../support/until.ts";
 
 describe("the lookups of several threads", () => {
   let memory: LookupMemory;
   let nowMs: number;
-  let running: { name: string; resolve(found: Found): void; reject(cause: Error): void }[];
+  let running: { name: string; resolve(found: LookupResult): void; reject(cause: Error): void }[];
   const ticking = new Map<LookupQueue, () => void>();
   const names = (): string[] => running.map(({ name }) => name);
 

@@ -8,8 +8,8 @@ import { expect } from "chai";
 import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { parsePastTimeMs } from "../../../../src/cli/args/time.ts";
-import { Comparison, type Scope } from "../../../../src/cli/backup/comparison.ts";
-import { planOf, planText } from "../../../../src/cli/backup/replace-plan.ts";
+import { BackupComparison, type ComparisonScope } from "../../../../src/cli/backup/comparison.ts";
+import { planText, readReplacePlan } from "../../../../src/cli/backup/replace-plan.ts";
 import { LogPrinter } from "../../../../src/cli/io/log-line.ts";
 import type { BackupKey } from "../../../../src/storage/backup/format.ts";
 import { backupBytes, backupKey, backupTime } from "../../../support/backup-bytes.ts";
@@ -19,16 +19,16 @@ import { failureOf } from "../../../support/until.ts";
 type Keys = readonly BackupKey[];
 
 const { signal } = new AbortController();
-const all: Scope = { only: [], withExpiring: false };
+const all: ComparisonScope = { only: [], withExpiring: false };
 const [past, future] = [Date.parse(backupTime) - 1, Date.parse(backupTime) + 1];
 
-function compare(saved: Keys, present: Keys, scope: Partial<Scope> = {}): Promise<Comparison> {
+function compare(saved: Keys, present: Keys, scope: Partial<ComparisonScope> = {}): Promise<BackupComparison> {
   const inputOf = (name: string, keys: Keys) => ({ name, read: () => Readable.from([backupBytes(keys)]) });
   const inputs = { backup: inputOf("saved", saved), present: inputOf("present", present) };
-  return Comparison.open({ ...all, ...scope, ...inputs, signal });
+  return BackupComparison.open({ ...all, ...scope, ...inputs, signal });
 }
 
-async function kindsOf(saved: Keys, present: Keys, scope: Partial<Scope> = {}): Promise<string[]> {
+async function kindsOf(saved: Keys, present: Keys, scope: Partial<ComparisonScope> = {}): Promise<string[]> {
   await using comparison = await compare(saved, present, scope);
   return (await collect(comparison.keys())).map(({ kind, key }) => `${kind} ${Buffer.from(key).toString()}`);
 }
@@ -122,7 +122,9 @@ describe("the plan of --replace", () => {
   it("keeps the largest segments of any number, and sums up the others", async () => {
     const flat = Array.from({ length: 500 }, (_, at) => backupKey(`k${1000 + at}`, ""));
     const orders = ["z/1", "z/2/a", "z/3"].map((key) => backupKey(key, "paid"));
-    const plan = await planOf(await compare(orders, [...flat, backupKey("z/1", "open"), backupKey("z/4", "")]));
+    const plan = await readReplacePlan(
+      await compare(orders, [...flat, backupKey("z/1", "open"), backupKey("z/4", "")]),
+    );
     expect(plan.segments).to.have.length(40);
     expect(plan.segments.at(-1)).to.eql({ segment: "z/", create: 2, update: 1, delete: 1 });
     expect(plan).to.deep.include({
@@ -133,7 +135,12 @@ describe("the plan of --replace", () => {
 
   it("lets no key control the terminal", async () => {
     const keys = [backupKey("\u001b[2J\n/a", ""), backupKey(Uint8Array.of(0xff, 0x2f, 1), "")];
-    const text = planText(await planOf(await compare(keys, [])), { ...all, file: "f", time: backupTime, url: "u" });
+    const text = planText(await readReplacePlan(await compare(keys, [])), {
+      ...all,
+      file: "f",
+      time: backupTime,
+      url: "u",
+    });
     expect(text).to.match(/^\\u001b\[2J\\n\/ +1 +0 +0\nbase64:\/y8= +1 +0 +0$/m);
   });
 });

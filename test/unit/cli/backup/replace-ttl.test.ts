@@ -6,8 +6,8 @@
 import { Readable } from "node:stream";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Comparison } from "../../../../src/cli/backup/comparison.ts";
-import { planOf, planText } from "../../../../src/cli/backup/replace-plan.ts";
+import { BackupComparison } from "../../../../src/cli/backup/comparison.ts";
+import { planText, readReplacePlan } from "../../../../src/cli/backup/replace-plan.ts";
 import { ReplaceWriter } from "../../../../src/cli/backup/replace-writer.ts";
 import type { BackupKey, BackupLease } from "../../../../src/storage/backup/format.ts";
 import { memoryCluster } from "../../../../src/testing/index.ts";
@@ -33,13 +33,13 @@ const own = (value: string, minutes: number, modRevision = 1): State =>
   leased(value, { remainingMs: minutes * minute }, modRevision);
 const earlier = (state: State): State => ({ ...state, keepsTtls: undefined });
 
-function compare(saved: State, present: State, withExpiring = true): Promise<Comparison> {
+function compare(saved: State, present: State, withExpiring = true): Promise<BackupComparison> {
   const inputOf = ({ keys, ...extras }: State) => ({
     name: "a backup",
     read: () => Readable.from([backupBytes(keys, { keepsTtls: true, ...extras })]),
   });
   const inputs = { backup: inputOf(saved), present: inputOf({ time: presentTime, ...present }) };
-  return Comparison.open({ ...inputs, only: [], withExpiring, signal });
+  return BackupComparison.open({ ...inputs, only: [], withExpiring, signal });
 }
 
 describe("--replace and a key's own ttl", () => {
@@ -70,7 +70,7 @@ describe("--replace and a key's own ttl", () => {
 
   it("says so if keys that differ stay skipped", async () => {
     const textOf = async (saved: State, present: State, withExpiring = true): Promise<string> => {
-      const plan = await planOf(await compare(saved, present, withExpiring));
+      const plan = await readReplacePlan(await compare(saved, present, withExpiring));
       return planText(plan, { only: [], withExpiring, file: "f", time: backupTime, url: "u" });
     };
     for (const [saved, present, reason] of [

@@ -8,7 +8,7 @@ import { Readable } from "node:stream";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Comparison } from "../../../../src/cli/backup/comparison.ts";
+import { BackupComparison } from "../../../../src/cli/backup/comparison.ts";
 import { ReplaceWriter } from "../../../../src/cli/backup/replace-writer.ts";
 import { backupBytes, backupKey } from "../../../support/backup-bytes.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";
@@ -49,7 +49,7 @@ describe("the writer of --replace on a full disk", function () {
       signal: cancellation.signal,
     };
     const notices: string[] = [];
-    const compare = () => Comparison.open(options);
+    const compare = () => BackupComparison.open(options);
     const writer = new ReplaceWriter(client, {
       ...options,
       compare,

@@ -12,7 +12,7 @@ import { beforeEach, describe, it } from "mocha";
 import { type FileContent, filesOf, valueOfText } from "../../../../src/cli/folder/file-format.ts";
 import { FolderError } from "../../../../src/cli/folder/folder-error.ts";
 import { readDirectory } from "../../../../src/cli/folder/read-directory.ts";
-import { dotSkipOf, type Entry } from "../../../../src/cli/folder/skip.ts";
+import { dotSkipOf, type FolderEntry } from "../../../../src/cli/folder/skip.ts";
 import { writeDirectory } from "../../../../src/cli/folder/write-directory.ts";
 import { skip, skipOnWindows } from "../../../support/host/platform.ts";
 import { temporaryDirectory } from "../../../support/host/temporary.ts";
@@ -21,11 +21,11 @@ const folder = Buffer.from(".app/");
 const quiet = { signal: new AbortController().signal, onFile: () => undefined, onSkip: () => undefined };
 let root: string;
 
-function entry(name: string | Uint8Array, value: string | Uint8Array = "v"): Entry {
+function entry(name: string | Uint8Array, value: string | Uint8Array = "v"): FolderEntry {
   return { key: Buffer.concat([folder, Buffer.from(name)]), value: Buffer.from(value) };
 }
 
-function read(directory = root, isRaw = false): Promise<Entry[]> {
+function read(directory = root, isRaw = false): Promise<FolderEntry[]> {
   return readDirectory(directory, { ...quiet, folder, isRaw });
 }
 

@@ -5,14 +5,19 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type Pair, type Plan, Planner, type Rules } from "../../../../src/cli/folder/plan.ts";
-import type { Entry } from "../../../../src/cli/folder/skip.ts";
-import { batchesOf, bodyBytesMin, bodyBytesOf, transactionOf } from "../../../../src/cli/folder/transactions.ts";
+import { type FolderPlan, type Pair, Planner, type Rules } from "../../../../src/cli/folder/plan.ts";
+import type { FolderEntry } from "../../../../src/cli/folder/skip.ts";
+import {
+  bodyBytesMin,
+  measureBody,
+  splitIntoTransactions,
+  transactionOf,
+} from "../../../../src/cli/folder/transactions.ts";
 
 const mebibyte = Buffer.alloc(1024 * 1024, "v");
 const value = Buffer.from("v");
 
-function pair(name: string, source?: Partial<Entry>, target?: Partial<Entry>): Pair {
+function pair(name: string, source?: Partial<FolderEntry>, target?: Partial<FolderEntry>): Pair {
   const key = Buffer.from(name);
   return {
     key,
@@ -21,11 +26,11 @@ function pair(name: string, source?: Partial<Entry>, target?: Partial<Entry>): P
   };
 }
 
-function pairs(count: number, source?: Partial<Entry>, target?: Partial<Entry>): Pair[] {
+function pairs(count: number, source?: Partial<FolderEntry>, target?: Partial<FolderEntry>): Pair[] {
   return Array.from({ length: count }, (_, at) => pair(`to/${10_000 + at}`, source, target));
 }
 
-function planOf(all: readonly Pair[], rules: Rules = { deletes: true }): Plan {
+function planOf(all: readonly Pair[], rules: Rules = { deletes: true }): FolderPlan {
   const planner = new Planner(rules);
   for (const one of all) planner.add(one);
   return planner.finish();
@@ -77,12 +82,12 @@ describe("the plan for a folder", () => {
   });
 
   it("fills a transaction with 128 changes, 64 pairs, or one request", () => {
-    const sizesOf = (plan: Plan): number[] => batchesOf(plan.steps).map(({ length }) => length);
+    const sizesOf = (plan: FolderPlan): number[] => splitIntoTransactions(plan.steps).map(({ length }) => length);
     expect(sizesOf(planOf(pairs(257, {})))).to.eql([128, 128, 1]);
     expect(sizesOf(planOf(pairs(65, {}, {}), { deletes: false, moves: true }))).to.eql([64, 1]);
     // Base64 makes these a third larger.
-    const batches = batchesOf(planOf(pairs(5, { value: Buffer.alloc(600_000, 0xff) })).steps);
+    const batches = splitIntoTransactions(planOf(pairs(5, { value: Buffer.alloc(600_000, 0xff) })).steps);
     expect(batches.map(({ length }) => length)).to.eql([2, 2, 1]);
-    for (const steps of batches) expect(bodyBytesOf(steps)).to.be.at.most(bodyBytesMin);
+    for (const steps of batches) expect(measureBody(steps)).to.be.at.most(bodyBytesMin);
   });
 });

@@ -9,7 +9,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { checkAutoOptions } from "../../../../src/auto/check-options.ts";
 import { toDurationMs, toPlainDuration } from "../../../../src/base/json/duration.ts";
-import { ownOptionsOf } from "../../../../src/client/recipes/queue/options/own-options.ts";
+import { parseOwnOptions } from "../../../../src/client/recipes/queue/options/own-options.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
 import { collect } from "../../../support/streams.ts";
 import { failureOf } from "../../../support/until.ts";
@@ -55,8 +55,8 @@ describe("the values of Temporal", () => {
     await queue.add(1, { delay: duration });
     await queue.add(2, { at: instant });
     expect((await collect(queue.list("delayed"))).map(({ at }) => at)).to.deep.equal([end, end]);
-    expect(ownOptionsOf({ backoff: duration })).to.deep.equal({ backoffMs: 300_000 });
-    expect(ownOptionsOf({ backoff: { type: "fixed", delay: duration } })).to.include({ backoffMs: 300_000 });
+    expect(parseOwnOptions({ backoff: duration })).to.deep.equal({ backoffMs: 300_000 });
+    expect(parseOwnOptions({ backoff: { type: "fixed", delay: duration } })).to.include({ backoffMs: 300_000 });
   });
 
   it("set the times of auto", () => {

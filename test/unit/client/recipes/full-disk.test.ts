@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { runCoordinator } from "../../../../src/adapters/node-cron.ts";
-import type { Progress } from "../../../../src/client/recipes/queue/repeats/records.ts";
+import type { RepeatProgress } from "../../../../src/client/recipes/queue/repeats/records.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../support/until.ts";
 
@@ -89,7 +89,7 @@ describe("recipes on a full disk", () => {
   it("record a repeat's dropped tick and remove a repeat, but add a tick's item only once there is space", async () => {
     const queue = stage.cluster.client.queue<string>("q");
     const lastTickOf = async (id: string) =>
-      (await stage.cluster.client.getJson<Progress>(`balsa/queue/q/repeat/last/${id}`))?.last;
+      (await stage.cluster.client.getJson<RepeatProgress>(`balsa/queue/q/repeat/last/${id}`))?.last;
     await queue.repeat("blocked", "* * * * *", "blocked");
     await queue.repeat("hourly", "5 * * * *", "hourly");
     await queue.repeat("removed", "5 * * * *", "removed");

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { textOf } from "../../../../src/base/bytes.ts";
-import { itemOf } from "../../../../src/client/api/item.ts";
+import { parseItem } from "../../../../src/client/api/item.ts";
 
 describe("the bytes of a parsed item", () => {
   it("fill a buffer of their own, which later items leave alone", () => {
@@ -9,7 +9,7 @@ describe("the bytes of a parsed item", () => {
       ["a", "\x80", "š", "€", "😀", "\ud800"].flatMap((last) => [last.repeat(length), "a".repeat(length) + last]),
     );
     const head = { createRevision: 1, modRevision: 1, version: 1 };
-    const items = texts.map((key) => itemOf({ ...head, key, valueBase64: Buffer.from(key).toString("base64") }));
+    const items = texts.map((key) => parseItem({ ...head, key, valueBase64: Buffer.from(key).toString("base64") }));
     for (const [at, { key, value }] of items.entries())
       for (const { buffer } of [key, value])
         expect(Buffer.from(buffer).equals(Buffer.from(texts[at] ?? "")), `text ${at}`).to.equal(true);

@@ -5,9 +5,9 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { KeyQueues, type Position } from "../../../../src/client/call/key-queues.ts";
+import { type KeyQueuePosition, KeyQueues } from "../../../../src/client/call/key-queues.ts";
 
-function statesOf(...positions: (Position | undefined)[]): unknown[] {
+function statesOf(...positions: (KeyQueuePosition | undefined)[]): unknown[] {
   return positions.map((position) => position?.state);
 }
 

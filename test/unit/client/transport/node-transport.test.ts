@@ -9,7 +9,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { StoreClient } from "../../../../src/client/store-client.ts";
-import { NodeTransport, send } from "../../../../src/client/transport/node-transport.ts";
+import { NodeTransport, sendOverHttp } from "../../../../src/client/transport/node-transport.ts";
 import { Cancellation, TransportError, type TransportRequest } from "../../../../src/client/transport/transport.ts";
 import { openFastPath } from "../../../../src/server/http/fast-path/fast-path.ts";
 import { type FakeNode, startFakeNode } from "../../../support/client/fake-node.ts";
@@ -184,7 +184,7 @@ describe("the transport over node:http", () => {
     const agent = new Agent({ keepAlive: true });
     const request = requestTo(node);
     request.cancellation.end(new Error("cancelled"));
-    const failure = await send(request, agent).catch((cause: unknown) => cause);
+    const failure = await sendOverHttp(request, agent).catch((cause: unknown) => cause);
     expect(failure).to.be.instanceOf(TransportError).and.include({ sent: false });
     expect([agent.sockets, agent.freeSockets].flatMap(Object.keys)).to.deep.equal([]);
   });

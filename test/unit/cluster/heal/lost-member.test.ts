@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { loggerOf } from "../../../../src/base/logger.ts";
 import { LostMember, obstacleFor } from "../../../../src/cluster/heal/lost-member.ts";
-import { type ListedMember } from "../../../../src/cluster/join/node-calls.ts";
+import { type ReportedMember } from "../../../../src/cluster/join/node-calls.ts";
 import { plainCalls } from "../../../support/cluster/plain-calls.ts";
 import { failureOf } from "../../../support/until.ts";
 
@@ -52,7 +52,7 @@ describe("the membership of a node that has lost its data", () => {
   });
 });
 
-function member(id: string, more: Partial<ListedMember> = {}): ListedMember {
+function member(id: string, more: Partial<ReportedMember> = {}): ReportedMember {
   const addresses = { httpAddr: `${id}:1`, raftAddr: `${id}:2` };
   return {
     id,
@@ -72,7 +72,7 @@ const unreached = { ...silent, role: "learner", joining: true } as const;
 const lost = member("n3", silent);
 
 describe("a member that has lost its data", () => {
-  const cases: readonly (readonly [string, readonly ListedMember[], string | null])[] = [
+  const cases: readonly (readonly [string, readonly ReportedMember[], string | null])[] = [
     ["goes on when the others are a quorum", [member("n1"), member("n2"), lost], null],
     ["waits for a quorum", [member("n1"), member("n2", silent), lost], "without n2 the others are no quorum"],
     ["waits when it is one of two", [member("n1"), lost], "the others alone are no quorum"],

@@ -7,18 +7,18 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { TokenInfo } from "../../../../src/client/api/tokens.ts";
 import {
+  type CacheGroupBody,
   formOf,
-  type Group,
-  type GroupSettings,
+  type ListedCacheGroup,
   settingsOf,
   showsOptions,
 } from "../../../../src/console/views/admin/model/group-form.ts";
-import { segmentOf } from "../../../../src/console/views/admin/model/paths.ts";
+import { encodePathSegment } from "../../../../src/console/views/admin/model/paths.ts";
 import { describeQuorum } from "../../../../src/console/views/admin/model/quorum.ts";
 import {
   emptyTokenForm,
   isLastAdmin,
-  prefixWarning,
+  prefixesFormWarning,
   tokenBodyOf,
 } from "../../../../src/console/views/admin/model/token-form.ts";
 import { groupObject, parseGroup } from "../../../../src/server/cache/group-settings.ts";
@@ -38,10 +38,10 @@ describe("the console's token form", () => {
   });
 
   it("warns of patterns, lists and spaces", () => {
-    expect(prefixWarning(lines("a/*"))).to.include("pattern");
-    expect(prefixWarning(lines("a/,b/"))).to.include("comma");
-    expect(prefixWarning(lines("a/ "))).to.include("space");
-    expect(prefixWarning(lines("a/\nb c/\n"))).to.equal(undefined);
+    expect(prefixesFormWarning(lines("a/*"))).to.include("pattern");
+    expect(prefixesFormWarning(lines("a/,b/"))).to.include("comma");
+    expect(prefixesFormWarning(lines("a/ "))).to.include("space");
+    expect(prefixesFormWarning(lines("a/\nb c/\n"))).to.equal(undefined);
   });
 
   it("does not count an expired token as another admin", () => {
@@ -55,8 +55,13 @@ describe("the console's token form", () => {
 
 describe("the console's cache group form", () => {
   const counters = { entries: 1, bytes: 2, hits: 3, misses: 4, loads: 5, peerLoads: 0, loadErrors: 6, evictions: 7 };
-  const groupOf = (settings: GroupSettings): Group => ({ name: "g", bytesMax: 1, ...settings, ...counters });
-  const stored = (settings: GroupSettings): object => groupObject(parseGroup(Buffer.from(JSON.stringify(settings))));
+  const groupOf = (settings: CacheGroupBody): ListedCacheGroup => ({
+    name: "g",
+    bytesMax: 1,
+    ...settings,
+    ...counters,
+  });
+  const stored = (settings: CacheGroupBody): object => groupObject(parseGroup(Buffer.from(JSON.stringify(settings))));
   const origin = { origin: { url: "http://images.example/" } };
 
   it("keeps every setting of a group that is saved unchanged", () => {
@@ -127,9 +132,9 @@ describe("what the console says that a cluster survives", () => {
 describe("a name in a path of the console", () => {
   it("survives a browser's normalisation, or is rejected", () => {
     for (const name of ["a/../b", "%2e%2e", "...", "a?b#c", "a\\b", "ü "]) {
-      const { pathname } = new URL(`http://node/token/${segmentOf(name)}`);
+      const { pathname } = new URL(`http://node/token/${encodePathSegment(name)}`);
       expect(pathname.split("/").map(decodeURIComponent)).to.deep.equal(["", "token", name]);
     }
-    for (const name of [".", ".."]) expect(() => segmentOf(name)).to.throw("use the balsa command");
+    for (const name of [".", ".."]) expect(() => encodePathSegment(name)).to.throw("use the balsa command");
   });
 });

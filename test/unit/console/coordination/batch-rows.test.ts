@@ -8,7 +8,11 @@ import { describe, it } from "mocha";
 import { type BatchRow, loadBatches } from "../../../../src/client/inspect/batches.ts";
 import { loadQueue } from "../../../../src/client/inspect/queues.ts";
 import { namedOf, type Reader } from "../../../../src/client/inspect/scan.ts";
-import { addedValueOf, batchKeysOf, batchRecordOf } from "../../../../src/client/recipes/queue/batches/record.ts";
+import {
+  batchKeysOf,
+  encodeAddedValue,
+  parseBatchRecord,
+} from "../../../../src/client/recipes/queue/batches/record.ts";
 import { QueueLayout } from "../../../../src/client/recipes/queue/layout.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";
 
@@ -40,8 +44,8 @@ describe("the rows of a queue's batches", () => {
     for (const [id, added] of expected) {
       await stage.queue.addBatch(id, [{ value: 1 }, { value: 2 }]);
       const keys = batchKeysOf(new QueueLayout(named.prefix), id);
-      const token = batchRecordOf((await client.getItem(keys.counts))?.value)?.token ?? "";
-      if (added === 1) await client.put(keys.added, addedValueOf(token, added));
+      const token = parseBatchRecord((await client.getItem(keys.counts))?.value)?.token ?? "";
+      if (added === 1) await client.put(keys.added, encodeAddedValue(token, added));
     }
     await client.put(`${named.prefix}batch/YWI/other`, "");
     for (const filter of ["", "a", "ab", "abc", "ü", "ü?", "z"])

@@ -28,7 +28,7 @@ import {
   type RowPage,
 } from "../../../../src/client/inspect/scan.ts";
 import { ValueStarts } from "../../../../src/client/inspect/value-starts.ts";
-import { holderOf, tagOf } from "../../../../src/client/support/holder.ts";
+import { encodeHolder, parseHolder } from "../../../../src/client/support/holder.ts";
 import { loadContenders, loadElection, release } from "../../../../src/console/views/coordination/model/contenders.ts";
 import { loadLease, loadLeasesOfKeys } from "../../../../src/console/views/coordination/model/leases.ts";
 import { loadSchedule } from "../../../../src/console/views/coordination/model/schedules.ts";
@@ -180,7 +180,7 @@ describe("the console's Coordination view", () => {
 
     it("keeps any host name, and leaves the longest name of an election usable", async () => {
       const odd = { host: "<b>a@b:1/ü\u202e", pid: 7 };
-      assert.deepEqual(holderOf(bytesOf(`12-ab${tagOf(odd)}`)), odd);
+      assert.deepEqual(parseHolder(bytesOf(`12-ab${encodeHolder(odd)}`)), odd);
       const leadership = await stage.cluster.client.elect("n".repeat(4_096 - "balsa/election//1234".length));
       assert.match(leadership.key, /n\/\d+$/);
     });

@@ -8,8 +8,8 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
 import { ConsoleClient } from "../../../../src/console/api/console-client.ts";
 import { parseRoute } from "../../../../src/console/ui/route.ts";
-import { pageRows, previousFrom, readPage } from "../../../../src/console/views/keys/model/browse.ts";
-import { type KeysRoute, keysHref, keysRouteOf } from "../../../../src/console/views/keys/model/keys-route.ts";
+import { pageRows, previousFrom, readKeyPage } from "../../../../src/console/views/keys/model/browse.ts";
+import { type KeysRoute, keysHref, parseKeysRoute } from "../../../../src/console/views/keys/model/keys-route.ts";
 import { bytes, KeyStage, latin1 } from "../../../support/server/key-stage.ts";
 
 const options = { level: "linearizable" } as const;
@@ -24,7 +24,7 @@ describe("the console's pages of keys", () => {
 
   it("reads a page in the middle of many folders without the keys in them", async () => {
     stage.put(Array.from({ length: 2_000 }, (_, at) => `k/${100 + (at % 200)}/${at}`));
-    const page = await readPage(store, { prefix: bytes("k/"), from: bytes("k/200/"), isFlat: false }, options);
+    const page = await readKeyPage(store, { prefix: bytes("k/"), from: bytes("k/200/"), isFlat: false }, options);
     expect([page.rows[0], page.next]).to.deep.equal([{ kind: "folder", name: bytes("k/200/") }, bytes("k/250/")]);
     expect(stage.node.view.scannedRows).to.be.below(2 * pageRows);
   });
@@ -32,7 +32,7 @@ describe("the console's pages of keys", () => {
   it("continues after a key of the greatest length", async () => {
     const keys = [...Array.from({ length: pageRows }, (_, at) => `a/${100 + at}`), "b".repeat(4096), "c"];
     stage.put(keys);
-    const { rows } = await readPage(store, { prefix: bytes(""), from: undefined, isFlat: false }, options);
+    const { rows } = await readKeyPage(store, { prefix: bytes(""), from: undefined, isFlat: false }, options);
     expect(rows.map(({ name }) => name.length)).to.deep.equal([2, 4096, 1]);
   });
 
@@ -51,7 +51,7 @@ describe("the console's pages of keys", () => {
         let from: Uint8Array | undefined;
         do {
           const position = { prefix: bytes(prefix), from, isFlat };
-          const { rows, next } = await readPage(store, position, options);
+          const { rows, next } = await readKeyPage(store, position, options);
           names.push(...rows.map(({ name }) => latin1(name)));
           if (next !== undefined)
             expect(await previousFrom(store, { ...position, from: next }, options)).to.deep.equal(from);
@@ -65,7 +65,7 @@ describe("the console's pages of keys", () => {
 
 describe("the URL of the console's Keys view", () => {
   const routeOf = (href: string, read = [""]): KeysRoute =>
-    keysRouteOf(parseRoute(href).params, {
+    parseKeysRoute(parseRoute(href).params, {
       name: null,
       mode: "off",
       admin: false,

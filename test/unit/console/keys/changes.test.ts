@@ -9,10 +9,10 @@ import { bytesOf } from "../../../../src/base/bytes.ts";
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 import type { Item } from "../../../../src/client/api/item.ts";
 import type { KeyClient } from "../../../../src/client/key-client.ts";
-import { codeOf } from "../../../../src/console/api/api.ts";
+import { balsaCodeOf } from "../../../../src/console/api/api.ts";
 import { ChangeLog } from "../../../../src/console/views/keys/model/change-log.ts";
 import { readItem } from "../../../../src/console/views/keys/model/history.ts";
-import { deleteKey, saveKey } from "../../../../src/console/views/keys/model/writes.ts";
+import { deleteUnchangedKey, saveKey } from "../../../../src/console/views/keys/model/writes.ts";
 
 const key = bytesOf("a/../b");
 const value = bytesOf("new");
@@ -68,13 +68,13 @@ describe("the console's writes", () => {
 
   it("does not write again after an unknown outcome", async () => {
     const writer = writerOf(new BalsaError("FORBIDDEN", "", "unknown"));
-    expect(await saveKey(writer, { key, value, base: leased }).catch(codeOf)).to.equal("FORBIDDEN");
+    expect(await saveKey(writer, { key, value, base: leased }).catch(balsaCodeOf)).to.equal("FORBIDDEN");
     expect(writer.sent).to.have.length(1);
   });
 
   it("deletes only the revision that the user saw", async () => {
     const writer = writerOf(false);
-    expect(await deleteKey(writer.client, itemAt(2)).catch(codeOf)).to.equal("PRECONDITION_FAILED");
+    expect(await deleteUnchangedKey(writer.client, itemAt(2)).catch(balsaCodeOf)).to.equal("PRECONDITION_FAILED");
     expect(writer.sent).to.deep.equal([{ if: isAt(20), then: [{ delete: { key } }] }]);
   });
 });

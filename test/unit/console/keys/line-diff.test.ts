@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
 import { bytesOf } from "../../../../src/base/bytes.ts";
-import { diffOf, excerptOf, type LineDiff } from "../../../../src/console/views/keys/model/line-diff.ts";
+import { diffExcerptOf, diffOf, type LineDiff } from "../../../../src/console/views/keys/model/line-diff.ts";
 
 const limits = { context: 1, runMax: 3, linesMax: 20, lengthMax: 40 };
 const signs = { same: " ", removed: "-", added: "+", gap: ":" };
@@ -18,7 +18,7 @@ function diff(before: string | undefined, after: string | undefined): LineDiff {
 }
 
 function marked(before: string | undefined, after: string | undefined): string[] {
-  return excerptOf(diff(before, after), limits).lines.map(({ kind, text }) => signs[kind] + text);
+  return diffExcerptOf(diff(before, after), limits).lines.map(({ kind, text }) => signs[kind] + text);
 }
 
 describe("the console's changed lines", () => {
@@ -54,7 +54,7 @@ describe("the console's changed lines", () => {
     expect(changes).to.deep.equal(["-10", "+x", "-49000", "+y"]);
     const rewritten = diff(lines.join("\n"), lines.toReversed().join("\n"));
     expect(rewritten.isCoarse).to.equal(true);
-    expect(excerptOf(rewritten, limits).omitted).to.equal(100_000 - 6);
+    expect(diffExcerptOf(rewritten, limits).omitted).to.equal(100_000 - 6);
   });
 
   it("accounts for every line of both values", () => {

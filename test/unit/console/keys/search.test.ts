@@ -6,10 +6,10 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { ConsoleClient } from "../../../../src/console/api/console-client.ts";
-import { PageStarts, readPage } from "../../../../src/console/views/keys/model/browse.ts";
+import { PageStarts, readKeyPage } from "../../../../src/console/views/keys/model/browse.ts";
 import {
   noProgress,
-  type Progress,
+  type SearchProgress,
   searchAgain,
   searchRound,
 } from "../../../../src/console/views/keys/model/search.ts";
@@ -27,7 +27,7 @@ describe("the console's search and value starts", () => {
   });
   afterEach(() => store.close());
 
-  async function round(text: string, from = noProgress): Promise<Progress> {
+  async function round(text: string, from = noProgress): Promise<SearchProgress> {
     let progress = from;
     for await (progress of searchRound(store, { prefix: bytes("k/"), text }, from, options));
     return progress;
@@ -51,7 +51,7 @@ describe("the console's search and value starts", () => {
     stage.put(["k/a", "k/c"], "needle");
     const paused = { ...(await round("needle")), isComplete: false };
     stage.put(["j", "k/b", "k/d"], "needle");
-    let progress: Progress = paused;
+    let progress: SearchProgress = paused;
     for (const key of ["j", "k/b", "k/d"]) {
       const query = { prefix: bytes("k/"), text: "needle" };
       progress = await searchAgain(store, query, progress, { key: bytes(key), keysAdded: 1 }, options);
@@ -70,7 +70,7 @@ describe("the console's search and value starts", () => {
       return store.read(path, pairs, given);
     };
     const load = async (): Promise<string> => {
-      const { rows } = await starts.addTo(await readPage(store, position, options), { read }, position, options);
+      const { rows } = await starts.addTo(await readKeyPage(store, position, options), { read }, position, options);
       return rows.map(({ start }) => (start === undefined ? "/" : latin1(start).charAt(0))).join("");
     };
     expect(await load()).to.equal(`vvvvvv/${"v".repeat(14)}`);

@@ -8,7 +8,7 @@ import { describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
 import { bytesOf } from "../../../../src/base/bytes.ts";
 import { draftAs, draftOf, lineDraftOf, parseDraft } from "../../../../src/console/views/keys/model/draft.ts";
-import { hexDumpOf, indentJson, kindOf } from "../../../../src/console/views/keys/model/value-text.ts";
+import { formatHexDump, indentJson, kindOf } from "../../../../src/console/views/keys/model/value-text.ts";
 
 describe("the console's editor", () => {
   it("chooses the most readable format that hides nothing", () => {
@@ -65,6 +65,6 @@ describe("the console's view of a value", () => {
   });
 
   it("dumps bytes with their offsets", () => {
-    expect(hexDumpOf(bytesOf("0123456789abcdef<\n")).split("\n")[1]).to.equal(`000010  ${"3c 0a".padEnd(47)}  <.`);
+    expect(formatHexDump(bytesOf("0123456789abcdef<\n")).split("\n")[1]).to.equal(`000010  ${"3c 0a".padEnd(47)}  <.`);
   });
 });

@@ -9,9 +9,9 @@ import { describe, it } from "mocha";
 import protobuf from "protobufjs";
 import { errorKinds, isErrorCode } from "../../../../src/base/errors/codes.ts";
 import { EtcdError, fromServiceError } from "../../../../src/etcd/errors.ts";
-import { type Method, methods, services } from "../../../../src/etcd/methods.ts";
+import { type EtcdMethod, methods, services } from "../../../../src/etcd/methods.ts";
 import { jsonToProtobuf, messageToJson } from "../../../../src/etcd/schema/json.ts";
-import { type Fields, type Layout, layoutOf } from "../../../../src/etcd/schema/layout.ts";
+import { type MessageLayout, messageLayoutOf, type ProtobufFields } from "../../../../src/etcd/schema/layout.ts";
 import { decodeMessage, encodeMessage, itemsMax } from "../../../../src/etcd/schema/protobuf.ts";
 import type { MessageName } from "../../../../src/etcd/schema/table.ts";
 import { notOffered } from "../../../../src/etcd/transport/router.ts";
@@ -20,7 +20,7 @@ const protoPath = createRequire(import.meta.url).resolve("etcd3/proto/rpc.proto"
 const reference = new protobuf.Root().loadSync(protoPath, { keepCase: true });
 const wireTypes: Readonly<Record<string, RegExp>> = { int: /^u?int64$/, id: /^int64$/, uid: /^uint64$/ };
 
-function expectSame(layout: Layout, type: protobuf.Type, seen = new Set<protobuf.Type>()): void {
+function expectSame(layout: MessageLayout, type: protobuf.Type, seen = new Set<protobuf.Type>()): void {
   if (seen.has(type)) return;
   seen.add(type);
   const names = type.fieldsArray.map(({ id, name, repeated }) => [id, name, repeated]);
@@ -40,19 +40,22 @@ function expectSame(layout: Layout, type: protobuf.Type, seen = new Set<protobuf
   }
 }
 
-const decode = (name: MessageName, hex: string): Fields => decodeMessage(layoutOf(name), Buffer.from(hex, "hex"));
-const fromJson = (name: MessageName, text: string): Fields =>
-  decodeMessage(layoutOf(name), jsonToProtobuf(layoutOf(name), text));
+const decode = (name: MessageName, hex: string): ProtobufFields =>
+  decodeMessage(messageLayoutOf(name), Buffer.from(hex, "hex"));
+const fromJson = (name: MessageName, text: string): ProtobufFields =>
+  decodeMessage(messageLayoutOf(name), jsonToProtobuf(messageLayoutOf(name), text));
 
 function nested(levels: number): Buffer {
   let txn = {};
   for (let level = 0; level < levels; level++) txn = { success: [{ requestTxn: txn }] };
-  return encodeMessage(layoutOf("TxnRequest"), txn);
+  return encodeMessage(messageLayoutOf("TxnRequest"), txn);
 }
 
 describe("the messages of etcd's API", () => {
   it("have etcd's numbers, names and types, and every other method names a balsa command", () => {
-    const ours = new Map(Object.entries<Method>(methods).map(([name, row]) => [`/${services[row[0]]}/${name}`, row]));
+    const ours = new Map(
+      Object.entries<EtcdMethod>(methods).map(([name, row]) => [`/${services[row[0]]}/${name}`, row]),
+    );
     for (const name of ["KV", "Watch", "Lease", "Cluster", "Maintenance", "Auth"])
       for (const method of reference.lookupService(`etcdserverpb.${name}`).methodsArray) {
         const path = `/etcdserverpb.${name}/${method.name}`;
@@ -63,15 +66,15 @@ describe("the messages of etcd's API", () => {
           expect(notOffered(jsonPath)?.message, jsonPath).to.match(/use balsa \w+/);
           continue;
         }
-        expectSame(layoutOf(row[2]), reference.lookupType(method.requestType));
-        expectSame(layoutOf(row[3]), reference.lookupType(method.responseType));
+        expectSame(messageLayoutOf(row[2]), reference.lookupType(method.requestType));
+        expectSame(messageLayoutOf(row[3]), reference.lookupType(method.responseType));
         expect(row[1].endsWith("Stream"), path).to.equal(method.responseStream === true);
       }
   });
 
   it("are encoded as by protobufjs's generated code", () => {
     const kv = { key: Buffer.from("k"), value: Buffer.alloc(300, 1), version: 2 ** 40 };
-    const bytes = encodeMessage(layoutOf("RangeResponse"), {
+    const bytes = encodeMessage(messageLayoutOf("RangeResponse"), {
       header: { clusterId: 2n ** 64n - 1n, revision: 0 },
       kvs: [{ ...kv, lease: -(2n ** 63n) }, {}],
       count: -1,
@@ -107,7 +110,7 @@ describe("the messages of etcd's API", () => {
   });
 
   it("bound nesting and list items", () => {
-    const layout = layoutOf("TxnRequest");
+    const layout = messageLayoutOf("TxnRequest");
     expect(decodeMessage(layout, nested(128))["success"]).to.have.length(1);
     expect(() => decodeMessage(layout, nested(200))).to.throw("etcdserver: too many operations in txn request");
     expect(() => decode("TxnRequest", "0a00".repeat(itemsMax + 1))).to.throw("too many operations");
@@ -146,7 +149,7 @@ describe("the JSON mapping", () => {
 
   it("writes integers as text, bytes as base64, and no defaults", () => {
     const events = [{ type: 1, kv: { key: Buffer.from("a"), value: Buffer.alloc(0), modRevision: 3, lease: 0n } }];
-    expect(messageToJson(layoutOf("WatchResponse"), { watchId: -1n, created: false, events })).to.deep.equal({
+    expect(messageToJson(messageLayoutOf("WatchResponse"), { watchId: -1n, created: false, events })).to.deep.equal({
       watch_id: "-1",
       events: [{ type: "DELETE", kv: { key: "YQ==", mod_revision: "3" } }],
     });

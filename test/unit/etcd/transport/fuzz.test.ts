@@ -8,16 +8,21 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
 import { EtcdError } from "../../../../src/etcd/errors.ts";
-import { type Method, methods } from "../../../../src/etcd/methods.ts";
+import { type EtcdMethod, methods } from "../../../../src/etcd/methods.ts";
 import { jsonToProtobuf, messageToJson } from "../../../../src/etcd/schema/json.ts";
-import { type Field, type Fields, type Layout, layoutOf } from "../../../../src/etcd/schema/layout.ts";
+import {
+  type MessageLayout,
+  messageLayoutOf,
+  type ProtobufField,
+  type ProtobufFields,
+} from "../../../../src/etcd/schema/layout.ts";
 import { decodeMessage, encodeMessage } from "../../../../src/etcd/schema/protobuf.ts";
 import { FrameSplitter, JsonSplitter, type Splitter } from "../../../../src/etcd/transport/framing.ts";
 import { frameOf } from "../../../support/etcd/grpc.ts";
 
 const seeds = 800;
 const bytesMax = 1_000_000;
-const requests = Object.values<Method>(methods).map(([, , request]) => layoutOf(request));
+const requests = Object.values<EtcdMethod>(methods).map(([, , request]) => messageLayoutOf(request));
 
 /** Returns integers below its argument. */
 type Below = (bound: number) => number;
@@ -27,7 +32,7 @@ function generator(seed: number): Below {
   return (bound) => random.below(bound);
 }
 
-function randomMessage(below: Below, { fields, defaults }: Layout, depth: number): Fields {
+function randomMessage(below: Below, { fields, defaults }: MessageLayout, depth: number): ProtobufFields {
   const message = { ...defaults };
   for (const field of fields) {
     if (below(4) === 0 || (field.kind === "message" && depth > 3)) continue;
@@ -38,7 +43,7 @@ function randomMessage(below: Below, { fields, defaults }: Layout, depth: number
   return message;
 }
 
-function randomValue(below: Below, { kind, message }: Field, depth: number): unknown {
+function randomValue(below: Below, { kind, message }: ProtobufField, depth: number): unknown {
   const bits = (BigInt(below(2 ** 32)) << 32n) | BigInt(below(2 ** 32));
   if (kind === "message") return randomMessage(below, message, depth + 1);
   if (kind === "bytes") return Buffer.from(Array.from({ length: below(2) * below(150) }, () => below(256)));
@@ -52,8 +57,8 @@ function randomValue(below: Below, { kind, message }: Field, depth: number): unk
 interface Format {
   readonly name: string;
   splitter(): Splitter;
-  write(layout: Layout, message: Fields): Buffer;
-  toProtobuf(layout: Layout, message: Buffer): Buffer;
+  write(layout: MessageLayout, message: ProtobufFields): Buffer;
+  toProtobuf(layout: MessageLayout, message: Buffer): Buffer;
 }
 
 const formats: readonly Format[] = [
@@ -72,7 +77,7 @@ const formats: readonly Format[] = [
 ];
 
 /** Decodes after the last chunk, which shows that later chunks do not overwrite earlier messages. */
-function receive(below: Below, format: Format, layout: Layout, bytes: Buffer): Fields[] {
+function receive(below: Below, format: Format, layout: MessageLayout, bytes: Buffer): ProtobufFields[] {
   const [splitter, chunkBytesMax] = [format.splitter(), 1 + below(2) * below(600)];
   const messages: Buffer[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -84,9 +89,9 @@ function receive(below: Below, format: Format, layout: Layout, bytes: Buffer): F
   return messages.map((message) => decodeMessage(layout, format.toProtobuf(layout, message)));
 }
 
-function sample(below: Below, format: Format): { layout: Layout; messages: Fields[]; bytes: Buffer } {
-  const layout = requests[below(2) * below(requests.length)] ?? layoutOf("Empty");
-  const chosen = below(4) === 0 ? layoutOf("TxnRequest") : layout;
+function sample(below: Below, format: Format): { layout: MessageLayout; messages: ProtobufFields[]; bytes: Buffer } {
+  const layout = requests[below(2) * below(requests.length)] ?? messageLayoutOf("Empty");
+  const chosen = below(4) === 0 ? messageLayoutOf("TxnRequest") : layout;
   const messages = Array.from({ length: 1 + below(3) }, () => randomMessage(below, chosen, 0));
   return { layout: chosen, messages, bytes: Buffer.concat(messages.map((message) => format.write(chosen, message))) };
 }

@@ -6,12 +6,12 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { messageToJson, messageToJsonInSteps } from "../../../../src/etcd/schema/json.ts";
-import { layoutOf } from "../../../../src/etcd/schema/layout.ts";
+import { messageLayoutOf } from "../../../../src/etcd/schema/layout.ts";
 import { encodeMessage, encodeMessageInSteps } from "../../../../src/etcd/schema/protobuf.ts";
 import { pieceBytes } from "../../../../src/etcd/schema/steps.ts";
 import type { Encodable } from "../../../../src/etcd/schema/types.ts";
 
-const layout = layoutOf("TxnResponse");
+const layout = messageLayoutOf("TxnResponse");
 const kvs = Array.from({ length: 3000 }, (_, at) => ({ key: Buffer.from(`k${at}`), value: Buffer.alloc(at % 400) }));
 
 function response(list: (count: number) => Iterable<Encodable<"KeyValue">>): Encodable<"TxnResponse"> {

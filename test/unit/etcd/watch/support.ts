@@ -11,7 +11,7 @@ import type { Decoded } from "../../../../src/etcd/schema/types.ts";
 import { largeRevisionBytesMax } from "../../../../src/etcd/watch/large-revisions.ts";
 import type { WatchResponse, WatchRpc } from "../../../../src/etcd/watch/output.ts";
 import { eventBytes } from "../../../../src/etcd/watch/sink.ts";
-import { WatchStream } from "../../../../src/etcd/watch/stream.ts";
+import { EtcdWatchStream } from "../../../../src/etcd/watch/stream.ts";
 import type { Call } from "../../../../src/server/service/auth/access.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { type TestNode, TestRequest, textOf } from "../../server/service/support.ts";
@@ -30,7 +30,7 @@ export class TestStream {
   isStalled = false;
   readonly #node: TestNode;
   readonly #token: string | undefined;
-  readonly #stream: WatchStream;
+  readonly #stream: EtcdWatchStream;
   readonly #requests: Partial<RequestOf<"Watch">>[] = [];
   #isPaused = false;
   #isReading = false;
@@ -44,7 +44,7 @@ export class TestStream {
       header: (revision: number) => ({ revision }),
     } as Partial<EtcdContext> as EtcdContext;
     const rpc = this as Partial<WatchRpc> as WatchRpc;
-    this.#stream = new WatchStream(context, rpc, options.largeRevisions ?? new ByteBudget(largeRevisionBytesMax));
+    this.#stream = new EtcdWatchStream(context, rpc, options.largeRevisions ?? new ByteBudget(largeRevisionBytesMax));
   }
 
   create(key: string, { end = "", ...options }: CreateOptions = {}): this {

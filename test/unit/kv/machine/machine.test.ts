@@ -5,7 +5,7 @@ import { describe, it } from "mocha";
 import type { Condition } from "../../../../src/kv/command.ts";
 import {
   applyBatch,
-  configurationOf,
+  decodeConfigurationRow,
   isStateHashDue,
   type StateHashCheckpoint,
   stateHashPeriodMs,
@@ -150,8 +150,8 @@ describe("the state machine", () => {
       revision: 0,
       stateHash: 0,
     });
-    expect(configurationOf(rows.get(configurationKey) ?? bytes(""), crc32)).to.deep.equal(configuration);
-    expect(() => configurationOf(bytes("xx"), crc32)).to.throw(RecordFormatError);
+    expect(decodeConfigurationRow(rows.get(configurationKey) ?? bytes(""), crc32)).to.deep.equal(configuration);
+    expect(() => decodeConfigurationRow(bytes("xx"), crc32)).to.throw(RecordFormatError);
   });
 
   it("writes its position and batch number with every batch, and deletes old batch numbers", () => {

@@ -4,7 +4,7 @@
  */
 
 import { ClusterMetadata } from "../../../../src/actors/ingress/metadata.ts";
-import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressEffects } from "../../../../src/actors/ingress/outbox.ts";
 import type { IngressRequest, Ticket } from "../../../../src/actors/ingress/request.ts";
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { WireMetadataItem } from "../../../../src/actors/protocol/store-ingress.ts";
@@ -65,7 +65,7 @@ class CacheBackend extends ManualBackend {
     setImmediate(() => this.#respond(this.#stepper.step(known, ...inputs)));
   }
 
-  #respond({ responses }: Effects): void {
+  #respond({ responses }: IngressEffects): void {
     for (const { ticket, outcome } of responses) ticket.onOutcome(outcome, null);
   }
 

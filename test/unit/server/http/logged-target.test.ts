@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { segmentOf } from "../../../../src/adapters/folder.ts";
+import { encodeKeySegment } from "../../../../src/adapters/folder.ts";
 import { keyPath, queryPair } from "../../../../src/client/support/bytes.ts";
 import { loggedTarget } from "../../../../src/server/http/exchange/logged-target.ts";
 
@@ -8,7 +8,7 @@ describe("a request's target in the log", () => {
   it("shows no part of an adapter's name for a key, whatever the prefix", () => {
     for (const prefix of ["sessions/", "sess:", "a/b/c-", "/", "key/?&"])
       for (const id of ["XYZ", "XYZ/XYZ", "XYZ%2FXYZ", "XYZ?XYZ&a=XYZ", "XYZ/"]) {
-        const key = prefix + segmentOf(id);
+        const key = prefix + encodeKeySegment(id);
         for (const target of [keyPath(key), keyPath(key, "/increment/"), `/keys?limit=1&${queryPair("start", key)}`])
           expect(loggedTarget(target), target).not.to.include("XYZ");
       }

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressEffects } from "../../../../src/actors/ingress/outbox.ts";
 import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { IngressToRaft, RaftToIngress } from "../../../../src/actors/protocol/ingress-raft.ts";
@@ -28,7 +28,7 @@ type Voters = readonly (keyof typeof members)[];
 class Lagging {
   readonly stepper = new Stepper();
   readonly requested: IngressToRaft[] = [];
-  readonly outcomes: Effects["responses"][number]["outcome"][] = [];
+  readonly outcomes: IngressEffects["responses"][number]["outcome"][] = [];
 
   constructor(before: Voters, request: IngressRequest, timeoutMs = 5_000) {
     this.stepper.lead();

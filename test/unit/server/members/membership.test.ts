@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type DecisionInputs, decide } from "../../../../src/actors/ingress/members/decision.ts";
-import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import { type DecisionInputs, decideMemberChange } from "../../../../src/actors/ingress/members/decision.ts";
+import type { IngressEffects } from "../../../../src/actors/ingress/outbox.ts";
 import { type JoiningMember, type MemberChange, Ticket } from "../../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { LeadershipChanged, RaftToIngress } from "../../../../src/actors/protocol/ingress-raft.ts";
@@ -37,17 +37,17 @@ class Change {
     this.#step({ kind: "request", ticket: new Ticket(), request, deadlineMs: 60_000 });
   }
 
-  receive(...messages: readonly RaftToIngress[]): Effects {
+  receive(...messages: readonly RaftToIngress[]): IngressEffects {
     return this.#step({ kind: "raft", messages });
   }
 
-  apply(appliedTerm: number): Effects {
+  apply(appliedTerm: number): IngressEffects {
     const message = { kind: "batchApplied", appliedIndex: 9, appliedTerm, revision: 0, results: [] } as const;
     return this.#step({ kind: "store", messages: [message] });
   }
 
   /** Grants every requested read index, without confirming the configuration yet. */
-  grant(): Effects {
+  grant(): IngressEffects {
     const messages: RaftToIngress[] = [];
     for (let readId = 1; readId <= this.#lastReadId; readId++) {
       messages.push({ kind: "readGranted", readId, readIndex: 0 });
@@ -56,19 +56,19 @@ class Change {
   }
 
   /** Raft confirms that ingress has the configuration as of the applied index. */
-  show(): Effects {
+  show(): IngressEffects {
     return this.receive({ kind: "configurationPublished", appliedIndex: 9 });
   }
 
   /** Ticks, and returns the effects of each tick. */
-  tick(times: number): readonly Effects[] {
+  tick(times: number): readonly IngressEffects[] {
     return Array.from({ length: times }, () => {
       this.#nowMs += tickMs;
       return this.#step({ kind: "tick" });
     });
   }
 
-  #step(...inputs: readonly IngressInput[]): Effects {
+  #step(...inputs: readonly IngressInput[]): IngressEffects {
     const effects = this.#ingress.step(inputs, { nowMs: this.#nowMs, appliedIndex: 0, revision: 0 });
     for (const message of effects.toRaft) if (message.kind === "readIndex") this.#lastReadId = message.readId;
     return effects;
@@ -76,13 +76,13 @@ class Change {
 }
 
 /** The ids of the membership proposals in the effects. */
-function proposed(...all: readonly Effects[]): readonly number[] {
+function proposed(...all: readonly IngressEffects[]): readonly number[] {
   return all.flatMap(({ toRaft }) =>
     toRaft.flatMap((message) => (message.kind === "proposeConfiguration" ? [message.proposalId] : [])),
   );
 }
 
-function responsesOf(...all: readonly Effects[]): readonly unknown[] {
+function responsesOf(...all: readonly IngressEffects[]): readonly unknown[] {
   return all.flatMap(({ responses: given }) => given.map(({ outcome }) => outcome));
 }
 
@@ -146,7 +146,7 @@ describe("ingress: a node that joins", () => {
       accepted: false,
       unreachableMsMax: 0,
     };
-    expect(decide({ kind: "join", member: joining }, decisionInputs)).to.deep.equal({ kind: "wait" });
+    expect(decideMemberChange({ kind: "join", member: joining }, decisionInputs)).to.deep.equal({ kind: "wait" });
   });
 });
 
@@ -168,44 +168,46 @@ describe("ingress: a voter whose address is changed", () => {
   const member = { ...members.n2, raftAddr: "h:9999" };
 
   it("may be moved if the other live voters are a quorum", () => {
-    const decision = decide(elsewhere, decisionInputs(["n1", "n2", "n3"]));
+    const decision = decideMemberChange(elsewhere, decisionInputs(["n1", "n2", "n3"]));
     expect(decision).to.deep.equal({ kind: "propose", step: { kind: "update", nodeId: "n2", member } });
   });
 
   it("is not moved while reachable if the others are no quorum, or liveness is unknown", () => {
-    const decision = decide(elsewhere, decisionInputs(["n1", "n2"]));
+    const decision = decideMemberChange(elsewhere, decisionInputs(["n1", "n2"]));
     expect(decision).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
     const unknown = { ...decisionInputs([]), progress: null };
-    expect(decide(elsewhere, unknown)).to.deep.equal({ kind: "wait" });
+    expect(decideMemberChange(elsewhere, unknown)).to.deep.equal({ kind: "wait" });
     const forClientsAlone = { ...elsewhere, httpAddr: "h:9998", raftAddr: null };
-    expect(decide(forClientsAlone, unknown), "clients are no quorum").to.include({ kind: "propose" });
+    expect(decideMemberChange(forClientsAlone, unknown), "clients are no quorum").to.include({ kind: "propose" });
   });
 
   it("is moved when it reports the address itself, or is unreachable anyway", () => {
-    expect(decide({ ...elsewhere, incarnation: "i1" }, decisionInputs(["n1", "n2"]))).to.include({ kind: "propose" });
-    expect(decide(elsewhere, decisionInputs(["n1"]))).to.include({ kind: "propose" });
+    expect(decideMemberChange({ ...elsewhere, incarnation: "i1" }, decisionInputs(["n1", "n2"]))).to.include({
+      kind: "propose",
+    });
+    expect(decideMemberChange(elsewhere, decisionInputs(["n1"]))).to.include({ kind: "propose" });
   });
 
   it("counts as moved once that was proposed, even if nodes die meanwhile", () => {
-    expect(decide(elsewhere, decisionInputs(["n1", "n2"], true))).to.include({ kind: "propose" });
+    expect(decideMemberChange(elsewhere, decisionInputs(["n1", "n2"], true))).to.include({ kind: "propose" });
   });
 });
 
 describe("ingress: a voter that is removed", () => {
   it("is removed when the remaining voters have a live quorum", () => {
-    const decision = decide({ kind: "remove", nodeId: "n3" }, decisionInputs(["n1", "n2"]));
+    const decision = decideMemberChange({ kind: "remove", nodeId: "n3" }, decisionInputs(["n1", "n2"]));
     expect(decision).to.deep.equal({ kind: "propose", step: { kind: "remove", nodeId: "n3", revokes: true } });
   });
 
   it("stays for now when they do not, or liveness is unknown", () => {
-    const decision = decide({ kind: "remove", nodeId: "n2" }, decisionInputs(["n1", "n2"]));
+    const decision = decideMemberChange({ kind: "remove", nodeId: "n2" }, decisionInputs(["n1", "n2"]));
     expect(decision).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
     const unknown = { ...decisionInputs([]), progress: null };
-    expect(decide({ kind: "remove", nodeId: "n2" }, unknown)).to.deep.equal({ kind: "wait" });
+    expect(decideMemberChange({ kind: "remove", nodeId: "n2" }, unknown)).to.deep.equal({ kind: "wait" });
   });
 
   it("counts as removed once that was proposed, even if nodes die meanwhile", () => {
-    expect(decide({ kind: "remove", nodeId: "n2" }, decisionInputs(["n1"], true)).kind).to.equal("propose");
+    expect(decideMemberChange({ kind: "remove", nodeId: "n2" }, decisionInputs(["n1"], true)).kind).to.equal("propose");
   });
 
   it("reports its own removal once the remaining members confirm it, although it never applies it", () => {
@@ -235,7 +237,7 @@ describe("ingress: a voter that is removed", () => {
   });
 
   it("transfers leadership to the most up-to-date live voter", () => {
-    const all = decide({ kind: "remove", nodeId: "n1" }, decisionInputs(["n1", "n2", "n3"]));
+    const all = decideMemberChange({ kind: "remove", nodeId: "n1" }, decisionInputs(["n1", "n2", "n3"]));
     expect(all).to.deep.equal({ kind: "transferFirst", transferees: ["n3", "n2"] });
   });
 });
@@ -254,7 +256,7 @@ describe("ingress: members of a managed cluster", () => {
   } as const;
   const progress = new Map(["n1", "n4"].map((id) => [id, { id, matchIndex: 9, healthy: true }]));
   const decideIn = (leading: LeadershipChanged, change: MemberChange) =>
-    decide(change, { leadership: leading, progress, silent: [], accepted: false, unreachableMsMax: 1 });
+    decideMemberChange(change, { leadership: leading, progress, silent: [], accepted: false, unreachableMsMax: 1 });
 
   it("are the only ones that can be marked as leaving", () => {
     const step = { kind: "update", nodeId: "n4", member: { ...n4, standing: "leaving" } };

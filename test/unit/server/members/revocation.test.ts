@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type Decision, decide } from "../../../../src/actors/ingress/members/decision.ts";
+import { decideMemberChange, type MemberDecision } from "../../../../src/actors/ingress/members/decision.ts";
 import type { MemberChange } from "../../../../src/actors/ingress/request.ts";
 import { revocationClusterVersion } from "../../../../src/raft/members/configuration.ts";
 import { type Configuration, emptyConfiguration } from "../../../../src/raft/types.ts";
@@ -16,9 +16,9 @@ const configuration: Configuration = {
   revoked: ["n3"],
 };
 
-function decisionOf(change: MemberChange, { accepted = false } = {}): Decision {
+function decisionOf(change: MemberChange, { accepted = false } = {}): MemberDecision {
   const led = { ...leadership(1, "n1"), configuration };
-  return decide(change, { leadership: led, progress: null, accepted, silent: [], unreachableMsMax: 0 });
+  return decideMemberChange(change, { leadership: led, progress: null, accepted, silent: [], unreachableMsMax: 0 });
 }
 
 describe("a change of members and certificates", () => {

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
-import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressEffects } from "../../../../src/actors/ingress/outbox.ts";
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { MemberProgress, RaftToIngress } from "../../../../src/actors/protocol/ingress-raft.ts";
 import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
@@ -22,7 +22,7 @@ describe("ingress: a transfer of leadership", () => {
   let responses: unknown[];
   let progress: MemberProgress[];
 
-  function note({ toRaft, responses: given }: Effects): readonly RaftToIngress[] {
+  function note({ toRaft, responses: given }: IngressEffects): readonly RaftToIngress[] {
     responses.push(...given.map(({ outcome }) => outcome));
     requested.push(...toRaft.map(({ kind }) => kind));
     return toRaft.flatMap((message): RaftToIngress[] => {

@@ -11,7 +11,7 @@ import type { RangeRead } from "../../../../src/kv/ranges/transaction.ts";
 import { successorOf } from "../../../../src/kv/rows/keys.ts";
 import type { ServiceOptions } from "../../../../src/server/service/options.ts";
 import { PackedSelector } from "../../../../src/server/service/ranges/packed-selector.ts";
-import type { ReadLevel } from "../../../../src/server/service/reads.ts";
+import type { ReadFreshness } from "../../../../src/server/service/reads.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { type Invoke, putOperation, rangeRead, stale, TestNode, textOf } from "./support.ts";
 
@@ -30,7 +30,7 @@ function filledNode(count: number, options: Partial<ServiceOptions> = {}): TestN
   return node;
 }
 
-function query(read: RangeRead, level: ReadLevel = stale): Invoke {
+function query(read: RangeRead, level: ReadFreshness = stale): Invoke {
   return ({ kv }, call, send) =>
     kv.query(call, read, level, (_, result) =>
       send(result.kind === "range" ? { ...result, items: [...result.items] } : result),

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import type { IngressRequest, Milestones, Outcome, Ticket } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, Milestones, RequestOutcome, Ticket } from "../../../../src/actors/ingress/request.ts";
 import { changedMetadataMessage } from "../../../../src/actors/store/state.ts";
 import { encode } from "../../../../src/base/cbor/codec.ts";
 import type { Command, Operation } from "../../../../src/kv/command.ts";
@@ -14,10 +14,10 @@ import type { KeyItem } from "../../../../src/kv/rows/record.ts";
 import { tokenToWire } from "../../../../src/kv/token.ts";
 import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
 import type { Call } from "../../../../src/server/service/auth/access.ts";
-import type { WriteOptions } from "../../../../src/server/service/dispatcher.ts";
+import type { DispatchOptions } from "../../../../src/server/service/dispatcher.ts";
 import type { RangeOptions } from "../../../../src/server/service/kv.ts";
 import type { ServiceOptions } from "../../../../src/server/service/options.ts";
-import type { PageSink, ReadLevel } from "../../../../src/server/service/reads.ts";
+import type { PageSink, ReadFreshness } from "../../../../src/server/service/reads.ts";
 import type { ServiceRequest } from "../../../../src/server/service/request.ts";
 import { Service } from "../../../../src/server/service/service.ts";
 import type { ChangeEvent, WatchSink } from "../../../../src/server/service/watch/sink.ts";
@@ -26,9 +26,9 @@ import type { Applied } from "../../../support/server/memory-view.ts";
 import { Stepper } from "../../../support/server/stepper.ts";
 import { rightsOf, type TestPermissions } from "../../../support/server/tokens.ts";
 
-export const linearizable: ReadLevel = { stale: false, byLease: false, maxAgeMs: Infinity, redirect: false };
-export const stale: ReadLevel = { ...linearizable, stale: true };
-export const plain: WriteOptions = { redirect: false, idempotency: undefined };
+export const linearizable: ReadFreshness = { stale: false, byLease: false, maxAgeMs: Infinity, redirect: false };
+export const stale: ReadFreshness = { ...linearizable, stale: true };
+export const plain: DispatchOptions = { redirect: false, idempotency: undefined };
 
 /** What an operation ended with: the value passed to its callback, or an error code. */
 export type Reply = { readonly value: unknown } | { readonly error: string; readonly revision?: number };
@@ -169,7 +169,7 @@ export class TestNode extends ManualBackend {
     else setImmediate(deliver);
   }
 
-  #outcomeOf(request: IngressRequest): Outcome {
+  #outcomeOf(request: IngressRequest): RequestOutcome {
     if ("redirect" in request && request.redirect) return { kind: "redirect", httpAddr: "leader:8091" };
     if (request.kind === "write") return { kind: "applied", ...this.apply(request.operation, request) };
     if (request.kind === "keepAlive")
@@ -241,12 +241,12 @@ export function putOperation(key: string, value = "v", leaseId = 0): Operation {
   return { kind: "put", key: Buffer.from(key), value: Buffer.from(value), leaseId, condition: { kind: "none" } };
 }
 
-export function write(operation: Operation, options: WriteOptions = plain): Invoke {
+export function write(operation: Operation, options: DispatchOptions = plain): Invoke {
   return ({ kv }, call, send) => kv.write(call, operation, options, (_, _revision, result) => send(result));
 }
 
 /** Sends the value, or null, and the age of the state. */
-export function get(key: string, level: ReadLevel = linearizable, revision?: number): Invoke {
+export function get(key: string, level: ReadFreshness = linearizable, revision?: number): Invoke {
   return ({ kv }, call, send) =>
     kv.get(call, { key: Buffer.from(key), level, revision }, (_, _options, { record }, ageMs) =>
       send([record === undefined ? null : textOf(record.value), ageMs]),

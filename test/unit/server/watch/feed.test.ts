@@ -10,7 +10,7 @@ import { Backlogs } from "../../../../src/server/service/watch/backlogs.ts";
 import { CatchUpBudget } from "../../../../src/server/service/watch/catch-up-budget.ts";
 import { WatchFeed } from "../../../../src/server/service/watch/feed.ts";
 import { WatchHistory } from "../../../../src/server/service/watch/history.ts";
-import { Watcher, type WatchOptions } from "../../../../src/server/service/watch/watcher.ts";
+import { Watcher, type WatcherOptions } from "../../../../src/server/service/watch/watcher.ts";
 import { HistoryDouble, SinkDouble } from "../../../support/server/watch-double.ts";
 import { untilTrue } from "../../../support/until.ts";
 
@@ -49,7 +49,7 @@ describe("watches of a node", () => {
       "key" in range
         ? { key: bytes, range: { from: bytes, to: successorOf(bytes) } }
         : { key: null, range: rangeOfPrefix(bytes) };
-    const request: WatchOptions = { ranges: [keys], after: null, maxAgeMs: Number.POSITIVE_INFINITY };
+    const request: WatcherOptions = { ranges: [keys], after: null, maxAgeMs: Number.POSITIVE_INFINITY };
     const watcher = new Watcher(request, after, new EventStream(sink, false), backlogs, tally);
     watchers.push(watcher);
     behind.catchUp(watcher);

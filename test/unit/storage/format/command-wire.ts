@@ -15,8 +15,8 @@ import {
   type Compare,
   type CountCompare,
   compareOperators,
+  measureTransaction,
   numberTargets,
-  sizeOf,
   type Transaction,
   type TransactionOperation,
   wholeRange,
@@ -253,7 +253,7 @@ const { transaction } = fc.letrec<{ readonly transaction: Transaction; readonly 
 );
 
 function isWithinBounds(each: Transaction): boolean {
-  const { operations, compares } = sizeOf(each);
+  const { operations, compares } = measureTransaction(each);
   return operations <= operationsMax && compares <= comparesMax;
 }
 

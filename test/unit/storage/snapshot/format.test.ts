@@ -9,7 +9,7 @@ import {
   encodeBlockHead,
   encodeHead,
   fixedHeadBytes,
-  headerBytesOf,
+  readHeaderLength,
   SnapshotFormatError,
   unpackRows,
 } from "../../../../src/storage/snapshot/format.ts";
@@ -28,7 +28,7 @@ describe("the header of a snapshot", () => {
   it("survives a round trip", () => {
     const header = { metadata: metadataOf(meta), meta };
     const head = encodeHead(header);
-    const bytes = headerBytesOf(head.subarray(0, fixedHeadBytes));
+    const bytes = readHeaderLength(head.subarray(0, fixedHeadBytes));
     expect(bytes).to.equal(head.byteLength - fixedHeadBytes);
     expect(decodeHeader(head.subarray(fixedHeadBytes))).to.deep.equal(header);
     expect(decodeHeader(encode(whole))).to.deep.equal(header);
@@ -39,9 +39,9 @@ describe("the header of a snapshot", () => {
     const rejection = (change: (view: DataView) => void): (() => number) => {
       const other = head.slice();
       change(new DataView(other.buffer));
-      return () => headerBytesOf(other);
+      return () => readHeaderLength(other);
     };
-    expect(() => headerBytesOf(head.subarray(0, 15))).to.throw(SnapshotFormatError, "does not begin as one");
+    expect(() => readHeaderLength(head.subarray(0, 15))).to.throw(SnapshotFormatError, "does not begin as one");
     for (let at = 0; at < 8; at += 1)
       expect(rejection((view) => view.setUint8(at, view.getUint8(at) ^ 1))).to.throw("does not begin as one");
     expect(rejection((view) => view.setUint32(8, 2))).to.throw("its format is 2, this version knows 1");

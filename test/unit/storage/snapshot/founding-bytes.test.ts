@@ -23,7 +23,7 @@ import { resolveLayout } from "../../../../src/storage/directory/data-directory.
 import { packEntry } from "../../../../src/storage/format/entries.ts";
 import { firstLink, sealRecord } from "../../../../src/storage/log/record.ts";
 import { scanBackup } from "../../../../src/storage/snapshot/backup-state.ts";
-import { fixedHeadBytes, headerBytesOf } from "../../../../src/storage/snapshot/format.ts";
+import { fixedHeadBytes, readHeaderLength } from "../../../../src/storage/snapshot/format.ts";
 import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapshot.ts";
 import { backupKey, backupTime } from "../../../support/backup-bytes.ts";
@@ -71,7 +71,7 @@ async function snapshotHash(root: string): Promise<string> {
   const [name = ""] = await readdir(snapshotDirectory);
   const path = join(snapshotDirectory, name);
   const file = await readFile(path);
-  const parts: Uint8Array[] = [file.subarray(0, fixedHeadBytes + headerBytesOf(file.subarray(0, fixedHeadBytes)))];
+  const parts: Uint8Array[] = [file.subarray(0, fixedHeadBytes + readHeaderLength(file.subarray(0, fixedHeadBytes)))];
   const add = async (rows: readonly RowChange[]): Promise<void> => {
     for (const { key, value } of rows) parts.push(Buffer.from(key), Buffer.from(value ?? []));
   };

@@ -8,7 +8,7 @@ import { laterBackupChunks } from "../../../../src/cluster/offline/later-backup.
 import { fillFromBackup } from "../../../../src/cluster/offline/restore.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { machineLimits } from "../../../../src/kv/limits.ts";
-import { recordBytesOf, rowsOfRecord } from "../../../../src/kv/machine/idempotency.ts";
+import { measureRecord, rowsOfRecord } from "../../../../src/kv/machine/idempotency.ts";
 import { type Result, resultFromWire, resultToWire } from "../../../../src/kv/result.ts";
 import { readBackup } from "../../../../src/storage/backup/backup-file.ts";
 import { BackupEncoder, encodeBlock } from "../../../../src/storage/backup/chunks.ts";
@@ -114,7 +114,7 @@ describe("the idempotency records of a backup", () => {
     const encoder = new BackupEncoder();
     const path = await files.write([encoder.head(header), encoder.end(await encodeIdempotency(endless(), [], 0))]);
     const size = rowsOfRecord(1, recordAt(0), crc32).reduce((sum, row) => sum + row.key.length + row.value.length, 0);
-    expect(recordBytesOf(recordAt(0))).to.equal(size);
+    expect(measureRecord(recordAt(0))).to.equal(size);
     const count = Math.floor(savedRecordBytesMax / size);
     expect((await keysIn(path))?.map(Number)).to.eql(Array.from({ length: count }, (_, at) => at));
     expect(steps).to.equal(Math.floor(count / 256));

@@ -10,8 +10,8 @@ import type { Command } from "../../../../src/kv/command.ts";
 import { machineLimits } from "../../../../src/kv/limits.ts";
 import {
   type AppliedBatch,
+  type ApplyOptions,
   applyBatch,
-  type BatchOptions,
   type MachineEntry,
 } from "../../../../src/kv/machine/machine.ts";
 import type { StateMeta } from "../../../../src/kv/rows/meta.ts";
@@ -113,7 +113,7 @@ export async function apply(
   }
 }
 
-export const batchOptions: Omit<BatchOptions, "readAhead"> = {
+export const batchOptions: Omit<ApplyOptions, "readAhead"> = {
   origin,
   crc32,
   codec: { encode, decode },

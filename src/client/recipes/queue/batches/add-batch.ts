@@ -22,7 +22,7 @@ import type { NewItem } from "../adding/new-item.ts";
 import { exists, isAbsent, randomName, uniqueName } from "../layout.ts";
 import type { FullQueueContext } from "../orphans.ts";
 import type { NewBatch } from "./new-batch.ts";
-import { addedValueOf, type BatchRecord } from "./record.ts";
+import { type BatchRecord, encodeAddedValue } from "./record.ts";
 import { finallyKeyIn, readBatch, writeFinally } from "./stored.ts";
 
 /** How far a batch is added. */
@@ -134,7 +134,7 @@ class BatchAdder {
   /** With `afterId`, it applies only after this call's previous items: those of another call may have later names. */
   #send(from: Cursor, afterId?: string): SentStep {
     const { client, layout } = this.#context;
-    const operand = addedValueOf(from.token, from.added);
+    const operand = encodeAddedValue(from.token, from.added);
     const compares: Compare[] = [{ key: this.#batch.keys.added, target: "value", op: "=", operand }];
     if (afterId !== undefined) compares.push(exists(layout.tickets + afterId));
     const step = this.#stepOf(compares, [], from);
@@ -149,7 +149,7 @@ class BatchAdder {
     const to = { token: from.token, added: from.added + run.length };
     const key = keys.added;
     const advance =
-      to.added < items.length ? { put: { key, value: addedValueOf(to.token, to.added) } } : { delete: { key } };
+      to.added < items.length ? { put: { key, value: encodeAddedValue(to.token, to.added) } } : { delete: { key } };
     const then = [...first, advance, ...run.flatMap(({ operations }) => operations)];
     return { transaction: { if: compares, then }, to, lastId: run.at(-1)?.item.id ?? "" };
   }

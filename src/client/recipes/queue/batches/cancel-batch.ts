@@ -11,9 +11,9 @@
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { withoutCall } from "../../../support/call-error.ts";
 import { isLastAttempt, writtenAt } from "../layout.ts";
-import { listRunning, type QueueContext, recover } from "../orphans.ts";
+import { listRunning, type QueueContext, recoverOrphans } from "../orphans.ts";
 import { cancelItems } from "./cancel-items.ts";
-import { type BatchKeys, type BatchRecord, batchKeysOf, batchRecordOf } from "./record.ts";
+import { type BatchKeys, type BatchRecord, batchKeysOf, parseBatchRecord } from "./record.ts";
 import { readBatchIds } from "./tickets.ts";
 
 type Check = (record: BatchRecord) => void;
@@ -46,7 +46,7 @@ async function stopAdders(
 ): Promise<{ token: string; revision: number }> {
   for (;;) {
     const stored = await client.getItem(keys.counts);
-    const record = batchRecordOf(stored?.value);
+    const record = parseBatchRecord(stored?.value);
     if (stored === undefined || record === undefined) break;
     check?.(record);
     const { succeeded, revision } = await client.txn({
@@ -66,7 +66,7 @@ async function recordDeaths(context: QueueContext, id: string): Promise<void> {
     context.layout,
     dead.map(({ running }) => running),
   );
-  await recover(
+  await recoverOrphans(
     context,
     dead.filter(({ running }) => batchIds.get(running.id) === id),
   );
@@ -76,7 +76,7 @@ async function recordDeaths(context: QueueContext, id: string): Promise<void> {
 async function countUnadded({ client }: QueueContext, { counts: key }: BatchKeys, token: string): Promise<void> {
   for (;;) {
     const stored = await client.getItem(key);
-    const record = batchRecordOf(stored?.value);
+    const record = parseBatchRecord(stored?.value);
     if (stored === undefined || record?.token !== token) return;
     const removed = record.total - record.done - record.dead;
     if (record.removed >= removed) return;

@@ -9,11 +9,11 @@ import { endOfFolder, isDelayed, isParked } from "../../../../base/queue-format.
 import type { Item } from "../../../api/item.ts";
 import type { Compare } from "../../../api/transaction.ts";
 import { stateOf } from "../find.ts";
-import { exists, isAbsent, isLastAttempt, runningOf, waitingOf, writtenAt } from "../layout.ts";
+import { exists, isAbsent, isLastAttempt, parseRunning, parseWaiting, writtenAt } from "../layout.ts";
 import { readNamed } from "../listing/read-named.ts";
 import { listRunning, type QueueContext } from "../orphans.ts";
 import { deletionsOf, deletionsOfAttempt, deletionsOfWaiting, type Removal, removeAll, removeBy } from "../removal.ts";
-import { mayBeInBatch, ticketFieldsOf } from "./tickets.ts";
+import { mayBeInBatch, parseTicketFields } from "./tickets.ts";
 
 export interface CancelledBatch {
   readonly id: string;
@@ -119,7 +119,7 @@ async function* membersIn(
   { start, end }: TicketRange,
 ): AsyncGenerator<Member[]> {
   const memberOf = ({ key, value, createRevision }: Item): Member | [] => {
-    const ticket = ticketFieldsOf(value);
+    const ticket = parseTicketFields(value);
     if (ticket["batch"] !== batch.name || createRevision > batch.revision) return [];
     const id = textOf(key).slice(layout.tickets.length);
     const isSame: Compare = { key: layout.tickets + id, target: "createRevision", op: "=", operand: createRevision };
@@ -158,7 +158,7 @@ async function ranked(
     const { id, hasGroup, isSame } = member;
     const position = positionOf(id);
     const record = records.get(position);
-    const waiting = record && waitingOf(record.value);
+    const waiting = record && parseWaiting(record.value);
     if (record === undefined || waiting?.id !== id)
       return dead.has(id) ? [] : { ...member, rank: ranks.running, removal: undefined };
     const key = layout.waiting + position;
@@ -210,7 +210,7 @@ async function attemptRemovals(context: QueueContext): Promise<Map<string, Remov
   const removals = new Map<string, Removal>();
   for await (const record of client.list({ prefix: layout.running })) {
     const key = textOf(record.key);
-    const running = runningOf(record.value);
+    const running = parseRunning(record.value);
     const state = orphans.has(key) ? "orphan" : "running";
     if (running === undefined || (state === "orphan" && isLastAttempt(running))) continue;
     removals.set(running.id, {

@@ -21,7 +21,7 @@ class Hash {
 }
 
 /** Ignores the order of an object's keys. One pass over the text is much faster than sorting them. */
-export function digestOf(items: readonly { readonly json: string }[]): string {
+export function hashItems(items: readonly { readonly json: string }[]): string {
   const hash = new Hash();
   for (const { json } of items) {
     appendJson(hash, json);

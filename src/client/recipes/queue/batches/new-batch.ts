@@ -8,15 +8,15 @@ import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { formatValue, isPlain } from "../../../../base/errors/format-value.ts";
 import { isObject, type JsonObject } from "../../../../base/json/object.ts";
 import { checkOptions, namesOf } from "../../../check/options.ts";
-import { durationMsOf } from "../../../check/value.ts";
+import { parseDurationOption } from "../../../check/value.ts";
 import { badRequest } from "../../../support/call-error.ts";
 import { encodeJson } from "../../../support/json-value.ts";
 import { contextOfQueue } from "../adding/add-operation.ts";
 import { checkHasValue, type NewItem } from "../adding/new-item.ts";
-import { type AddSettings, addSettingsOf } from "../options.ts";
+import { type AddSettings, parseAddOptions } from "../options.ts";
 import type { QueueContext } from "../orphans.ts";
 import type { BatchOptions } from "../queue-types.ts";
-import { digestOf } from "./digest.ts";
+import { hashItems } from "./digest.ts";
 import { type BatchKeys, batchKeysOf } from "./record.ts";
 import { nameInKeys } from "./stored.ts";
 
@@ -43,15 +43,15 @@ export function newBatch(context: QueueContext, id: unknown, entries: unknown, o
   if (entries.length > itemsMax)
     throw badRequest(`the batch has ${entries.length} items, at most ${itemsMax} are allowed`);
   checkOptions("addBatch", options, { known });
-  const keepMs = durationMsOf("keep", options.keep ?? "1d", keepMsMin);
+  const keepMs = parseDurationOption("keep", options.keep ?? "1d", keepMsMin);
   const last = finallyOf(options.finally);
   const items = itemsOf(entries, Math.floor(context.clock.now()));
-  return { keys, items, digest: digestOf(items), keepMs, finally: last };
+  return { keys, items, digest: hashItems(items), keepMs, finally: last };
 }
 
 /** Runs without a pause, since the program may change its values after the call. So it does little besides encoding. */
 function itemsOf(entries: readonly unknown[], now: number): CheckedItem[] {
-  const defaults = addSettingsOf("an item", {}, now);
+  const defaults = parseAddOptions("an item", {}, now);
   const items: CheckedItem[] = [];
   try {
     for (const entry of entries) {
@@ -72,7 +72,7 @@ function settingsOf(entry: JsonObject, now: number): AddSettings | undefined {
   const { value: _, ...options } = entry;
   // Before the other checks, which would advise to give `replace` or `uniqueFor` an id.
   const name = ["id", "replace", "uniqueFor"].find((each) => options[each] !== undefined && options[each] !== false);
-  const settings = name === undefined ? addSettingsOf("an item", options, now) : undefined;
+  const settings = name === undefined ? parseAddOptions("an item", options, now) : undefined;
   if (settings !== undefined && settings.id === undefined) return settings;
   throw badRequest(`an item of a batch takes no ${name ?? "id"}: its index identifies it, and the batch is added once`);
 }

@@ -57,19 +57,19 @@ export interface BatchKeys {
 const idBytesMax = 128;
 
 /** Throws `BAD_REQUEST` for an unusable id. */
-export function batchNameOf(id: unknown): string {
+export function parseBatchId(id: unknown): string {
   if (id === "") throw badRequest("the id of the batch is empty");
   return encodeName("the id of the batch", id, idBytesMax);
 }
 
-/** Throws like `batchNameOf`. */
+/** Throws like `parseBatchId`. */
 export function batchKeysOf({ prefix }: QueueLayout, id: unknown): BatchKeys {
-  const name = batchNameOf(id);
+  const name = parseBatchId(id);
   return { name, counts: prefix + countsKeyOf(name), added: prefix + addedKeyOf(name) };
 }
 
 /** Undefined for an absent key, and for a value that no queue wrote. */
-export function batchRecordOf(value: Uint8Array | undefined): BatchRecord | undefined {
+export function parseBatchRecord(value: Uint8Array | undefined): BatchRecord | undefined {
   const fields = value && parseJson(value);
   if (!isObject(fields) || typeof fields["token"] !== "string") return undefined;
   const counts = countsIn(fields);
@@ -80,16 +80,16 @@ export function batchRecordOf(value: Uint8Array | undefined): BatchRecord | unde
 }
 
 /** The value of a batch's key `added`. */
-export function addedValueOf(token: string, count: number): string {
+export function encodeAddedValue(token: string, count: number): string {
   return `${token}:${count}`;
 }
 
 /** `addedValue` is the value of the batch's key `added`, at the record's revision. */
-export function progressOf(record: BatchRecord, addedValue: Uint8Array | undefined): BatchProgress {
+export function batchProgressOf(record: BatchRecord, addedValue: Uint8Array | undefined): BatchProgress {
   const { token, total, done, dead, removed } = record;
   const text = addedValue === undefined ? "" : textOf(addedValue);
   const count = Number(text.slice(token.length + 1));
-  const added = text === addedValueOf(token, count) ? count : total;
+  const added = text === encodeAddedValue(token, count) ? count : total;
   return { total, added, done, dead, removed, finished: done + dead + removed >= total };
 }
 

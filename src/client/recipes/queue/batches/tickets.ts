@@ -8,7 +8,7 @@ import { isObject, type JsonObject } from "../../../../base/json/object.ts";
 import { positionOfId } from "../../../../base/queue-format.ts";
 import type { Item } from "../../../api/item.ts";
 import type { QueueLayout } from "../layout.ts";
-import type { Source } from "../listing/read-groups.ts";
+import type { GroupReader } from "../listing/read-groups.ts";
 import { readNamed } from "../listing/read-named.ts";
 import { decodeName } from "../options/ordering-key.ts";
 
@@ -18,7 +18,7 @@ export function mayBeInBatch(id: string): boolean {
 }
 
 /** Empty for an absent key, and for a value that no queue wrote. */
-export function ticketFieldsOf(value: Uint8Array | undefined): JsonObject {
+export function parseTicketFields(value: Uint8Array | undefined): JsonObject {
   const fields = value && parseJson(value);
   return isObject(fields) ? fields : {};
 }
@@ -31,7 +31,7 @@ export function batchIdIn({ batch }: { readonly batch?: unknown }): { batchId: s
 
 /** By the item's id. It skips the items that cannot be in a batch. */
 export function readTickets(
-  source: Source,
+  source: GroupReader,
   layout: QueueLayout,
   items: readonly { readonly id: string }[],
 ): Promise<Map<string, Item>> {
@@ -40,10 +40,10 @@ export function readTickets(
 
 /** The id of the batch of each item that has one, by the item's id. */
 export async function readBatchIds(
-  source: Source,
+  source: GroupReader,
   layout: QueueLayout,
   items: readonly { readonly id: string }[],
 ): Promise<Map<string, string | undefined>> {
   const tickets = await readTickets(source, layout, items);
-  return new Map(Array.from(tickets, ([id, { value }]) => [id, batchIdIn(ticketFieldsOf(value))?.batchId]));
+  return new Map(Array.from(tickets, ([id, { value }]) => [id, batchIdIn(parseTicketFields(value))?.batchId]));
 }

@@ -15,8 +15,8 @@ import { numeric } from "../../../check/value.ts";
 import { badRequest } from "../../../support/call-error.ts";
 import { hasCode, restoreFailure } from "../../../support/thrown.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
-import { find, itemOf, outcomeOf, type QueueItem, stateOf, type View } from "../find.ts";
-import { deadOf } from "../layout.ts";
+import { find, parseItemOutcome, type QueueItem, queueItemOf, stateOf, type View } from "../find.ts";
+import { parseDead } from "../layout.ts";
 import type { FullQueueContext } from "../orphans.ts";
 import { ItemWatch, type Waiter } from "./item-watch.ts";
 
@@ -47,13 +47,13 @@ export async function finished(context: FullQueueContext, id: string, options: F
       "the queue has no record of this item; it may have succeeded, since only a worker with keep leaves one",
     );
   if (outcome.state === "dead")
-    throw restoreFailure(outcome.error ?? "", outcome.record && deadOf(outcome.record.value).stack);
+    throw restoreFailure(outcome.error ?? "", outcome.record && parseDead(outcome.record.value).stack);
   if (outcome.state !== "done") throw timedOut(0);
   return outcome.result;
 }
 
 function outcomeIn(view: View): Outcome {
-  const item = itemOf(view);
+  const item = queueItemOf(view);
   return item && { ...item, record: view.found?.state === "dead" ? view.found.record : undefined };
 }
 
@@ -116,7 +116,7 @@ async function reportedOutcome({ client, layout }: FullQueueContext, waiter: Wai
         (plan) => plan === undefined,
         (cause: unknown) => (hasCode(cause, "COMPACTED") ? false : Promise.reject(cause)),
       ));
-    if (isFinal) return { ...outcomeOf(end.state, end.record), record: end.record };
+    if (isFinal) return { ...parseItemOutcome(end.state, end.record), record: end.record };
     waiter.ends.shift();
   }
   return undefined;

@@ -15,7 +15,7 @@ import { hasCode } from "../../../support/thrown.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import type { TaskRuntime } from "../../../tasks/runtime.ts";
 import { find, type Reading } from "../find.ts";
-import { runningOf, waitingOf } from "../layout.ts";
+import { parseRunning, parseWaiting } from "../layout.ts";
 import type { FullQueueContext } from "../orphans.ts";
 import { readGroups } from "./read-groups.ts";
 
@@ -183,7 +183,7 @@ export class ItemWatch {
         waiter.wake();
       }
     } else if (key.startsWith(layout.running) || key.startsWith(layout.waiting)) {
-      const id = (key.startsWith(layout.running) ? runningOf : waitingOf)(record.value)?.id;
+      const id = (key.startsWith(layout.running) ? parseRunning : parseWaiting)(record.value)?.id;
       for (const waiter of this.#byId.get(id ?? "") ?? []) this.#place(waiter, key, revision);
     }
   }

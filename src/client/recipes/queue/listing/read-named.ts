@@ -5,12 +5,16 @@
 
 import { bytesOf, compareBytes, textOf } from "../../../../base/bytes.ts";
 import type { Item } from "../../../api/item.ts";
-import { readGroups, type Source } from "./read-groups.ts";
+import { type GroupReader, readGroups } from "./read-groups.ts";
 
 const pageSizeMax = 1_000;
 
 /** The existing keys with these names, by name. They may be read at different revisions. The names are ASCII. */
-export async function readNamed(source: Source, folder: string, names: readonly string[]): Promise<Map<string, Item>> {
+export async function readNamed(
+  source: GroupReader,
+  folder: string,
+  names: readonly string[],
+): Promise<Map<string, Item>> {
   const found = new Map<string, Item>();
   const sorted = names.toSorted();
   if (sorted.length === 0) return found;

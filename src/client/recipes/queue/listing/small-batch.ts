@@ -6,8 +6,8 @@
 import { textOf } from "../../../../base/bytes.ts";
 import { batchKeysOf } from "../batches/record.ts";
 import { readBatch } from "../batches/stored.ts";
-import { batchIdIn, mayBeInBatch, ticketFieldsOf } from "../batches/tickets.ts";
-import { waitingOf } from "../layout.ts";
+import { batchIdIn, mayBeInBatch, parseTicketFields } from "../batches/tickets.ts";
+import { parseWaiting } from "../layout.ts";
 import { despiteCompaction, type QueueContext } from "../orphans.ts";
 import { readNamed } from "./read-named.ts";
 import { type Candidate, pageSizes } from "./waiting-keys.ts";
@@ -31,7 +31,7 @@ export async function smallBatchPage(context: QueueContext, batch: string): Prom
 async function idsOfBatch({ client, layout }: QueueContext, batch: string): Promise<string[] | undefined> {
   const ids: string[] = [];
   for await (const { key, value } of client.list({ prefix: layout.tickets })) {
-    if (batchIdIn(ticketFieldsOf(value))?.batchId !== batch) continue;
+    if (batchIdIn(parseTicketFields(value))?.batchId !== batch) continue;
     const id = textOf(key).slice(layout.tickets.length);
     if (mayBeInBatch(id) && ids.push(id) > pageSizes.first) return undefined;
   }
@@ -40,7 +40,7 @@ async function idsOfBatch({ client, layout }: QueueContext, batch: string): Prom
 
 function candidateAt(id: string, key: string): Candidate {
   const locate: Candidate["locate"] = ([record]) => {
-    const waiting = record && waitingOf(record.value);
+    const waiting = record && parseWaiting(record.value);
     return waiting?.id === id ? { key, waiting } : "moved";
   };
   return { id, keys: [key], locate };

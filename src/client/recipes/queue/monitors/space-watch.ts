@@ -14,7 +14,7 @@ const probePeriodMs = 1_000;
 const pauseMsMax = 60_000;
 
 /** It belongs to the worker and not to a session, so that a lost lease ends no pause. */
-export class SpaceWatch {
+export class WorkerSpaceWatch {
   /** Called when the worker may take items again. */
   onResume: (() => void) | undefined;
   readonly #context: QueueContext;

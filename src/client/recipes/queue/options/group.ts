@@ -9,11 +9,11 @@ import { checkOptions } from "../../../check/options.ts";
 import { badRequest } from "../../../support/call-error.ts";
 import { encodeName } from "./ordering-key.ts";
 import { isGiven } from "./other-queues.ts";
-import { countOf } from "./own-options.ts";
-import { groupRateOf, type Rate } from "./rate.ts";
+import { parseCountOption } from "./own-options.ts";
+import { parseGroupRate, type Rate } from "./rate.ts";
 
 export interface Group {
-  /** From `groupNameOf`. */
+  /** From `parseGroupId`. */
   readonly name: string;
   readonly concurrency: number;
   readonly rate: Rate | undefined;
@@ -31,7 +31,7 @@ const rejected = {
 };
 
 /** Throws `BAD_REQUEST` for an unusable value. Null means none. */
-export function groupOf(group: unknown): Group | undefined {
+export function parseGroupOption(group: unknown): Group | undefined {
   if (!isGiven(group)) return undefined;
   if (!isPlain(group)) throw badRequest(`group is ${formatValue(group)}; use ${groupUsage}`);
   checkOptions("group", group, { known: ["id", "concurrency", "rate"], rejected });
@@ -39,14 +39,14 @@ export function groupOf(group: unknown): Group | undefined {
   if (!isGiven(concurrency))
     throw badRequest(`group needs concurrency, the number of its items that may run at once; use ${groupUsage}`);
   return {
-    name: groupNameOf("group.id", id),
-    concurrency: countOf("group.concurrency", concurrency, groupConcurrencyMax),
-    rate: isGiven(rate) ? groupRateOf(rate) : undefined,
+    name: parseGroupId("group.id", id),
+    concurrency: parseCountOption("group.concurrency", concurrency, groupConcurrencyMax),
+    rate: isGiven(rate) ? parseGroupRate(rate) : undefined,
   };
 }
 
 /** An empty id is rejected: a tenant whose id is missing must not escape its limit. */
-export function groupNameOf(what: string, id: unknown): string {
+export function parseGroupId(what: string, id: unknown): string {
   if (id === "") throw badRequest(`${what} is empty`);
   return encodeName(what, id);
 }

@@ -8,9 +8,9 @@ import { isObject, type JsonObject } from "../../../../base/json/object.ts";
 import { checkArguments } from "../../../check/arguments.ts";
 import { checkOptions } from "../../../check/options.ts";
 import { badRequest } from "../../../support/call-error.ts";
-import { batchNameOf } from "../batches/record.ts";
-import { groupNameOf } from "./group.ts";
-import { lineOf } from "./ordering-key.ts";
+import { parseBatchId } from "../batches/record.ts";
+import { parseGroupId } from "./group.ts";
+import { parseOrderingKey } from "./ordering-key.ts";
 
 export interface ListSettings {
   readonly reverse: boolean;
@@ -23,13 +23,13 @@ export interface ListSettings {
 }
 
 /** The line or group to which a listing is limited. */
-export type Selection = Pick<ListSettings, "orderingKey" | "group">;
+export type ListSelection = Pick<ListSettings, "orderingKey" | "group">;
 
 const filters = ["orderingKey", "group", "batch"];
 const known = ["reverse", "times", ...filters, "stacks", "startTimes"];
 
 /** `given` are the arguments of `list`, and `isDetached` says that it was called without its queue. */
-export function listSettingsOf(given: readonly unknown[], isDetached = false): ListSettings {
+export function parseListOptions(given: readonly unknown[], isDetached = false): ListSettings {
   const [state, second] = given;
   const hasOptions = !isIncidental(second);
   // This runs when the loop starts, so the indexes of several listings may arrive in any order.
@@ -47,10 +47,10 @@ export function listSettingsOf(given: readonly unknown[], isDetached = false): L
   const selection = options !== undefined && "fence" in options ? undefined : options;
   const orderingKey = checkKey(selection?.["orderingKey"]);
   const group = selection?.["group"] as string | undefined;
-  if (group !== undefined) groupNameOf("group", group);
+  if (group !== undefined) parseGroupId("group", group);
   if (group !== undefined && orderingKey !== undefined) throw badRequest("group and orderingKey exclude each other");
   const batch = selection?.["batch"] as string | undefined;
-  if (batch !== undefined) batchNameOf(batch);
+  if (batch !== undefined) parseBatchId(batch);
   if (batch !== undefined && state === "done")
     throw badRequest("a done item does not keep its batch; batch(id) counts the done items");
   return {
@@ -77,6 +77,6 @@ function isIncidental(second: unknown): boolean {
 /** To `add`, null and "" mean no key. Here they must not select all items, since the loop may remove them. */
 function checkKey(orderingKey: unknown): string | undefined {
   if (orderingKey === undefined) return undefined;
-  if (lineOf(orderingKey) === "") throw badRequest("orderingKey is empty; omit it to list all items");
+  if (parseOrderingKey(orderingKey) === "") throw badRequest("orderingKey is empty; omit it to list all items");
   return orderingKey as string;
 }

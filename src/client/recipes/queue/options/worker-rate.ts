@@ -7,7 +7,7 @@ import { textOf } from "../../../../base/bytes.ts";
 import type { Rate } from "./rate.ts";
 
 /** What precedes the holder's tag. */
-export function workerValueOf(rate: Rate | undefined): string {
+export function encodeWorkerValue(rate: Rate | undefined): string {
   return rate === undefined ? "busy" : `busy:${rate.max}/${rate.perMs}`;
 }
 

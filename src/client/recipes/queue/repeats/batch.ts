@@ -13,15 +13,15 @@ import { readWithTime } from "../../schedule/cluster-time.ts";
 import { exists, isAbsent, writtenAt } from "../layout.ts";
 import { isFullDisk } from "../monitors/space-watch.ts";
 import type { FullQueueContext } from "../orphans.ts";
-import { itemIdOf, progressOf, type RepeatKeys, ruleOf } from "./records.ts";
-import { blockedMinutes, type DueRepeat, type Entry, type Step, stepOf } from "./step.ts";
+import { itemIdOf, parseRepeatProgress, parseRule, type RepeatKeys } from "./records.ts";
+import { blockedMinutes, type DueRepeat, nextRepeatStep, type RepeatEntry, type RepeatStep } from "./step.ts";
 
 export interface BatchContext extends FullQueueContext {
   readonly keys: RepeatKeys;
   readonly task: TaskContext;
   readonly startedAt: number;
   /** Called for a repeat that has failed by itself. The error is already reported. */
-  setAside(entry: Entry): void;
+  setAside(entry: RepeatEntry): void;
 }
 
 type Head = Pick<DueRepeat, "entry" | "rule" | "progress">;
@@ -34,7 +34,7 @@ export const batchesInFlightMax = 4;
 const batchBytesMax = 256 * 1024;
 
 /** Applies due repeats. Returns false if another process has changed one first. Throws in an outage and on a full disk. */
-export async function applyEntries(context: BatchContext, entries: readonly Entry[]): Promise<boolean> {
+export async function applyEntries(context: BatchContext, entries: readonly RepeatEntry[]): Promise<boolean> {
   const rest = [...entries];
   // The first batch goes alone, and decides which of several workers goes on.
   for (let width = 1; rest.length > 0; width = batchesInFlightMax) {
@@ -46,7 +46,7 @@ export async function applyEntries(context: BatchContext, entries: readonly Entr
   return true;
 }
 
-async function applyBatch(context: BatchContext, entries: readonly Entry[]): Promise<boolean> {
+async function applyBatch(context: BatchContext, entries: readonly RepeatEntry[]): Promise<boolean> {
   const { runtime, keys, task } = context;
   const { signal } = task;
   const { items, clusterMs } = await readWithTime(
@@ -66,7 +66,7 @@ function* groupsOf(heads: readonly Head[]): Generator<readonly Head[]> {
   let group: Head[] = [];
   let total = 0;
   for (const head of heads) {
-    const bytes = (head.rule && ruleOf(head.rule.value)?.bytes) ?? 0;
+    const bytes = (head.rule && parseRule(head.rule.value)?.bytes) ?? 0;
     if (group.length > 0 && total + bytes > batchBytesMax) {
       yield group;
       [group, total] = [[], 0];
@@ -94,7 +94,7 @@ async function applyOrSplit(context: BatchContext, heads: readonly Head[], clust
 /** Adds the value, and the state of the last item. Leaves out a repeat that was replaced or removed meanwhile. */
 async function complete({ runtime, layout, keys, task }: BatchContext, heads: readonly Head[]): Promise<DueRepeat[]> {
   const then = heads.flatMap(({ entry: { id }, rule, progress }): Operation[] => {
-    const itemId = itemIdOf(id, (progress && progressOf(progress.value)?.added) ?? 0);
+    const itemId = itemIdOf(id, (progress && parseRepeatProgress(progress.value)?.added) ?? 0);
     return [
       { txn: { if: [writtenAt(keys.rules + id, rule?.modRevision ?? 0)] } },
       { get: { key: keys.values + id } },
@@ -113,10 +113,10 @@ async function complete({ runtime, layout, keys, task }: BatchContext, heads: re
 async function apply(context: BatchContext, repeats: readonly DueRepeat[], clusterMs: number): Promise<boolean> {
   const { runtime, layout, clock, task, startedAt } = context;
   const times = { now: Math.floor(clock.now()), clusterMs, startedAt };
-  const steps: (Step & { readonly id: string })[] = [];
+  const steps: (RepeatStep & { readonly id: string })[] = [];
   for (const repeat of repeats) {
     try {
-      steps.push({ id: repeat.entry.id, ...stepOf(layout, repeat, times) });
+      steps.push({ id: repeat.entry.id, ...nextRepeatStep(layout, repeat, times) });
     } catch (cause) {
       fail(context, repeat.entry, cause);
     }
@@ -136,7 +136,7 @@ async function apply(context: BatchContext, repeats: readonly DueRepeat[], clust
   return results?.every(hasSucceeded) ?? true;
 }
 
-function fail(context: BatchContext, entry: Entry, cause: unknown): void {
+function fail(context: BatchContext, entry: RepeatEntry, cause: unknown): void {
   context.setAside(entry);
   context.task.report(withCallName(cause, "repeat", entry.id));
 }

@@ -3,7 +3,7 @@
  * The keys and records of a queue's repeats. Times are in milliseconds since 1970. Below `balsa/queue/<name>/`:
  *
  * - `repeat/data/<id>`: the JSON that each item gets.
- * - `repeat/last/<id>`: a `Progress`. It stays for a day after `unrepeat`, so that a new repeat of this id adds no tick
+ * - `repeat/last/<id>`: a `RepeatProgress`. It stays for a day after `unrepeat`, so that a new repeat of this id adds no tick
  *   again.
  * - `repeat/rule/<id>`: a `Rule`. The repeat exists while this key does.
  * - `repeat/time/<time>/<id>`: empty; the index. It has the time, in 15 digits, at which workers next look at the repeat.
@@ -38,7 +38,7 @@ export interface Rule {
   readonly bytes: number;
 }
 
-export interface Progress {
+export interface RepeatProgress {
   /** When the expression was stored. Earlier ticks do not count as missed. */
   readonly since: number;
   /** The last tick that was added, dropped or too old. It never decreases. */
@@ -85,7 +85,7 @@ export function itemIdOf(id: string, tick: number): string {
 }
 
 /** Parses a rule. Undefined for a value that no queue wrote. */
-export function ruleOf(value: Uint8Array): Rule | undefined {
+export function parseRule(value: Uint8Array): Rule | undefined {
   const fields = parseJson(value);
   if (!isObject(fields)) return undefined;
   const { cron, timezone, bytes } = fields;
@@ -94,7 +94,7 @@ export function ruleOf(value: Uint8Array): Rule | undefined {
 }
 
 /** Parses a repeat's progress. Undefined for a value that no queue wrote. */
-export function progressOf(value: Uint8Array): Progress | undefined {
+export function parseRepeatProgress(value: Uint8Array): RepeatProgress | undefined {
   const fields = parseJson(value);
   if (!isObject(fields)) return undefined;
   const { since, due, last = 0, added = 0, reportAt = 0 } = fields;
@@ -105,8 +105,13 @@ export function progressOf(value: Uint8Array): Progress | undefined {
 
 /** For a restore: the existing progress with the later last tick of a backup. Undefined if the backup has none. */
 export function mergeProgress(existing: Uint8Array, saved: Uint8Array): string | undefined {
-  const [current, other] = [progressOf(existing), progressOf(saved)];
+  const [current, other] = [parseRepeatProgress(existing), parseRepeatProgress(saved)];
   if (other?.last === undefined || other.last <= (current?.last ?? Number.NEGATIVE_INFINITY)) return undefined;
   const { since, due } = current ?? other;
-  return JSON.stringify({ since, last: other.last, added: other.added ?? current?.added, due } satisfies Progress);
+  return JSON.stringify({
+    since,
+    last: other.last,
+    added: other.added ?? current?.added,
+    due,
+  } satisfies RepeatProgress);
 }

@@ -13,9 +13,9 @@ import { isTooFarAhead, tooFarAhead } from "../../schedule/cluster-time.ts";
 import { type Expression, floorOf } from "../../schedule/record.ts";
 import { storedTickAfter, Ticks } from "../../schedule/ticks.ts";
 import { isAbsent, type QueueLayout, uniqueName, writtenAt } from "../layout.ts";
-import { itemIdOf, never, type Progress, progressOf, RepeatKeys, ruleOf } from "./records.ts";
+import { itemIdOf, never, parseRepeatProgress, parseRule, RepeatKeys, type RepeatProgress } from "./records.ts";
 
-export interface Entry {
+export interface RepeatEntry {
   readonly id: string;
   readonly time: number;
   readonly modRevision: number;
@@ -23,7 +23,7 @@ export interface Entry {
 
 /** A repeat as a worker has read it. */
 export interface DueRepeat {
-  readonly entry: Entry;
+  readonly entry: RepeatEntry;
   readonly rule: Item | undefined;
   readonly progress: Item | undefined;
   readonly value: Item | undefined;
@@ -38,7 +38,7 @@ export interface StepTimes {
   readonly startedAt: number;
 }
 
-export interface Step {
+export interface RepeatStep {
   /** The step's writes. They apply only while the repeat is as it was read, so a tick adds one item at most. */
   readonly transaction: Transaction;
   /** The item to report for blocking its repeat, if the transaction applies. */
@@ -50,7 +50,11 @@ export const blockedMinutes = 15;
 const onTimeMs = 15_000;
 
 /** The next step of a due repeat. Throws `BAD_REQUEST` if the repeat cannot be evaluated. */
-export function stepOf(layout: QueueLayout, repeat: DueRepeat, { now, clusterMs, startedAt }: StepTimes): Step {
+export function nextRepeatStep(
+  layout: QueueLayout,
+  repeat: DueRepeat,
+  { now, clusterMs, startedAt }: StepTimes,
+): RepeatStep {
   const keys = new RepeatKeys(layout.prefix);
   const { id, time, modRevision } = repeat.entry;
   const compares = [
@@ -60,13 +64,13 @@ export function stepOf(layout: QueueLayout, repeat: DueRepeat, { now, clusterMs,
   ];
   if (repeat.rule === undefined)
     return { transaction: { if: compares, then: [{ delete: { key: keys.entry(time, id) } }] } };
-  const rule = ruleOf(repeat.rule.value);
+  const rule = parseRule(repeat.rule.value);
   if (rule === undefined || repeat.value === undefined)
     throw badRequest("its keys were changed from outside; call repeat or unrepeat");
   const ticks = ticksOf(rule);
-  const stored = repeat.progress && progressOf(repeat.progress.value);
+  const stored = repeat.progress && parseRepeatProgress(repeat.progress.value);
   const since = isTooFarAhead(now, clusterMs) ? clusterMs : Math.max(now, clusterMs);
-  let progress: Omit<Progress, "due"> = stored ?? { since };
+  let progress: Omit<RepeatProgress, "due"> = stored ?? { since };
   const tick = ticks.newest(floorOf(progress), now);
   if (tick !== undefined && isTooFarAhead(tick, clusterMs)) throw badRequest(tooFarAhead);
 
@@ -95,7 +99,7 @@ export function saveProgress(
   keys: RepeatKeys,
   id: string,
   ticks: Ticks,
-  progress: Omit<Progress, "due">,
+  progress: Omit<RepeatProgress, "due">,
   formerTimes: readonly (number | undefined)[],
 ): Operation[] {
   const due = Math.min(ticks.after(floorOf(progress)), progress.reportAt ?? never);
@@ -103,7 +107,7 @@ export function saveProgress(
   return [
     ...stale.map((time) => ({ delete: { key: keys.entry(time, id) } })),
     { put: { key: keys.entry(due, id), value: "" } },
-    { put: { key: keys.progress + id, value: JSON.stringify({ ...progress, due } satisfies Progress) } },
+    { put: { key: keys.progress + id, value: JSON.stringify({ ...progress, due } satisfies RepeatProgress) } },
   ];
 }
 

@@ -14,13 +14,13 @@ import type { KeyRange } from "../../../call/range.ts";
 import { hasCode } from "../../../support/thrown.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import type { TaskContext } from "../../../tasks/task.ts";
-import { countKeys } from "../count-keys.ts";
-import { isFullDisk, type SpaceWatch } from "../monitors/space-watch.ts";
+import { countQueueKeys } from "../count-keys.ts";
+import { isFullDisk, type WorkerSpaceWatch } from "../monitors/space-watch.ts";
 import { despiteCompaction, type FullQueueContext } from "../orphans.ts";
 import { pagesOf } from "../removal.ts";
 import { applyEntries, type BatchContext, batchesInFlightMax, batchRepeatsMax } from "./batch.ts";
 import { never, RepeatKeys } from "./records.ts";
-import type { Entry } from "./step.ts";
+import type { RepeatEntry } from "./step.ts";
 
 /** Index entries per read: the first batch, which goes alone, and four full rounds of batches. */
 const pageSize = batchRepeatsMax * (1 + 4 * batchesInFlightMax);
@@ -38,7 +38,7 @@ export class Ticker {
   /** A read for the worker to add to a transaction that it sends anyway. Pass its result to `onProbe`. */
   readonly probe: Operation;
   readonly #context: BatchContext;
-  readonly #space: SpaceWatch;
+  readonly #space: WorkerSpaceWatch;
   /** The entries of the repeats that have failed, until `#retryAt`. See `nameOf`. */
   readonly #failed = new Set<string>();
   /** The monotonic time at which the failed repeats are tried again. */
@@ -51,11 +51,11 @@ export class Ticker {
   #unsubscribe: (() => void) | undefined;
   #running: Promise<void> | undefined;
 
-  constructor(context: FullQueueContext, task: TaskContext, space: SpaceWatch) {
+  constructor(context: FullQueueContext, task: TaskContext, space: WorkerSpaceWatch) {
     const keys = new RepeatKeys(context.layout.prefix);
     this.probe = { range: { prefix: keys.rules, limit: 1, values: false } };
     this.#space = space;
-    const setAside = (entry: Entry): void => {
+    const setAside = (entry: RepeatEntry): void => {
       this.#failed.add(nameOf(entry));
       this.#retryAt = Math.min(this.#retryAt, context.clock.monotonic() + failurePeriodMs);
     };
@@ -130,7 +130,7 @@ export class Ticker {
   }
 
   /** Parses index keys, and leaves out those that no queue wrote. */
-  #entriesOf(heads: readonly Pick<KeyHead, "key" | "modRevision">[]): Entry[] {
+  #entriesOf(heads: readonly Pick<KeyHead, "key" | "modRevision">[]): RepeatEntry[] {
     const { keys } = this.#context;
     return heads.flatMap(({ key, modRevision }) => {
       const { time, id } = keys.parseEntry(textOf(key));
@@ -180,8 +180,8 @@ export class Ticker {
     const { signal } = task;
     this.#auditAt = clock.monotonic() + auditPeriodMs;
     const [rules, entries] = await despiteCompaction(async () => {
-      const { count, revision } = await countKeys(context, keys.rules, { signal });
-      return [count, (await countKeys(context, keys.entries, { revision, signal })).count];
+      const { count, revision } = await countQueueKeys(context, keys.rules, { signal });
+      return [count, (await countQueueKeys(context, keys.entries, { revision, signal })).count];
     });
     if (rules === 0) this.#auditAt = never;
     if (rules === 0 || rules === entries) return;
@@ -197,6 +197,6 @@ export class Ticker {
 }
 
 /** Identifies a failed entry. The name changes when the repeat is stored again. */
-function nameOf({ id, modRevision }: Entry): string {
+function nameOf({ id, modRevision }: RepeatEntry): string {
   return `${modRevision}/${id}`;
 }

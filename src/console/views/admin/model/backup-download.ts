@@ -5,7 +5,7 @@
 
 import { joinSignals } from "../../../../base/async/abort.ts";
 import { BackupFraming } from "../../../../client/support/backup-framing.ts";
-import { type Api, errorOf } from "../../../api/api.ts";
+import { type Api, readResponseError } from "../../../api/api.ts";
 
 /** A response that delivers nothing for this long is given up. */
 const stallMsDefault = 60_000;
@@ -19,13 +19,13 @@ export interface DownloadOptions {
   readonly stallMs?: number;
 }
 
-export interface BackupFile {
+export interface DownloadedBackup {
   readonly name: string;
   readonly content: Blob;
 }
 
 /** Resolves only with a complete backup. */
-export async function downloadBackup(api: Pick<Api, "send">, options: DownloadOptions): Promise<BackupFile> {
+export async function downloadBackup(api: Pick<Api, "send">, options: DownloadOptions): Promise<DownloadedBackup> {
   const { withTokens, isStale, onProgress, stallMs = stallMsDefault } = options;
   const query = new URLSearchParams({ ...(withTokens && { tokens: "true" }), ...(isStale && { level: "stale" }) });
   const failure = new AbortController();
@@ -34,7 +34,7 @@ export async function downloadBackup(api: Pick<Api, "send">, options: DownloadOp
   let timer = setTimeout(onStall, stallMs);
   try {
     const response = await api.send("GET", `/snapshot?${query}`, { signal, timeoutMs: Number.POSITIVE_INFINITY });
-    if (!response.ok || response.body === null) throw await errorOf(response);
+    if (!response.ok || response.body === null) throw await readResponseError(response);
     const framing = new BackupFraming();
     const transform = (chunk: Uint8Array, output: TransformStreamDefaultController<Uint8Array>): void => {
       clearTimeout(timer);

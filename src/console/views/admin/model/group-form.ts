@@ -3,13 +3,13 @@
  * Converts between a cache group, as `GET /cache` describes it, and the form that changes it.
  */
 
-import { utf8Of } from "../../../../base/bytes.ts";
+import { decodeUtf8 } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import { bytesIn } from "../../../../client/support/bytes.ts";
 import { visibleText } from "../../../ui/visible-text.ts";
 
 /** The body of `PUT /cache/<group>`. */
-export interface GroupSettings {
+export interface CacheGroupBody {
   /** Has neither field if a program that embeds the node loads the values. */
   readonly source: {
     readonly store?: { readonly prefix?: string; readonly prefixBase64?: string };
@@ -23,7 +23,7 @@ export interface GroupSettings {
   readonly passContentType?: boolean;
 }
 
-export interface Group extends GroupSettings {
+export interface ListedCacheGroup extends CacheGroupBody {
   readonly name: string;
   readonly bytesMax: number;
   readonly entries: number;
@@ -52,20 +52,20 @@ export interface GroupForm {
 const units = ["B", "KiB", "MiB", "GiB"];
 
 /** Undefined unless the group's source is the store. */
-export function prefixOf({ source: { store } }: GroupSettings): Uint8Array | undefined {
+export function sourcePrefixOf({ source: { store } }: CacheGroupBody): Uint8Array | undefined {
   return store && bytesIn(store, "prefix");
 }
 
-export function isProgramGroup({ source }: GroupSettings): boolean {
+export function isProgramGroup({ source }: CacheGroupBody): boolean {
   return source.store === undefined && source.origin === undefined;
 }
 
 /** Without a group, the form is empty. */
-export function formOf(group?: Group): GroupForm {
+export function formOf(group?: ListedCacheGroup): GroupForm {
   return {
     name: group?.name ?? "",
     kind: group?.source.origin === undefined ? "store" : "origin",
-    prefix: fieldTextOf((group && prefixOf(group)) ?? new Uint8Array()),
+    prefix: fieldTextOf((group && sourcePrefixOf(group)) ?? new Uint8Array()),
     url: group?.source.origin?.url ?? "",
     size: group === undefined ? "" : exactSize(group.bytesMax),
     ttl: group?.ttl ?? "",
@@ -77,7 +77,7 @@ export function formOf(group?: Group): GroupForm {
 }
 
 /** The options of an origin do not apply to the store. A group over the store shows them only if it has some already. */
-export function showsOptions({ kind }: GroupForm, original?: Group): boolean {
+export function showsOptions({ kind }: GroupForm, original?: ListedCacheGroup): boolean {
   if (kind === "origin") return true;
   if (original?.source.store === undefined) return false;
   const { ttl, staleWhileRevalidate, timeout, followCacheControl, passContentType } = original;
@@ -88,7 +88,7 @@ export function showsOptions({ kind }: GroupForm, original?: Group): boolean {
  * Has only what the form shows. An unchanged form gives the settings of `original`, even for a prefix that a text field
  * cannot hold. Throws BAD_REQUEST for an invalid size; the node validates the rest.
  */
-export function settingsOf(form: GroupForm, original?: Group): GroupSettings {
+export function settingsOf(form: GroupForm, original?: ListedCacheGroup): CacheGroupBody {
   const isPrefixKept = form.prefix === formOf(original).prefix;
   const store = (isPrefixKept ? original?.source.store : undefined) ?? { prefix: form.prefix };
   const source = form.kind === "store" ? { store } : { origin: { url: form.url.trim() } };
@@ -105,7 +105,7 @@ export function settingsOf(form: GroupForm, original?: Group): GroupSettings {
 
 /** What the user types is literal, so only a prefix that a field cannot show is escaped. */
 function fieldTextOf(prefix: Uint8Array): string {
-  const text = utf8Of(prefix);
+  const text = decodeUtf8(prefix);
   return text === undefined || /\p{C}/u.test(text) ? visibleText(prefix) : text;
 }
 

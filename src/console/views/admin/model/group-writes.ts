@@ -4,21 +4,21 @@
  */
 
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import { type Api, codeOf, errorOf } from "../../../api/api.ts";
-import { formOf, type Group, type GroupSettings, settingsOf } from "./group-form.ts";
-import { segmentOf } from "./paths.ts";
+import { type Api, balsaCodeOf, readResponseError } from "../../../api/api.ts";
+import { type CacheGroupBody, formOf, type ListedCacheGroup, settingsOf } from "./group-form.ts";
+import { encodePathSegment } from "./paths.ts";
 
 interface StoredGroup {
-  readonly group: Group;
+  readonly group: ListedCacheGroup;
   readonly tag: string;
 }
 
 /** The group is not the one that the user saw, so nothing was written. */
 export class GroupConflict extends Error {
   /** Undefined if the group does not exist. */
-  readonly stored: Group | undefined;
+  readonly stored: ListedCacheGroup | undefined;
 
-  constructor(stored: Group | undefined, wasAbsent = false) {
+  constructor(stored: ListedCacheGroup | undefined, wasAbsent = false) {
     const change =
       stored === undefined ? "was deleted meanwhile" : wasAbsent ? "exists already" : "has changed meanwhile";
     super(`Conflict: the group ${change}. Nothing was saved.`);
@@ -26,12 +26,17 @@ export class GroupConflict extends Error {
   }
 }
 
-export function pathOf(name: string): string {
-  return `/cache/${segmentOf(name)}`;
+export function cacheGroupPath(name: string): string {
+  return `/cache/${encodePathSegment(name)}`;
 }
 
 /** Throws a GroupConflict unless the group has the settings of `base`, or is absent if there is no `base`. */
-export async function saveGroup(api: Api, name: string, body: GroupSettings, base: Group | undefined): Promise<void> {
+export async function saveGroup(
+  api: Api,
+  name: string,
+  body: CacheGroupBody,
+  base: ListedCacheGroup | undefined,
+): Promise<void> {
   const stored = await loadGroup(api, name);
   const isNew = base === undefined;
   // Settings are compared, since emptying a group changes its tag too.
@@ -47,16 +52,16 @@ export async function emptyGroup(api: Api, name: string): Promise<void> {
   await replaceGroup(api, name, storedSettings(stored.group), stored);
 }
 
-export function storedSettings(group: Group): GroupSettings {
+export function storedSettings(group: ListedCacheGroup): CacheGroupBody {
   return settingsOf(formOf(group), group);
 }
 
-async function replaceGroup(api: Api, name: string, body: GroupSettings, stored?: StoredGroup): Promise<void> {
+async function replaceGroup(api: Api, name: string, body: CacheGroupBody, stored?: StoredGroup): Promise<void> {
   const headers = stored === undefined ? { "If-None-Match": "*" } : { "If-Match": stored.tag };
   try {
-    await api.json("PUT", pathOf(name), { body, headers });
+    await api.json("PUT", cacheGroupPath(name), { body, headers });
   } catch (error) {
-    if (codeOf(error) !== "PRECONDITION_FAILED") throw error;
+    if (balsaCodeOf(error) !== "PRECONDITION_FAILED") throw error;
     throw new GroupConflict((await loadGroup(api, name))?.group, stored === undefined);
   }
 }
@@ -64,12 +69,12 @@ async function replaceGroup(api: Api, name: string, body: GroupSettings, stored?
 /** A failure here has changed nothing. */
 async function loadGroup(api: Api, name: string): Promise<StoredGroup | undefined> {
   try {
-    const response = await api.send("GET", pathOf(name));
-    if (!response.ok) throw await errorOf(response);
+    const response = await api.send("GET", cacheGroupPath(name));
+    if (!response.ok) throw await readResponseError(response);
     // A proxy that compresses the response makes the tag weak.
     return { group: await response.json(), tag: (response.headers.get("etag") ?? "").replace(/^W\//, "") };
   } catch (error) {
-    if (codeOf(error) === "NO_SUCH_GROUP") return undefined;
+    if (balsaCodeOf(error) === "NO_SUCH_GROUP") return undefined;
     throw error instanceof BalsaError ? new BalsaError(error.code, error.message, "not-applied") : error;
   }
 }

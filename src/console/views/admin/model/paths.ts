@@ -11,7 +11,7 @@ export function isDotSegment(name: string): boolean {
 }
 
 /** Throws BAD_REQUEST for a name that would turn the path into that of another route. */
-export function segmentOf(name: string): string {
+export function encodePathSegment(name: string): string {
   if (!isDotSegment(name)) return encodeURIComponent(name);
   throw new BalsaError("BAD_REQUEST", `a browser cannot put "${name}" into a path: use the balsa command`);
 }

@@ -7,10 +7,10 @@ import type { ListedMember } from "../../../../client/api/members.ts";
 import { plural } from "../../../ui/format.ts";
 
 /** `matchIndex` is null while the voter's health is unknown. */
-export type Voter = Pick<ListedMember, "id" | "healthy" | "matchIndex">;
+export type VoterHealth = Pick<ListedMember, "id" | "healthy" | "matchIndex">;
 
 /** Completes "The cluster has …", as in `3 voters and survives the loss of 1`. */
-export function describeQuorum(voters: readonly Voter[]): string {
+export function describeQuorum(voters: readonly VoterHealth[]): string {
   const count = plural(voters.length, "voter");
   if (voters.some(({ matchIndex }) => matchIndex === null)) return `${count}, whose health is unknown`;
   const unhealthy = voters.filter(({ healthy }) => !healthy).map(({ id }) => id);

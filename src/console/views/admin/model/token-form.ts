@@ -37,7 +37,7 @@ function prefixesOf({ isAll, lines }: PrefixesForm): string[] {
 }
 
 /** Describes a prefix that probably does not mean what it says; undefined if there is none. */
-export function prefixWarning(form: PrefixesForm): string | undefined {
+export function prefixesFormWarning(form: PrefixesForm): string | undefined {
   const prefixes = prefixesOf(form);
   if (prefixes.some((prefix) => prefix.includes("*"))) return "Prefixes are literal: * is not a pattern.";
   if (prefixes.some((prefix) => prefix.includes(","))) return "Prefixes are literal: a comma does not separate them.";

@@ -6,16 +6,16 @@
 import type { KeyHead } from "../../../../client/api/item.ts";
 import { type Named, type Reader, readKeys } from "../../../../client/inspect/scan.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
-import { type Holder, holderOf } from "../../../../client/support/holder.ts";
+import { type Holder, parseHolder } from "../../../../client/support/holder.ts";
 
-export interface Contender extends KeyHead {
+export interface ListedContender extends KeyHead {
   /** Undefined if the client did not name itself. Only the first `namedMax` of a line are certain to be read. */
   readonly holder?: Holder | undefined;
 }
 
 export interface Contenders extends Named {
   /** The holder, and then the waiters in the order of their turns. Empty if `isTooLong`. */
-  readonly line: readonly Contender[];
+  readonly line: readonly ListedContender[];
   /** Whether there are more than `contendersMax` keys. They are not stored by age, so the holder is then unknown. */
   readonly isTooLong: boolean;
   /** What the leader of an election has published. */
@@ -32,7 +32,7 @@ export async function loadContenders(reader: Reader, named: Named): Promise<Cont
   if (found === undefined || found.isTooLong) return found;
   const keys = found.line.slice(0, namedMax).map(({ key }) => key);
   const items = await readKeys(reader, keys);
-  return { ...found, line: found.line.map((head, place) => ({ ...head, holder: holderOf(items[place]?.value) })) };
+  return { ...found, line: found.line.map((head, place) => ({ ...head, holder: parseHolder(items[place]?.value) })) };
 }
 
 export async function loadElection(reader: Reader, named: Named): Promise<Contenders | undefined> {
@@ -40,7 +40,7 @@ export async function loadElection(reader: Reader, named: Named): Promise<Conten
   const leader = found?.line[0];
   if (found === undefined || leader === undefined) return found;
   const [item] = await readKeys(reader, [leader.key]);
-  return { ...found, line: found.line.map((head) => ({ ...head, holder: holderOf(head.key) })), value: item?.value };
+  return { ...found, line: found.line.map((head) => ({ ...head, holder: parseHolder(head.key) })), value: item?.value };
 }
 
 async function loadLine({ client, signal }: Reader, named: Named): Promise<Contenders | undefined> {

@@ -9,7 +9,7 @@ const pieceLengthMin = 3;
 const piecesMax = 4;
 
 /** A piece starts wherever `name` first differs from one of `others`. Of many such places, the outer ones stay. */
-export function piecesOf(name: string, others: readonly string[]): string[] {
+export function splitAtDifferences(name: string, others: readonly string[]): string[] {
   const shared = new Set(others.filter((other) => other !== name).map((other) => sharedLength(name, other)));
   const starts = [0];
   for (const cut of Array.from(shared, (at) => boundaryBefore(name, at)).sort((a, b) => a - b))

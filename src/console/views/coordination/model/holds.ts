@@ -3,12 +3,12 @@
  * What keeps waiting items from starting: something of their own, such as their group, and something of the queue.
  */
 
-import { type GroupRecord, groupRecordOf } from "../../../../base/group-record.ts";
+import { type GroupRecord, parseGroupRecord } from "../../../../base/group-record.ts";
 import { parseJson } from "../../../../base/json/lenient.ts";
 import { isObject } from "../../../../base/json/object.ts";
 import { isParked, rateKey } from "../../../../base/queue-format.ts";
 import type { Item } from "../../../../client/api/item.ts";
-import { countMax, type Queue, type WaitingRow } from "../../../../client/inspect/queues.ts";
+import { countMax, type QueueSummary, type WaitingRow } from "../../../../client/inspect/queues.ts";
 import { type Reader, readKeys } from "../../../../client/inspect/scan.ts";
 import { QueueLayout } from "../../../../client/recipes/queue/layout.ts";
 import { encodeName } from "../../../../client/recipes/queue/options/ordering-key.ts";
@@ -31,7 +31,7 @@ const takesMax = 100;
 export async function loadLimits(
   reader: Reader,
   readHistory: ReadHistory,
-  { prefix }: Queue,
+  { prefix }: QueueSummary,
   rows: readonly WaitingRow[],
 ): Promise<Limits> {
   const layout = new QueueLayout(prefix);
@@ -39,7 +39,7 @@ export async function loadLimits(
   const keys = ids.map((id) => layout.groups + encodeName("the group", id, Number.POSITIVE_INFINITY));
   const [window, ...records] = await readKeys(reader, [prefix + rateKey, ...keys]);
   return {
-    groups: new Map(ids.map((id, at) => [id, records[at] && groupRecordOf(records[at].value)])),
+    groups: new Map(ids.map((id, at) => [id, records[at] && parseGroupRecord(records[at].value)])),
     fullRate: window && (await fullRateOf(reader, readHistory, layout, window)),
   };
 }
@@ -69,7 +69,7 @@ function windowOf({ value }: Item): Readonly<Record<string, unknown>> {
 }
 
 /** Such as "Group's places (3 of 3 taken), Pause". An item that is not due has only that reason. */
-export function describeHold(queue: Queue, { groups, fullRate }: Limits, row: WaitingRow): string {
+export function describeHold(queue: QueueSummary, { groups, fullRate }: Limits, row: WaitingRow): string {
   if (hasOwnDelay(row)) return row.error === undefined ? "Delay" : "Backoff";
   const own = ownHoldOf(queue, row, row.group === undefined ? undefined : groups.get(row.group));
   const holds = [own, queueHoldOf(queue, fullRate)].filter((hold) => hold !== undefined);
@@ -82,11 +82,11 @@ export function hasOwnDelay({ dueMs, key }: WaitingRow): boolean {
   return dueMs > Date.now() && !isParked(key);
 }
 
-export function isAfterRun({ held }: Queue, { id, isPending }: WaitingRow): boolean {
+export function isAfterRun({ held }: QueueSummary, { id, isPending }: WaitingRow): boolean {
   return isPending === true && held.some((running) => running.id === id);
 }
 
-function ownHoldOf(queue: Queue, row: WaitingRow, group: GroupRecord | undefined): string | undefined {
+function ownHoldOf(queue: QueueSummary, row: WaitingRow, group: GroupRecord | undefined): string | undefined {
   if (isAfterRun(queue, row)) return "Its current run";
   const isInBacklog = row.isBehind === true && row.group !== undefined;
   if (isParked(row.key) || (isInBacklog && group?.isParked === true))
@@ -96,7 +96,7 @@ function ownHoldOf(queue: Queue, row: WaitingRow, group: GroupRecord | undefined
   return row.isBehind === true ? "Its line" : undefined;
 }
 
-function queueHoldOf({ isPaused, workers }: Queue, fullRate: Limits["fullRate"]): string | undefined {
+function queueHoldOf({ isPaused, workers }: QueueSummary, fullRate: Limits["fullRate"]): string | undefined {
   if (isPaused) return "Pause";
   if (workers.count === 0) return "No worker";
   return typeof fullRate === "object" ? `Queue's rate${describeRate(fullRate)}` : undefined;

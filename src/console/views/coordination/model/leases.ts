@@ -6,7 +6,7 @@
 import { bytesOf } from "../../../../base/bytes.ts";
 import type { JsonObject } from "../../../../base/json/object.ts";
 import { arrayIn } from "../../../../client/api/item.ts";
-import { type Lease, leaseOf } from "../../../../client/api/leases.ts";
+import { type Lease, parseLease } from "../../../../client/api/leases.ts";
 import {
   loadEach,
   type PageRequest,
@@ -15,7 +15,7 @@ import {
   readableParts,
   scan,
 } from "../../../../client/inspect/scan.ts";
-import { type Api, codeOf } from "../../../api/api.ts";
+import { type Api, balsaCodeOf } from "../../../api/api.ts";
 
 /** Only the id is known of a lease that also has keys that the token may not read. */
 export type LeaseRow = Lease | { readonly id: string; readonly keys?: undefined };
@@ -29,7 +29,7 @@ export async function loadAllLeases(
   const query = new URLSearchParams({ limit: String(size), ...(from !== undefined && { cursor: from }) });
   const page = await api.get<JsonObject>(`/lease?${query.toString()}`, signal);
   const { cursor } = page;
-  return { rows: arrayIn(page, "leases").map(leaseOf), next: typeof cursor === "string" ? cursor : undefined };
+  return { rows: arrayIn(page, "leases").map(parseLease), next: typeof cursor === "string" ? cursor : undefined };
 }
 
 /** The leases of the readable keys that start with the filter. A lease with several keys can be on several pages. */
@@ -48,8 +48,8 @@ export async function loadLease({ client, signal }: Reader, id: string): Promise
   try {
     return await client.leases.get(id, { signal });
   } catch (cause) {
-    if (codeOf(cause) === "LEASE_NOT_FOUND") return undefined;
-    if (codeOf(cause) === "FORBIDDEN") return { id };
+    if (balsaCodeOf(cause) === "LEASE_NOT_FOUND") return undefined;
+    if (balsaCodeOf(cause) === "FORBIDDEN") return { id };
     throw cause;
   }
 }

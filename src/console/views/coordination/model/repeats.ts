@@ -10,7 +10,7 @@ import { exists, QueueLayout } from "../../../../client/recipes/queue/layout.ts"
 import { itemIdOf } from "../../../../client/recipes/queue/repeats/records.ts";
 import { overdueMs } from "./schedules.ts";
 
-export interface Repeat extends RepeatRow {
+export interface ShownRepeat extends RepeatRow {
   /**
    * `blocked`: a tick has added nothing, since the last item still waits or runs. `overdue`: no worker has handled a
    * tick. `failing`: the last item is dead. `active`: it waits or runs.
@@ -25,7 +25,7 @@ export async function addRepeatStates(
   { client, signal }: Reader,
   { prefix }: Named,
   rows: readonly RepeatRow[],
-): Promise<Repeat[]> {
+): Promise<ShownRepeat[]> {
   if (rows.length === 0) return [];
   const { items, dead, plans } = new QueueLayout(prefix);
   const ids = rows.map(({ id, addedMs = 0 }) => itemIdOf(id, addedMs));
@@ -38,7 +38,10 @@ export async function addRepeatStates(
   });
 }
 
-function stateOf({ cron, lastMs = 0, addedMs = 0, nextMs }: RepeatRow, item: Repeat["state"]): Repeat["state"] {
+function stateOf(
+  { cron, lastMs = 0, addedMs = 0, nextMs }: RepeatRow,
+  item: ShownRepeat["state"],
+): ShownRepeat["state"] {
   if (cron === undefined) return "invalid";
   if (nextMs !== undefined && nextMs < Date.now() - overdueMs) return "overdue";
   return item === "active" && lastMs > addedMs ? "blocked" : item;

@@ -8,13 +8,13 @@ import { type Named, type Reader, readKeys } from "../../../../client/inspect/sc
 import { isFailing } from "../../../../client/recipes/schedule/failing.ts";
 import {
   decodeFailedRun,
-  decodeRecord,
+  decodeScheduleRecord,
   type FailedRun,
   floorOf,
   scheduleKeysOf,
 } from "../../../../client/recipes/schedule/record.ts";
 import { Ticks } from "../../../../client/recipes/schedule/ticks.ts";
-import { type Holder, holderOf } from "../../../../client/support/holder.ts";
+import { type Holder, parseHolder } from "../../../../client/support/holder.ts";
 
 /** Times are in Unix milliseconds. */
 export interface Schedule extends Named {
@@ -49,7 +49,7 @@ export async function loadSchedule(
   const [state, running, error] = await readKeys(reader, [keys.state, keys.running, keys.error]);
   if (state === undefined) return undefined;
   try {
-    const record = decodeRecord(state);
+    const record = decodeScheduleRecord(state);
     const { cron, timezone, last } = record;
     const ticks = new Ticks(cron, timezone, nowMs);
     const unclaimed = ticks.after(floorOf(record));
@@ -60,7 +60,7 @@ export async function loadSchedule(
     };
     const known = { ...named, cron, timezone, last, ...outcome, next: Number.isFinite(next) ? next : undefined };
     if (running !== undefined)
-      return { ...known, state: "running", runner: { holder: holderOf(running.value), lease: running.lease } };
+      return { ...known, state: "running", runner: { holder: parseHolder(running.value), lease: running.lease } };
     return unclaimed < nowMs - overdueMs
       ? { ...known, state: "overdue", missed: unclaimed }
       : { ...known, state: "idle" };

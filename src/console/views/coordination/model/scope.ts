@@ -18,14 +18,14 @@ import {
   loadDone,
   loadRunning,
   loadWaiting,
+  type QueueScope,
   type RunningRow,
-  type Scope,
   type WaitingRow,
 } from "../../../../client/inspect/queues.ts";
 import type { Named, PageRequest, Reader, RowPage } from "../../../../client/inspect/scan.ts";
 import type { ValueStarts } from "../../../../client/inspect/value-starts.ts";
 import { QueueLayout } from "../../../../client/recipes/queue/layout.ts";
-import { groupNameOf } from "../../../../client/recipes/queue/options/group.ts";
+import { parseGroupId } from "../../../../client/recipes/queue/options/group.ts";
 
 /** A part of a list that remains to be searched. `end` is exclusive. */
 interface Part {
@@ -33,16 +33,16 @@ interface Part {
   readonly end?: Uint8Array | undefined;
 }
 
-export type Position = readonly Part[];
+export type ScopePosition = readonly Part[];
 
 /** The items of one state. */
-export interface Source<Row> {
+export interface StateSource<Row> {
   readonly named: Named;
   readonly load: (reader: Reader, named: Named, request: PageRequest) => Promise<RowPage<Row>>;
   /** The `from` of a page that starts with this row. */
   readonly positionOf: (row: Row) => Uint8Array;
   /** The parts that can have a group's items. Default: the whole list. */
-  readonly partsOf?: (group: string) => Position;
+  readonly partsOf?: (group: string) => ScopePosition;
   /** How many rows one load of a search reads, and how many loads a page makes. */
   readonly bounds: { readonly size: number; readonly loadsMax: number };
 }
@@ -50,26 +50,26 @@ export interface Source<Row> {
 /** A record has up to 4 KiB each of an error and a stack. */
 const recordBounds = { size: 250, loadsMax: 8 };
 
-export function waitingSource(named: Named): Source<WaitingRow> {
+export function waitingSource(named: Named): StateSource<WaitingRow> {
   const { waiting, behind } = new QueueLayout(named.prefix);
-  const partsOf = (group: string): Position => {
-    const backlog = bytesOf(waiting + startOfLine(lineOfGroup(groupNameOf("the group", group))));
+  const partsOf = (group: string): ScopePosition => {
+    const backlog = bytesOf(waiting + startOfLine(lineOfGroup(parseGroupId("the group", group))));
     return [{ end: bytesOf(behind) }, { from: backlog, end: afterPrefix(backlog) }];
   };
   return { named, load: loadWaiting, positionOf: ({ key }) => bytesOf(key), partsOf, bounds: recordBounds };
 }
 
-export function runningSource(named: Named): Source<RunningRow> {
+export function runningSource(named: Named): StateSource<RunningRow> {
   return { named, load: loadRunning, positionOf: ({ id }) => bytesOf(id), bounds: { size: countMax, loadsMax: 1 } };
 }
 
-export function deadSource(named: Named): Source<DeadRow> {
+export function deadSource(named: Named): StateSource<DeadRow> {
   const { dead } = new QueueLayout(named.prefix);
   return { named, load: loadDead, positionOf: ({ id }) => bytesOf(dead + id), bounds: recordBounds };
 }
 
 /** A page has one load, since `records` remembers only the last, and a record may have a large result. */
-export function doneSource(named: Named, records: ValueStarts): Source<DoneRow> {
+export function doneSource(named: Named, records: ValueStarts): StateSource<DoneRow> {
   const { done } = new QueueLayout(named.prefix);
   const load: typeof loadDone = async (reader, queue, request) => {
     const { rows, next } = await loadDone(reader, queue, request);
@@ -78,7 +78,7 @@ export function doneSource(named: Named, records: ValueStarts): Source<DoneRow> 
   return { named, load, positionOf: ({ id }) => bytesOf(done + id), bounds: { ...recordBounds, loadsMax: 1 } };
 }
 
-export function isScoped({ group, batch }: Scope): boolean {
+export function isScoped({ group, batch }: QueueScope): boolean {
   return group !== undefined || batch !== undefined;
 }
 
@@ -86,7 +86,7 @@ export function isScoped({ group, batch }: Scope): boolean {
 export async function rowsIn<Row extends ItemRow>(
   reader: Reader,
   named: Named,
-  { group, batch }: Scope,
+  { group, batch }: QueueScope,
   rows: readonly Row[],
 ): Promise<Row[]> {
   const inGroup = rows.filter((row) => group === undefined || row.group === group);
@@ -96,10 +96,10 @@ export async function rowsIn<Row extends ItemRow>(
 
 export async function loadScoped<Row extends ItemRow>(
   reader: Reader,
-  { named, load, positionOf, partsOf, bounds }: Source<Row>,
-  scope: Scope,
-  { filter, from, size }: PageRequest<Position>,
-): Promise<RowPage<Row, Position>> {
+  { named, load, positionOf, partsOf, bounds }: StateSource<Row>,
+  scope: QueueScope,
+  { filter, from, size }: PageRequest<ScopePosition>,
+): Promise<RowPage<Row, ScopePosition>> {
   const { size: loadSize, loadsMax } = isScoped(scope) ? bounds : { size, loadsMax: 1 };
   const parts = [...(from ?? (scope.group === undefined ? undefined : partsOf?.(scope.group)) ?? [{}])];
   const rows: Row[] = [];

@@ -5,10 +5,10 @@
 
 import { type ItemVersion, versionOf } from "../../../../client/inspect/item.ts";
 import { find, type Reading } from "../../../../client/recipes/queue/find.ts";
-import { finishedAtOf } from "../../../../client/recipes/queue/layout.ts";
+import { parseFinishedAt } from "../../../../client/recipes/queue/layout.ts";
 import type { QueueContext } from "../../../../client/recipes/queue/orphans.ts";
 import { cancelItem } from "../../../../client/recipes/queue/removal.ts";
-import { makeDue, retryDead } from "../../../../client/recipes/queue/retry.ts";
+import { makeItemDue, retryDead } from "../../../../client/recipes/queue/retry.ts";
 
 /** What a row or a dialog has shown of an item. */
 export interface Seen extends ItemVersion {
@@ -18,7 +18,7 @@ export interface Seen extends ItemVersion {
 const deadAgain = "The item has run again meanwhile, and is dead again.";
 
 /** How the item differs from what was seen, as a sentence. Undefined if it does not. */
-export function changeOf(seen: Seen, now: ItemVersion | undefined): string | undefined {
+export function describeItemChange(seen: Seen, now: ItemVersion | undefined): string | undefined {
   if (now === undefined) return "The queue no longer has this item. It may have finished.";
   if (now.state !== seen.state) return `The item is ${now.state} now.`;
   if (now.revision > seen.revision) return "The item has a new value.";
@@ -31,7 +31,7 @@ function hasDiedAgain(seen: Seen, diedAt: Date | undefined): boolean {
 }
 
 function checkUnchanged(seen: Seen, reading: Reading): void {
-  const change = changeOf(seen, versionOf(reading));
+  const change = describeItemChange(seen, versionOf(reading));
   if (change !== undefined) throw changeError(change);
 }
 
@@ -49,12 +49,12 @@ export async function removeSeen(context: QueueContext, seen: Seen): Promise<voi
 export async function startSeen(context: QueueContext, seen: Seen): Promise<void> {
   if (seen.state === "dead")
     return await retryDead(context, seen.id, ({ value }) => {
-      if (hasDiedAgain(seen, finishedAtOf("dead", value))) throw changeError(deadAgain);
+      if (hasDiedAgain(seen, parseFinishedAt("dead", value))) throw changeError(deadAgain);
     });
   for (;;) {
     const reading = await find(context, seen.id);
     checkUnchanged(seen, reading);
     if (reading.found?.state !== "waiting") throw changeError("The item no longer has a delay.");
-    if (await makeDue(context, reading.found)) return;
+    if (await makeItemDue(context, reading.found)) return;
   }
 }

@@ -3,18 +3,18 @@
  * Pages of keys and folders. Each takes one request, and more for the starts of its values.
  */
 
-import { headOf, itemOf, type KeyHead } from "../../../../client/api/item.ts";
-import { type Page, pageOf } from "../../../../client/api/listing.ts";
+import { type KeyHead, parseItem, parseKeyHead } from "../../../../client/api/item.ts";
+import { type Page, parsePage } from "../../../../client/api/listing.ts";
 import { expectJson } from "../../../../client/call/cluster-link.ts";
 import type { Order, ReadOptions } from "../../../../client/call/range.ts";
-import { type Row as ListedRow, rowsOf } from "../../../../client/inspect/folder-rows.ts";
+import { type FolderRow as ListedRow, rowsOf } from "../../../../client/inspect/folder-rows.ts";
 import { afterPrefix } from "../../../../client/inspect/key-bytes.ts";
 import { queryPair } from "../../../../client/support/bytes.ts";
 import type { ConsoleClient } from "../../../api/console-client.ts";
-import { type Excerpt, hexOf, startOf } from "./value-text.ts";
+import { type Excerpt, formatHex, startOf } from "./value-text.ts";
 
 /** `start` is the start of a key's value, if that was read. A search adds `excerpt` if the value matches. */
-export type Row = ListedRow & { readonly start?: Uint8Array | undefined; readonly excerpt?: Excerpt | undefined };
+export type KeyRow = ListedRow & { readonly start?: Uint8Array | undefined; readonly excerpt?: Excerpt | undefined };
 
 /** Names a page. It holds no cursor, so a link to it outlasts compaction. */
 export interface PagePosition {
@@ -25,8 +25,8 @@ export interface PagePosition {
   readonly isFlat: boolean;
 }
 
-export interface RowPage {
-  readonly rows: readonly Row[];
+export interface KeyRowPage {
+  readonly rows: readonly KeyRow[];
   /** The `from` of the next page; undefined on the last. */
   readonly next: Uint8Array | undefined;
   /** The store revision of all rows. */
@@ -42,8 +42,8 @@ type Lister = Pick<ConsoleClient, "read">;
 
 export const pageRows = 50;
 
-export async function readPage(client: Lister, position: PagePosition, options: ScanOptions): Promise<RowPage> {
-  const page = await scan(client, position, { start: position.from }, options, headOf);
+export async function readKeyPage(client: Lister, position: PagePosition, options: ScanOptions): Promise<KeyRowPage> {
+  const page = await scan(client, position, { start: position.from }, options, parseKeyHead);
   const rows = rowsOf(page);
   return { rows: rows.slice(0, pageRows), next: rows[pageRows]?.name, revision: page.revision };
 }
@@ -52,15 +52,15 @@ export async function readPage(client: Lister, position: PagePosition, options: 
 export class PageStarts {
   #known: ReadonlyMap<string, Uint8Array | undefined> = new Map();
 
-  async addTo(page: RowPage, client: Lister, position: PagePosition, options: ScanOptions): Promise<RowPage> {
+  async addTo(page: KeyRowPage, client: Lister, position: PagePosition, options: ScanOptions): Promise<KeyRowPage> {
     const { rows, revision } = page;
     const starts = new Map(this.#known);
-    const isMissing = (row: Row): boolean => row.kind === "key" && !starts.has(idOf(row.head));
+    const isMissing = (row: KeyRow): boolean => row.kind === "key" && !starts.has(idOf(row.head));
     // Large values end a response early.
     for (const [at, row] of rows.entries()) {
       if (!isMissing(row)) continue;
       const part = { start: row.name, limit: rows.findLastIndex(isMissing) - at + 1, values: true };
-      const { items } = await scan(client, position, part, { ...options, revision }, itemOf);
+      const { items } = await scan(client, position, part, { ...options, revision }, parseItem);
       for (const item of items) starts.set(idOf(item), startOf(item.value));
     }
     const ids = rows.map((row) => (row.kind === "key" ? idOf(row.head) : ""));
@@ -70,7 +70,7 @@ export class PageStarts {
 }
 
 function idOf({ key, modRevision }: KeyHead): string {
-  return `${modRevision} ${hexOf(key)}`;
+  return `${modRevision} ${formatHex(key)}`;
 }
 
 /** The `from` of the page before this one; undefined if that is the first page. */
@@ -80,7 +80,7 @@ export async function previousFrom(
   options: ScanOptions,
 ): Promise<Uint8Array | undefined> {
   const part: Part = { end: position.from ?? position.prefix, order: "desc" };
-  const rows = rowsOf(await scan(client, position, part, options, headOf), "desc");
+  const rows = rowsOf(await scan(client, position, part, options, parseKeyHead), "desc");
   return rows.length > pageRows ? rows[pageRows - 1]?.name : undefined;
 }
 
@@ -106,5 +106,5 @@ async function scan<I>(
   // Bounds that repeat the prefix would make the URL of a long one too long.
   const bounds = isFlat ? { start: start ?? prefix, end: end ?? afterPrefix(prefix) } : { start, end };
   for (const [name, bound] of Object.entries(bounds)) if (bound !== undefined) pairs.push(queryPair(name, bound));
-  return pageOf(expectJson(await client.read("/keys", pairs, options)), parse);
+  return parsePage(expectJson(await client.read("/keys", pairs, options)), parse);
 }

@@ -4,9 +4,9 @@
  * for bytes that it returns unchanged.
  */
 
-import { bytesOf, utf8Of } from "../../../../base/bytes.ts";
+import { bytesOf, decodeUtf8 } from "../../../../base/bytes.ts";
 import { emoji } from "../../../ui/visible-text.ts";
-import { hexOf } from "./value-text.ts";
+import { formatHex } from "./value-text.ts";
 
 /** `crlf` is text whose line ends are stored as CR LF. `escaped` is text with `\\`, `\r` and `\xNN`. */
 export type Format = "text" | "crlf" | "escaped" | "hex";
@@ -24,7 +24,7 @@ const needsEscape = /(?![\t\n])[\\\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** The draft in the most readable format that shows and preserves all bytes. */
 export function draftOf(bytes: Uint8Array): Draft {
-  const text = utf8Of(bytes);
+  const text = decodeUtf8(bytes);
   if (text === undefined) return { format: "hex", text: hexLinesOf(bytes) };
   const plain = hidden.test(text.replace(emoji, "")) ? undefined : (draftAs("text", bytes) ?? draftAs("crlf", bytes));
   return plain ?? { format: "escaped", text: escapedOf(bytes) };
@@ -34,7 +34,7 @@ export function draftOf(bytes: Uint8Array): Draft {
 export function draftAs(format: Format, bytes: Uint8Array): Draft | undefined {
   if (format === "hex") return { format, text: hexLinesOf(bytes) };
   if (format === "escaped") return { format, text: escapedOf(bytes) };
-  const text = utf8Of(bytes);
+  const text = decodeUtf8(bytes);
   if (text === undefined) return undefined;
   if (format === "text") return text.includes("\r") ? undefined : { format, text };
   return /\r(?!\n)|(?<!\r)\n/.test(text) ? undefined : { format, text: text.replaceAll("\r\n", "\n") };
@@ -63,12 +63,12 @@ export function lineDraftOf(bytes: Uint8Array): Draft {
 
 function hexLinesOf(bytes: Uint8Array): string {
   const lines: string[] = [];
-  for (let at = 0; at < bytes.length; at += 16) lines.push(hexOf(bytes.subarray(at, at + 16)));
+  for (let at = 0; at < bytes.length; at += 16) lines.push(formatHex(bytes.subarray(at, at + 16)));
   return lines.join("\n");
 }
 
 function escapedOf(bytes: Uint8Array): string {
-  const text = utf8Of(bytes);
+  const text = decodeUtf8(bytes);
   if (text !== undefined) return text.replace(needsEscape, escapeOf);
   const escapeByte = (byte: number): string =>
     byte < 0x80 ? String.fromCharCode(byte).replace(needsEscape, escapeOf) : byteEscapeOf(byte);

@@ -23,7 +23,7 @@ export interface HistoryRow {
   readonly lines?: { readonly before: Uint8Array | undefined; readonly after: Uint8Array | undefined };
 }
 
-export interface History {
+export interface KeyHistory {
   /** Newest first. */
   readonly rows: readonly HistoryRow[];
   /** The changes up to this revision are compacted. */
@@ -46,12 +46,12 @@ export async function readItem(client: Reader, key: Uint8Array, options: ReadOpt
  * Reads the newest `pages` of 10 changes at one revision, in at most as many requests of 4 MiB. It keeps no cursor
  * between calls, so neither a compaction nor a new change can leave a gap.
  */
-export async function readHistory(
+export async function readKeyHistory(
   client: Pick<ConsoleClient, "historyPage">,
   key: Uint8Array,
   pages: number,
   options: ScanOptions,
-): Promise<History> {
+): Promise<KeyHistory> {
   const changes: PastChange[] = [];
   let cursor: string | undefined;
   for (let requests = 1; ; requests++) {

@@ -5,9 +5,9 @@
  */
 
 import { startsWith } from "../../../../base/bytes.ts";
-import { folderOf, noBytes, outermost } from "../../../../client/inspect/key-bytes.ts";
+import { noBytes, outermost, parentFolderOf } from "../../../../client/inspect/key-bytes.ts";
 import { bytesIn, jsonField } from "../../../../client/support/bytes.ts";
-import { type Identity, mayRead } from "../../../api/identity.ts";
+import { mayRead, type SignedInUser } from "../../../api/identity.ts";
 import { hrefOf } from "../../../ui/route.ts";
 import type { PagePosition } from "./browse.ts";
 
@@ -21,7 +21,7 @@ export interface KeysRoute extends PagePosition {
 const base64 = /^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/;
 
 /** Without a prefix, it is the key's folder, or the only prefix that the token may read. */
-export function keysRouteOf(params: URLSearchParams, identity: Identity): KeysRoute {
+export function parseKeysRoute(params: URLSearchParams, identity: SignedInUser): KeysRoute {
   const pairs = [...params].filter(([name, text]) => !name.endsWith("Base64") || base64.test(text));
   const fields = Object.fromEntries(pairs);
   const [given, from, named] = ["prefix", "from", "key"].map((name) => bytesIn(fields, name));
@@ -32,10 +32,10 @@ export function keysRouteOf(params: URLSearchParams, identity: Identity): KeysRo
   return { prefix, from: isInside ? from : undefined, isFlat: params.has("flat"), key, isNew: params.has("new") };
 }
 
-function defaultPrefixOf(key: Uint8Array | undefined, identity: Identity): Uint8Array {
+function defaultPrefixOf(key: Uint8Array | undefined, identity: SignedInUser): Uint8Array {
   const roots = outermost(identity.read);
   if (key === undefined) return roots.length === 1 ? (roots[0] ?? noBytes) : noBytes;
-  const folder = folderOf(key);
+  const folder = parentFolderOf(key);
   return mayRead(identity, folder) ? folder : (roots.find((root) => startsWith(key, root)) ?? folder);
 }
 

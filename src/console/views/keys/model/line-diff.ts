@@ -4,23 +4,23 @@
  */
 
 import { diffArrays } from "diff";
-import { utf8Of } from "../../../../base/bytes.ts";
+import { decodeUtf8 } from "../../../../base/bytes.ts";
 import { indentJson, kindOf } from "./value-text.ts";
 
-export interface Run {
+export interface DiffRun {
   readonly kind: "same" | "removed" | "added";
   readonly lines: readonly string[];
 }
 
 export interface LineDiff {
-  readonly runs: readonly Run[];
+  readonly runs: readonly DiffRun[];
   /** Whether all lines from the first difference to the last count as changed, because too many differ. */
   readonly isCoarse: boolean;
 }
 
 export interface ShownLine {
   /** A `gap` stands for unchanged lines, and has no text. */
-  readonly kind: Run["kind"] | "gap";
+  readonly kind: DiffRun["kind"] | "gap";
   readonly text: string;
 }
 
@@ -58,21 +58,21 @@ export function diffOf(before: Uint8Array | undefined, after: Uint8Array | undef
   const maxEditLength = Math.min(editsMax, comparisonsMax / (removed.length + added.length));
   const isOneSided = removed.length === 0 || added.length === 0;
   const found = isOneSided ? undefined : diffArrays(removed, added, { maxEditLength });
-  const middle: Run[] = found?.map((part) => ({
+  const middle: DiffRun[] = found?.map((part) => ({
     kind: part.added ? "added" : part.removed ? "removed" : "same",
     lines: part.value,
   })) ?? [
     { kind: "removed", lines: removed },
     { kind: "added", lines: added },
   ];
-  const same = (start: number, end?: number): Run => ({ kind: "same", lines: old.slice(start, end) });
+  const same = (start: number, end?: number): DiffRun => ({ kind: "same", lines: old.slice(start, end) });
   const runs = [same(0, head), ...middle, same(old.length - tail)].filter(({ lines }) => lines.length > 0);
   return { runs, isCoarse: !isOneSided && found === undefined };
 }
 
 /** Two JSON values of one line each are indented, unless that hides their difference. */
 function textsOf(values: readonly (Uint8Array | undefined)[]): (string | undefined)[] | undefined {
-  const texts = values.map((value) => value && utf8Of(value));
+  const texts = values.map((value) => value && decodeUtf8(value));
   if (texts.some((text, at) => values[at] !== undefined && (text?.includes("\0") ?? true))) return undefined;
   const isCompact = (value: Uint8Array | undefined): boolean =>
     value !== undefined &&
@@ -85,7 +85,7 @@ function textsOf(values: readonly (Uint8Array | undefined)[]): (string | undefin
 }
 
 /** The first changed lines with their context, and the number of changed lines that are left out. */
-export function excerptOf({ runs }: LineDiff, limits: DiffLimits): { lines: ShownLine[]; omitted: number } {
+export function diffExcerptOf({ runs }: LineDiff, limits: DiffLimits): { lines: ShownLine[]; omitted: number } {
   const { context, runMax, linesMax, lengthMax } = limits;
   const lines: ShownLine[] = [];
   let omitted = 0;

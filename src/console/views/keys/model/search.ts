@@ -10,7 +10,7 @@ import { TextSearch } from "../../../../client/inspect/search.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
 import type { ScanOptions } from "./browse.ts";
 import { readItem } from "./history.ts";
-import { type Excerpt, excerptOf, hexOf, startOf } from "./value-text.ts";
+import { type Excerpt, excerptOf, formatHex, startOf } from "./value-text.ts";
 import type { OwnWrite } from "./writes.ts";
 
 export interface Match {
@@ -23,7 +23,7 @@ export interface Match {
   readonly excerpt: Excerpt | undefined;
 }
 
-export interface Progress {
+export interface SearchProgress {
   readonly matches: readonly Match[];
   /** The keys and bytes that were searched. */
   readonly keys: number;
@@ -38,7 +38,7 @@ interface Query {
   readonly text: string;
 }
 
-export const noProgress: Progress = { matches: [], keys: 0, bytes: 0, isComplete: false };
+export const noProgress: SearchProgress = { matches: [], keys: 0, bytes: 0, isComplete: false };
 
 const roundKeys = 10_000;
 const roundBytes = 16 * 1024 * 1024;
@@ -48,9 +48,9 @@ const pageKeys = 1_000;
 export async function* searchRound(
   client: Pick<KeyClient, "listPage">,
   { prefix, text }: Query,
-  from: Progress,
+  from: SearchProgress,
   options: ScanOptions,
-): AsyncGenerator<Progress, void, void> {
+): AsyncGenerator<SearchProgress, void, void> {
   const search = new TextSearch(text);
   let { matches, keys, bytes, last, isComplete } = from;
   const isSpent = (): boolean => keys - from.keys >= roundKeys || bytes - from.bytes >= roundBytes;
@@ -75,19 +75,19 @@ export async function* searchRound(
 export async function searchAgain(
   client: Pick<KeyClient, "listPage">,
   { prefix, text }: Query,
-  from: Progress,
+  from: SearchProgress,
   { key, keysAdded }: OwnWrite,
   options: ScanOptions,
-): Promise<Progress> {
+): Promise<SearchProgress> {
   // Hex sorts as its bytes do.
-  const id = hexOf(key);
-  const isReached = from.isComplete || (from.last !== undefined && id <= hexOf(from.last));
+  const id = formatHex(key);
+  const isReached = from.isComplete || (from.last !== undefined && id <= formatHex(from.last));
   if (!startsWith(key, prefix) || !isReached) return from;
   const item = await readItem(client, key, options);
   const matches = [
-    ...from.matches.filter(({ name }) => hexOf(name) < id),
+    ...from.matches.filter(({ name }) => formatHex(name) < id),
     ...(item === undefined ? [] : matchesOf(new TextSearch(text), item)),
-    ...from.matches.filter(({ name }) => hexOf(name) > id),
+    ...from.matches.filter(({ name }) => formatHex(name) > id),
   ];
   // Another writer may have created the key since the search passed it.
   return { ...from, matches, keys: Math.max(from.keys + keysAdded, matches.length) };

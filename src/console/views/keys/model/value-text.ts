@@ -3,7 +3,7 @@
  * How a value is read: as text, as indented JSON, or as a hex dump.
  */
 
-import { utf8Of } from "../../../../base/bytes.ts";
+import { decodeUtf8 } from "../../../../base/bytes.ts";
 
 export type ValueKind = "json" | "text" | "binary";
 
@@ -12,13 +12,13 @@ const depthMax = 40;
 
 /** Only objects and arrays count as JSON: a number or a string gains nothing from it. */
 export function kindOf(bytes: Uint8Array): ValueKind {
-  const text = utf8Of(bytes);
+  const text = decodeUtf8(bytes);
   if (text === undefined || text.includes("\0")) return "binary";
   return /^\s*[[{]/.test(text) && isJson(text) ? "json" : "text";
 }
 
 export function holdsJson(bytes: Uint8Array): boolean {
-  return isJson(utf8Of(bytes) ?? "");
+  return isJson(decodeUtf8(bytes) ?? "");
 }
 
 export function isJson(text: string): boolean {
@@ -88,17 +88,17 @@ export function excerptOf(value: Uint8Array, matchAt: number): Excerpt {
 }
 
 /** Two digits for each byte, separated by spaces. */
-export function hexOf(bytes: Uint8Array): string {
+export function formatHex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
 }
 
 /** Lines of an offset, 16 bytes, and those of them that are printable ASCII. */
-export function hexDumpOf(bytes: Uint8Array): string {
+export function formatHexDump(bytes: Uint8Array): string {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += 16) {
     const line = bytes.subarray(at, at + 16);
     const ascii = String.fromCharCode(...line.map((byte) => (byte >= 0x20 && byte < 0x7f ? byte : 0x2e)));
-    lines.push(`${at.toString(16).padStart(6, "0")}  ${hexOf(line).padEnd(47)}  ${ascii}`);
+    lines.push(`${at.toString(16).padStart(6, "0")}  ${formatHex(line).padEnd(47)}  ${ascii}`);
   }
   return lines.join("\n");
 }

@@ -9,8 +9,8 @@ import type { Compare } from "../../../../client/api/transaction.ts";
 import { isSame } from "../../../../client/inspect/key-bytes.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
 import { keyPath } from "../../../../client/support/bytes.ts";
-import { type Api, errorOf } from "../../../api/api.ts";
-import { type Identity, mayRead } from "../../../api/identity.ts";
+import { type Api, readResponseError } from "../../../api/api.ts";
+import { mayRead, type SignedInUser } from "../../../api/identity.ts";
 import { readItem } from "./history.ts";
 
 interface Writer {
@@ -18,7 +18,7 @@ interface Writer {
   readonly api: Pick<Api, "send">;
 }
 
-export interface Write {
+export interface KeyEdit {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly base: KeyHead | undefined;
@@ -31,7 +31,7 @@ export interface OwnWrite {
   readonly keysAdded: number;
 }
 
-export interface Conflict {
+export interface WriteConflict {
   /** Undefined if the key was deleted. */
   readonly stored: Item | undefined;
   /** Whether it has the value that was to be saved, as after a write whose response was lost. */
@@ -43,15 +43,15 @@ export interface Save {
   readonly key: Uint8Array;
   readonly isRunning: boolean;
   /** Stays while the user tries to overwrite the stored value. */
-  readonly conflict: Conflict | undefined;
+  readonly conflict: WriteConflict | undefined;
   readonly error?: unknown;
 }
 
 /** Like `saveKey`, but returns undefined if the value was stored, and otherwise what the key holds instead. */
 export async function saveOrCompare(
-  session: Writer & { readonly client: Pick<KeyClient, "listPage">; readonly identity: Identity },
-  write: Write,
-): Promise<Conflict | undefined> {
+  session: Writer & { readonly client: Pick<KeyClient, "listPage">; readonly identity: SignedInUser },
+  write: KeyEdit,
+): Promise<WriteConflict | undefined> {
   if (await saveKey(session, write)) return undefined;
   if (!mayRead(session.identity, write.key))
     throw new BalsaError("PRECONDITION_FAILED", "A key with this name exists.");
@@ -63,7 +63,7 @@ export async function saveOrCompare(
  * Stores the value if the key is still as `base`, or absent if that is undefined. The key keeps its lease or expiry.
  * Returns false for a conflict.
  */
-export async function saveKey({ client, api }: Writer, { key, value, base }: Write): Promise<boolean> {
+export async function saveKey({ client, api }: Writer, { key, value, base }: KeyEdit): Promise<boolean> {
   const put = { key, value, lease: base?.lease ?? undefined, expires: base?.expires };
   try {
     return (await client.txn({ if: [isAt(key, base?.modRevision ?? 0)], then: [{ put }] })).succeeded;
@@ -82,13 +82,13 @@ async function putKeepingLease(api: Writer["api"], base: KeyHead, bytes: Uint8Ar
   const path = `${keyPath(base.key)}?keep-expiry`;
   const response = await api.send("PUT", path, { bytes, headers: { "If-Match": `"${base.modRevision}"` } });
   if (response.ok) return true;
-  const error = await errorOf(response);
+  const error = await readResponseError(response);
   if (error.code === "PRECONDITION_FAILED") return false;
   throw error;
 }
 
 /** Throws `PRECONDITION_FAILED` if the key is no longer as `head`. */
-export async function deleteKey(client: Writer["client"], { key, modRevision }: KeyHead): Promise<void> {
+export async function deleteUnchangedKey(client: Writer["client"], { key, modRevision }: KeyHead): Promise<void> {
   const { succeeded } = await client.txn({ if: [isAt(key, modRevision)], then: [{ delete: { key } }] });
   if (succeeded) return;
   throw new BalsaError(

@@ -11,7 +11,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { StoreCache } from "../../../../../src/adapters/cache/index.ts";
 import { keysIn } from "../../../../../src/client/api/transaction.ts";
 import { BalsaClient, textOf } from "../../../../../src/client/index.ts";
-import { dueKeysMax } from "../../../../../src/server/service/ranges/due-keys.ts";
+import { dueKeysBacklog } from "../../../../../src/server/service/ranges/due-keys.ts";
 import { sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 import { until, untilTrue } from "../../../../support/until.ts";
@@ -56,7 +56,7 @@ describe("a range with overdue keys", () => {
   }
 
   async function putBacklog(prefix: string): Promise<void> {
-    for (let from = 0; from <= dueKeysMax; from += 1000)
+    for (let from = 0; from <= dueKeysBacklog; from += 1000)
       await put(Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [`${prefix}${from + at}`, early])));
   }
 

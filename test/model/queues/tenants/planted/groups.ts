@@ -7,7 +7,7 @@ import { groupFolder } from "../../../../../src/base/queue-format.ts";
 import { IdleWatch } from "../../../../../src/client/recipes/queue/monitors/idle-watch.ts";
 import { GroupRate } from "../../../../../src/kv/queue/group-rate.ts";
 import { Groups } from "../../../../../src/kv/queue/groups.ts";
-import { itemRecordOf, QueueKeys } from "../../../../../src/kv/queue/keys.ts";
+import { parseItemRecord, QueueKeys } from "../../../../../src/kv/queue/keys.ts";
 import { RateWindow } from "../../../../../src/kv/queue/rate.ts";
 import { WaitingKeys } from "../../../../../src/kv/queue/waiting.ts";
 import { changed, type PlantedBug, replace, together } from "./plant.ts";
@@ -35,7 +35,7 @@ export const groupBugs: readonly PlantedBug[] = [
         "update",
         (shipped) =>
           function (name, value, expiresAt) {
-            const [stored, given] = [itemRecordOf(this.get(name)), itemRecordOf({ value })];
+            const [stored, given] = [parseItemRecord(this.get(name)), parseItemRecord({ value })];
             if (!name.startsWith(groupFolder) || stored === undefined)
               return shipped.call(this, name, value, expiresAt);
             const concurrency = Math.min(Number(stored["concurrency"]), Number(given?.["concurrency"]));

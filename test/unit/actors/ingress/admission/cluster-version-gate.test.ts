@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { Effects } from "../../../../../src/actors/ingress/outbox.ts";
+import type { IngressEffects } from "../../../../../src/actors/ingress/outbox.ts";
 import type { MemberChange } from "../../../../../src/actors/ingress/request.ts";
 import type { IngressInput } from "../../../../../src/actors/ingress/step.ts";
 import { emptyConfiguration } from "../../../../../src/raft/types.ts";
@@ -19,17 +19,17 @@ function start(led: IngressInput): Stepper {
   return stepper;
 }
 
-const kindsOf = ({ toRaft }: Effects): string[] => toRaft.map(({ kind }) => kind);
+const kindsOf = ({ toRaft }: IngressEffects): string[] => toRaft.map(({ kind }) => kind);
 
 /** Grants the read that `effects` request, and publishes the configuration after the `before` inputs. */
-function catchUp(stepper: Stepper, effects: Effects, ...before: IngressInput[]): Effects {
+function catchUp(stepper: Stepper, effects: IngressEffects, ...before: IngressInput[]): IngressEffects {
   const readId = effects.toRaft.find((message) => message.kind === "readIndex")?.readId;
   if (readId === undefined) throw new Error("no read was requested");
   stepper.step(raft({ kind: "readGranted", readId, readIndex: 0 }));
   return stepper.step(...before, raft({ kind: "configurationPublished", appliedIndex: 0 }));
 }
 
-function change(stepper: Stepper, change: MemberChange): Effects {
+function change(stepper: Stepper, change: MemberChange): IngressEffects {
   return catchUp(stepper, stepper.step(stepper.request({ kind: "changeMembers", change, unreachableMsMax: 0 }, 500)));
 }
 

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { Effects } from "../../../../../src/actors/ingress/outbox.ts";
+import type { IngressEffects } from "../../../../../src/actors/ingress/outbox.ts";
 import type { IngressRequest } from "../../../../../src/actors/ingress/request.ts";
 import type { IngressInput } from "../../../../../src/actors/ingress/step.ts";
 import type { Transaction } from "../../../../../src/kv/transaction.ts";
@@ -37,7 +37,7 @@ function start(level = 16): Stepper {
 }
 
 /** Completes the barrier that `effects` request. */
-function catchUp(stepper: Stepper, effects: Effects): Effects {
+function catchUp(stepper: Stepper, effects: IngressEffects): IngressEffects {
   const readId = effects.toRaft.find((message) => message.kind === "readIndex")?.readId;
   if (readId === undefined) throw new Error("no read was requested");
   stepper.step(raft({ kind: "readGranted", readId, readIndex: 0 }));

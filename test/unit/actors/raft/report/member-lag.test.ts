@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { advanceLag, createLag, type Gap } from "../../../../../src/actors/raft/report/member-lag.ts";
+import { advanceLag, createLag, type LeaderGap } from "../../../../../src/actors/raft/report/member-lag.ts";
 
-const gap = (position: number, target: number, bytes: number, isInLog = true): Gap => ({
+const gap = (position: number, target: number, bytes: number, isInLog = true): LeaderGap => ({
   position,
   target,
   bytes,
@@ -10,7 +10,7 @@ const gap = (position: number, target: number, bytes: number, isInLog = true): G
 });
 
 /** Whether the member is lagging after each further gap, which are a whole window apart. */
-function lagging(first: Gap, ...gaps: readonly Gap[]): readonly boolean[] {
+function lagging(first: LeaderGap, ...gaps: readonly LeaderGap[]): readonly boolean[] {
   const lag = createLag(first);
   return gaps.map((next) => {
     advanceLag(lag, next, { passedMs: 5_000, windowMs: 5_000 });

@@ -6,7 +6,7 @@ import {
   assess,
   type MemberAssessment,
 } from "../../../../../src/auto/backups/history/assess.ts";
-import { choiceMarker, dismissalMarker, readHistory } from "../../../../../src/auto/backups/history/history.ts";
+import { choiceMarker, dismissalMarker, parseBackupHistory } from "../../../../../src/auto/backups/history/history.ts";
 import { sortListing } from "../../../../../src/auto/backups/history/listing.ts";
 import { parseBackupName, seriesOf } from "../../../../../src/auto/decide/backup-name.ts";
 import { alive, backup, by, clusterOf, from, marker, originMarker, ran, series, voters } from "../files.ts";
@@ -53,7 +53,7 @@ const expiredBy = (generation: number, files: string[], more?: Partial<AssessOpt
   voter(generation, files, more).expired.filter((name) => name.includes(".balsa"));
 const choose = (generation: number, files: string[]): string[] => [
   ...files,
-  choiceMarker(series, readHistory(files), clusterOf(generation)),
+  choiceMarker(series, parseBackupHistory(files), clusterOf(generation)),
 ];
 
 describe("the backups that a cluster lacks", () => {

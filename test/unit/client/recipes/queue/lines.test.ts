@@ -6,8 +6,8 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { addOperation, type ListedState, PermanentError, textOf } from "../../../../../src/client/index.ts";
-import { listSettingsOf } from "../../../../../src/client/recipes/queue/options/list-options.ts";
-import { lineOf } from "../../../../../src/client/recipes/queue/options/ordering-key.ts";
+import { parseListOptions } from "../../../../../src/client/recipes/queue/options/list-options.ts";
+import { parseOrderingKey } from "../../../../../src/client/recipes/queue/options/ordering-key.ts";
 import { ownFieldsOf } from "../../../../../src/kv/queue/keys.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
@@ -182,7 +182,7 @@ describe("the lines of a queue", () => {
 
   it("do not filter a listing whose options have the fields of a job", () => {
     const options = { times: true, fence: undefined, orderingKey: "a", group: "a", batch: "a" };
-    expect(listSettingsOf(["dead", options])).to.deep.equal({
+    expect(parseListOptions(["dead", options])).to.deep.equal({
       batch: undefined,
       group: undefined,
       reverse: false,
@@ -221,7 +221,12 @@ describe("the lines of a queue", () => {
 
   it("have names that a take copies beside the largest options and trace", () => {
     const retries = { attemptsMax: Number.MAX_SAFE_INTEGER, backoffMs: 31_536_000_000, isFixed: true };
-    const own = { ...retries, traceparent: "0".repeat(55), tracestate: "x".repeat(512), line: lineOf("x".repeat(256)) };
+    const own = {
+      ...retries,
+      traceparent: "0".repeat(55),
+      tracestate: "x".repeat(512),
+      line: parseOrderingKey("x".repeat(256)),
+    };
     expect(ownFieldsOf({ id: "1", own })).to.deep.include({ own });
   });
 });

@@ -2,14 +2,14 @@ import { Socket } from "node:net";
 import { getHeapStatistics } from "node:v8";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type BufferedRequest, RequestReader } from "../../../../../src/server/http/fast-path/request.ts";
+import { type FastPathRequest, RequestReader } from "../../../../../src/server/http/fast-path/request.ts";
 import { collectGarbage } from "../../../../support/garbage.ts";
 
 const headerBytesMax = 32 * 1024;
 
 describe("http: a request for the fast path", () => {
   const reader = new RequestReader(new Socket(), headerBytesMax);
-  const read = (text: string): BufferedRequest | undefined => reader.read(Buffer.from(text, "latin1"));
+  const read = (text: string): FastPathRequest | undefined => reader.read(Buffer.from(text, "latin1"));
 
   const get = (...fields: readonly string[]): string =>
     `${["GET /key/a HTTP/1.1", "Host: localhost", ...fields].join("\r\n")}\r\n\r\n`;

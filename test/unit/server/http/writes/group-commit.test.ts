@@ -1,13 +1,13 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { Effects } from "../../../../../src/actors/ingress/outbox.ts";
+import type { IngressEffects } from "../../../../../src/actors/ingress/outbox.ts";
 import type { IngressInput } from "../../../../../src/actors/ingress/step.ts";
 import { GroupCommit } from "../../../../../src/actors/ingress/writes/group-commit.ts";
 import { accepted, applied, proposals, Stepper, sequencesOf, store } from "../../../../support/server/stepper.ts";
 
 const limits = { writersMin: 4, share: 0.6, commandsMax: 16, bytesMax: 1000, behindMsMax: 10, returnMsMax: 2 };
 
-function proposed(effects: Effects): number[][] {
+function proposed(effects: IngressEffects): number[][] {
   return proposals(effects).map(sequencesOf);
 }
 

@@ -9,14 +9,14 @@ import { beforeEach, describe, it } from "mocha";
 import { CodecError } from "../../../../../src/base/cbor/codec-error.ts";
 import { queueBytesMax, windowBytes } from "../../../../../src/server/service/relay/flow.ts";
 import {
-  type Batch,
   decodeRelayFrame,
   encodeRelayFrame,
+  type RelayBatch,
   type RelayFrame,
 } from "../../../../../src/server/service/relay/frame.ts";
 import { RelayPeers } from "../../../../../src/server/service/relay/peers.ts";
 
-const batchOf = (number: number, bytes = 3): Batch => ({
+const batchOf = (number: number, bytes = 3): RelayBatch => ({
   key: "k",
   publisher: "p",
   number,
@@ -32,7 +32,7 @@ describe("relay: peers", () => {
   let flows = 0;
   let a: RelayPeers;
   let b: RelayPeers;
-  let received: Batch[];
+  let received: RelayBatch[];
 
   function start(...members: string[]): RelayPeers {
     const peers = new RelayPeers(() => ++flows);

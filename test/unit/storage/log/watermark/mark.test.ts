@@ -6,12 +6,12 @@ import {
   decodeSlot,
   encodeSlot,
   findLoss,
-  type Slot,
   slotBytes,
+  type WatermarkSlot,
 } from "../../../../../src/storage/log/watermark/mark.ts";
 import { identity } from "./fixtures.ts";
 
-const slot: Slot = {
+const slot: WatermarkSlot = {
   sequence: 2 ** 40 + 7,
   mark: { last: { index: 12, term: 3 }, hardState: { currentTerm: 4, votedFor: "n2" } },
   identity,

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { groupRecordOf } from "../../../../../../src/base/group-record.ts";
+import { parseGroupRecord } from "../../../../../../src/base/group-record.ts";
 import type { Duration } from "../../../../../../src/base/json/duration.ts";
 import type { AddOptions, WorkOptions } from "../../../../../../src/client/index.ts";
 import { inGroup, keysOfQueue } from "../../../../../support/client/queue-groups.ts";
@@ -107,7 +107,7 @@ describe("a group's rate", () => {
     expect(listed.map(({ id, attempts }) => `${id}:${attempts}`)).to.deep.equal(["2:0", "3:0", "4:0"]);
     const record = await stage.cluster.client.getItem("balsa/queue/q/group/YQ");
     const expected = { concurrency: 3, places: 1, running: 0, isParked: true, rate: { max: 1, perMs: 60_000 } };
-    expect(record && groupRecordOf(record.value)).to.deep.equal(expected);
+    expect(record && parseGroupRecord(record.value)).to.deep.equal(expected);
     await stage.cluster.advance("40s");
     expect(await stage.queue.oldestWaitMs()).to.equal(10_000);
   });
